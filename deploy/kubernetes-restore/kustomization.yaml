@@ -1,5 +1,5 @@
 # The nodes' pods with their volumes, but without a node in them: for `holdfast backup restore`. See
-# docs/guides/backup.md.
+# docs/operating/backup.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,5 +1,5 @@
 # A backup every hour, into a volume of its own: the files of a week, by day and hour. Copy them to
-# another place. How they are restored is in docs/guides/backup.md.
+# another place. How they are restored is in docs/operating/backup.md.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:

@@ -27,7 +27,7 @@ export async function report({ hf, job, tick, claim, signal }) {
   }
   // A run may happen twice, so the result has its tick in its name: the second run writes the same.
   // `heldBy` refuses the write of a process that was frozen here and has lost the run meanwhile.
-  // Outside Holdfast use `claim.token` for that, see docs/guides/fencing.md.
+  // Outside Holdfast use `claim.token` for that, see docs/concepts/fencing.md.
   const name = `reports/${job}/${new Date(tick).toISOString()}`;
   await hf.kv.put(name, `${sold} sold`, { heldBy: claim });
   return `${sold} sold`;

@@ -76,7 +76,7 @@ export class Links {
   /**
    * Peers of this cluster that the configuration here does not contain. They were added
    * later, and one of them may lead. Without them this node might never learn of the change. See
-   * docs/adr/0006-unknown-peers-of-the-cluster.md.
+   * docs/internals/adr/0006-unknown-peers-of-the-cluster.md.
    */
   readonly #unknownPeers = new Map<NodeId, PeerNode>();
   readonly #addresses: PeerAddresses;

@@ -9,7 +9,8 @@
  * accepts X' refuses from that moment all messages of X that are still on their way: in memory at
  * once (a connection of X does not outlive this process), on disk before any message of X' counts.
  *
- * Peers that no configuration here contains: docs/adr/0006-unknown-peers-of-the-cluster.md.
+ * Peers that no configuration here contains:
+ * docs/internals/adr/0006-unknown-peers-of-the-cluster.md.
  */
 import { assert } from "../base/assert.js";
 import { formatNodeId, type NodeId } from "../base/ids.js";

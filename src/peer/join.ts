@@ -2,7 +2,7 @@
  * How a node that was added to a cluster, and has no data yet, gets its id: it sends its name to
  * any member, before it can send a hello. One request and one response, on a separate connection.
  * `Joining` tries one address after the other until a member knows the node, or refuses it finally;
- * acceptor.ts has the other side. See docs/adr/0004-new-members-start-from-a-snapshot.md.
+ * acceptor.ts has the other side. See docs/internals/adr/0004-new-members-start-from-a-snapshot.md.
  */
 import { assert } from "../base/assert.js";
 import { DecodeError, Reader } from "../base/codec.js";

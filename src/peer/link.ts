@@ -5,7 +5,7 @@
  * connection: heartbeats, votes, acknowledgements, keep-alives, small responses. Until the peer has
  * pinged on the second one, which shows that it reads there, everything but responses goes over the
  * first. Created and ticked by PeerLinks. See
- * docs/adr/0009-urgent-messages-do-not-wait-behind-data.md.
+ * docs/internals/adr/0009-urgent-messages-do-not-wait-behind-data.md.
  */
 import { DecodeError } from "../base/codec.js";
 import type { Address } from "../base/network.js";

@@ -1,7 +1,7 @@
 /**
  * The error table: every failure that a client can receive, declared once. HTTP statuses, the
- * client's error classes and docs/ERRORS.md follow from it; a test compares them. A failed
- * assertion stops the process and is not in this table; any other bug is `INTERNAL`.
+ * client's error classes and docs/reference/errors.md follow from it; a test compares them. A
+ * failed assertion stops the process and is not in this table; any other bug is `INTERNAL`.
  */
 
 export interface ErrorDeclaration {

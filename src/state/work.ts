@@ -5,7 +5,8 @@
  * The node that receives a command estimates its work and writes it before the command; the leader
  * begins a new entry where the estimates would exceed `ENTRY_WORK`. What a command really does is
  * counted while the entry is applied: beyond `MAX_WORK`, later commands of the entry are refused.
- * That happens only if the estimates were far off. See docs/adr/0010-work-budget-of-a-log-entry.md.
+ * That happens only if the estimates were far off. See
+ * docs/internals/adr/0010-work-budget-of-a-log-entry.md.
  */
 
 /**

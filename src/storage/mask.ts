@@ -2,7 +2,7 @@
  * Ensures that no batch contains a zero sector, by masking the records with a byte (XOR), so that a
  * zero sector on disk is always one that was never written. batch.ts decides what is masked, and
  * records it in the header. README.md ("Masks") explains why this is enough,
- * docs/adr/0005-no-zero-sector-on-disk.md the alternatives.
+ * docs/internals/adr/0005-no-zero-sector-on-disk.md the alternatives.
  */
 import type { Bytes } from "../base/ports.js";
 import { SECTOR_BYTES } from "./layout.js";

@@ -1,4 +1,7 @@
-/** test/evidence.md names tests and injected bugs that exist, for each of docs/GUARANTEES.md. */
+/**
+ * test/evidence.md names tests and injected bugs that exist, for each of
+ * docs/concepts/guarantees.md.
+ */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
@@ -72,7 +75,7 @@ function hasTest(source: string, title: string): boolean {
 }
 
 describe("the guarantees", () => {
-  const page = read("docs/GUARANTEES.md");
+  const page = read("docs/concepts/guarantees.md");
   const evidence = read("test/evidence.md");
   const proofs = proofsOf(evidence);
   const bugs = bugsOf(evidence);

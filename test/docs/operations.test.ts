@@ -1,6 +1,7 @@
 /**
- * docs/REFERENCE.md has the flags, limits and codes of the source, and docs/OPERATIONS.md a remedy
- * for each failure that stops a node. `REWRITE=1` writes the flags.
+ * docs/reference/configuration.md has the flags, limits and codes of the source, and
+ * docs/operating/cluster.md a remedy for each failure that stops a node. `REWRITE=1` writes the
+ * flags.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -15,7 +16,7 @@ import { serveCommand } from "../../src/server/flags.js";
 import { raised, STATE_LIMITS } from "../../src/state/limits.js";
 import { PATHS, ROOT, read } from "../tidy/repository.js";
 
-const PAGE = "docs/REFERENCE.md";
+const PAGE = "docs/reference/configuration.md";
 const BEGIN = "<!-- flags: REWRITE=1 npx vitest run test/docs/operations -->\n";
 const END = "<!-- end of the flags -->";
 
@@ -86,8 +87,8 @@ describe("the operator's pages", () => {
   });
 
   test("have a remedy for every failure that stops a node", () => {
-    const told = rows(read("docs/OPERATIONS.md"), "| code | what happened").flatMap(([code]) =>
-      quoted(code),
+    const told = rows(read("docs/operating/cluster.md"), "| code | what happened").flatMap(
+      ([code]) => quoted(code),
     );
     // The log's own codes, and those that the modules above it add.
     const above = PATHS.filter(path => /^src\/(replica|server|state)\/.*\.ts$/.test(path)).flatMap(

@@ -34,7 +34,7 @@ describe("the pages", () => {
   });
 
   test("that describe the code name existing files", () => {
-    const maps = filesLike(/^docs\/(ARCHITECTURE\.md|adr\/.*\.md|GUARANTEES\.md)$/);
+    const maps = filesLike(/^docs\/(ARCHITECTURE|internals\/adr\/.*|concepts\/guarantees)\.md$/);
     const named = maps.flatMap(({ path, text }) =>
       [...text.matchAll(/`((?:src|clients|test|bench|examples)\/[\w./-]+)`/g)].map(
         ([, file = ""]) => [path, file] as const,
@@ -45,7 +45,7 @@ describe("the pages", () => {
   });
 
   test("name existing tests, by file and title", () => {
-    const text = filesLike(/^docs\/TESTING\.md$/)[0]?.text ?? "";
+    const text = filesLike(/^docs\/internals\/testing\.md$/)[0]?.text ?? "";
     const missing = [...text.matchAll(/`(test\/[\w/-]+)(\.test\.ts)?`(?:: "([^"]+)")?/g)].filter(
       ([, path = "", , title]) => {
         const file = filesLike(/\.test\.ts$/).find(one => one.path === `${path}.test.ts`);

@@ -1,6 +1,7 @@
 /**
- * docs/PROTOCOL.md agrees with the schemas: the table of operations is generated from the registry
- * (`REWRITE=1` writes it), and every request, response, error and event on the page is valid.
+ * docs/reference/protocol.md agrees with the schemas: the table of operations is generated from the
+ * registry (`REWRITE=1` writes it), and every request, response, error and event on the page is
+ * valid.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -19,7 +20,7 @@ import { describe, expect, test } from "vitest";
 import { openApi } from "../../src/api/http/openapi.js";
 import { ROOT, read } from "../tidy/repository.js";
 
-const PAGE = "docs/PROTOCOL.md";
+const PAGE = "docs/reference/protocol.md";
 const BEGIN = "<!-- operations: REWRITE=1 npx vitest run test/docs/protocol -->\n";
 const END = "<!-- end of the operations -->";
 

@@ -1,4 +1,7 @@
-/** docs/RAFT.md: its excerpts are quoted from the scripts, and its numbers from the source. */
+/**
+ * docs/internals/raft.md: its excerpts are quoted from the scripts, and its numbers from the
+ * source.
+ */
 import { describe, expect, test } from "vitest";
 import { DEFAULT_LOG_LIMITS } from "../../src/log/options.js";
 import { DEFAULT_RAFT_OPTIONS } from "../../src/raft/options.js";
@@ -26,7 +29,7 @@ function misquoted(excerpt: string, script: string): string | null {
 }
 
 describe("the page on Raft", () => {
-  const page = read("docs/RAFT.md");
+  const page = read("docs/internals/raft.md");
 
   test("quotes its scripts line by line", () => {
     const excerpts = [...page.matchAll(EXCERPT)];

@@ -1,6 +1,6 @@
 /**
- * The commands of docs/SECURITY.md, as they are copied from the page: from a node that serves
- * everybody to one that serves whom it knows; the way back in; the audit log.
+ * The commands of docs/operating/security.md, as they are copied from the page: from a node that
+ * serves everybody to one that serves whom it knows; the way back in; the audit log.
  */
 import { execFile } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -44,7 +44,7 @@ function sh(script: string, { input = "", env = {} as NodeJS.ProcessEnv } = {}):
 const asRoot = { HOLDFAST_USER: "root", HOLDFAST_PASSWORD: PASSWORD };
 
 test("six commands make a cluster that serves only those it knows", async () => {
-  const page = readFileSync(new URL("../../docs/SECURITY.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../docs/operating/security.md", import.meta.url), "utf8");
   const [, recipe = ""] =
     /test\/e2e\/access\.test\.ts runs this -->\s+```bash\n([\s\S]+?)```/.exec(page) ?? [];
   expect(recipe.trim().split("\n").length).toBe(6);

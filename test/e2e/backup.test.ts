@@ -1,6 +1,7 @@
 /**
  * A cluster is destroyed under load, and restored from a backup that was taken meanwhile, with the
- * commands of docs/guides/backup.md. Then it loses its majority for good, and one member goes on.
+ * commands of docs/operating/backup.md. Then it loses its majority for good, and one member goes
+ * on.
  */
 import { execFile } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
@@ -16,7 +17,7 @@ import { pauseMs, until } from "./harness/until.js";
 import { PATIENT } from "./harness/workers.js";
 
 const [saving = "", scheduled = "", restoring = "", forcing = ""] = blocksOf(
-  "docs/guides/backup.md",
+  "docs/operating/backup.md",
   "sh",
 );
 
@@ -66,7 +67,9 @@ function restoreByFile({ name, dataDirectory }: Node): Promise<string> {
   return type(`holdfast backup restore ${from} --config-file ${file} --quiet-time 8s`);
 }
 
-/** So that calls under way end soon when the cluster goes, and leases that the backup has as well. */
+/**
+ * So that calls under way end soon when the cluster goes, and leases that the backup has as well.
+ */
 const HASTY = { timeoutMs: 2_000, ttlMs: 2_000 } as const;
 
 async function work(client: Client, worker: number): Promise<void> {

@@ -1,5 +1,5 @@
 /**
- * The code of docs/guides/fencing.md, run as separate files and programs: it accepts the newest
+ * The code of docs/concepts/fencing.md, run as separate files and programs: it accepts the newest
  * holder, and refuses the others that the page names.
  */
 import { type ExecFileException, execFile } from "node:child_process";
@@ -15,7 +15,7 @@ import { freePorts } from "./harness/ports.js";
 import { noPostgres, type PostgresUnderTest, startPostgres } from "./harness/postgres.js";
 import { PROGRAMS } from "./harness/programs.js";
 
-const PAGE = "docs/guides/fencing.md";
+const PAGE = "docs/concepts/fencing.md";
 
 let cluster: Cluster;
 let client: Client;

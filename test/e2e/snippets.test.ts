@@ -18,7 +18,7 @@ const PAGES = [
   "README.md",
   "clients/typescript/README.md",
   "src/testing/README.md",
-  "docs/guides/choosing-a-lock.md",
+  "docs/concepts/choosing-a-lock.md",
   "docs/guides/queues.md",
   "docs/guides/services.md",
 ];
@@ -237,7 +237,8 @@ describe("the metrics", () => {
     await node.post("/v1/kv/get", { key: "nothing" });
     const text = await (await fetch(`${node.url}/metrics`)).text();
     const served = [...text.matchAll(/^# TYPE (holdfast_\w+)/gm)].map(match => match[1]);
-    const table = read("docs/REFERENCE.md").split("## Metrics")[1]?.split("\n## ")[0] ?? "";
+    const table =
+      read("docs/reference/configuration.md").split("## Metrics")[1]?.split("\n## ")[0] ?? "";
     const told = [...table.matchAll(/`(holdfast_\w+)`/g)].map(match => match[1]);
     expect([...told].filter(name => name !== "holdfast_").sort()).toEqual(served.sort());
   });

@@ -19,7 +19,7 @@ interface Shown {
 }
 
 const shown: readonly Shown[] = [
-  ...read("docs/guides/stuck-lock.md").matchAll(/^```console\n\$ (.*)\n([\s\S]*?)^```/gm),
+  ...read("docs/operating/stuck-lock.md").matchAll(/^```console\n\$ (.*)\n([\s\S]*?)^```/gm),
 ].map(([, command = "", output = ""]) => ({ command, output }));
 
 /** Removes what differs from run to run; columns are as wide as their content. */

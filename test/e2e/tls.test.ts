@@ -1,5 +1,6 @@
 /**
- * The certificates of docs/SECURITY.md, created with the commands of the page, with real programs.
+ * The certificates of docs/operating/security.md, created with the commands of the page, with real
+ * programs.
  */
 import { execFile, execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -29,7 +30,7 @@ function holdfast(args: readonly string[], env: NodeJS.ProcessEnv = {}): Promise
 }
 
 test("the recipe creates a node that serves only its own clients", async () => {
-  const page = readFileSync(new URL("../../docs/SECURITY.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../docs/operating/security.md", import.meta.url), "utf8");
   const [, recipe = ""] =
     /test\/e2e\/tls\.test\.ts runs this -->\s+```sh\n([\s\S]+?)```/.exec(page) ?? [];
   execFileSync("sh", ["-e", "-c", recipe], { cwd: directory, stdio: "pipe" });

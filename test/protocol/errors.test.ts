@@ -3,7 +3,7 @@ import { ERRORS, type ErrorCode, type ErrorDeclaration, isErrorCode } from "hold
 import { COMMON_ERRORS, OPERATIONS, WRITE_ERRORS } from "holdfast-protocol/schemas";
 import { describe, expect, test } from "vitest";
 
-const DOCUMENT = new URL("../../docs/ERRORS.md", import.meta.url);
+const DOCUMENT = new URL("../../docs/reference/errors.md", import.meta.url);
 const CODES = Object.keys(ERRORS) as ErrorCode[];
 
 const HEAD =
@@ -18,7 +18,7 @@ function row(code: ErrorCode, remedy: string): string {
 }
 
 describe("the error table", () => {
-  test("and docs/ERRORS.md have the same content, and the page a remedy for each", () => {
+  test("and docs/reference/errors.md have the same content, and the page a remedy for each", () => {
     const page = readFileSync(DOCUMENT, "utf8");
     const begin = page.indexOf(HEAD) + HEAD.length;
     expect(begin).toBeGreaterThan(HEAD.length);

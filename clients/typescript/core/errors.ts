@@ -31,7 +31,7 @@ export interface HoldfastErrorFields {
 export class HoldfastError extends Error {
   static readonly kind: string = "HoldfastError";
   override readonly name: string = "HoldfastError";
-  /** From the error table (docs/ERRORS.md). */
+  /** From the error table (docs/reference/errors.md). */
   readonly code: ErrorCode;
   /** Whether the same call may succeed if repeated unchanged. */
   readonly retryable: boolean;

@@ -15,7 +15,8 @@ export const EXIT = {
   refused: 4,
   outcomeUnknown: 5,
   /**
-   * The result could not be written to stdout. See docs/adr/0008-exit-code-for-failed-output.md.
+   * The result could not be written to stdout. See
+   * docs/internals/adr/0008-exit-code-for-failed-output.md.
    */
   notWritten: 6,
 } as const;

@@ -22,7 +22,7 @@ const Code = Type.Union(
     Type.Literal("run-failed"),
     Type.Literal("run-late"),
   ],
-  { description: "What was found. docs/guides/stuck-lock.md lists them." },
+  { description: "What was found. docs/operating/stuck-lock.md lists them." },
 );
 const Kind = Type.Union([
   Type.Literal("cluster"),

@@ -57,7 +57,7 @@ function sendEntries(core: Core, progress: Progress): void {
 /**
  * The next entry that it needs is not in memory any more, or is older than its membership
  * (`since`): a member does not receive those. See
- * docs/adr/0004-new-members-start-from-a-snapshot.md.
+ * docs/internals/adr/0004-new-members-start-from-a-snapshot.md.
  */
 const needsSnapshot = (core: Core, { next, since }: Progress): boolean =>
   next <= Math.max(core.log.baseIndex, since);

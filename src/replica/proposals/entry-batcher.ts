@@ -7,7 +7,7 @@
  * Each entry costs every node a write, a sync and several system calls, however many commands it
  * has. So under load an entry collects more: it is appended when it has at least as many commands
  * as are not committed yet, at the latest when those are. A single command never waits.
- * See docs/adr/0002-group-commit.md.
+ * See docs/internals/adr/0002-group-commit.md.
  */
 import { assert } from "../../base/assert.js";
 import type { LogIndex, Term } from "../../base/ids.js";

@@ -6,7 +6,7 @@
  * Example: of n1, n2 and n3, n3 still runs the previous release. It answers with an older format,
  * so the leader continues with that, and asks again until n3 runs the new program. Once an entry of
  * the newer format is applied, the format is part of the state and holds for every later leader,
- * which need not ask. See docs/adr/0011-versions-of-the-log-entry-format.md.
+ * which need not ask. See docs/internals/adr/0011-versions-of-the-log-entry-format.md.
  */
 import type { NodeId, Term } from "../../base/ids.js";
 import type { ReplicatedLog } from "../../log/port/index.js";

@@ -1,7 +1,8 @@
 /**
  * `lock.break`: at once, or in steps. The holder is asked first, and gets the remaining TTL of its
  * lease as a deadline, however often it renews the lease. Then the log ends the grant. The call
- * waits until the grant has ended, for whatever reason. See docs/adr/0007-deadline-of-a-break.md.
+ * waits until the grant has ended, for whatever reason. See
+ * docs/internals/adr/0007-deadline-of-a-break.md.
  */
 
 import type { ParamsOf } from "holdfast-protocol";

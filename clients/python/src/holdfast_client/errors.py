@@ -1,4 +1,4 @@
-"""The exceptions of this package. Codes are those of docs/ERRORS.md."""
+"""The exceptions of this package. Codes are those of docs/reference/errors.md."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ class HoldfastError(Exception):
     ) -> None:
         super().__init__(message)
         self.message = message
-        #: From the table in docs/ERRORS.md.
+        #: From the table in docs/reference/errors.md.
         self.code = code
         #: Whether the same call may succeed if it is repeated unchanged.
         self.retryable = retryable

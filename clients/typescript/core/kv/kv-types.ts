@@ -119,7 +119,7 @@ export interface Change extends Entry {
   readonly cause?: string;
 }
 
-/** As in docs/PROTOCOL.md, `kv.txn`; keys and values are text or bytes. */
+/** As in docs/reference/protocol.md, `kv.txn`; keys and values are text or bytes. */
 export type Txn = WireParamsOf<"kv.txn">;
 
 export type TxnResult = WireResultOf<"kv.txn">;

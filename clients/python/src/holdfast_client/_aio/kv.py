@@ -169,7 +169,7 @@ class Kv:
     ) -> dict[str, Any]:
         """Compares, then executes one of two lists of steps, all at one revision.
 
-        Comparisons and steps are those of ``kv.txn`` in docs/PROTOCOL.md.
+        Comparisons and steps are those of ``kv.txn`` in docs/reference/protocol.md.
         """
         parts = {"compare": compare, "success": success, "failure": failure}
         params = {name: list(part) for name, part in parts.items() if part}

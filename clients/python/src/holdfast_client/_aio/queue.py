@@ -230,7 +230,7 @@ class Queue:
             after = ok["items"][-1]["id"]
 
     async def configure(self, timeout: Duration | None = None, **settings: Any) -> dict[str, Any]:
-        """Changes settings by their names in docs/PROTOCOL.md (``maxAttempts=5``)."""
+        """Changes settings by their names in docs/reference/protocol.md (``maxAttempts=5``)."""
         params = {"name": self.name, **settings}
         ok = await self._context.request("queue.configure", params, timeout)
         return dict(ok["settings"])

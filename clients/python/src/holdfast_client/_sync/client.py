@@ -221,7 +221,7 @@ class Client:
         params: Mapping[str, Any] | None = None,
         timeout: Duration | None = None,
     ) -> dict[str, Any]:
-        """Any operation of docs/PROTOCOL.md. At most once, with the same retries as all others.
+        """Any operation of docs/reference/protocol.md, applied at most once.
 
         Bytes may stand for text. A node's text that is no UTF-8 has the suffix ``Base64``.
         """

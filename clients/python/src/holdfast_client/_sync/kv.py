@@ -106,7 +106,7 @@ class Kv(Bridge[AioKv]):
     ) -> dict[str, Any]:
         """Compares, then executes one of two lists of steps, all at one revision.
 
-        Comparisons and steps are those of ``kv.txn`` in docs/PROTOCOL.md.
+        Comparisons and steps are those of ``kv.txn`` in docs/reference/protocol.md.
         """
         return self._run(
             lambda kv: kv.txn(

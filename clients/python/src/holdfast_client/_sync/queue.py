@@ -128,7 +128,7 @@ class Queue(Bridge[AioQueue]):
         return self.each(lambda queue: queue.items(state))
 
     def configure(self, timeout: Duration | None = None, **settings: Any) -> dict[str, Any]:
-        """Changes settings by their names in docs/PROTOCOL.md (``maxAttempts=5``)."""
+        """Changes settings by their names in docs/reference/protocol.md (``maxAttempts=5``)."""
         return self._run(lambda queue: queue.configure(timeout, **settings))
 
     def requeue(self, ids: Sequence[int] | None = None, timeout: Duration | None = None) -> int:
