@@ -10,4 +10,4 @@ images:
   # Where your cluster gets the image of deploy/Dockerfile.
   - name: holdfast
     newName: registry.example.com/holdfast
-    newTag: 0.3.0
+    newTag: 0.4.0

@@ -3,7 +3,8 @@
 import { expect, test } from "vitest";
 import { Writer } from "../../src/base/codec.js";
 import { nodeBytes as bytes } from "../../src/server/ports/index.js";
-import { type Command, EntryBuilder, encodeCommand, newerOption } from "../../src/state/index.js";
+import { COMMAND_CODEC } from "../../src/state/command/table.js";
+import { type Command, EntryBuilder, encodeCommand } from "../../src/state/index.js";
 import { Driver, restored } from "./driver.js";
 
 const PAUSE: Command = {
@@ -62,7 +63,7 @@ test("progress changes when its text does", () => {
 
 test("entries of the release before have none of it, and its nodes can read the snapshot", () => {
   const driver = new Driver();
-  expect(newerOption(PAUSE, 3)).toBe("why");
+  expect(COMMAND_CODEC.newer(PAUSE, 3)).toBe("why");
   inFormat3(driver, { kind: "queue.configure", name: "q", settings: { paused: true } });
   expect(driver.machine.workQueue("q")).toMatchObject({ settings: { paused: true }, pause: null });
   expect(driver.machine.entryFormat).toBe(3);

@@ -5,14 +5,14 @@
  */
 
 /** The newest entry format that this program reads. */
-export const ENTRY_FORMAT = 4;
+export const ENTRY_FORMAT = 5;
 
 /**
  * The format that every member can read: that of the oldest release that may run beside this one.
  * A leader writes it until all members have reported that they read a newer one: a node that finds
  * a newer format than its own must stop.
  */
-export const BASE_ENTRY_FORMAT = 3;
+export const BASE_ENTRY_FORMAT = 4;
 
 /**
  * The format of a new state, until an entry is applied. It is that of the first release, whose

@@ -25,7 +25,7 @@ export const STATE_MAGIC = "HFSTATE";
  * log entry that it has applied (`ReplicatedState.entryFormat`), so a node that can read the log
  * can read the snapshot.
  */
-export const STATE_FORMAT = 4;
+export const STATE_FORMAT = 5;
 
 export const ITEM = {
   header: 0,
