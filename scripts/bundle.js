@@ -8,7 +8,6 @@
 import { spawnSync } from "node:child_process";
 import {
   chmodSync,
-  copyFileSync,
   cpSync,
   existsSync,
   readdirSync,
@@ -22,13 +21,11 @@ import { builtinModules } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { makePage } from "./bundle-page.js";
-import { COMPLETE, compileAhead } from "./compile-ahead.js";
 import { declare } from "./declarations.js";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const CLIENT = "clients/typescript";
 const COMMAND = "dist/cjs/holdfast.cjs";
-const LOADER = "compiled-code.cjs";
 
 const SERVER = { index: "src/server/index.ts", testing: "src/testing/index.ts" };
 /** With what is started and not imported. */
@@ -45,8 +42,6 @@ const commit = () => {
   const { stdout } = spawnSync("git", ["rev-parse", "--short", "HEAD"], { cwd: ROOT });
   return String(stdout ?? "").trim();
 };
-/** Those that load much. */
-const LARGE = ["holdfast", "node", "offline"];
 const FOR_NODE = { index: `${CLIENT}/node/index.ts`, redlock: `${CLIENT}/redlock/index.ts` };
 const FOR_BROWSERS = { browser: `${CLIENT}/browser/index.ts` };
 
@@ -80,11 +75,6 @@ const withoutCompilers = {
   load: id => (COMPILERS.test(id) ? "module.exports = undefined;" : null),
 };
 
-const compiledCode = {
-  name: "compiled-code",
-  banner: ({ name, isEntry }) => (isEntry && LARGE.includes(name) ? `require("./${LOADER}");` : ""),
-};
-
 /**
  * Switches of ws. The client gains nothing by its optional native packages, and webpack warns of
  * packages that are not there.
@@ -115,7 +105,7 @@ async function bundle(
     root: ROOT,
     configFile: false,
     logLevel: "warn",
-    plugins: [programPaths, withoutCompilers, compiledCode, ...plugins],
+    plugins: [programPaths, withoutCompilers, ...plugins],
     define: { HOLDFAST_COMMIT: JSON.stringify(commit()), ...define },
     resolve: {
       conditions,
@@ -208,7 +198,6 @@ function linkCommand() {
 async function makePrograms() {
   const names = await bundle(PROGRAMS, "dist/cjs", { format: "cjs" });
   keepOnly("dist/cjs", [...names, "types", "ui"]);
-  copyFileSync(join(ROOT, "scripts", LOADER), join(ROOT, "dist/cjs", LOADER));
   writeKind("dist/cjs");
   chmodSync(join(ROOT, COMMAND), 0o755);
   linkCommand();
@@ -257,7 +246,6 @@ await unlessFresh("dist/cjs/ui/icon.svg.gz", ["src/ui", "src/protocol", CLIENT],
   makePage(ROOT),
 );
 if (process.argv[2] !== "command") {
-  await unlessFresh(`dist/cjs/${COMPLETE}`, [COMMAND], () => compileAhead(join(ROOT, "dist/cjs")));
   await unlessFresh("dist/cjs/types/globals.d.ts", ["src", CLIENT], makeTypes);
   await unlessFresh("dist/client/standalone", ["src/protocol", CLIENT], makeClient);
 }

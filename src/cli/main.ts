@@ -4,10 +4,12 @@
  * time, and a node should handle its first signal soon.
  */
 import { withOptionsLast } from "./command-line.js";
+import { enableCompileCache } from "./compile-cache.js";
 import { becomeOffline, becomeServer, isOffline } from "./server-program.js";
 import { refuseOldNode } from "./supported-node.js";
 
 refuseOldNode(process.versions.node);
+enableCompileCache();
 const argv = withOptionsLast(process.argv.slice(2));
 const [name, ...rest] = argv;
 if (name === "serve") becomeServer(rest);

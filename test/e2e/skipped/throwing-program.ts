@@ -1,6 +1,6 @@
 /**
  * A copy of the built server in which applying a put of the key `poison` throws. The product has no
- * switch for that, so one line of the program is changed; the rest keeps its compiled code.
+ * switch for that, so one line of the program is changed.
  */
 import {
   cpSync,

@@ -1,0 +1,55 @@
+/**
+ * Turns on Node's cache of compiled code (Node 22.8 and later), because compiling the bundle takes
+ * much of a short command's time. Node runs whatever it finds in the cache, and its default
+ * directory is in /tmp, where another user could create it first. So the cache is used only in a
+ * directory that no other user can change.
+ */
+import { existsSync, mkdirSync, realpathSync, statSync } from "node:fs";
+import Module from "node:module";
+import { dirname, isAbsolute, join } from "node:path";
+
+const WRITABLE_BY_OTHERS = 0o022;
+const STICKY = 0o1000;
+
+/** Whether only `uid` and root can change the directory or replace one of its ancestors. */
+function isPrivate(directory: string, uid: number): boolean {
+  const own = statSync(directory);
+  if (own.uid !== uid || (own.mode & WRITABLE_BY_OTHERS) !== 0) return false;
+  for (let path = realpathSync(directory); path !== dirname(path); path = dirname(path)) {
+    const { uid: owner, mode } = statSync(dirname(path));
+    if (owner !== uid && owner !== 0) return false;
+    if ((mode & WRITABLE_BY_OTHERS) !== 0 && (mode & STICKY) === 0) return false;
+  }
+  return true;
+}
+
+/** Creates the cache directory of the user `uid`. Returns null if there is no safe place for it. */
+export function cacheDirectory(variables: NodeJS.ProcessEnv, uid: number): string | null {
+  const { XDG_CACHE_HOME: cacheHome, HOME: home = "" } = variables;
+  let directory = cacheHome || home;
+  if (!isAbsolute(directory)) return null;
+  try {
+    for (const name of [...(cacheHome ? [] : [".cache"]), "holdfast", "compile-cache"]) {
+      const inner = join(directory, name);
+      if (!existsSync(inner)) {
+        // Under sudo, HOME may belong to another user, who must not be left with root's files.
+        if (!isPrivate(directory, uid)) return null;
+        mkdirSync(inner, { recursive: true, mode: 0o700 });
+      }
+      directory = inner;
+    }
+    return isPrivate(directory, uid) ? realpathSync(directory) : null;
+  } catch {
+    return null; // The home directory is missing or read-only, as is usual for a service.
+  }
+}
+
+/** Node itself handles NODE_COMPILE_CACHE, which takes precedence. */
+export function enableCompileCache(): void {
+  const { enableCompileCache: enable } = Module as { enableCompileCache?: (path: string) => void };
+  const { NODE_COMPILE_CACHE: chosen, NODE_DISABLE_COMPILE_CACHE: disabled } = process.env;
+  const uid = process.geteuid?.();
+  if (enable === undefined || uid === undefined || chosen || disabled) return;
+  const directory = cacheDirectory(process.env, uid);
+  if (directory !== null) enable(directory);
+}
