@@ -81,7 +81,7 @@ tests:
           - exp_labels: { severity: warning, job: holdfast-eu, instance: n1 }
             exp_annotations:
               summary: n1 has 90% of the connections that it takes
-              description: Further clients will be refused. See "Open files" in docs/reference/configuration.md.
+              description: Further clients will be refused. See "Open files" in docs/reference/limits.md.
       - eval_time: 19m
         alertname: HoldfastDiskNearlyFull
         exp_alerts:

@@ -10,7 +10,7 @@
 #       # tls_config: { ca_file: FILE }              # the CA that signed them
 #       # authorization: { credentials_file: FILE }  # a token, once there are users
 #
-# What to do is in docs/operating/cluster.md.
+# For remedies, see docs/operating/troubleshooting.md.
 groups:
   - name: holdfast
     rules:
@@ -119,7 +119,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} has {{ $value | humanizePercentage }} of the connections that it takes
-          description: Further clients will be refused. See "Open files" in docs/reference/configuration.md.
+          description: Further clients will be refused. See "Open files" in docs/reference/limits.md.
 
       - alert: HoldfastHoldersDie
         expr: sum by (job, prefix) (increase(holdfast_lock_ends_total{reason="expired"}[10m])) > 10

@@ -1,7 +1,7 @@
 /**
- * docs/reference/configuration.md has the flags, limits and codes of the source, and
- * docs/operating/cluster.md a remedy for each failure that stops a node. `REWRITE=1` writes the
- * flags.
+ * Checks that docs/reference lists the flags, limits, log messages and exit codes of the source,
+ * and that docs/operating/troubleshooting.md gives a remedy for each failure that stops a node.
+ * `REWRITE=1` regenerates the table of flags.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -45,6 +45,7 @@ const quoted = (cell: string | undefined): string[] =>
 
 describe("the operator's pages", () => {
   const page = read(PAGE);
+  const limits = read("docs/reference/limits.md");
 
   test("has every flag of a node, with its variable", () => {
     const begin = page.indexOf(BEGIN) + BEGIN.length;
@@ -64,7 +65,7 @@ describe("the operator's pages", () => {
       ...REPLICA_LIMITS,
       ...raised(STATE_LIMITS),
     };
-    const told = rows(page, "| limit | value").flatMap(([names, value]) =>
+    const told = rows(limits, "| limit | value").flatMap(([names, value]) =>
       quoted(names).map(name => ({ name, value: Number(value) })),
     );
     expect(told.length).toBeGreaterThan(20);
@@ -73,7 +74,7 @@ describe("the operator's pages", () => {
   });
 
   test("have each limit at which a node refuses a call as overloaded", () => {
-    const told = rows(page, "| limit | value").flatMap(([names]) => quoted(names));
+    const told = rows(limits, "| limit | value").flatMap(([names]) => quoted(names));
     const refusing = PATHS.filter(path => /^src\/replica\/.*\.ts$/.test(path)).flatMap(path =>
       [...read(path).matchAll(/overloaded\("[^"]+", (?:[\w.#]+\.)?(max\w+)\)/g)].map(m => m[1]),
     );
@@ -82,12 +83,12 @@ describe("the operator's pages", () => {
   });
 
   test("have the number of descriptors that are not available to clients", () => {
-    expect(page).toContain(`keeps ${RESERVED} of them for itself`);
-    expect(page).toContain(`the number of clients and ${RESERVED};`);
+    expect(limits).toContain(`keeps ${RESERVED} of them for itself`);
+    expect(limits).toContain(`the number of clients and ${RESERVED};`);
   });
 
   test("have a remedy for every failure that stops a node", () => {
-    const told = rows(read("docs/operating/cluster.md"), "| code | what happened").flatMap(
+    const told = rows(read("docs/operating/troubleshooting.md"), "| code | what happened").flatMap(
       ([code]) => quoted(code),
     );
     // The log's own codes, and those that the modules above it add.
@@ -117,7 +118,9 @@ describe("the operator's pages", () => {
   });
 
   test("have every exit code of the command", () => {
-    const told = rows(page, "| exit code of the `holdfast` command").map(([code]) => Number(code));
+    const told = rows(read("docs/reference/cli.md"), "| exit code of the `holdfast` command").map(
+      ([code]) => Number(code),
+    );
     const known = [...Object.values(EXIT), ...Object.values(HELD_EXIT), Number.NaN];
     expect(told).toEqual(known);
   });

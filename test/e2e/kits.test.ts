@@ -61,8 +61,9 @@ test("the dashboard", () => {
 });
 
 test("the reference, which has all of the node's own", () => {
-  const [, section = ""] = read("docs/reference/configuration.md").split("\n## Metrics\n");
-  const rows = (section.split("\n## ")[0] ?? "").split("\n").filter(line => line.startsWith("| `"));
+  const rows = read("docs/reference/metrics.md")
+    .split("\n")
+    .filter(line => line.startsWith("| `"));
   const told = rows.flatMap(row => row.split(" | ")[0]?.match(METRIC) ?? []);
   const ofHistograms = new Set([...metrics].map(name => name.replace(/_(bucket|sum|count)$/, "")));
   expect(told.filter(name => !ofHistograms.has(name) && !ABSENT.includes(name))).toEqual([]);

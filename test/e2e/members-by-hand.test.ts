@@ -1,6 +1,6 @@
 /**
  * Changing the members by hand: results, refusals and waits of the commands; and the commands of
- * docs/operating/cluster.md in their order. members.test.ts does the same under load.
+ * docs/operating/members.md in their order. members.test.ts does the same under load.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -207,10 +207,7 @@ test("dev continues with two nodes after the third was removed, and restarts lik
 });
 
 describe("the operator's page", () => {
-  const section = read("docs/operating/cluster.md").split(
-    "## Adding, replacing, removing a member\n",
-  )[1];
-  const commands = [...(section?.split("\n## ")[0] ?? "").matchAll(/^```sh\n(.*?)^```/gms)]
+  const commands = [...read("docs/operating/members.md").matchAll(/^```sh\n(.*?)^```/gms)]
     .flatMap(([, block = ""]) =>
       block
         .replace(/\\\n\s*/g, "")

@@ -237,8 +237,7 @@ describe("the metrics", () => {
     await node.post("/v1/kv/get", { key: "nothing" });
     const text = await (await fetch(`${node.url}/metrics`)).text();
     const served = [...text.matchAll(/^# TYPE (holdfast_\w+)/gm)].map(match => match[1]);
-    const table =
-      read("docs/reference/configuration.md").split("## Metrics")[1]?.split("\n## ")[0] ?? "";
+    const table = read("docs/reference/metrics.md");
     const told = [...table.matchAll(/`(holdfast_\w+)`/g)].map(match => match[1]);
     expect([...told].filter(name => name !== "holdfast_").sort()).toEqual(served.sort());
   });
