@@ -380,3 +380,33 @@ test("an item ends together with further steps, and guards writes until then", a
   await invoices.drop(10);
   expect(await invoices.next()).toBe(1);
 });
+
+test("purge rejects everything but ids, dead and all, and deletes nothing", async () => {
+  const t = await begin();
+  const jobs = t.connect().queue<Job>("jobs");
+  await jobs.push({ n: 1 });
+  for (const which of ["failed", "Dead", "ALL", "", "1", 1, undefined, null, {}, [], [null]])
+    await expect(jobs.purge(which as never)).rejects.toMatchObject({ code: "INVALID_PARAMETER" });
+  await expect(jobs.purge("all", { state: "dead" } as never)).rejects.toMatchObject({
+    code: "UNKNOWN_FIELD",
+  });
+  expect(await jobs.inspect()).toMatchObject({ ready: 1 });
+});
+
+test("unreadable items do not make a queue look empty", async () => {
+  const t = await begin();
+  const client = t.connect();
+  const jobs = client.queue<Job>("jobs");
+  const pushLines = async (...lines: string[]): Promise<void> => {
+    for (const value of lines) await client.call("queue.push", { name: "jobs", value, group: "g" });
+  };
+  await pushLines("title", "", '{"n":1}', "comment", '{"n":2}', "end");
+  const seen: number[] = [];
+  await t.until(jobs.work(item => seen.push(item.value.n), { untilEmpty: true }));
+  expect(seen).toEqual([1, 2]);
+  expect(await jobs.inspect()).toMatchObject({ ready: 0, dead: 4 });
+
+  const claimed = jobs.claim();
+  await pushLines("title", '{"n":3}');
+  expect((await t.until(claimed)).map(item => item.value)).toEqual([{ n: 3 }]);
+});

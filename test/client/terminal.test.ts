@@ -9,11 +9,14 @@ afterEach(() => cluster.close());
 
 /** A process that notes how it ends. */
 class FakeProcess extends EventEmitter {
-  readonly pid = 7;
+  pid = 7;
   readonly ended: unknown[] = [];
+  exit(code: number): void {
+    this.ended.push(code);
+  }
   kill(pid: number, signal?: string | number): true {
-    // The default action of a signal applies only where nobody listens.
-    if (this.listenerCount(String(signal)) === 0) this.ended.push([pid, signal]);
+    // The default action of a signal applies only where nobody listens, and never to process 1.
+    if (pid !== 1 && this.listenerCount(String(signal)) === 0) this.ended.push([pid, signal]);
     return true;
   }
 }
@@ -31,6 +34,19 @@ test("a signal closes all clients that want it, and then ends the process", asyn
   await cluster.settle();
   expect(cluster.node.of("lease.revoke").map(({ params }) => params.lease)).toEqual(["a1", "a2"]);
   expect(source.ended).toEqual([[7, "SIGINT"]]);
+});
+
+test("process 1, which cannot kill itself, exits once its clients are closed", async () => {
+  cluster = new Cluster();
+  const source = new FakeProcess();
+  source.pid = 1;
+  const client = cluster.connect();
+  closeAtSignals(client, source);
+  await cluster.outcome(client.lock("x").acquire());
+  source.emit("SIGTERM", "SIGTERM");
+  expect(source.ended).toEqual([]);
+  await cluster.settle();
+  expect([client.state, source.ended]).toEqual(["closed", [143]]);
 });
 
 test("a program that handles the signal itself keeps its locks until it closes the client", async () => {

@@ -1,4 +1,5 @@
 /** Closes clients when a signal ends the process. */
+import { constants } from "node:os";
 import type { Client } from "../core/index.js";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
@@ -12,7 +13,10 @@ export type SignalSource = Pick<
   NodeJS.EventEmitter,
   "prependListener" | "removeListener" | "listenerCount"
 > &
-  Pick<NodeJS.Process, "pid" | "kill"> & { [SHARED]?: Pick<ClientsOfProcess, "add"> };
+  Pick<NodeJS.Process, "pid" | "kill"> & {
+    exit(code: number): void;
+    [SHARED]?: Pick<ClientsOfProcess, "add">;
+  };
 
 /** Until the client is closed. */
 export function closeAtSignals(client: Client, source: SignalSource = process): void {
@@ -58,7 +62,10 @@ class ClientsOfProcess {
   #end(signal: EndingSignal): void {
     this.#isClosing = false;
     this.#stopListening();
-    this.#source.kill(this.#source.pid, signal);
+    // Linux discards a signal for process 1, the usual one in a container, unless it is handled.
+    // The process would then continue its work without its locks.
+    if (this.#source.pid === 1) this.#source.exit(128 + constants.signals[signal]);
+    else this.#source.kill(this.#source.pid, signal);
   }
 
   #stopListening(): void {

@@ -16,6 +16,13 @@ import type { QueueCodec } from "./queue-types.js";
 
 const FOR_EVER = -1;
 
+/** The result of one claim request. */
+interface Claimed<T> {
+  readonly items: ClaimedItem<T>[];
+  /** How many further items the codec could not decode. */
+  readonly unreadable: number;
+}
+
 export class QueueClaims<T> {
   readonly #context: ClientContext;
   readonly #name: string;
@@ -29,7 +36,8 @@ export class QueueClaims<T> {
 
   /**
    * `waitMs` may be Infinity. A wait that ends with its lease continues with the next one of the
-   * session, if that gets a new one.
+   * session, if that gets a new one. An empty result means that no item was claimable: if a claim
+   * returns only unreadable items, those become dead and the next ones are claimed.
    */
   async claim(
     session: SessionImpl,
@@ -42,9 +50,10 @@ export class QueueClaims<T> {
     for (let leftMs = waitMs; ; leftMs = waitMs - (platform.monotonicMs() - sinceMs)) {
       let hasEnded = false;
       try {
-        return await this.#claimOnce(session, limit, Math.max(leftMs, 0), options, () => {
+        const claimed = await this.#claimOnce(session, limit, Math.max(leftMs, 0), options, () => {
           hasEnded = true;
         });
+        if (claimed.items.length > 0 || claimed.unreadable === 0) return claimed.items;
       } catch (error) {
         if (!hasEnded || !session.renews) throw error;
       }
@@ -58,7 +67,7 @@ export class QueueClaims<T> {
     waitMs: number,
     options: CallOptions,
     onLeaseEnded: () => void,
-  ): Promise<ClaimedItem<T>[]> {
+  ): Promise<Claimed<T>> {
     const lease = await session.obtain(options);
     const isBounded = waitMs < Number.POSITIVE_INFINITY;
     const params = {
@@ -68,7 +77,7 @@ export class QueueClaims<T> {
       waitMs: isBounded ? Math.ceil(waitMs) : FOR_EVER,
     };
     const lost = session.signal;
-    const decode = (ok: Fields): ClaimedItem<T>[] => this.#itemsOf(ok, lease, lost);
+    const decode = (ok: Fields): Claimed<T> => this.#itemsOf(ok, lease, lost);
     const call = new Call("queue.claim", params, decode, waitMs === 0 ? ORDINARY : QUEUED);
     call.lease = lease.id;
     call.bringsItems = true;
@@ -82,12 +91,13 @@ export class QueueClaims<T> {
     const { requests, platform, timeoutMs } = this.#context;
     if (waitMs > 0) call.waitEndMs = platform.monotonicMs() + waitMs;
     const withinMs = waitMs + (options.timeoutMs ?? timeoutMs);
-    return (await requests.run(call, withinMs, options.signal)) as ClaimedItem<T>[];
+    return (await requests.run(call, withinMs, options.signal)) as Claimed<T>;
   }
 
-  #itemsOf(ok: Fields, lease: Lease, lost: AbortSignal): ClaimedItem<T>[] {
+  #itemsOf(ok: Fields, lease: Lease, lost: AbortSignal): Claimed<T> {
     const items: ClaimedItem<T>[] = [];
-    for (const one of listOf(ok.items, "items")) {
+    const received = listOf(ok.items, "items");
+    for (const one of received) {
       const claimedOn = { queue: this.#name, lease, lost };
       let value: T;
       try {
@@ -100,7 +110,7 @@ export class QueueClaims<T> {
       }
       items.push(new ClaimedItem(this.#context, claimedOn, one, value));
     }
-    return items;
+    return { items, unreadable: received.length - items.length };
   }
 
   #giveBack(ok: Fields, lease: string): void {

@@ -28,6 +28,7 @@ const ITEM_OPTIONS = ["group", "delayMs", "dedupeKey", "dedupeMs"];
 const PUSH_OPTIONS = callOptions(...ITEM_OPTIONS);
 const PUSHED_ITEM = new Set([...ITEM_OPTIONS, "value"]);
 const CLAIM_OPTIONS = callOptions("limit", "waitMs");
+const PURGE_OPTIONS = callOptions("by", "why");
 const NEXT_OPTIONS = callOptions("count", "item");
 const WORK_OPTIONS = new Set([
   "concurrency",
@@ -155,11 +156,13 @@ export class QueueImpl<T> implements Queue<T> {
     return this.#change("queue.requeue", { ids }, options);
   }
 
-  purge(which: readonly number[] | "dead" | "all", options: PurgeOptions = {}): Promise<number> {
+  async purge(
+    which: readonly number[] | "dead" | "all",
+    options: PurgeOptions = {},
+  ): Promise<number> {
+    checkOptions(options, PURGE_OPTIONS);
     const { by, why } = options;
-    const items =
-      typeof which !== "string" ? { ids: which } : which === "dead" ? { state: which } : {};
-    return this.#change("queue.purge", { ...items, by, why }, options);
+    return this.#change("queue.purge", { ...itemsToPurge(which), by, why }, options);
   }
 
   /** One call changes at most a thousand items: repeats it until there are no more. */
@@ -176,6 +179,14 @@ export class QueueImpl<T> implements Queue<T> {
       if (ok.more !== true) return changed;
     }
   }
+}
+
+/** A request without a filter deletes every item, so only the word "all" may produce one. */
+function itemsToPurge(which: unknown): object {
+  if (which === "all") return {};
+  if (which === "dead") return { state: which };
+  if (Array.isArray(which)) return { ids: which };
+  throw invalid("which", 'an array of item ids, "dead" or "all"');
 }
 
 const pushedOf = (ok: Readonly<Record<string, unknown>>): Pushed => ({
