@@ -54,6 +54,8 @@ export interface Configuration {
   readonly historyRevisions: number | null;
   /** How many threads own the clients' sockets; null or absent: by TLS and cores. */
   readonly socketThreads?: number | null;
+  /** Whether the main thread may wait for small writes of the log. */
+  readonly blockingWrites?: boolean;
   readonly logLevel: string;
   /** Its cluster has lost its majority for good: this member goes on alone. */
   readonly forceNewCluster: boolean;
@@ -380,6 +382,7 @@ export function configurationFrom(
     peerTls: ofPeers,
     ...storedSizes(flags),
     socketThreads: whole("socket-threads", flags.socketThreads, SOCKET_THREADS, "a whole number"),
+    blockingWrites: isOn("blocking-writes", flags.blockingWrites),
     logLevel: oneOf("log-level", flags.logLevel ?? "info", LOG_LEVELS),
     forceNewCluster: isOn("force-new-cluster", flags.forceNewCluster),
     quietMs: duration("quiet-time", flags.quietTime),

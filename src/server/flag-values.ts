@@ -44,6 +44,7 @@ export interface Flags {
   readonly peerClientCertAuth?: boolean | string;
   readonly autoTls?: boolean | string;
   readonly peerAutoTls?: boolean | string;
+  readonly blockingWrites?: boolean | string;
   readonly insecure?: boolean | string;
   readonly forceNewCluster?: boolean | string;
   /** Flags of etcd that mean nothing here, by name: etcd-flags.ts. */

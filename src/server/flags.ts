@@ -133,6 +133,10 @@ const SWITCHES: readonly (readonly [flag: string, says: string])[] = [
     "peer-auto-tls",
     "encrypt the traffic between members without --peer-cert-file. Anybody could still be a member",
   ],
+  [
+    "blocking-writes",
+    "write small batches of the log on the main thread: lower latency on a fast disk, but a disk that stalls then also stops keep-alives",
+  ],
   ["insecure", "allow everybody who reaches a port beyond loopback to use it"],
   [
     "force-new-cluster",

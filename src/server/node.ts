@@ -15,6 +15,7 @@ import type { Random } from "../base/ports.js";
 import { createEmbeddedLog, DEFAULT_LOG_LIMITS } from "../log/index.js";
 import type { LogFailure, ReplicatedLog } from "../log/port/index.js";
 import { createReplica, type Replica } from "../replica/index.js";
+import { BLOCKING_STORAGE_LIMITS } from "../storage/contract.js";
 import { IDENTITY_NAME } from "../storage/names.js";
 import { listenAddresses } from "./addresses.js";
 import { openAuditLog } from "./audit-log.js";
@@ -133,7 +134,10 @@ function makeLog(
     initialState: initialClusterState,
     token: configuration.token,
     forceNewCluster: isForced ? restoreEntry({ quietMs }) : null,
-    limits: DEFAULT_LOG_LIMITS,
+    limits:
+      configuration.blockingWrites === true
+        ? { ...DEFAULT_LOG_LIMITS, storage: BLOCKING_STORAGE_LIMITS }
+        : DEFAULT_LOG_LIMITS,
     note: (level, message, details) => logger[level](details, message),
   });
 }

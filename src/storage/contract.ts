@@ -57,7 +57,8 @@ export interface StorageLimits {
   readonly batchBytes: number;
   /**
    * On an idle log a batch of at most this many bytes is written while the caller waits, which
-   * saves four changes of thread; 0: never.
+   * saves four changes of thread. The default is 0, never: a disk that stalls would block the event
+   * loop, and with it the keep-alives, which need no disk.
    */
   readonly synchronousBytes: number;
   /** If that took longer, the disk is slow, and the next batches are written asynchronously. */
@@ -80,11 +81,17 @@ export const DEFAULT_STORAGE_LIMITS: StorageLimits = {
   segmentBytes: 8 * 1024 * 1024,
   nextAtShare: 1 / 16,
   batchBytes: 1024 * 1024,
-  synchronousBytes: 64 * 1024,
+  synchronousBytes: 0,
   synchronousMs: 2,
   pieceBytes: 64 * 1024,
   pauseMs: 2,
   installPieceBytes: 256 * 1024,
+};
+
+/** For operators who prefer the lowest latency to surviving a stall of the disk. */
+export const BLOCKING_STORAGE_LIMITS: StorageLimits = {
+  ...DEFAULT_STORAGE_LIMITS,
+  synchronousBytes: 64 * 1024,
 };
 
 export interface StorageOptions {
