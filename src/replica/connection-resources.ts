@@ -14,6 +14,8 @@ export interface ConnectionResource {
   resumed?(): void;
   /** For a watch: whether it has sent, or will send, all changes up to this revision at once. */
   isUpTo?(revision: number): boolean;
+  /** The revision up to which a stream got all its changes, given that of live streams. */
+  deliveredRevision?(liveRevision: number): number;
 }
 
 export class ConnectionResources {

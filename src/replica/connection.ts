@@ -236,14 +236,18 @@ export class ClientConnection implements Connection, Listener {
     for (const resource of this.#resources.all()) resource.resumed?.();
   }
 
-  watchProgress(done: (revision: number | null) => void): void {
+  watchProgress(done: (revision: number | null, delivered: number) => void): void {
     const { machine, watches, parts } = this.#core;
     // Events produced so far are in the outbox already, and are sent before this.
-    const isTold = this.#resources.all().every(one => one.isUpTo?.(machine.revision) ?? true);
+    const resources = this.#resources.all();
+    const isTold = resources.every(one => one.isUpTo?.(machine.revision) ?? true);
     const revision = isTold ? watches.sentRevision : null;
+    let delivered = watches.sentRevision;
+    for (const one of resources)
+      delivered = Math.min(delivered, one.deliveredRevision?.(watches.sentRevision) ?? delivered);
     parts.outbox.post({
       deliver: () => {
-        if (!this.closed) done(revision);
+        if (!this.closed) done(revision, delivered);
       },
     });
   }

@@ -51,6 +51,10 @@ export const REPLICA_LIMITS = {
    * Live changes sent in one event-loop iteration, after which the next streams wait their turn.
    */
   watchTurnEvents: 40_000,
+  /** The same in bytes as the history counts them. Lagging streams have an equal allowance. */
+  watchTurnBytes: 4 * 1024 * 1024,
+  /** Unsent changes of all live streams together, beyond which streams fall behind. */
+  watchPendingBytes: 32 * 1024 * 1024,
   /** After this long without a change a watch reports the present revision. */
   watchProgressMs: 15_000,
 

@@ -63,6 +63,8 @@ export class FakeCoordinator implements Coordinator {
   state: CoordinatorStatus["state"] = "ready";
   /** The answer to `watchProgress`. */
   progress: number | null = null;
+  /** The revision that watches have reached while `progress` is null. */
+  delivered = 0;
   copy: (isLocal: boolean) => StateCopy | Failure = () => ({
     code: "UNAVAILABLE",
     message: "there is no state",
@@ -111,7 +113,8 @@ export class FakeCoordinator implements Coordinator {
       resumeStreams: () => {
         fake.held = false;
       },
-      watchProgress: done => void setImmediate(() => done(this.progress)),
+      watchProgress: done =>
+        void setImmediate(() => done(this.progress, this.progress ?? this.delivered)),
       close: abandon => {
         fake.closed ??= abandon ? "abandoned" : "kept";
       },

@@ -124,3 +124,12 @@ test("a DELETE may have a body, which etcd does not read either", async () => {
     { action: "delete", node: { key: "/a" } },
   ]);
 });
+
+test("a wait responds while its watches still lag, without collecting the history", async () => {
+  node.coordinator.scripts["watch.start"] = call => call.succeed({ revision: 90 });
+  node.coordinator.progress = null;
+  node.coordinator.delivered = 12;
+  const { body, watches } = await wait("/d?wait=true&recursive=true&waitIndex=10");
+  push(watches[1], put("/d/a", 11));
+  expect(JSON.parse(await body)).toMatchObject({ node: { key: "/d/a", modifiedIndex: 11 } });
+});

@@ -140,6 +140,8 @@ export function nodeLimitsOf(drawn: Drawn): NodeLimits {
       watchSliceEvents,
       // Equally small, so that live events wait for later iterations, too.
       watchTurnEvents: watchSliceEvents,
+      // With the small slices, live streams also fall behind in the middle of a revision.
+      watchPendingBytes: 200 * watchSliceEvents,
       watchProgressMs,
     },
   };

@@ -61,6 +61,29 @@ function eventOf(
 
 const pathOf = ({ key }: WatchedChange): string => directoryOf(key) ?? key;
 
+/** The keys of those directories that are not inside another one, sorted. */
+function outermostDirectories(changes: readonly WatchedChange[]): readonly string[] {
+  const keys = changes.map(({ key }) => key).filter(key => directoryOf(key) !== null);
+  const outermost: string[] = [];
+  for (const key of keys.sort()) {
+    const last = outermost.at(-1);
+    if (last === undefined || !key.startsWith(last)) outermost.push(key);
+  }
+  return outermost;
+}
+
+/** The directories are sorted and disjoint, so only the last one before the key can contain it. */
+function isBelowAny(directories: readonly string[], key: string): boolean {
+  let [low, high] = [0, directories.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((directories[middle] ?? key) < key) low = middle + 1;
+    else high = middle;
+  }
+  const before = directories[low - 1];
+  return before !== undefined && key.startsWith(before);
+}
+
 /**
  * The events of one revision. For a deleted directory there is one event, and none for the keys
  * below it. If a directory replaced a file, the file is its `prevNode`.
@@ -70,14 +93,15 @@ export function eventsOf(
   { path, showsHidden, expirationOf }: EventOptions,
 ): readonly V2Event[] {
   const deletes = changes.filter(({ kind }) => kind === "delete");
-  const gone = deletes.filter(({ key }) => directoryOf(key) !== null);
+  const gone = outermostDirectories(deletes);
+  const formers = new Map(deletes.map(({ key, prev }) => [key, prev]));
   const written = new Set(changes.filter(({ kind }) => kind === "put").map(pathOf));
   const isTold = (change: WatchedChange): boolean =>
     (showsHidden || !isHiddenBelow(path, pathOf(change))) &&
-    !gone.some(({ key }) => change.key !== key && change.key.startsWith(key)) &&
+    !isBelowAny(gone, change.key) &&
     !(change.kind === "delete" && written.has(pathOf(change)));
   const withFormer = (change: WatchedChange): WatchedChange => {
-    const former = deletes.find(({ key }) => change.kind === "put" && key === pathOf(change))?.prev;
+    const former = change.kind === "put" ? formers.get(pathOf(change)) : undefined;
     return former === undefined ? change : { ...change, prev: former };
   };
   const events = changes

@@ -35,7 +35,7 @@ export class KeyWait {
   readonly #connection: Connection;
   readonly #backlog: Backlog;
   /** Changes not sent yet, by revision. */
-  readonly #changes = new Map<number, WatchedChange[]>();
+  readonly #changes = new Map<number, readonly WatchedChange[]>();
   /** The revision at which the wait began; null before that. */
   #beganAt: number | null = null;
   #isOver = false;
@@ -146,22 +146,24 @@ export class KeyWait {
       else this.#failed(event.error);
     } else if (event.event === "watch" && event.changes.length > 0) {
       const { revision, changes } = event;
-      const known = this.#changes.get(revision);
-      if (known === undefined) this.#changes.set(revision, [...changes]);
-      else known.push(...changes);
+      this.#changes.set(revision, this.#changes.get(revision)?.concat(changes) ?? changes);
       this.#look();
     }
   }
 
-  /** Sends the changes up to the revision that all watches have reached. */
+  /**
+   * Sends the changes up to the revision that all watches have reached, even while they lag.
+   * Otherwise each wait would collect its own copy of the history.
+   */
   #look(): void {
     const isBusy = this.#beganAt === null || this.#isLooking || this.#isOver;
     if (isBusy || this.#changes.size === 0) return;
     this.#isLooking = true;
-    this.#connection.watchProgress(revision => {
+    this.#connection.watchProgress((_, delivered) => {
       this.#isLooking = false;
       if (this.#isOver || this.#backlog.held) return;
-      if (revision !== null) this.#askTimes(revision);
+      this.#cancelLook();
+      if ([...this.#changes.keys()].some(one => one <= delivered)) this.#askTimes(delivered);
       else this.#cancelLook = this.#context.clock.after(LOOK_AGAIN_MS, () => this.#look());
     });
   }
@@ -188,13 +190,14 @@ export class KeyWait {
       const changes = this.#changes.get(revision) ?? [];
       this.#changes.delete(revision);
       const showsHidden = revision <= (this.#beganAt ?? 0);
-      for (const event of eventsOf(changes, { path, showsHidden, expirationOf })) {
-        this.#write(`${JSON.stringify(event)}\n`);
-        if (stream) continue;
-        this.#reply.raw.end();
-        this.close();
-        return;
-      }
+      const events = eventsOf(changes, { path, showsHidden, expirationOf });
+      if (events.length === 0) continue;
+      const sent = stream ? events : events.slice(0, 1);
+      this.#write(sent.map(event => `${JSON.stringify(event)}\n`).join(""));
+      if (stream) continue;
+      this.#reply.raw.end();
+      this.close();
+      return;
     }
     this.#look();
   }

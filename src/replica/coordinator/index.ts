@@ -135,9 +135,10 @@ export interface Connection {
   resumeStreams(): void;
   /**
    * The revision up to which all watches of this connection have delivered their events, in order
-   * with these; null while one of them is behind, or begins later.
+   * with these; null while one of them is behind, or begins later. `delivered` is the revision
+   * that the slowest watch has reached, even if it is behind.
    */
-  watchProgress(done: (revision: number | null) => void): void;
+  watchProgress(done: (revision: number | null, delivered: number) => void): void;
   /**
    * Closes the connection. No callback follows.
    *

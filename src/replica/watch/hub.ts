@@ -1,9 +1,9 @@
 /**
  * Feeds watch streams: live ones from the changes that are applied, lagging ones from the history,
  * in slices of limited size, one per stream and event-loop iteration, while the iteration's budget
- * lasts. A stream whose connection cannot take events falls behind at no cost until it can. Each
- * gets every change once and in order: it goes live only between entries, at the revision at which
- * its history ended.
+ * lasts. A stream whose connection cannot take events falls behind at no cost until it can, and so
+ * do streams beyond the limit of fan-out.ts. Each gets every change once and in order: it goes live
+ * only between entries, at the revision at which its history ended.
  */
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import { Ring } from "../../base/ring.js";
@@ -14,7 +14,7 @@ import type { ReplicaLimits } from "../limits.js";
 import { boundsOf } from "../operations/spans.js";
 import { failureOf } from "../refusals.js";
 import type { NodeTime } from "../time.js";
-import { InterestIndex } from "./index-of-interests.js";
+import { FanOut } from "./fan-out.js";
 import type { WatchStream } from "./watch-stream.js";
 
 const SLICES_PER_TURN = 16;
@@ -44,13 +44,17 @@ export interface WatchContext {
 export class WatchHub {
   readonly #core: WatchContext;
   readonly #wake: () => void;
-  #index = new InterestIndex<WatchStream>();
+  readonly #live: FanOut;
   readonly #streams = new Map<number, WatchStream>();
   readonly #progress = new DeadlineHeap<number>();
   readonly #behind = new Ring<WatchStream>();
   /** They have ended, and are still in the indexes. */
   readonly #ended = new Ring<WatchStream>();
-  #touched: WatchStream[] = [];
+  /**
+   * The size of the changes sent to lagging streams, less the allowance of each iteration. A
+   * revision is sent whole however large it is; the following iterations then serve other clients.
+   */
+  #catchUpBytes = 0;
   #stopped: Failure | null = null;
   #next = 1;
   /** The state's revision when live streams were last fed. */
@@ -60,6 +64,10 @@ export class WatchHub {
   constructor(core: WatchContext, wake: () => void) {
     this.#core = core;
     this.#wake = wake;
+    this.#live = new FanOut(core.parts.limits.watchPendingBytes, stream => {
+      this.#rewind(stream);
+      this.#enqueue(stream);
+    });
   }
 
   get size(): number {
@@ -102,7 +110,7 @@ export class WatchHub {
     if (stream.ended) return;
     stream.ended = true;
     stream.cursor = null;
-    stream.pending = [];
+    this.#live.take(stream);
     stream.connection.watches--;
     stream.connection.leave(stream);
     this.#ended.push(stream);
@@ -116,86 +124,80 @@ export class WatchHub {
       this.#streams.delete(stream.number);
       this.#progress.delete(stream.number);
       this.#core.parts.rechecks.delete(stream);
-      if (stream.live) this.#index.remove(stream);
+      this.#live.remove(stream);
     }
     if (this.#ended.length > 0) this.#wake();
   }
 
   /** A change was applied. */
   wrote(change: Change): void {
-    this.#index.each(change.key, stream => {
-      if (stream.ended || change.revision < stream.nextRevision) return;
-      if (stream.pending.length === 0) this.#touched.push(stream);
-      stream.pending.push(change);
-    });
+    if (this.#streams.size > 0) this.#live.wrote(change);
   }
 
   /** A request was granted without a change of its key: it had waited for another lock. */
   granted(key: string): void {
-    this.#index.each(key, stream => {
-      if (stream.ended || !stream.followsGrants || stream.hasGrant) return;
-      stream.hasGrant = true;
-      if (stream.pending.length === 0) this.#touched.push(stream);
-    });
+    this.#live.granted(key);
   }
 
   /** All entries of this event-loop iteration were applied: sends the changes to live streams. */
   flush(): void {
     this.#revision = this.#core.machine.revision;
-    if (this.#touched.length > 0) this.#sendTouched();
+    this.#live.turnEnded();
+    if (this.#live.hasTouched) this.#sendTouched();
   }
 
-  /**
-   * One delete may change 100,000 keys, and hundreds of streams may watch each of them. Sending all
-   * events at once could exhaust the memory, so those beyond a limit are sent in later iterations.
-   */
+  /** Every stream encodes its own events, so streams beyond a limit wait for a later iteration. */
   #sendTouched(): void {
-    const { watchTurnEvents } = this.#core.parts.limits;
-    const touched = this.#touched;
+    const { watchTurnEvents, watchTurnBytes } = this.#core.parts.limits;
     let events = 0;
-    let at = 0;
-    for (; at < touched.length && events < watchTurnEvents; at++) {
-      const stream = touched[at];
-      if (stream === undefined || stream.ended) continue;
+    let bytes = 0;
+    while (events < watchTurnEvents && bytes < watchTurnBytes) {
+      const stream = this.#live.nextTouched();
+      if (stream === undefined) return;
+      if (stream.ended || !stream.live) continue;
       events += stream.pending.length;
+      bytes += stream.pendingBytes;
       this.#sendLive(stream);
     }
-    this.#touched = touched.slice(at);
-    if (this.#touched.length > 0) this.#wake();
+    if (this.#live.hasTouched) this.#wake();
   }
 
   /** At the end of an event-loop iteration: one slice each for some of the lagging streams. */
   catchUp(): void {
-    if (this.#touched.length > 0) this.#sendTouched();
+    if (this.#live.hasTouched) this.#sendTouched();
     this.#removeEnded();
+    const { watchTurnBytes } = this.#core.parts.limits;
+    this.#catchUpBytes = Math.max(0, this.#catchUpBytes - watchTurnBytes);
     const slices = Math.min(SLICES_PER_TURN, this.#behind.length);
     let looks = 0;
     for (let i = 0; i < slices && looks < LOOKS_PER_TURN; i++) {
-      const stream = this.#behind.shift();
+      const stream = this.#catchUpBytes < watchTurnBytes ? this.#behind.shift() : undefined;
       if (stream === undefined) break;
       stream.queued = false;
-      if (!stream.ended && !stream.live) looks += this.#slice(stream);
+      if (!stream.ended && !stream.live) looks += this.#serveLagging(stream);
     }
     if (this.#behind.length > 0) this.#wake();
   }
 
   /** The state was replaced by a newer one: all streams are behind. */
   restored(): void {
-    this.#touched = [];
-    this.#index = new InterestIndex();
+    this.#live.clear();
     for (const stream of this.#streams.values()) {
-      const [unsent] = stream.pending;
-      stream.pending = [];
-      stream.hasGrant = false;
-      stream.cursor = null;
-      if (!stream.live) continue;
+      if (stream.live && !stream.ended) {
+        this.#rewind(stream);
+        this.#enqueue(stream);
+      }
+      this.#live.take(stream);
       stream.live = false;
-      if (stream.ended) continue;
-      const next = unsent?.revision ?? this.#revision + 1;
-      stream.nextRevision = Math.max(stream.nextRevision, next);
-      this.#enqueue(stream);
+      stream.cursor = null;
     }
     this.#revision = this.#core.machine.revision;
+  }
+
+  /** Makes `nextRevision` exact for a stream that stops being live. */
+  #rewind(stream: WatchStream): void {
+    const next = stream.pending[0]?.revision ?? this.#revision + 1;
+    stream.nextRevision = Math.max(stream.nextRevision, next);
   }
 
   resume(stream: WatchStream): void {
@@ -232,18 +234,14 @@ export class WatchHub {
 
   #sendLive(stream: WatchStream): void {
     if (this.#isRefused(stream)) return;
-    const changes = stream.pending;
-    const [first] = changes;
-    if (first === undefined && !stream.hasGrant) return;
-    stream.pending = [];
-    stream.hasGrant = false;
+    if (stream.pending.length === 0 && !stream.hasGrant) return;
     if (stream.connection.paused) {
-      this.#index.remove(stream);
-      stream.live = false;
-      stream.nextRevision = first?.revision ?? this.#revision + 1;
+      this.#rewind(stream);
+      this.#live.take(stream);
+      this.#live.remove(stream);
       return;
     }
-    this.#send(stream, changes);
+    this.#send(stream, this.#live.take(stream));
     stream.caughtUp(this.#revision);
   }
 
@@ -257,9 +255,39 @@ export class WatchHub {
   }
 
   /** Returns how many changes it examined. */
-  #slice(stream: WatchStream): number {
-    if (stream.connection.paused) return 0; // `resume` brings it back
+  #serveLagging(stream: WatchStream): number {
+    if (stream.connection.paused) {
+      // A client that does not read must not keep changes in memory. `resume` brings it back.
+      this.#live.take(stream);
+      return 0;
+    }
     if (this.#isRefused(stream)) return 0;
+    return this.#sendShared(stream) + this.#slice(stream);
+  }
+
+  /** Sends what the stream was to get when it fell behind. Returns how many changes it examined. */
+  #sendShared(stream: WatchStream): number {
+    const shared = stream.sharedRevision;
+    if (shared === null) return 0;
+    const changes = this.#live.take(stream);
+    const revision = shared[0]?.revision ?? 0;
+    if (revision >= stream.nextRevision) {
+      const { from, to } = boundsOf(stream.interest);
+      for (const change of shared)
+        if (change.key >= from && (to === null || change.key < to)) changes.push(change);
+    }
+    this.#sendLagging(stream, changes);
+    stream.nextRevision = Math.max(stream.nextRevision, revision + 1);
+    return shared.length + changes.length;
+  }
+
+  #sendLagging(stream: WatchStream, changes: readonly Change[]): void {
+    for (const change of changes) this.#catchUpBytes += change.bytes;
+    this.#send(stream, changes);
+  }
+
+  /** Sends a slice of the history. Returns how many changes it examined. */
+  #slice(stream: WatchStream): number {
     const cursor = stream.cursor ?? this.#open(stream);
     if ("kind" in cursor) {
       stream.end(failureOf(cursor, this.#core.clusterNowMs()));
@@ -281,8 +309,9 @@ export class WatchHub {
         return cursor.looks - first;
       }
       events += changes.length + 1;
-      for (const change of changes) bytes += change.record?.value.length ?? 0;
-      this.#send(stream, changes);
+      for (const { record, prev } of changes)
+        bytes += (record?.value.length ?? 0) + (prev?.value.length ?? 0);
+      this.#sendLagging(stream, changes);
     }
     if (cursor.caughtUp) this.#goLive(stream);
     else this.#enqueue(stream);
@@ -302,8 +331,7 @@ export class WatchHub {
     const { revision } = this.#core.machine;
     stream.cursor = null;
     stream.nextRevision = Math.max(stream.nextRevision, revision + 1);
-    stream.live = true;
-    this.#index.add(stream);
+    this.#live.add(stream);
     stream.caughtUp(revision);
   }
 

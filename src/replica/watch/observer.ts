@@ -125,8 +125,9 @@ class Observer extends WatchStream {
     turns.push({ revision: truth.grant.revision, order: 1, leader });
   }
 
+  /** Changes of waiting candidates are dropped at once, since a lagging observer keeps the rest. */
   #concerns({ record, prev }: Change): boolean {
-    return (record?.request ?? prev?.request)?.name === this.#name;
+    return (leading(record) ?? leading(prev))?.request.name === this.#name;
   }
 
   #leader(record: KvRecord, request: LockRequest): Leader {

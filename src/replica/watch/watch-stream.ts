@@ -42,8 +42,13 @@ export abstract class WatchStream implements ConnectionResource, Rechecked {
   /** It is behind, and queued for its next slice of the history. */
   queued = false;
   cursor: HistoryCursor | null = null;
-  /** Live changes of this event-loop iteration. */
+  /** Live changes that were not sent yet, and their size. Only fan-out.ts changes them. */
   pending: Change[] = [];
+  pendingBytes = 0;
+  /**
+   * All changes of the revision in which it fell behind, matching or not. They follow `pending`.
+   */
+  sharedRevision: readonly Change[] | null = null;
   sentAtMs = 0;
   /** Whether it must be notified of grants that come without a change of a key. */
   followsGrants = false;
@@ -97,6 +102,11 @@ export abstract class WatchStream implements ConnectionResource, Rechecked {
 
   isUpTo(revision: number): boolean {
     return this.live && this.pending.length === 0 && this.nextRevision <= revision + 1;
+  }
+
+  deliveredRevision(liveRevision: number): number {
+    if (!this.live) return (this.cursor?.position ?? this.nextRevision) - 1;
+    return (this.pending[0]?.revision ?? liveRevision + 1) - 1;
   }
 
   connectionClosed(): void {

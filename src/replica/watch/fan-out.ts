@@ -1,0 +1,148 @@
+/**
+ * Distributes applied changes to the live streams that watch them. This runs while a log entry is
+ * applied, and one delete may change 100,000 keys that thousands of streams watch. So the pending
+ * changes of all streams have a common limit. Beyond it a stream leaves the index and falls behind,
+ * which bounds the work of an iteration by that limit plus a few steps for each stream and change.
+ *
+ * A stream that falls behind keeps a reference to the revision being applied, which all such
+ * streams share. It cannot rely on the history for that revision: the next write removes a revision
+ * that is larger than the history window.
+ */
+import { Ring } from "../../base/ring.js";
+import type { Change } from "../../state/index.js";
+import { InterestIndex } from "./index-of-interests.js";
+import type { WatchStream } from "./watch-stream.js";
+
+/**
+ * A stream with fewer pending bytes stays live even beyond the limit. Otherwise each watch of a
+ * single key would have to search a large revision for its one change.
+ */
+const SMALL_BACKLOG_BYTES = 2 * 1024;
+/** The cost of visiting a stream that does not take a change: about that of a small change. */
+const VISIT_BYTES = 128;
+
+export class FanOut {
+  readonly #maxBytes: number;
+  readonly #smallBytes: number;
+  readonly #fellBehind: (stream: WatchStream) => void;
+  #index = new InterestIndex<WatchStream>();
+  /** Streams with something to send, longest waiting first. */
+  readonly #touched = new Ring<WatchStream>();
+  /** Streams to remove from the index, which must not change while it is searched. */
+  readonly #leaving: WatchStream[] = [];
+  /** The changes so far of the newest revision of this iteration. */
+  #newest: Change[] = [];
+  #pendingBytes = 0;
+  #visitedBytes = 0;
+  /** Stays set for the rest of the iteration, although streams that leave free their share. */
+  #isFull = false;
+
+  constructor(maxBytes: number, fellBehind: (stream: WatchStream) => void) {
+    this.#maxBytes = maxBytes;
+    this.#smallBytes = Math.min(SMALL_BACKLOG_BYTES, maxBytes);
+    this.#fellBehind = fellBehind;
+  }
+
+  get hasTouched(): boolean {
+    return this.#touched.length > 0;
+  }
+
+  /** The next stream that may have something to send. It may have ended or fallen behind since. */
+  nextTouched(): WatchStream | undefined {
+    return this.#touched.shift();
+  }
+
+  add(stream: WatchStream): void {
+    stream.live = true;
+    this.#index.add(stream);
+  }
+
+  remove(stream: WatchStream): void {
+    if (stream.live) this.#index.remove(stream);
+    stream.live = false;
+  }
+
+  wrote(change: Change): void {
+    const [first] = this.#newest;
+    if (first === undefined || first.revision === change.revision) this.#newest.push(change);
+    else this.#newest = [change];
+    this.#index.each(change.key, stream => {
+      if (stream.ended || change.revision < stream.nextRevision) this.#visited(stream);
+      else if (this.#isFull && stream.pendingBytes >= this.#smallBytes) this.#leaving.push(stream);
+      else this.#append(stream, change);
+    });
+    if (this.#leaving.length > 0) this.#dropLeaving();
+  }
+
+  granted(key: string): void {
+    this.#index.each(key, stream => {
+      if (stream.ended || !stream.followsGrants || stream.hasGrant) {
+        this.#visited(stream);
+        return;
+      }
+      stream.hasGrant = true;
+      if (stream.pending.length === 0) this.#touched.push(stream);
+    });
+    if (this.#leaving.length > 0) this.#dropLeaving();
+  }
+
+  /** All entries of this event-loop iteration were applied. */
+  turnEnded(): void {
+    if (this.#newest.length > 0) this.#newest = [];
+    this.#visitedBytes = 0;
+    this.#isFull = false;
+  }
+
+  /** Returns the stream's pending changes, and forgets all that the stream was still to get. */
+  take(stream: WatchStream): Change[] {
+    const changes = stream.pending;
+    this.#pendingBytes -= stream.pendingBytes;
+    stream.pending = [];
+    stream.pendingBytes = 0;
+    stream.sharedRevision = null;
+    stream.hasGrant = false;
+    return changes;
+  }
+
+  /** Empties the index. The caller marks the streams as behind. */
+  clear(): void {
+    this.#index = new InterestIndex();
+    this.#touched.clear();
+    this.turnEnded();
+  }
+
+  #append(stream: WatchStream, change: Change): void {
+    if (stream.pending.length === 0) this.#touched.push(stream);
+    stream.pending.push(change);
+    stream.pendingBytes += change.bytes;
+    this.#pendingBytes += change.bytes;
+    if (this.#pendingBytes > this.#maxBytes) this.#isFull = true;
+  }
+
+  #visited(stream: WatchStream): void {
+    this.#visitedBytes += VISIT_BYTES;
+    if (this.#visitedBytes > this.#maxBytes) this.#leaving.push(stream);
+  }
+
+  #dropLeaving(): void {
+    for (const stream of this.#leaving) {
+      this.remove(stream);
+      if (stream.ended) continue;
+      this.#fellBehind(stream);
+      this.#shareNewest(stream);
+    }
+    this.#leaving.length = 0;
+  }
+
+  /** Replaces the stream's own part of the newest revision with a reference to the whole. */
+  #shareNewest(stream: WatchStream): void {
+    const { pending } = stream;
+    const revision = this.#newest[0]?.revision;
+    let bytes = 0;
+    while (pending.length > 0 && pending.at(-1)?.revision === revision)
+      bytes += pending.pop()?.bytes ?? 0;
+    stream.pendingBytes -= bytes;
+    this.#pendingBytes -= bytes;
+    stream.sharedRevision = this.#newest;
+  }
+}
