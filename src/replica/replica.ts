@@ -55,7 +55,9 @@ const EARLIEST_TICK = 0.8;
 const TICKS_OF_SILENCE = 10;
 /** How often, in ticks, the log is asked whether a snapshot is due. */
 const SNAPSHOT_TICKS = 10;
-/** Of how many users and tokens with open streams and waits the session is looked at in one tick. */
+/**
+ * Of how many users and tokens with open streams and waits the session is looked at in one tick.
+ */
 const USERS_PER_TICK = 100;
 
 class Running implements Replica, Coordinator, LogHost {
@@ -294,7 +296,6 @@ class Running implements Replica, Coordinator, LogHost {
     // A batch that waited for these commits is appended before their callers are answered.
     this.#batcher.flushHeld();
     this.#core.watches.flush();
-    this.#leader.keepAlives.applied();
     this.#parts.outbox.flush();
   }
 
@@ -354,7 +355,9 @@ class Running implements Replica, Coordinator, LogHost {
     ]);
   }
 
-  /** Ticks where the log does not: its own ticks end an iteration, and {@link turnEnded} follows. */
+  /**
+   * Ticks where the log does not: its own ticks end an iteration, and {@link turnEnded} follows.
+   */
   #tickLater(delayMs: number): void {
     this.#clock.after(delayMs, () => {
       if (this.#failed) return;

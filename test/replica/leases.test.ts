@@ -394,12 +394,35 @@ describe("lease timers", () => {
     s.logs.autoCommit = false;
     s.loop.advance(TTL / 2 + 100);
     const call = client.call("lease.keepalive", { leases: [late, inTime] });
+    s.loop.advance(10);
+    expect(call.outcome).not.toBeNull();
+    expect(s.result(call)).toEqual({
+      leases: [{ lease: late }, { lease: inTime, ttlMs: TTL, remainingMs: TTL }],
+    });
     s.loop.advance(TTL - 100);
-    expect(call.outcome).toBeNull();
     s.logs.autoCommit = true;
     s.logs.commit();
-    expect(s.result(call)).toMatchObject({ leases: [{ ended: {} }, { remainingMs: TTL }] });
+    s.loop.advance(10);
     expect(client.of("leaseEnded").map(({ lease }) => lease)).toEqual([late]);
+  });
+
+  it.each([1, 2])("keep-alives at node %i do not wait for another client's expiry", node => {
+    const s = new Cluster(3);
+    const [stranger, holder] = [s.client(node), s.client(node)];
+    const late = granted(s, stranger);
+    const { lease } = s.result(holder.call("lease.grant", { ttlMs: 60_000 }));
+    s.logs.autoCommit = false;
+    s.loop.advance(TTL + 100);
+    const undecided = stranger.call("lease.keepalive", { lease: late });
+    for (let n = 0; n < 30; n++) {
+      const healthy = holder.call("lease.keepalive", { lease });
+      s.loop.advance(10);
+      expect(healthy.outcome).not.toBeNull();
+      expect(s.result(healthy)).toMatchObject({ remainingMs: 60_000 });
+    }
+    expect(undecided.outcome).toBeNull();
+    s.logs.commit();
+    expect(s.code(undecided)).toBe("LEASE_ENDED");
   });
 
   it("a lease whose keep-alive arrived in time does not expire during the round", () => {

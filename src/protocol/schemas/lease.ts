@@ -35,7 +35,10 @@ const OneKeptAlive = record({
   remainingMs: RemainingMs,
   stamp: Type.Optional(Stamp),
 });
-/** One of several leases: `ended` instead of the times if it has ended. */
+/**
+ * One of several leases: `ended` instead of the times if it has ended. With neither, the lease was
+ * not renewed, because its expiry is in progress.
+ */
 const OneOfMany = record({
   lease: Lease,
   ttlMs: Type.Optional(LeaseTtlMs),

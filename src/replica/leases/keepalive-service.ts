@@ -1,16 +1,19 @@
 /**
  * The leader's side of keep-alives. All that arrive in one event-loop iteration, at this node or
  * forwarded by others, wait for one heartbeat round that begins afterwards. Only if that confirms
- * the leadership in the present term are the leases extended and the keep-alives answered. If the
- * expiry of a lease was proposed, its keep-alive waits for the outcome. A round that the log never
- * answers delays no expiry for long.
+ * the leadership in the present term are the leases extended and the keep-alives answered. A round
+ * that the log never answers delays no expiry for long.
+ *
+ * A lease whose expiry is proposed is never extended. It is reported as expired at once, so that
+ * the other leases of the request do not wait for the log. That reply is provisional: the node that
+ * asked verifies every end against its own state (lease-rpc.ts), as nodes of 0.3.0 do too.
  */
 import type { ReplicatedLog } from "../../log/port/index.js";
 import type { EndReason } from "../../state/index.js";
 import type { FlushScheduler } from "../flush-scheduler.js";
 import type { ReplicaLimits } from "../limits.js";
 import type { Heard, LeaseClock } from "./lease-clock.js";
-import type { LeaseReplies } from "./methods.js";
+import type { LeaseReplies, LeaseReply } from "./methods.js";
 
 type Done = (replies: LeaseReplies) => void;
 
@@ -37,8 +40,6 @@ export class KeepAliveService {
   #arrived: Round[] = [];
   /** Requested from the log, in order. A confirmation that is not in this set is over. */
   readonly #underWay = new Set<Confirmation>();
-  /** Confirmed, but with a lease whose expiry is proposed and undecided. */
-  #parked: Round[] = [];
   confirmations = 0;
   extended = 0;
 
@@ -105,39 +106,21 @@ export class KeepAliveService {
     if (isConfirmed) for (const round of confirmation.rounds) this.#answer(round);
   }
 
-  /** Expiries may have been decided: checks the keep-alives that wait for them again. */
-  applied(): void {
-    if (this.#parked.length === 0) return;
-    const parked = this.#parked;
-    this.#parked = [];
-    // The confirmation is old by now, so the leadership must be confirmed again.
-    for (const round of parked) {
-      if (this.#waits(round)) this.#parked.push(round);
-      else this.keepAlive(round.leases, round.done);
-    }
-  }
-
   /** Leadership is lost: this node cannot know what happens to the leases. */
   end(): void {
-    const rounds = this.#parked.concat(this.#arrived);
-    this.#parked = [];
+    const rounds = this.#arrived;
     this.#arrived = [];
     for (const round of rounds) round.done(null);
     for (const confirmation of this.#underWay) this.#confirmed(confirmation, false);
   }
 
-  #waits(round: Round): boolean {
-    return round.leases.some(lease => this.#clock.isExpiring(lease));
+  #answer(round: Round): void {
+    this.extended += round.leases.length;
+    round.done(round.leases.map(lease => this.#extend(lease)));
   }
 
-  #answer(round: Round): void {
-    if (this.#waits(round)) {
-      this.#parked.push(round);
-      // The other leases of the round are confirmed and need not wait for this one.
-      for (const lease of round.leases) this.#clock.extend(lease);
-      return;
-    }
-    this.extended += round.leases.length;
-    round.done(round.leases.map(lease => this.#clock.extend(lease) ?? this.#endOf(lease)));
+  #extend(lease: string): LeaseReply {
+    if (this.#clock.isExpiring(lease)) return "expired";
+    return this.#clock.extend(lease) ?? this.#endOf(lease);
   }
 }

@@ -26,9 +26,16 @@ export interface LeaseRpcOptions {
   readonly local: LocalLeases;
 }
 
-/** Called once: one reply a lease, in order; null: no leader answered in time. */
+/**
+ * One reply for each lease, in order; null: no leader answered in time. A reply is undefined if the
+ * lease was not renewed and its expiry is undecided. That happens only beside a lease that was
+ * renewed: otherwise the request waits for the outcome.
+ */
+export type LeaseOutcomes = readonly (LeaseReply | undefined)[] | null;
+
 export interface LeaseWaiter {
-  replied(replies: LeaseReplies): void;
+  /** Called once. */
+  replied(replies: LeaseOutcomes): void;
 }
 
 /** A reply that reports the end of a lease, until it is verified. */
@@ -37,11 +44,15 @@ interface Unconfirmed {
   readonly replies: readonly LeaseReply[];
 }
 
+const isTime = (reply: LeaseReply | undefined): boolean => typeof reply === "number";
+
 class Group implements Timed {
   readonly leases: readonly string[];
   readonly deadlineMs: number;
   /** null: it was answered. */
   waiter: LeaseWaiter | null;
+  /** It is not sent again before this time. Other groups do not wait for it. */
+  retryAtMs = 0;
 
   constructor(leases: readonly string[], waiter: LeaseWaiter, deadlineMs: number) {
     this.leases = leases;
@@ -99,8 +110,8 @@ export class LeaseRpc {
     this.#tellDue(nowMs);
     if (this.#waiting.length === 0 || nowMs < this.#retryAtMs) return;
     if (!this.#rpc.hasServingLeader) return;
-    const groups = this.#waiting;
-    this.#waiting = [];
+    const groups = this.#waiting.filter(group => group.retryAtMs <= nowMs);
+    this.#waiting = this.#waiting.filter(group => group.retryAtMs > nowMs);
     for (let from = 0; from < groups.length; ) {
       const to = this.#batchEnd(groups, from);
       this.#send(groups.slice(from, to));
@@ -150,7 +161,8 @@ export class LeaseRpc {
 
   #answered(groups: readonly Group[], leases: number, replies: LeaseReplies): void {
     if (replies === null || replies.length !== leases) {
-      this.#askAgain(groups);
+      this.#retryAtMs = this.#time.nowMs() + this.#limits.askRetryMs;
+      for (const group of groups) if (!group.answered) this.#waiting.push(group);
       return;
     }
     const unconfirmed: Unconfirmed[] = [];
@@ -158,37 +170,54 @@ export class LeaseRpc {
     for (const group of groups) {
       const own = replies.slice(from, from + group.leases.length);
       from += group.leases.length;
-      if (own.every(reply => typeof reply === "number")) this.#reply(group, own);
+      const outcomes = own.every(isTime) ? own : this.#besideUndecided(group, own);
+      if (outcomes !== null) this.#reply(group, outcomes);
       else unconfirmed.push({ group, replies: own });
     }
     if (unconfirmed.length > 0) this.#verify(unconfirmed);
   }
 
   /**
+   * The outcomes of a group in which some leases were renewed and the expiry of all others is still
+   * in the log, as far as this node knows. Returns null for any other group.
+   */
+  #besideUndecided(group: Group, replies: readonly LeaseReply[]): LeaseOutcomes {
+    const outcomes = this.#withUndecided(group, replies);
+    const hasEnd = outcomes.some(outcome => typeof outcome === "string");
+    return !hasEnd && outcomes.some(isTime) ? outcomes : null;
+  }
+
+  #withUndecided(group: Group, replies: readonly LeaseReply[]): (LeaseReply | undefined)[] {
+    return group.leases.map((lease, at) =>
+      replies[at] === "expired" && this.#local.lives(lease) ? undefined : replies[at],
+    );
+  }
+
+  /**
    * A busy leader applies entries later than others do. It may not know a lease yet that was
-   * granted a moment ago and that the client has already. So an end is reported only if this node,
+   * granted a moment ago and that the client has already. It also reports an expiry that is only
+   * proposed. So an end is reported only if this node,
    * having applied everything that is committed by now, does not have the lease either.
    */
   #verify(unconfirmed: readonly Unconfirmed[]): void {
     this.#local.barrier(confirmed => {
-      const wrong: Group[] = [];
       for (const { group, replies } of unconfirmed) {
+        const outcomes = replies.some(isTime) ? this.#withUndecided(group, replies) : replies;
         const isWrong = group.leases.some(
-          (lease, at) => typeof replies[at] !== "number" && this.#local.lives(lease),
+          (lease, at) => typeof outcomes[at] === "string" && this.#local.lives(lease),
         );
-        if (confirmed && !isWrong) this.#reply(group, replies);
-        else wrong.push(group);
+        if (confirmed && !isWrong) this.#reply(group, outcomes);
+        else this.#askAgain(group);
       }
-      if (wrong.length > 0) this.#askAgain(wrong);
     });
   }
 
-  #askAgain(groups: readonly Group[]): void {
-    this.#retryAtMs = this.#time.nowMs() + this.#limits.askRetryMs;
-    for (const group of groups) if (!group.answered) this.#waiting.push(group);
+  #askAgain(group: Group): void {
+    group.retryAtMs = this.#time.nowMs() + this.#limits.askRetryMs;
+    if (!group.answered) this.#waiting.push(group);
   }
 
-  #reply(group: Group, replies: LeaseReplies): void {
+  #reply(group: Group, replies: LeaseOutcomes): void {
     const { waiter } = group;
     if (waiter === null) return;
     group.waiter = null;

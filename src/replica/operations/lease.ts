@@ -10,7 +10,7 @@ import type { Caller, Failure } from "../coordinator/index.js";
 import { overloaded, unavailable } from "../failure.js";
 import { given } from "../given.js";
 import { identityOf } from "../identity.js";
-import type { LeaseWaiter } from "../leases/lease-rpc.js";
+import type { LeaseOutcomes, LeaseWaiter } from "../leases/lease-rpc.js";
 import type { LeaseReply } from "../leases/methods.js";
 import type { Proposer } from "../proposals/proposal.js";
 import { endReason } from "../views.js";
@@ -115,7 +115,7 @@ class KeepAlive implements LeaseWaiter {
     }
   }
 
-  replied(replies: readonly LeaseReply[] | null): void {
+  replied(replies: LeaseOutcomes): void {
     if (replies === null) {
       this.#call.fail(unavailable("the keep-alive was not confirmed", null));
       return;
@@ -144,8 +144,9 @@ class KeepAlive implements LeaseWaiter {
       });
   }
 
-  #one(place: number, reply: LeaseReply): OneOfMany {
+  #one(place: number, reply: LeaseReply | undefined): OneOfMany {
     const lease = this.#leases[place] ?? "";
+    if (reply === undefined) return { lease };
     if (typeof reply === "number") return { lease, ttlMs: reply, remainingMs: reply };
     return { lease, ended: { reason: endReason(reply) } };
   }
@@ -191,7 +192,7 @@ class Remaining implements LeaseWaiter {
     this.#use = use;
   }
 
-  replied(replies: readonly LeaseReply[] | null): void {
+  replied(replies: LeaseOutcomes): void {
     if (replies === null) this.#fail(unavailable("the leader was asked what is left", null));
     else this.#use(replies.map(reply => (typeof reply === "number" ? reply : 0)));
   }

@@ -17,8 +17,7 @@ import type { Workers } from "../diagnosis/survey.js";
 import { overloaded, unavailable } from "../failure.js";
 import { given } from "../given.js";
 import { identityOf } from "../identity.js";
-import type { LeaseWaiter } from "../leases/lease-rpc.js";
-import type { LeaseReplies } from "../leases/methods.js";
+import type { LeaseOutcomes, LeaseWaiter } from "../leases/lease-rpc.js";
 import type { Proposer } from "../proposals/proposal.js";
 import { saidBy } from "../views.js";
 import { claimItems } from "../waits/claim.js";
@@ -101,7 +100,7 @@ class Extension implements Proposer, LeaseWaiter {
     this.#call.fail(failure);
   }
 
-  replied(replies: LeaseReplies): void {
+  replied(replies: LeaseOutcomes): void {
     const ttlMs = replies?.[0];
     if (ttlMs === undefined) {
       this.#call.fail(unavailable("the lease of the claim was not renewed", null));

@@ -40,7 +40,6 @@ import type { Rechecked, Rechecks } from "../access/rechecks.js";
 import type { Failure } from "../coordinator/index.js";
 import type { LeaseRpc, LeaseWaiter } from "../leases/lease-rpc.js";
 import type { Listener } from "../leases/lease-subscriptions.js";
-import type { LeaseReply } from "../leases/methods.js";
 import type { ReplicaLimits } from "../limits.js";
 import type { Proposer } from "../proposals/proposal.js";
 import type { NodeTime } from "../time.js";
@@ -102,7 +101,7 @@ class PendingWait implements LeaseWaiter {
   }
 
   /** The leader's reply is ignored: the end of the request is reported by the log. */
-  replied(_replies: readonly LeaseReply[] | null): void {}
+  replied(): void {}
 }
 
 export class PendingWaits {
