@@ -7,8 +7,12 @@ import type { Hello } from "./messages.js";
 
 type Welcome = WelcomeMessage["welcome"];
 
-/** The welcome waits this long for the status of the leases, and then omits it. */
-const LEASES_WITHIN_MS = 1000;
+/**
+ * The welcome waits this long for the status of the leases, and then omits it. The status needs a
+ * linearizable read, which waits for the backlog of writes. The client's next keep-alive does not,
+ * and reports ended leases too, so it must not be delayed.
+ */
+const LEASES_WITHIN_MS = 50;
 
 interface ApiContext {
   readonly coordinator: Coordinator;
