@@ -245,7 +245,8 @@ describe("keep-alives", () => {
     first.isDeaf = true;
     // Half of the time that is left until the lock is uncertain.
     await cluster.advance(5000 + (11_850 - 5000) / 2);
-    expect(second.of("lease.keepalive")).toHaveLength(1);
+    // One as a candidate, and one once the connection is in use.
+    expect(second.of("lease.keepalive")).toHaveLength(2);
     expect(fate.value?.remainingMs).toBeGreaterThan(11_800);
   });
 

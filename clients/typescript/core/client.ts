@@ -117,6 +117,8 @@ class ClientImpl implements Client {
     this.#link = new Link(platform, linkOptions, {
       isNeeded: () => this.#requests.isBusy || this.#keepAlive.size > 0,
       leases: () => this.#keepAlive.ids(),
+      probe: () => this.#keepAlive.probe(),
+      nextRequestId: () => this.#requests.nextId(),
       onOpen: welcome => this.#connected(welcome),
       onMessages: messages => this.#requests.receive(messages),
       onDown: () => this.#disconnected(),

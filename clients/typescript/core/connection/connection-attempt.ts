@@ -53,6 +53,7 @@ export class ConnectionAttempt {
   #listener: WireListener | null = null;
   #cancel: Cancel | null = null;
   #isOver = false;
+  #startedAtMs = 0;
 
   constructor(platform: Platform, target: AttemptTarget, hello: HelloFields, owner: AttemptOwner) {
     this.#platform = platform;
@@ -61,7 +62,13 @@ export class ConnectionAttempt {
     this.#owner = owner;
   }
 
+  /** The time since `start`. */
+  get elapsedMs(): number {
+    return this.#platform.monotonicMs() - this.#startedAtMs;
+  }
+
   start(): void {
+    this.#startedAtMs = this.#platform.monotonicMs();
     const { withinMs } = this.target;
     this.#cancel = this.#platform.after(withinMs, () =>
       this.#failed(`no answer within ${withinMs} ms`),

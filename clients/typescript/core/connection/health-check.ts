@@ -1,6 +1,6 @@
 /**
  * Detects a dead connection. While only streams and waits are in flight, no response is due. So the
- * client sends a small request from time to time, and closes the connection if there is no
+ * client sends a small request from time to time, and replaces the connection if there is no
  * response.
  */
 

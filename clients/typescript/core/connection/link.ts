@@ -3,7 +3,8 @@
  * other, the next one also in parallel to a slow one, and the first node that sends a welcome is
  * used. Any node will do, but the leader saves a hop: if the welcome names one of the endpoints as
  * the leader's, the client connects to that before it sends anything. Only transfers frames. Dials
- * only when a request needs a connection.
+ * only when a request needs a connection. While a lease is valid, a slow connection stays in use
+ * until replacement.ts has found a better one.
  */
 import { LIMITS } from "holdfast-protocol";
 import type { HoldfastError } from "../errors.js";
@@ -12,6 +13,7 @@ import { decodeFrame, FrameError } from "../protocol/codec.js";
 import { MessageError } from "../protocol/parse.js";
 import { leaderAmong } from "./connect-arguments.js";
 import { type AttemptOwner, ConnectionAttempt, type Welcome } from "./connection-attempt.js";
+import { type Probe, Replacement } from "./replacement.js";
 
 export type { Welcome } from "./connection-attempt.js";
 
@@ -20,6 +22,10 @@ export interface LinkOwner {
   isNeeded(): boolean;
   /** The leases to name in the hello. */
   leases(): readonly string[];
+  /** A keep-alive for a candidate connection; null if no lease is valid. */
+  probe(): Probe | null;
+  /** Allocates a request id for such keep-alives. */
+  nextRequestId(): number;
   onOpen(welcome: Welcome): void;
   onMessages(messages: readonly unknown[]): void;
   /** An open connection has closed. */
@@ -43,7 +49,8 @@ export interface LinkOptions {
 }
 
 /**
- * From dialling to the welcome. Nodes delay a welcome for up to 1 s to report the status of leases.
+ * From dialling to the welcome. Nodes up to 0.3.0 delay a welcome for up to 1 s to report the
+ * status of leases.
  */
 const WELCOME_WITHIN_MS = 3000;
 /**
@@ -112,6 +119,8 @@ export class Link {
    * Connecting to the leader. The next node that sends a welcome is used, so that the search ends.
    */
   #seeksLeader = false;
+  /** Not null while the open connection is in doubt. */
+  #replacement: Replacement | null = null;
 
   constructor(platform: Platform, options: LinkOptions, owner: LinkOwner) {
     this.#platform = platform;
@@ -184,6 +193,46 @@ export class Link {
     if (this.#state === "open") this.#down(reason);
   }
 
+  /** Whether a replacement for the open connection is being searched. */
+  get isInDoubt(): boolean {
+    return this.#replacement !== null;
+  }
+
+  /**
+   * The open connection is dead or slow, or its node cannot serve. If a lease is valid, a late
+   * response may still save it, so the connection is kept until another one has renewed the lease.
+   * Otherwise it is given up at once. Call this again for as long as the doubt lasts.
+   */
+  doubt(reason: string): void {
+    if (this.#current === null) return;
+    if (this.#owner.probe() === null) {
+      this.#down(reason);
+      return;
+    }
+    if (this.#replacement !== null) return;
+    this.#failures.set(endpointOf(this.#current), reason);
+    const { urls, hasPassword = false } = this.#options;
+    const plan = {
+      endpoints: urls.map((_, n) => (this.#next + n) % urls.length),
+      nextAfterMs: hasPassword ? NEXT_BESIDE_LEASES_MS : NEXT_BESIDE_MS,
+      requestId: this.#owner.nextRequestId(),
+    };
+    this.#replacement = new Replacement(this.#platform, plan, {
+      attempt: (at, owner) => this.#attempt(at, owner),
+      probe: () => this.#owner.probe(),
+      onFailed: (attempt, why) => this.#failures.set(endpointOf(attempt), why),
+      onFound: (attempt, welcome) => this.#replace(attempt, welcome),
+    });
+    this.#replacement.start();
+  }
+
+  /** The open connection has responded after all, so it needs no replacement. */
+  trust(): void {
+    this.#replacement?.stop();
+    this.#replacement = null;
+    this.#failures.clear();
+  }
+
   close(): void {
     this.#state = "closed";
     this.#drop();
@@ -194,6 +243,8 @@ export class Link {
     this.#timer = null;
     for (const attempt of this.#attempts) attempt.drop();
     this.#attempts.clear();
+    this.#replacement?.stop();
+    this.#replacement = null;
     this.#current?.drop();
     this.#current = null;
     this.#wire = null;
@@ -211,10 +262,17 @@ export class Link {
   /** Dials the next endpoint of this round, in parallel to those that have not answered yet. */
   #dialNext(leaderWithinMs?: number): void {
     this.#state = "dialling";
-    const { urls, client, token, hasPassword = false } = this.#options;
     const at = this.#next;
-    this.#next = (at + 1) % urls.length;
+    this.#next = (at + 1) % this.#options.urls.length;
     this.#left -= 1;
+    const attempt = this.#attempt(at, this.#attemptOwner, leaderWithinMs);
+    this.#attempts.add(attempt);
+    this.#planNext(NEXT_BESIDE_MS);
+    attempt.start();
+  }
+
+  #attempt(at: number, owner: AttemptOwner, withinMs?: number): ConnectionAttempt {
+    const { urls, client, token, hasPassword = false } = this.#options;
     const hello = {
       client,
       leases: () => this.#owner.leases().slice(0, LIMITS.leasesPerMessage),
@@ -223,11 +281,8 @@ export class Link {
     const url = urls[at] ?? "";
     const isSlow = hasPassword || url.startsWith("wss:");
     const usual = isSlow ? SLOW_WELCOME_WITHIN_MS : WELCOME_WITHIN_MS;
-    const target = { at, url, withinMs: leaderWithinMs ?? usual };
-    const attempt = new ConnectionAttempt(this.#platform, target, hello, this.#attemptOwner);
-    this.#attempts.add(attempt);
-    this.#planNext(NEXT_BESIDE_MS);
-    attempt.start();
+    const target = { at, url, withinMs: withinMs ?? usual };
+    return new ConnectionAttempt(this.#platform, target, hello, owner);
   }
 
   #planNext(afterMs: number): void {
@@ -274,7 +329,9 @@ export class Link {
 
   #welcomed(attempt: ConnectionAttempt, welcome: Welcome, rest: readonly unknown[]): void {
     const { urls, hasPassword = false } = this.#options;
-    const leader = this.#seeksLeader || hasPassword ? -1 : leaderAmong(urls, welcome);
+    // Where connecting is slow, a lease cannot afford a second connection just to save a hop.
+    const isUrgent = attempt.elapsedMs > LEADER_WELCOME_WITHIN_MS && this.#owner.probe() !== null;
+    const leader = this.#seeksLeader || hasPassword || isUrgent ? -1 : leaderAmong(urls, welcome);
     this.#seeksLeader = leader >= 0 && leader !== attempt.target.at;
     if (this.#seeksLeader) {
       this.#drop();
@@ -286,6 +343,19 @@ export class Link {
     }
     this.#attempts.delete(attempt);
     this.#drop();
+    this.#use(attempt, welcome, rest);
+  }
+
+  /** Changes to a candidate that has renewed the leases. */
+  #replace(attempt: ConnectionAttempt, welcome: Welcome): void {
+    this.#drop();
+    this.#state = "pausing";
+    this.#owner.onDown();
+    if (this.#isClosed()) attempt.drop();
+    else this.#use(attempt, welcome, []);
+  }
+
+  #use(attempt: ConnectionAttempt, welcome: Welcome, rest: readonly unknown[]): void {
     this.#current = attempt;
     this.#wire = attempt.listen({
       onFrame: frame => this.#receive(frame),

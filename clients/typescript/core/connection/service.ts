@@ -95,8 +95,8 @@ export class Service {
     if (this.#state !== "no-quorum" || this.#requests === null) return;
     const leaveAfterMs = this.#leaveAfterMs;
     if (this.#platform.monotonicMs() - this.#withoutSinceMs >= leaveAfterMs) {
-      this.#link?.rotate("the node has no quorum");
-      return;
+      this.#link?.doubt("the node has no quorum");
+      if (this.#link?.isInDoubt !== true) return;
     }
     const call = new Call(
       "cluster.status",

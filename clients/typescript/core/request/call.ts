@@ -79,11 +79,15 @@ export class Call {
   isPossibleDuplicate = false;
   /** It was refused for want of a valid token, and is sent again with a new one. */
   isIdentifiedAgain = false;
+  /** The response to its latest copy is late. */
+  isOverdue = false;
   attempts = 0;
   sentAtMs = 0;
   /** Grows with each frame; a node that responds has received all frames up to this one. */
   sentOrder = 0;
   retryAtMs = 0;
+  /** From then on a temporary error fails it, and it is not retried. */
+  retryUntilMs = Number.POSITIVE_INFINITY;
   /** When the caller's timeout ends; Infinity: never. */
   deadlineMs = Number.POSITIVE_INFINITY;
   /** The timeout as given by the caller. */
@@ -91,7 +95,7 @@ export class Call {
   /** When its `waitMs` is over; Infinity if it has no limit or does not queue. */
   waitEndMs = Number.POSITIVE_INFINITY;
   /**
-   * If a response takes longer, the connection is considered dead. Infinity: it may take any time.
+   * If a response takes longer, the connection is in doubt. Infinity: it may take any time.
    */
   answerWithinMs = 4000;
   /** Additional time, since large requests are being sent before it. */
@@ -169,7 +173,7 @@ export class Call {
   }
 
   /**
-   * If the connection has received no response by then, and is receiving none, it is dead.
+   * If the connection has received no response by then, and is receiving none, it is in doubt.
    * Infinity: a response may take any time.
    */
   get answerByMs(): number {

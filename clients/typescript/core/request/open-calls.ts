@@ -61,9 +61,13 @@ export class OpenCalls {
     return true;
   }
 
+  nextId(): number {
+    return this.#nextId++;
+  }
+
   renumber(call: Call): void {
     if (call.id > 0) this.#numbered.remove(call);
-    call.id = this.#nextId++;
+    call.id = this.nextId();
     this.#numbered.add(call);
   }
 

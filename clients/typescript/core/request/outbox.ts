@@ -130,6 +130,7 @@ export class Outbox {
     for (const call of calls) {
       call.state = "inFlight";
       call.sentAtMs = nowMs;
+      call.isOverdue = false;
       call.sentOrder = this.#flushes - (call.policy.overtakes === true ? 1 : 0);
       call.transferMs = this.#transferMs();
       answerByMs = Math.min(answerByMs, call.answerByMs);

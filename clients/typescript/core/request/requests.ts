@@ -87,6 +87,11 @@ export class Requests {
     return promise;
   }
 
+  /** Allocates an id for a request that is sent on another connection. */
+  nextId(): number {
+    return this.#dispatcher.calls.nextId();
+  }
+
   /** Ends `call` before it starts: its promise rejects with `error`. */
   refuse(call: Call, error: unknown): Promise<unknown> {
     const promise = call.promise();

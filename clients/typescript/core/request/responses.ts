@@ -66,7 +66,9 @@ export class Responses {
     }
   }
 
-  /** Whether `error` is the end of a token that may be replaced: then a repeated call may succeed. */
+  /**
+   * Whether `error` is the end of a token that may be replaced: then a repeated call may succeed.
+   */
   mayGetToken({ code, message }: HoldfastError): boolean {
     if (code !== "NOT_AUTHENTICATED" || !this.#tokens.mayCome()) return false;
     this.#dispatcher.link.renewToken(message);
@@ -87,9 +89,10 @@ export class Responses {
   }
 
   #answered(id: number, ok: Fields): void {
-    const { calls, outage, outbox } = this.#dispatcher;
+    const { calls, link, outage, outbox } = this.#dispatcher;
     const call = calls.get(id);
     if (call === undefined) return;
+    if (link.isInDoubt && endsDoubt(call)) link.trust();
     outbox.answered(call);
     outage.answered(call);
     this.#dispatcher.drop(call);
@@ -122,7 +125,10 @@ export class Responses {
     outbox.answered(call);
     if (error.code === "OUTCOME_UNKNOWN" && call.isWrite) call.isOutcomeUnknown = true;
     const reaction = reactionTo(call, error.code, link.hasNewTokens);
-    if (reaction !== "retry") outage.served(call);
+    if (reaction !== "retry") {
+      if (link.isInDoubt && endsDoubt(call)) link.trust();
+      outage.served(call);
+    }
     if (reaction !== "fail" || error.code !== "NOT_AUTHENTICATED" || !this.#tokens.mayCome()) {
       this.#react(reaction, call, error);
       return;
@@ -190,6 +196,13 @@ export class Responses {
     if (error.code === "SHUTTING_DOWN") link.rotate(error.message);
   }
 }
+
+/**
+ * Whether a response to `call` shows that the connection is at least as good as the candidates for
+ * its replacement. Responses that need no quorum do not: a node that is cut off sends them, too.
+ */
+const endsDoubt = (call: Call): boolean =>
+  call.op === "lease.keepalive" || (call.isOverdue && call.needsQuorum);
 
 /** Its caller has gone. An invalid result cannot be undone. */
 function undo(call: Call, ok: Fields): void {

@@ -11,23 +11,28 @@ const LONGEST_ANSWER_MS = 60_000;
 export function checkTimeouts(dispatcher: Dispatcher, nowMs: number): number {
   const { calls, link, outage, outbox } = dispatcher;
   let nextMs = outage.look(nowMs);
-  let isDead = false;
+  let isSilent = false;
   for (const call of calls.all()) {
     const { answerByMs } = call;
     if (answerByMs > nowMs) nextMs = Math.min(nextMs, answerByMs);
     else if (isStillComing(dispatcher, call, nowMs))
       nextMs = Math.min(nextMs, nowMs + LOOK_AGAIN_MS);
     else {
-      isDead = true;
-      allowLongerAnswer(dispatcher, call);
+      isSilent = true;
+      if (!call.isOverdue) markOverdue(dispatcher, call);
     }
     nextMs = Math.min(nextMs, checkCall(dispatcher, call, nowMs));
   }
-  if (isDead) {
-    outbox.onSilence();
-    link.rotate("a request got no answer");
-  }
-  return nextMs;
+  if (!isSilent) return nextMs;
+  if (!link.isInDoubt) outbox.onSilence();
+  link.doubt("a request got no answer");
+  return link.isInDoubt ? Math.min(nextMs, nowMs + LOOK_AGAIN_MS) : nextMs;
+}
+
+function markOverdue(dispatcher: Dispatcher, call: Call): void {
+  call.isOverdue = true;
+  allowLongerAnswer(dispatcher, call);
+  call.onStalled?.();
 }
 
 /** The limits of the caller, and the pause before a retry. */
@@ -45,7 +50,8 @@ function checkCall(dispatcher: Dispatcher, call: Call, nowMs: number): number {
   nextMs = Math.min(nextMs, call.deadlineMs);
   if (call.state !== "parked") return nextMs;
   if (call.retryAtMs > nowMs) return Math.min(nextMs, call.retryAtMs);
-  dispatcher.enqueue(call);
+  if (nowMs < call.retryUntilMs) dispatcher.enqueue(call);
+  else dispatcher.fail(call, outOfTime(call, dispatcher.link.lastFailure));
   return nextMs;
 }
 

@@ -7,6 +7,7 @@
 import { LIMITS } from "holdfast-protocol";
 import { DeadlineTimer } from "../base/deadline-timer.js";
 import type { Welcome } from "../connection/link.js";
+import type { Probe } from "../connection/replacement.js";
 import { type HoldfastError, LockLostError, lossReason } from "../errors.js";
 import type { Platform } from "../platform.js";
 import { blameOf, fieldsOf, isTtlMs, listOf } from "../protocol/parse.js";
@@ -109,6 +110,15 @@ export class LeaseKeepAlive {
       for (const grant of lease.grants.all()) if (!grant.isLost) this.#confirm(lease, grant.keyId);
       for (const item of lease.items.values()) this.#confirmItem(item);
     }
+  }
+
+  /** A keep-alive for the most urgent leases, to test a new connection; null if none is valid. */
+  probe(): Probe | null {
+    const leases = [...this.#leases.values()]
+      .filter(lease => lease.isProven)
+      .sort((a, b) => a.deadlineMs - b.deadlineMs)
+      .slice(0, LIMITS.leasesPerMessage);
+    return leases.length === 0 ? null : this.#request(leases, sendingNow(this.#platform));
   }
 
   /** Handles `lost`, `leaseEnded`, `itemLost` and `yield` events. */
@@ -221,23 +231,41 @@ export class LeaseKeepAlive {
       lease.keptAliveAtMs = sending.stamp;
       this.#plan(lease, sending.stamp);
     }
-    const params = { leases: leases.map(lease => lease.id), stamp: sending.stamp };
-    const onAnswer = (ok: Fields): void => {
-      for (const one of listOf(ok.leases, "leases")) this.#kept(one, sending);
-    };
+    const { params, onAnswer } = this.#request(leases, sending);
     const call = new Call("lease.keepalive", params, onAnswer, KEEPALIVE);
     const leftMs = Math.min(...leases.map(lease => lease.remainingMs).filter(ms => ms > 0));
     call.answerWithinMs = patienceMs(leftMs, shortestMs);
     // Behind a large value it may take longer, as long as there is time for another connection.
     call.longestAnswerMs = Math.max(leftMs * 0.7, call.answerWithinMs);
-    this.#requests.run(call, shortestMs / 3, undefined).catch(error => this.#again(leases, error));
+    // A response counts for as long as it can renew a lease, even if the next keep-alive was sent
+    // meanwhile. Without a connection, the next one replaces this one.
+    const longestMs = Math.max(...leases.map(lease => lease.ttlMs));
+    const timeoutMs = this.#requests.isConnected ? longestMs : shortestMs / 3;
+    // A node that has rejected it gets the next one instead, which renews the leases for longer.
+    call.retryUntilMs = sending.stamp + shortestMs / 3;
+    this.#requests
+      .run(call, timeoutMs, undefined)
+      .catch(error => this.#again(leases, sending, error));
+  }
+
+  #request(leases: readonly Lease[], sending: Sending): Probe {
+    return {
+      params: { leases: leases.map(lease => lease.id), stamp: sending.stamp },
+      onAnswer: ok => {
+        for (const one of listOf(ok.leases, "leases")) this.#kept(one, sending);
+      },
+    };
   }
 
   #kept(status: Fields, sending: Sending): void {
     const lease = this.find(status.lease);
     if (lease === undefined || this.#endedIf(status)) return;
     const ttlMs = status.ttlMs;
-    if (typeof status.remainingMs !== "number") return;
+    if (typeof status.remainingMs !== "number") {
+      // Undecided: its expiry is in the log, and may or may not take effect.
+      this.#retrySoon(lease, sending);
+      return;
+    }
     lease.prove(sending, isTtlMs(ttlMs) ? ttlMs : lease.ttlMs);
     this.#plan(lease, this.#platform.monotonicMs());
   }
@@ -254,20 +282,26 @@ export class LeaseKeepAlive {
   /**
    * Refused, or not answered in time. A new connection sends a new one; on this one, retry soon.
    */
-  #again(leases: readonly Lease[], error: HoldfastError): void {
-    const nowMs = this.#platform.monotonicMs();
+  #again(leases: readonly Lease[], sending: Sending, error: HoldfastError): void {
     for (const lease of leases) {
       if (!this.#leases.has(lease.id)) continue;
       if (DENIED.has(error.code)) lease.refusal = error.message;
-      lease.keptAliveAtMs = Math.min(lease.keptAliveAtMs, nowMs - lease.ttlMs * (1 / 3 - SOON));
-      this.#plan(lease, nowMs);
+      this.#retrySoon(lease, sending);
     }
+  }
+
+  #retrySoon(lease: Lease, failed: Sending): void {
+    // A later keep-alive has been sent already.
+    if (lease.keptAliveAtMs > failed.stamp) return;
+    const nowMs = this.#platform.monotonicMs();
+    lease.keptAliveAtMs = Math.min(lease.keptAliveAtMs, nowMs - lease.ttlMs * (1 / 3 - SOON));
+    this.#plan(lease, nowMs);
   }
 }
 
 /**
- * At most half of what the most urgent lease has left, so that after two connections without a
- * response there is time for a third and a fourth.
+ * When a keep-alive is overdue: after at most half of what the most urgent lease has left, so that
+ * there is time to renew it over another connection.
  */
 const patienceMs = (leftMs: number, shortestMs: number): number =>
   Math.min(LONGEST_SILENCE_MS, shortestMs / 4, Math.max(leftMs / 2, shortestMs / 20));
