@@ -52,7 +52,7 @@ export interface Configuration {
   /** How much history the cluster keeps, while this node leads; null: as it is. */
   readonly historyBytes: number | null;
   readonly historyRevisions: number | null;
-  /** How many threads own the clients' sockets; null or absent: by TLS and cores. */
+  /** How many threads own the clients' sockets; none if null or absent. */
   readonly socketThreads?: number | null;
   /** Whether the main thread may wait for small writes of the log. */
   readonly blockingWrites?: boolean;

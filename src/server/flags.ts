@@ -83,11 +83,7 @@ const VALUE_FLAGS: readonly (readonly [flag: string, value: string, says: string
     "ids",
     "when a command ends every member: skip it, as the last message of the member says",
   ],
-  [
-    "socket-threads",
-    "number",
-    "threads for the connections of clients, 0 to 16 (default: with TLS 1 from 4 cores on and 2 from 8 on, else none)",
-  ],
+  ["socket-threads", "number", "threads for the connections of clients, 0 to 16 (default 0)"],
   ["log-level", "level", "trace, debug, info, warn, error or silent (default info)"],
   [
     "audit-log",

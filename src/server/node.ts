@@ -319,10 +319,7 @@ function filesOf(configuration: Configuration, logger: NodeLogger, refused: () =
 
 /** Which threads have them, and how many there may be. */
 function clientSockets(configuration: Configuration, listeners: number, logger: NodeLogger) {
-  const threads = socketThreads(
-    configuration.socketThreads ?? null,
-    configuration.clientTls !== null,
-  );
+  const threads = socketThreads(configuration.socketThreads ?? 0);
   const maxSockets = boundOfSockets(listeners, threads?.count ?? 0, logger);
   return { socketThreads: threads, maxSockets };
 }

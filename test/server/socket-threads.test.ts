@@ -6,14 +6,6 @@ import { expect, test, vi } from "vitest";
 import type { Order } from "../../src/api/sockets/socket-server.js";
 import { socketThreads } from "../../src/server/socket-threads.js";
 
-test("how many there are follows from TLS and the number of cores, unless the flag says it", () => {
-  const counts = [1, 2, 3, 4, 7, 8, 64].map(cores => socketThreads(null, true, cores)?.count);
-  expect(counts).toEqual([undefined, undefined, undefined, 1, 1, 2, 2]);
-  expect(socketThreads(null, false, 64)).toBeUndefined();
-  expect(socketThreads(3, false, 2)?.count).toBe(3);
-  expect(socketThreads(0, true, 64)).toBeUndefined();
-});
-
 test("they do not load the modules that Node loads before the program", async () => {
   const directory = mkdtempSync(join(tmpdir(), "holdfast-threads-"));
   const file = join(directory, "preloaded.cjs");
