@@ -133,7 +133,7 @@ export async function startApi(options: ApiOptions): Promise<Api> {
     const app = makeServer(context, callers, inFlight, times, refusalOn);
     const inThreads = threads?.serve(app.server);
     if (options.tls) acceptors.push(inThreads ?? new TlsAcceptor(options.tls, context.clock));
-    sharePort(app.server, context.clock, times.headersTimeoutMs, {
+    const serveHttp1 = sharePort(app.server, context.clock, times.headersTimeoutMs, {
       http2: (socket, http1) =>
         etcd.accept(socket, refusalOn(socket), one => {
           connected(one);
@@ -143,7 +143,7 @@ export async function startApi(options: ApiOptions): Promise<Api> {
     });
     app.server.on("connection", connected);
     acceptors[at]?.onDecrypted(connected);
-    sockets.register(app, webSocketUpgrades(app.server, context.input, inFlight));
+    sockets.register(app, webSocketUpgrades(app.server, serveHttp1, context.input, inFlight));
     void app.register(async scope => {
       addOperations(scope, context, unaryCalls, streams);
       addKeyspace(scope, context, unaryCalls);

@@ -15,6 +15,8 @@ export const API_LIMITS = {
   maxLeasesPerConnection: LIMITS.leasesPerMessage,
   /** Beyond it a connection's streams and requests pause. */
   maxWatchBacklogBytes: 8 * MIB,
+  /** Requests of one connection that are incomplete or wait behind others; more are rejected. */
+  maxBufferedRequestBytes: 64 * MIB,
   /** Of calls that wait for their client's turn. */
   maxCostlyBytes: 64 * MIB,
   maxConnectionBacklogBytes: SHARED_LIMITS.maxConnectionBacklogBytes,

@@ -164,6 +164,21 @@ test("no more sockets are open than allowed, and a closed one frees its place", 
   await expect.poll(() => isServed(dial(port))).toBe(true);
 });
 
+test("an error while a connection is served closes only that connection", async () => {
+  const { port, log } = await listen(socket =>
+    socket.on("data", (bytes: Buffer) => {
+      if (String(bytes) === "bad") throw new Error("cannot be served");
+      socket.write(bytes);
+    }),
+  );
+  const [good, bad] = [dial(port), dial(port)];
+  bad.resume().write("bad");
+  await once(bad, "close");
+  good.write("good");
+  expect(String(await once(good, "data"))).toBe("good");
+  expect(log()).toContain("cannot be served");
+});
+
 test("a thread that ends disconnects its clients, and another one serves the same port", async () => {
   const accepted: Socket[] = [];
   const { port, workers, log } = await listen(socket => {

@@ -1,4 +1,7 @@
+import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
+import { text } from "node:stream/consumers";
+import { pino } from "pino";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { API_LIMITS } from "../../src/api/limits.js";
 import { nodeClock } from "../../src/server/ports/index.js";
@@ -207,6 +210,31 @@ describe("a watch over HTTP", () => {
     await expect.poll(() => reader.ended).toBe(true);
     expect(reader.text).toMatch(/event: failure\ndata: \{"error":\{"code":"INTERNAL"/);
     expect((await node.ask("GET", "/version")).status).toBe(200);
+  });
+
+  test("writes nothing more after its end, while its client has not read the rest", async () => {
+    const errors: string[] = [];
+    const timers = new Set<() => void>();
+    const after = (delayMs: number, callback: () => void) => {
+      if (delayMs !== 15_000) return nodeClock.after(delayMs, callback);
+      timers.add(callback);
+      return () => void timers.delete(callback);
+    };
+    const own = await startNode({
+      clock: { ...nodeClock, after },
+      logger: pino({ level: "error" }, { write: line => void errors.push(line) }),
+    });
+    own.coordinator.scripts["watch.start"] = call => call.succeed({ revision: 8 });
+    const [response] = await once(get(`${own.url}/v1/watch?key=a`), "response");
+    const { connection } = own.coordinator.lastCall;
+    const changes = [{ ...CHANGE, value: "v".repeat(7_000_000) }];
+    connection.push({ event: "watch", id: 1, revision: 9, changes });
+    connection.push({ event: "end", id: 1 });
+    connection.push({ event: "watch", id: 1, revision: 10, changes: [] });
+    expect(timers.size).toBe(0);
+    expect(await text(response)).toMatch(/v"\}\]\}\n\n$/);
+    expect(errors).toEqual([]);
+    await own.stop();
   });
 
   test("that cannot begin is answered like any other call", async () => {

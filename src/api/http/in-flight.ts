@@ -6,19 +6,32 @@
  * The unsent responses of a connection are bounded. Node stops reading requests from a client that
  * does not read, but still handles those that it has read already. Above the limit reads are
  * refused (unary-calls.ts); above twice the limit the connection is closed. Event streams are not
- * counted here: see backlog.ts.
+ * counted here: see backlog.ts. Pipelined requests are limited in number and in bytes, since each
+ * stays in memory until its response has been sent.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
+import type { Failure } from "../../replica/coordinator/index.js";
+import { plainFailure } from "../calls/failure.js";
 
 export interface InFlightLimits {
   /** In flight on one connection. */
   readonly maxPendingPerConnection: number;
   readonly maxConnectionBacklogBytes: number;
+  readonly maxBufferedRequestBytes: number;
+  readonly maxRequestBytes: number;
 }
 
 /** Smaller responses are not counted: their number is limited. */
 const COUNTED_BYTES = 1_024;
+/** The memory of a string besides its characters. */
+const STRING_BYTES = 32;
+
+const tooManyBytes = (limitBytes: number): Failure => ({
+  code: "TOO_MANY_REQUESTS",
+  message: `limit of ${limitBytes} bytes of pipelined requests reached on this connection; wait for their responses`,
+  details: { limitBytes },
+});
 
 /** One connection: its responses in the order of their requests. */
 interface Pipeline {
@@ -26,12 +39,15 @@ interface Pipeline {
   readonly responses: Set<ServerResponse>;
   /** Completed responses that are not sent yet. */
   unsentBytes: number;
+  /** Requests that arrived behind an unanswered request. */
+  requestBytes: number;
   whenIdle: (() => void) | null;
 }
 
 interface Pending {
   readonly pipeline: Pipeline;
   readonly callbacks: (() => void)[];
+  readonly requestBytes: number;
   bytes: number;
 }
 
@@ -70,15 +86,21 @@ export class InFlightRequests {
     return this.#pending.has(response);
   }
 
-  /** False, and not counted, if the connection has too many. */
-  begin({ socket }: IncomingMessage, response: ServerResponse): boolean {
+  /** Counts the request and returns null, or returns which limit of its connection it exceeds. */
+  begin(request: IncomingMessage, response: ServerResponse): Failure | null {
+    const { socket } = request;
+    const { maxPendingPerConnection: limit, maxBufferedRequestBytes: limitBytes } = this.#limits;
     const pipeline = this.#on(socket);
-    if (pipeline.responses.size >= this.#limits.maxPendingPerConnection) return false;
-    if (socket.destroyed) return true;
+    if (pipeline.responses.size >= limit)
+      return { ...plainFailure("TOO_MANY_REQUESTS"), details: { limit } };
+    if (pipeline.requestBytes > limitBytes) return tooManyBytes(limitBytes);
+    if (socket.destroyed) return null;
+    const requestBytes = pipeline.responses.size === 0 ? 0 : this.#bytesOf(request);
+    pipeline.requestBytes += requestBytes;
     pipeline.responses.add(response);
-    this.#pending.set(response, { pipeline, callbacks: [], bytes: 0 });
+    this.#pending.set(response, { pipeline, callbacks: [], requestBytes, bytes: 0 });
     response.once("close", () => this.#over(response));
-    return true;
+    return null;
   }
 
   /** A response's body is complete, and will be sent in its turn. */
@@ -117,10 +139,26 @@ export class InFlightRequests {
       };
   }
 
+  /** A body of unknown length counts as the longest that is allowed. */
+  #bytesOf({ url = "", headers, rawHeaders }: IncomingMessage): number {
+    const { maxRequestBytes } = this.#limits;
+    const isChunked = headers["transfer-encoding"] !== undefined;
+    const bodyBytes = isChunked ? maxRequestBytes : Number(headers["content-length"] ?? 0);
+    let bytes = url.length + Math.min(bodyBytes, maxRequestBytes);
+    for (const text of rawHeaders) bytes += text.length + STRING_BYTES;
+    return bytes;
+  }
+
   #on(socket: Socket): Pipeline {
     const known = this.#pipelines.get(socket);
     if (known !== undefined) return known;
-    const pipeline: Pipeline = { socket, responses: new Set(), unsentBytes: 0, whenIdle: null };
+    const pipeline: Pipeline = {
+      socket,
+      responses: new Set(),
+      unsentBytes: 0,
+      requestBytes: 0,
+      whenIdle: null,
+    };
     this.#pipelines.set(socket, pipeline);
     socket.once("close", () => this.#end(pipeline));
     return pipeline;
@@ -145,6 +183,7 @@ export class InFlightRequests {
     this.#pending.delete(response);
     pipeline.responses.delete(response);
     pipeline.unsentBytes -= bytes;
+    pipeline.requestBytes -= pending.requestBytes;
     for (const callback of callbacks) callback();
     if (pipeline.responses.size === 0) this.#notifyIdle(pipeline);
     if (this.size === 0) this.#onEmpty();

@@ -28,14 +28,15 @@ export interface TlsHandshakes {
 
 /**
  * Detects the other protocols before the listener of `server`. It gets all other connections, and
- * those that send nothing for `withinMs`, which it refuses.
+ * those that send nothing for `withinMs`, which it refuses. Returns a function that passes a
+ * connection straight to the server for HTTP/1.1.
  */
 export function sharePort(
   server: Server,
   clock: Clock,
   withinMs: number,
   { http2, tls }: OtherProtocols,
-): void {
+): Serve {
   const listeners = server.listeners("connection") as Serve[];
   server.removeAllListeners("connection");
   const http1 = (socket: Socket): void => {
@@ -47,7 +48,7 @@ export function sharePort(
       socket.removeAllListeners("readable");
       server.emit("clientError", SILENT, socket);
     });
-  // Decrypted data, and an upgrade that was declined, are always HTTP.
+  // Decrypted data is always HTTP.
   tls?.onDecrypted(socket =>
     look(socket, watched(socket), { http1, http2: overHttp2, tls: http1 }),
   );
@@ -56,6 +57,7 @@ export function sharePort(
     const isPlain = tls !== undefined && !("encrypted" in socket);
     look(socket, watched(socket), { http1, http2: overHttp2, tls: isPlain ? handshake : http1 });
   });
+  return http1;
 }
 
 const SILENT = Object.assign(new Error("no request arrived in time"), {
@@ -68,9 +70,11 @@ interface Choice {
   readonly tls: Serve;
 }
 
+const ignore = (): void => {};
+
 function look(socket: Socket, silent: Cancel, choice: Choice): void {
-  // For a connection that is reset before it has a server.
-  const ignore = (): void => {};
+  // An error closes the socket, and without a listener it would also stop the process. This one
+  // stays, because the socket has no other while it passes from one protocol's server to the next.
   socket.on("error", ignore);
   socket.once("close", silent);
   let held: Buffer = Buffer.alloc(0);
@@ -85,7 +89,6 @@ function look(socket: Socket, silent: Cancel, choice: Choice): void {
     }
     silent();
     socket.off("close", silent);
-    socket.off("error", ignore);
     if (held.length > 0) socket.unshift(held);
     if (held[0] === HANDSHAKE) choice.tls(socket);
     else if (isPreface && held.length >= PREFACE.length) choice.http2(socket);

@@ -3,7 +3,7 @@
  * error gets a response from the error table; stack traces are never sent.
  */
 
-import type { IncomingMessage, RequestListener, Server } from "node:http";
+import type { IncomingMessage, RequestListener, Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import Fastify, {
   type FastifyError,
@@ -127,15 +127,29 @@ export function makeServer(
   return app;
 }
 
+/**
+ * A paused connection stays far below this, since one read of 64 KiB holds fewer than 4,000
+ * requests. Pausing depends on internals of Node, and memory must stay bounded if they change.
+ */
+const MAX_QUEUED_REQUESTS = 10_000;
+
 /** A request waits for its connection's turn before any work is done for it. */
-function serveInShares(context: ApiContext, server: Server): void {
+function serveInShares({ input, logger }: ApiContext, server: Server): void {
   const listeners = server.listeners("request") as RequestListener[];
+  // An error event without a listener would stop the process.
+  function abort(this: ServerResponse, error: Error): void {
+    logger.error({ err: error }, "a bug in the node: a response failed, closing its connection");
+    this.destroy();
+  }
   server.removeAllListeners("request");
-  server.on("request", (request, response) =>
-    context.input.handle(sourceOf(request), () => {
+  server.on("request", (request, response) => {
+    const source = sourceOf(request);
+    if (input.queuedOf(source) >= MAX_QUEUED_REQUESTS) return void request.socket.destroy();
+    response.on("error", abort);
+    input.handle(source, () => {
       for (const serve of listeners) serve(request, response);
-    }),
-  );
+    });
+  });
 }
 
 /** Bodies are read as bytes, whatever their Content-Type; operations parse the JSON. */
@@ -158,8 +172,8 @@ function addChecks(
     void reply.header("cache-control", "no-store").headers(sharing(callers, origin));
     const upgrade = headers.upgrade !== undefined && isUpgrade(request.raw);
     // An upgrade becomes another kind of connection, which its own endpoint counts.
-    if (!upgrade && !inFlight.begin(request.raw, reply.raw))
-      return sendFailure(context, reply, tooManyOn(context));
+    const excess = upgrade ? null : inFlight.begin(request.raw, reply.raw);
+    if (excess !== null) return sendFailure(context, reply, excess);
     const forbidden = callers.refusal(headers);
     if (forbidden === null && origin !== undefined && request.method === "OPTIONS")
       return preflight(reply);
@@ -224,11 +238,6 @@ const BODYLESS: ReadonlySet<string> = new Set(["GET", "HEAD", "DELETE"]);
 const bodyless = (method: string): Failure => ({
   code: "INVALID_REQUEST",
   message: `unexpected body: a ${method} takes its parameters from the query`,
-});
-
-const tooManyOn = ({ limits: { maxPendingPerConnection: limit } }: ApiContext): Failure => ({
-  ...plainFailure("TOO_MANY_REQUESTS"),
-  details: { limit },
 });
 
 /** Set by Node, and absent from its own type declarations. */

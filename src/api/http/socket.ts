@@ -8,6 +8,7 @@ import type { Failure } from "../../replica/coordinator/index.js";
 import { wireError } from "../calls/failure.js";
 import type { ApiContext } from "../context.js";
 import { ClientSource } from "../overload/source.js";
+import { PausableSocket } from "./pausing.js";
 import { certificateName } from "./tls.js";
 
 const sources = new WeakMap<Socket, ClientSource>();
@@ -20,7 +21,7 @@ export function sourceOf({ socket }: Pick<IncomingMessage, "socket">): ClientSou
     address: socket.remoteAddress ?? "",
     certificate: certificateName(socket),
     connection: socket,
-    readable: socket,
+    readable: new PausableSocket(socket),
   });
   sources.set(socket, source);
   return source;
@@ -71,6 +72,9 @@ export function refuseOnSocket(
   ];
   refused.add(socket);
   socket.end(`${head.join("\r\n")}\r\n\r\n${body}`);
+  // The rest is discarded. It must not reach Node's server, which may have paused the socket and
+  // asserts that no data arrives then.
+  socket.removeAllListeners("data");
   socket.resume();
   socket.once(
     "close",

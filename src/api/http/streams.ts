@@ -112,14 +112,14 @@ class EventStream {
     this.#callId += 1;
     const context = { ...callerOf(this.#reply.request), id: this.#callId };
     this.#connection.call(this.#name, this.#params as never, context, outcome => {
-      if (this.#closed) return;
+      if (this.#isOver) return;
       answering(this.#context, this.#reply, () => this.#answered(outcome as Outcome<StreamName>));
     });
   }
 
   end(): void {
-    if (this.#closed) return;
-    if (this.#begun) this.#reply.raw.end();
+    if (this.#isOver) return;
+    if (this.#begun) this.#finish();
     else sendFailure(this.#context, this.#reply, plainFailure("SHUTTING_DOWN"));
   }
 
@@ -160,7 +160,20 @@ class EventStream {
     }
     const error = wireError(failure, this.#reply.request.id, this.#context.jsonCodec);
     this.#message("failure", null, { error });
+    this.#finish();
+  }
+
+  /** The stream is closed only after the client has read the rest, which may never happen. */
+  #finish(): void {
+    this.#cancelKeepAlive();
+    this.#waiting.clear();
+    this.#connection.close(true);
     this.#reply.raw.end();
+  }
+
+  /** Nothing more may be written. */
+  get #isOver(): boolean {
+    return this.#closed || this.#reply.raw.writableEnded;
   }
 
   /**
@@ -191,7 +204,7 @@ class EventStream {
     this.#cancelKeepAlive = this.#context.clock.after(KEEP_ALIVE_EVERY_MS, () => {
       // A client with unread data needs no keep-alive.
       if (!this.#backlog.held) this.#write(": keep-alive\n\n");
-      if (!this.#closed) this.#keepAlive();
+      if (!this.#isOver) this.#keepAlive();
     });
   }
 
@@ -201,6 +214,7 @@ class EventStream {
   }
 
   #resumed(): void {
+    if (this.#isOver) return;
     while (!this.#backlog.held) {
       const event = this.#waiting.shift();
       if (event === undefined) {
@@ -212,7 +226,7 @@ class EventStream {
   }
 
   #emit(event: PushedEvent): void {
-    if (this.#closed || !("id" in event) || event.id !== this.#callId) return;
+    if (this.#isOver || !("id" in event) || event.id !== this.#callId) return;
     switch (event.event) {
       case "watch":
         if (event.changes.length === 0) {
@@ -240,7 +254,7 @@ class EventStream {
   }
 
   #message(event: string | null, id: number | null, data: object): void {
-    if (this.#closed) return;
+    if (this.#isOver) return;
     const head = `${id === null ? "" : `id: ${id}\n`}${event === null ? "" : `event: ${event}\n`}`;
     const body = this.#encoded(data);
     if (body === null) this.#failed(plainFailure("INTERNAL"));
@@ -259,7 +273,7 @@ class EventStream {
   }
 
   #write(text: string): void {
-    if (this.#closed) return;
+    if (this.#isOver) return;
     this.#reply.raw.write(text, () => this.#backlog.drained());
     this.#backlog.sent();
   }

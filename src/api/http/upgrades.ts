@@ -5,7 +5,7 @@
  * WebSocket are passed back to the server as requests without that header.
  */
 import { createServer, type IncomingMessage, type Server } from "node:http";
-import type { Duplex } from "node:stream";
+import type { Socket } from "node:net";
 import type { FairInput } from "../overload/input.js";
 import type { InFlightRequests } from "./in-flight.js";
 import { pathOf } from "./path.js";
@@ -30,45 +30,54 @@ export const UPGRADE_OPTIONS =
           isForWebSocket(request) || !hasBody(request),
       };
 
-/** An emitter for the WebSocket endpoint, in place of `server`, with the upgrades to WebSocket. */
+/**
+ * Returns an emitter for the WebSocket endpoint, in place of `server`, with the upgrades to
+ * WebSocket. `http1` parses a connection as HTTP/1.1 again, without counting it as a new one.
+ */
 export function webSocketUpgrades(
   server: Server,
+  http1: (socket: Socket) => void,
   input: FairInput,
   inFlight: InFlightRequests,
 ): Server {
   const endpoint = createServer();
-  server.on("upgrade", (request: IncomingMessage, socket: Duplex, head: Buffer) => {
-    if (isForWebSocket(request)) {
-      endpoint.emit("upgrade", request, socket, head);
-      return;
-    }
-    socket.unshift(Buffer.concat([Buffer.from(plainHead(request), "latin1"), head]));
-    // To the server it is a new connection, without the requests still queued or in flight.
-    const release = guard(socket);
-    input.follow(sourceOf(request), () =>
-      inFlight.whenIdle(request, () => {
-        release();
-        server.emit("connection", socket);
-      }),
-    );
+  server.on("upgrade", (request: IncomingMessage, socket: Socket, head: Buffer) => {
+    // Node removes its listeners only from native sockets. On others they would accumulate.
+    socket.removeAllListeners("pause").removeAllListeners("resume");
+    afterEarlierRequests(request, input, inFlight, () => {
+      if (isForWebSocket(request)) endpoint.emit("upgrade", request, socket, head);
+      else {
+        socket.unshift(Buffer.concat([Buffer.from(plainHead(request), "latin1"), head]));
+        http1(socket);
+      }
+    });
   });
   return endpoint;
 }
 
 /**
- * Until the returned function is called, the socket is not read. An error without a listener would
- * stop the process. Node resumes the socket when earlier responses are sent, which would discard
- * what has arrived.
+ * The next owner of the socket knows nothing of the requests that are still queued or in flight,
+ * so it has to wait for them. Meanwhile the socket has no reader, and data that flowed would be lost.
  */
-function guard(socket: Duplex): () => void {
-  const ignore = (): void => {};
-  socket.on("error", ignore);
-  socket.resume = () => socket;
-  return () => {
-    socket.off("error", ignore);
-    // Restores the method of the prototype.
-    Reflect.deleteProperty(socket, "resume");
-  };
+function afterEarlierRequests(
+  request: IncomingMessage,
+  input: FairInput,
+  inFlight: InFlightRequests,
+  takeOver: () => void,
+): void {
+  const source = sourceOf(request);
+  source.pause("upgrade", true);
+  input.follow(source, () =>
+    inFlight.whenIdle(request, () => {
+      source.pause("input", false);
+      source.pause("upgrade", false);
+      // This is the state in which Node hands a socket over: it flows once it has a reader.
+      Object.assign(request.socket, { readableFlowing: null });
+      // If the native parser was paused, the stream still waits for its last read. This ends it.
+      request.socket.push("");
+      takeOver();
+    }),
+  );
 }
 
 const HOP_BY_HOP: ReadonlySet<string> = new Set(["upgrade", "http2-settings"]);

@@ -43,7 +43,7 @@ export class FairInput {
   handle(source: ClientSource, run: () => void): void {
     this.#schedule();
     if (this.#queue.has(source)) {
-      this.#queue.push(source, { source, run });
+      this.#defer(source, run);
       return;
     }
     const share = this.#shares.get(source.connection);
@@ -52,8 +52,7 @@ export class FairInput {
       this.#run({ source, run }, share);
       return;
     }
-    this.#queue.push(source, { source, run });
-    source.pause("input", true);
+    this.#defer(source, run);
   }
 
   /** Runs what takes no time: at once, or behind earlier input of the connection. */
@@ -62,9 +61,20 @@ export class FairInput {
     else run();
   }
 
+  /** How much input of the connection waits for its turn. */
+  queuedOf(source: Source): number {
+    return this.#queue.size === 0 ? 0 : this.#queue.lengthOf(source);
+  }
+
   /** The connection is closed: its queued input is discarded. */
   drop(source: Source): void {
     this.#queue.drop(source);
+  }
+
+  /** Pauses again for each item, since a socket may have started to read in the meantime. */
+  #defer(source: ClientSource, run: () => void): void {
+    this.#queue.push(source, { source, run });
+    source.pause("input", true);
   }
 
   #run({ source, run }: Work, known?: Share): void {

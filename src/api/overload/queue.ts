@@ -77,6 +77,11 @@ export class FairQueue<Item> {
     return this.#addresses.get(address)?.connections.has(connection) ?? false;
   }
 
+  /** The number of queued items of this connection. */
+  lengthOf({ address, connection }: Source): number {
+    return this.#addresses.get(address)?.connections.get(connection)?.items.length ?? 0;
+  }
+
   /** The next item, which stays. */
   peek(): Item | undefined {
     return this.#turns.next.turns.next.items.peek()?.item;

@@ -8,11 +8,12 @@ export interface Source {
 
 /**
  * `input`: earlier input waits for its turn. `responses`: they are not read. `identity`: it is being
- * checked. `service`: enough requests are in progress.
+ * checked. `service`: enough requests are in progress. `upgrade`: a change of protocol waits for
+ * earlier responses.
  */
-export type PauseReason = "input" | "responses" | "identity" | "service";
+export type PauseReason = "input" | "responses" | "identity" | "service" | "upgrade";
 
-interface Readable {
+export interface Pausable {
   pause(): unknown;
   resume(): unknown;
 }
@@ -23,14 +24,14 @@ interface ClientOptions {
   readonly certificate?: string | undefined;
   readonly connection: object;
   /** What is paused; absent: each of its streams pauses itself. */
-  readonly readable?: Readable;
+  readonly readable?: Pausable;
 }
 
 export class ClientSource implements Source {
   readonly address: string;
   readonly certificate: string | undefined;
   readonly connection: object;
-  readonly #readable: Readable | undefined;
+  readonly #readable: Pausable | undefined;
   readonly #reasons = new Set<PauseReason>();
 
   constructor({ address, certificate, connection, readable }: ClientOptions) {

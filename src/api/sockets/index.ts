@@ -149,13 +149,14 @@ export class SocketThreads {
   }
 
   #start(number: number): SocketThread {
-    const { mostSockets } = this.#context;
+    const { mostSockets, logger } = this.#context;
     const data: ThreadData = { counts: this.#counts, thread: number, mostSockets };
     const receiver: Receiver = {
       accepted: (at, socket) => this.#listeners[at]?.server.emit("connection", socket),
       secured: (at, socket) => {
         for (const serve of this.#listeners[at]?.serveSecured ?? []) serve(socket);
       },
+      failed: err => logger.error({ err }, "a bug in the node: closing a client's connection"),
       ended: error => this.#ended(number, error),
     };
     const open = new OpenSockets(this.#counts, number, mostSockets);

@@ -2,6 +2,7 @@
 import type { AddressInfo, ListenOptions, Socket } from "node:net";
 import type { SecureContextOptions } from "node:tls";
 import type { Worker } from "node:worker_threads";
+import { AssertionError } from "../../base/assert.js";
 import type { ApiTls } from "../http/tls.js";
 import {
   type Accepted,
@@ -23,6 +24,8 @@ export interface Receiver {
   accepted(listener: number, socket: Socket): void;
   /** The same connection after its TLS handshake. */
   secured(listener: number, socket: Socket): void;
+  /** Serving a connection has thrown an error, and that connection is being closed. */
+  failed(error: unknown): void;
   /** It has ended by itself, and all its connections with it. */
   ended(error: Error): void;
 }
@@ -133,7 +136,18 @@ export class SocketThread {
     if (!this.#isStopping) this.#receiver.ended(error);
   }
 
+  /** A batch holds records of many connections, and an error must affect only its own. */
   readonly #take = (kind: RecordKind, id: number, payload: Buffer): void => {
+    try {
+      this.#dispatch(kind, id, payload);
+    } catch (error) {
+      if (error instanceof AssertionError) throw error;
+      this.#receiver.failed(error);
+      this.#sockets.get(id)?.destroy();
+    }
+  };
+
+  #dispatch(kind: RecordKind, id: number, payload: Buffer): void {
     const socket = this.#sockets.get(id);
     if (kind === RECORD.accepted) this.#accepted(id, jsonIn<Accepted>(payload));
     if (socket === undefined) return;
@@ -144,7 +158,7 @@ export class SocketThread {
     else if (kind === RECORD.finished) socket.finished();
     else if (kind === RECORD.secured) this.#secured(id, socket, jsonIn<Secured>(payload));
     else if (kind === RECORD.closed) this.#closed(id, socket, jsonIn<Closed>(payload));
-  };
+  }
 
   #accepted(id: number, { listener, address }: Accepted): void {
     const socket = new ThreadSocket(id, address, this.#batch);
