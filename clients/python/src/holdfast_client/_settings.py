@@ -7,13 +7,13 @@ import getpass
 import os
 import socket
 from collections.abc import Awaitable, Mapping, Sequence
-from dataclasses import dataclass, field
-from pathlib import Path
+from dataclasses import dataclass, field, replace
 from ssl import SSLContext
 from typing import Callable, Union
 
 from ._core.endpoints import LOCAL, urls_of
 from ._durations import Duration, ms_of
+from ._files import read_token
 from .errors import invalid
 
 #: A token, or a function that is asked for one at each connection.
@@ -49,6 +49,13 @@ class Settings:
     @property
     def has_new_tokens(self) -> bool:
         return callable(self.secret)
+
+    def at_first_use(self) -> Settings:
+        """Picks up ``HOLDFAST_ENDPOINTS`` if it was set after `connect`, as test fixtures do."""
+        endpoints = os.environ.get("HOLDFAST_ENDPOINTS")
+        if self.is_guess and endpoints:
+            return replace(self, urls=urls_of(endpoints), is_guess=False)
+        return self
 
     def shown(self) -> dict[str, object]:
         """Who this is, for people. Read late, since a forked process is another one."""
@@ -95,14 +102,14 @@ def _credentials(
 ) -> tuple[Secret | None, str | None, Secret | None]:
     if password is not None:
         raise invalid("password", "given with a user")
-    token = os.environ.get("HOLDFAST_AUTH_TOKEN", "").strip()
+    token = os.environ.get("HOLDFAST_AUTH_TOKEN", "").lstrip("\ufeff").strip()
     path = os.environ.get("HOLDFAST_AUTH_TOKEN_FILE")
     user = os.environ.get("HOLDFAST_USER")
     if token:
         return token, None, None
     if path:
         # Read at each connection, since tokens end and are exchanged.
-        return (lambda: Path(path).read_text(encoding="utf-8").strip()), None, None
+        return (lambda: read_token(path)), None, None
     if user:
         return None, user, os.environ.get("HOLDFAST_PASSWORD", "").rstrip("\r\n")
     return None, None, None

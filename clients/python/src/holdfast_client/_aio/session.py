@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Any, Callable, TypeVar
 
 from .._core.call import GRANT, ORDINARY, QUEUED, RELEASE, Call
-from .._core.failures import closed, wait_over
+from .._core.failures import closed, nobody_here, wait_over
 from .._core.lease import Lease
 from .._core.platform import FOREVER, Fields
 from ..errors import HoldfastError, LockLost, OutcomeUnknown, Unavailable, invalid
@@ -70,7 +70,10 @@ class Session:
                 raise closed("session") from None
             raise
         except asyncio.TimeoutError:
-            why = self.context.engine.link.last_failure or "no node answered in time"
+            engine = self.context.engine
+            if engine.has_found_no_cluster:
+                raise nobody_here(engine.link.last_failure) from None
+            why = engine.link.last_failure or "no node answered in time"
             message = f"no session could be opened: {why}; nothing was applied, try again later"
             raise Unavailable(message, code="UNAVAILABLE", retryable=True) from None
 

@@ -7,7 +7,7 @@ import json
 import logging
 import socket as sockets
 import ssl
-from typing import Any, Union
+from typing import Any, Union, cast
 
 from websockets.client import ClientProtocol
 from websockets.exceptions import InvalidStatus
@@ -17,6 +17,7 @@ from websockets.typing import Subprotocol
 from websockets.uri import parse_uri
 
 from .._core.platform import Fields, WireEvents
+from .._files import tls_context
 from .._settings import Tls
 
 MOST_BYTES = 64 * 1024 * 1024
@@ -56,15 +57,19 @@ class Socket(asyncio.Protocol):
         try:
             context = _context(self._tls) if self._uri.secure else None
             name = self._tls.server_name if isinstance(self._tls, Tls) else None
+            # uvloop does not accept this argument; it tries a host's addresses one at a time.
+            is_standard = isinstance(self._loop, asyncio.BaseEventLoop)
+            racing: dict[str, Any] = {"happy_eyeballs_delay": 0.25} if is_standard else {}
             await self._loop.create_connection(
                 lambda: self,
                 self._uri.host,
                 self._uri.port,
                 ssl=context,
                 server_hostname=(name or self._uri.host) if context is not None else None,
-                happy_eyeballs_delay=0.25,
+                **racing,
             )
-        except (OSError, ValueError) as error:
+        except Exception as error:
+            # An unreported error would look like a node that does not answer.
             reason, is_final = _explained(error)
             self._end(reason, {"code": "UNAVAILABLE", "message": reason} if is_final else None)
 
@@ -102,10 +107,10 @@ class Socket(asyncio.Protocol):
     # For asyncio.
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        assert isinstance(transport, asyncio.Transport)
-        self._transport = transport
+        # The transports of uvloop have the same methods but do not inherit from this class.
+        self._transport = cast("asyncio.Transport", transport)
         if self._is_closed:
-            transport.abort()
+            self._transport.abort()
             return
         self._protocol.send_request(self._protocol.connect())
         self._flush()
@@ -143,7 +148,8 @@ class Socket(asyncio.Protocol):
                 self._events.on_frame(whole)
 
     def _flush(self) -> None:
-        if self._transport is not None:
+        # uvloop raises on a write to a closed transport, where asyncio drops the data.
+        if self._transport is not None and not self._transport.is_closing():
             chunks = self._protocol.data_to_send()
             data = b"".join(chunks)
             if data:
@@ -162,10 +168,7 @@ def _context(tls: Union[Tls, ssl.SSLContext, None]) -> ssl.SSLContext:
     if isinstance(tls, ssl.SSLContext):
         return tls
     tls = tls or Tls()
-    context = ssl.create_default_context(cafile=tls.ca_file)
-    if tls.cert_file is not None:
-        context.load_cert_chain(tls.cert_file, tls.key_file)
-    return context
+    return tls_context(tls.ca_file, tls.cert_file, tls.key_file)
 
 
 def _explained(error: Exception) -> tuple[str, bool]:

@@ -62,4 +62,4 @@ class Tenancy:
             self._context.notify(callback, error)
 
     def unproven(self) -> LockLost:
-        return LockLost("no keep-alive was answered in time: stop the work", reason="unproven")
+        return LockLost(f"{self._lease.why_unproven()}; stop the work", reason="unproven")

@@ -57,6 +57,11 @@ class Engine:
         self.link.close()
         self.service.close()
 
+    @property
+    def has_found_no_cluster(self) -> bool:
+        """No endpoints were configured, and no node on this machine has ever answered."""
+        return self._is_guess and self._cluster is None and bool(self.link.last_failure)
+
     # For Link.
 
     def is_needed(self) -> bool:
@@ -95,7 +100,10 @@ class Engine:
         failure = self.link.last_failure
         if for_ms >= STARTING_MS and not self._told_unreachable:
             self._told_unreachable = True
-            log.warning("no node can be reached: %s", failure)
+            if self.has_found_no_cluster and refusal is None:
+                log.warning("%s", nobody_here(failure))
+            else:
+                log.warning("no node can be reached: %s", failure)
         if refusal is not None and not self._may_be_exchanged(refusal):
             error = refused_by_all(refusal, failure)
             self.requests.unreachable(error, FOREVER)

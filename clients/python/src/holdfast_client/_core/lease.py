@@ -13,6 +13,8 @@ from .platform import FOREVER, Fields, Platform
 
 #: The clocks of two machines may differ in rate by 1 %.
 CLOCK_RATE = 0.99
+#: A keep-alive is due every third of the TTL. A gap above this share means that no timer ran.
+STALLED = 0.45
 
 
 class Tenant(Protocol):
@@ -95,9 +97,20 @@ class Lease:
             return
         self._is_proven = False
         self.passes_on_at = self._platform.now() + self.margin
+        self._lose("unproven", self.why_unproven())
+
+    def why_unproven(self) -> str:
+        """Says whether the cluster or this process is at fault. Safe to call from any thread."""
+        if self.refusal:
+            return f"not renewed: {self.refusal}"
+        idle = self._platform.now() - self.kept_alive_at
+        if idle > self.ttl * STALLED:
+            return (
+                f"this process could not send a keep-alive for {idle:.0f} ms, because it was "
+                "paused or because a call held the GIL or blocked the event loop"
+            )
         silence = self.ttl * CLOCK_RATE - self.margin
-        cause = f"no keep-alive was answered for {silence:.0f} ms, so its time may be over"
-        self._lose("unproven", f"not renewed: {self.refusal}" if self.refusal else cause)
+        return f"no keep-alive was answered for {silence:.0f} ms, so its time may be over"
 
     def prove(self, stamp: float, ttl: float) -> None:
         """A keep-alive first sent at `stamp` was answered."""

@@ -1,0 +1,88 @@
+"""Reads token and certificate files, including those saved by Windows programs."""
+
+from __future__ import annotations
+
+import codecs
+import ssl
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+
+class UnusableFile(ValueError):
+    """The message names the file and says what is wrong with it."""
+
+
+def _read(what: str, path: str) -> tuple[bytes, str]:
+    """Returns the bytes of the file and their text."""
+    try:
+        raw = Path(path).read_bytes()
+    except OSError as error:
+        raise UnusableFile(f"cannot read the {what} {path}: {error.strerror}") from None
+    # Windows PowerShell writes UTF-16 with a byte order mark when output is redirected.
+    is_wide = raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    text = raw.decode("utf-16" if is_wide else "utf-8-sig", "replace")
+    if not text.strip():
+        raise UnusableFile(f"the {what} {path} is empty")
+    return raw, text
+
+
+def read_token(path: str) -> str:
+    token = _read("token file", path)[1].strip()
+    if "\0" in token or "\ufffd" in token:
+        raise UnusableFile(f"the token file {path} has an unknown encoding; save it as UTF-8")
+    if "\n" in token:
+        raise UnusableFile(f"the token file {path} has several lines; keep only the token")
+    return token
+
+
+@contextmanager
+def _pem(what: str, path: str) -> Iterator[str]:
+    """Yields a path that OpenSSL can read: the file itself, or a private copy in ASCII."""
+    raw, text = _read(what, path)
+    if "-----BEGIN " not in text:
+        raise UnusableFile(
+            f'the {what} {path} is not in PEM format: it has no "-----BEGIN" line; '
+            "convert it to PEM and save it as UTF-8"
+        )
+    if not raw.startswith((codecs.BOM_UTF8, codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        yield path
+        return
+    # The ssl module loads certificate chains and keys only from files.
+    with tempfile.TemporaryDirectory(prefix="holdfast-") as directory:
+        copy = Path(directory, "copy.pem")
+        copy.write_bytes(text.encode("ascii", "ignore"))
+        yield str(copy)
+
+
+def tls_context(ca_file: str | None, cert_file: str | None, key_file: str | None) -> ssl.SSLContext:
+    context = _trusting(ca_file) if ca_file else ssl.create_default_context()
+    if cert_file is not None:
+        _load_identity(context, cert_file, key_file or cert_file)
+    return context
+
+
+def _trusting(ca_file: str) -> ssl.SSLContext:
+    with _pem("CA file", ca_file) as path:
+        try:
+            return ssl.create_default_context(cafile=path)
+        except ssl.SSLError:
+            raise UnusableFile(f"the CA file {ca_file} contains no valid certificate") from None
+
+
+def _load_identity(context: ssl.SSLContext, cert_file: str, key_file: str) -> None:
+    def no_password() -> str:
+        # Without this callback, OpenSSL prompts on the terminal and blocks the event loop.
+        raise UnusableFile(
+            f"the key file {key_file} is encrypted; decrypt it, or pass an ssl.SSLContext as tls"
+        )
+
+    with _pem("certificate file", cert_file) as cert, _pem("key file", key_file) as key:
+        try:
+            context.load_cert_chain(cert, key, no_password)
+        except ssl.SSLError as error:
+            raise UnusableFile(
+                f"the certificate in {cert_file} and the key in {key_file} are not a valid pair: "
+                f"{error.reason or error}"
+            ) from None
