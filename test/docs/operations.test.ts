@@ -27,7 +27,7 @@ function flagTable(): string {
       const says = description.replace(/</g, "&lt;").replaceAll("|", "\\|");
       return `| \`${flags.replaceAll("|", "\\|")}\` | \`${envVar}\` | ${says} |`;
     });
-  return ["| flag | variable | what it is |", "|---|---|---|", ...rows, ""].join("\n");
+  return ["| Flag | Variable | Description |", "|---|---|---|", ...rows, ""].join("\n");
 }
 
 /** The rows of all tables whose first line begins with `head`, each as its cells. */
@@ -65,7 +65,7 @@ describe("the operator's pages", () => {
       ...REPLICA_LIMITS,
       ...raised(STATE_LIMITS),
     };
-    const told = rows(limits, "| limit | value").flatMap(([names, value]) =>
+    const told = rows(limits, "| Limit | Value").flatMap(([names, value]) =>
       quoted(names).map(name => ({ name, value: Number(value) })),
     );
     expect(told.length).toBeGreaterThan(20);
@@ -74,7 +74,7 @@ describe("the operator's pages", () => {
   });
 
   test("have each limit at which a node refuses a call as overloaded", () => {
-    const told = rows(limits, "| limit | value").flatMap(([names]) => quoted(names));
+    const told = rows(limits, "| Limit | Value").flatMap(([names]) => quoted(names));
     const refusing = PATHS.filter(path => /^src\/replica\/.*\.ts$/.test(path)).flatMap(path =>
       [...read(path).matchAll(/overloaded\("[^"]+", (?:[\w.#]+\.)?(max\w+)\)/g)].map(m => m[1]),
     );
@@ -83,12 +83,13 @@ describe("the operator's pages", () => {
   });
 
   test("have the number of descriptors that are not available to clients", () => {
-    expect(limits).toContain(`keeps ${RESERVED} of them for itself`);
-    expect(limits).toContain(`the number of clients and ${RESERVED};`);
+    const text = limits.replaceAll("\n", " ");
+    expect(text).toContain(`reserves ${RESERVED} descriptors for its own use`);
+    expect(text).toContain(`the number of clients plus ${RESERVED}.`);
   });
 
   test("have a remedy for every failure that stops a node", () => {
-    const told = rows(read("docs/operating/troubleshooting.md"), "| code | what happened").flatMap(
+    const told = rows(read("docs/operating/troubleshooting.md"), "| Code | Cause").flatMap(
       ([code]) => quoted(code),
     );
     // The log's own codes, and those that the modules above it add.
@@ -105,7 +106,7 @@ describe("the operator's pages", () => {
   });
 
   test("show log messages that exist in the source", () => {
-    const told = rows(page, "| `msg` | level").flatMap(([messages]) => quoted(messages));
+    const told = rows(page, "| Message | Level").flatMap(([messages]) => quoted(messages));
     const source = PATHS.filter(path => /^src\/.*\.ts$/.test(path)).map(read);
     const missing = told.flatMap(message =>
       message
@@ -118,9 +119,7 @@ describe("the operator's pages", () => {
   });
 
   test("have every exit code of the command", () => {
-    const told = rows(read("docs/reference/cli.md"), "| exit code of the `holdfast` command").map(
-      ([code]) => Number(code),
-    );
+    const told = rows(read("docs/reference/cli.md"), "| Exit code |").map(([code]) => Number(code));
     const known = [...Object.values(EXIT), ...Object.values(HELD_EXIT), Number.NaN];
     expect(told).toEqual(known);
   });
