@@ -14,6 +14,11 @@ import type { InFlightRequests } from "./http/in-flight.js";
 import { JsonGateway } from "./http/json-gateway.js";
 import { certificateName } from "./http/tls.js";
 
+const READS: ReadonlySet<string> = new Set([
+  "/etcdserverpb.KV/Range",
+  "/etcdserverpb.KV/RangeStream",
+]);
+
 export class EtcdApi {
   readonly #backend: Backend;
   readonly #services: Services;
@@ -32,6 +37,8 @@ export class EtcdApi {
       input,
       maxMessageBytes: limits.maxRequestBytes,
       maxCallsPerConnection: limits.maxPendingPerConnection,
+      maxBufferedRequestBytes: limits.maxBufferedRequestBytes,
+      reads: READS,
       maxUnsentBytes: limits.maxConnectionBacklogBytes,
       stopped: ERRORS.stopped(),
       refused: ERRORS.nothingDone(),

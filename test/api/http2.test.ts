@@ -64,6 +64,13 @@ describe("without TLS", () => {
     expect(large.headers[":status"]).toBe(413);
   });
 
+  test("a DELETE may end with an empty DATA frame, but not with a body", async () => {
+    node.coordinator.scripts["kv.delete"] = call => call.succeed({ deleted: 1, revision: 8 });
+    const remove = { ":method": "DELETE", ":path": "/v1/kv/a" };
+    expect((await ask(client, remove, "")).headers[":status"]).toBe(200);
+    expect((await ask(client, remove, "{}")).headers[":status"]).toBe(400);
+  });
+
   test("the name of the host is checked", async () => {
     const wrong = { ":path": "/v1/kv/a", ":authority": "evil.example.com" };
     const { headers, text } = await ask(client, wrong);
@@ -73,18 +80,18 @@ describe("without TLS", () => {
   test("one that is cancelled ends its call, and many run at once", async () => {
     node.coordinator.scripts["lock.acquire"] = () => {};
     const wait = { ":method": "POST", ":path": "/v1/lock/acquire" };
-    const waiting = Array.from({ length: 50 }, () => {
+    const waiting = Array.from({ length: 300 }, () => {
       const stream = client.request(wait);
       stream.end('{"name":"a","ttlMs":5000,"waitMs":60000}');
       return stream;
     });
     const isAcquire = ({ name }: { name: string }) => name === "lock.acquire";
     const open = () => node.coordinator.calls.filter(isAcquire);
-    await expect.poll(() => open().length).toBe(50);
+    await expect.poll(() => open().length).toBe(300);
     expect((await ask(client, { ":path": "/version" })).headers[":status"]).toBe(200);
     for (const stream of waiting) stream.close();
     const closed = () => open().filter(({ connection }) => connection.closed !== null).length;
-    await expect.poll(closed).toBe(50);
+    await expect.poll(closed).toBe(300);
   });
 
   test("gRPC for pages is refused, and the limit of calls is announced", async () => {

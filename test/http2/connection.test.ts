@@ -13,7 +13,17 @@ import {
   settingsFrame,
 } from "../../src/api/http2/protocol.js";
 import { type ServedEcho, serveEcho } from "./echo.js";
-import { FrameClient, frame, request, windowUpdate } from "./frames.js";
+import {
+  type Frame,
+  FrameClient,
+  frame,
+  framesIn,
+  NO_SETTINGS,
+  PREFACE,
+  request,
+  windowUpdate,
+} from "./frames.js";
+import { MemoryCarrier } from "./memory-carrier.js";
 
 let served: ServedEcho;
 let client: FrameClient;
@@ -96,14 +106,50 @@ test("padding, priorities, continuations and trailers are read", async () => {
   expect([client.endsOf(0), client.endsOf(1)]).toEqual([[], []]);
 });
 
-test("a connection that is closed answers what has begun, and refuses the rest", async () => {
-  client.send(request(1, "/a", 0));
-  await expect.poll(() => served.echo.open).toBe(1);
+test("a closing connection accepts requests for one round trip, and then refuses them", () => {
+  const memory = new MemoryCarrier();
+  const sent = (wanted: number): Frame[] => {
+    memory.run();
+    return framesIn(Buffer.concat(memory.sent)).frames.filter(({ type }) => type === wanted);
+  };
+  const lastIds = () => sent(FRAME.goAway).map(({ payload }) => payload.readUInt32BE(0));
+  memory.receive(Buffer.concat([PREFACE, NO_SETTINGS, request(1, "/a", 0)]));
+  for (const connection of memory.echo.connections) connection.close();
+  expect(lastIds()).toEqual([2 ** 31 - 1]);
+  const reply = frame(FRAME.ping, FLAG.ack, 0, sent(FRAME.ping)[0]?.payload);
+  memory.receive(Buffer.concat([request(3, "/b"), reply, request(5, "/c")]));
+  expect(lastIds()).toEqual([2 ** 31 - 1, 3]);
+  memory.receive(frame(FRAME.data, FLAG.endStream, 1, Buffer.from("end")));
+  expect(sent(FRAME.data).map(({ id }) => id)).toEqual([3, 1]);
+  expect(sent(FRAME.reset).map(({ id, payload }) => [id, payload.readUInt32BE(0)])).toEqual([
+    [5, ERROR.refusedStream],
+  ]);
+});
+
+test("a closing connection does not wait long for a client that ignores its ping", async () => {
+  await expect.poll(() => served.echo.connections.size).toBe(1);
   for (const connection of served.echo.connections) connection.close();
-  await expect.poll(() => client.endsOf(0)).toEqual([ERROR.none]);
-  client.send(request(3, "/b"), frame(FRAME.data, FLAG.endStream, 1, Buffer.from("end")));
   await expect.poll(() => client.isClosed).toBe(true);
-  expect([client.bodyOf(1), client.endsOf(3)]).toEqual(["end", [ERROR.refusedStream]]);
+  expect(client.endsOf(0)).toEqual([ERROR.none, ERROR.none]);
+});
+
+test.each(["/throw", "/throw-later"])("an error at %s closes only its connection", async path => {
+  const data = frame(FRAME.data, 0, 1, Buffer.alloc(10_000));
+  client.send(request(1, path, 0), data, data);
+  await expect.poll(() => client.isClosed).toBe(true);
+  expect([served.echo.bugs.length, served.echo.open]).toEqual([1, 0]);
+});
+
+test("paused streams do not use up the window of their connection", async () => {
+  client.send(settingsFrame([[SETTING.initialWindowSize, 0]]));
+  for (const id of [1, 3, 5]) {
+    const data = frame(FRAME.data, 0, id, Buffer.alloc(16_384));
+    client.send(request(id, "/", 0), ...Array.from({ length: 64 }, () => data));
+  }
+  const updates = () =>
+    client.received.filter(({ type, id }) => type === FRAME.windowUpdate && id === 0).length;
+  // The first one belongs to the start of the connection.
+  await expect.poll(updates).toBe(2);
 });
 
 test("more than the permitted streams are refused, and one that ends makes room", async () => {

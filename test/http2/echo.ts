@@ -16,6 +16,7 @@ const OK = encodeHeaders([[":status", "200"]]);
 
 export class Echo {
   readonly connections = new Set<Http2Connection>();
+  readonly bugs: unknown[] = [];
   /** Requests in progress. */
   open = 0;
   readonly #clock: Clock;
@@ -32,6 +33,9 @@ export class Echo {
       clock: this.#clock,
       endOfTurn: this.#endOfTurn,
       maxStreams: 100,
+      maxRequestBytes: 64_000_000,
+      maxUnsentBytes: 64_000_000,
+      onBug: error => void this.bugs.push(error),
       onRequest: (stream, headers) => this.#serve(stream, headers),
       onClosed: () => void this.connections.delete(connection),
     });
@@ -41,6 +45,7 @@ export class Echo {
 
   #serve(stream: Http2Stream, headers: Headers["values"]): StreamReader {
     const path = headers[":path"] ?? "";
+    if (path === "/throw") throw new Error("cannot be served");
     if (path === "/refuse") {
       stream.reset(ERROR.refusedStream);
       return DISCARD;
@@ -60,7 +65,10 @@ export class Echo {
         if (isEmpty) stream.write(Buffer.from(JSON.stringify(headers) + large, "latin1"));
         stream.end();
       },
-      drained: () => stream.read(true),
+      drained: () => {
+        if (path === "/throw-later") throw new Error("cannot be served");
+        stream.read(true);
+      },
       closed: () => {
         this.open -= 1;
       },

@@ -102,3 +102,18 @@ test("a client may send as many frames for what it receives as it likes", async 
   }
   expect(client.endsOf(0)).toEqual([]);
 });
+
+test("a client may acknowledge every frame of a response, however long that is", () => {
+  const memory = new MemoryCarrier();
+  const window = settingsFrame([[SETTING.initialWindowSize, 0]]);
+  // Without a body the service responds with one write of a megabyte.
+  memory.receive(Buffer.concat([PREFACE, window, request(1, "/large")]));
+  // The budget is nearly used up when the response begins to leave.
+  memory.receive(Buffer.concat(Array.from({ length: 19_900 }, () => windowUpdate(0, 1))));
+  for (let piece = 0; piece < 1_100; piece += 1) {
+    memory.receive(Buffer.concat([windowUpdate(1, 1_000), windowUpdate(0, 1_000)]));
+    memory.run();
+  }
+  const last = framesIn(Buffer.concat(memory.sent)).frames.at(-1);
+  expect(last).toMatchObject({ type: FRAME.data, flags: FLAG.endStream });
+});

@@ -26,42 +26,30 @@ const trailersOf = (error: RpcError | undefined): ResponseHeaders =>
         ["grpc-message", encodeStatusMessage(error.message)],
       ];
 
-/** Of the connection, with what all its calls have answered and its client has not taken. */
-export interface CallOwner {
-  readonly source: ClientSource;
-  unsentBytes: number;
-}
-
 export class Http2Call implements RpcStream<unknown> {
   readonly metadata: RpcCall["metadata"];
+  readonly source: ClientSource;
   caller: Caller | null = null;
   readonly #stream: Http2Stream;
   readonly #responses: ResponseType<unknown>;
-  readonly #owner: CallOwner;
   #whenOver: (() => void)[] = [];
   #isOver = false;
   #hasBegun = false;
   #isPaused = false;
   #whenReady: () => void = () => {};
   #whenDrained: () => void = () => {};
-  /** The size of the response of a call that has exactly one. */
-  #answerBytes = 0;
   #cancelDeadline: Cancel | null = null;
 
   constructor(
     stream: Http2Stream,
     metadata: RpcCall["metadata"],
-    owner: CallOwner,
+    source: ClientSource,
     responses: ResponseType<unknown>,
   ) {
     this.#stream = stream;
     this.metadata = metadata;
-    this.#owner = owner;
+    this.source = source;
     this.#responses = responses;
-  }
-
-  get source(): ClientSource {
-    return this.#owner.source;
   }
 
   get isOver(): boolean {
@@ -82,8 +70,6 @@ export class Http2Call implements RpcStream<unknown> {
   answer(response: unknown): void {
     if (this.#isOver) return;
     const body = frame(this.#responses.encode(response));
-    this.#answerBytes = body.length;
-    this.#owner.unsentBytes += body.length;
     this.#stream.respond(ENCODED_HEADERS);
     this.#stream.write(body);
     this.#stream.end(ENCODED_SUCCESS);
@@ -141,7 +127,6 @@ export class Http2Call implements RpcStream<unknown> {
 
   /** The stream is closed, by either side. */
   closed(): void {
-    this.#owner.unsentBytes -= this.#answerBytes;
     this.#over();
   }
 

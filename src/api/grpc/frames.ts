@@ -3,6 +3,7 @@
  * message. They are independent of HTTP/2's frames.
  */
 import { gunzipSync } from "node:zlib";
+import { PIECE_BYTES } from "../http2/buffers.js";
 import { RpcError, STATUS } from "./status.js";
 
 const PREFIX_BYTES = 5;
@@ -39,6 +40,19 @@ export class MessageReader {
   /** False if bytes are left: the stream must not end there. */
   get isComplete(): boolean {
     return this.#heldBytes === 0;
+  }
+
+  /** The memory of everything that has arrived and was not returned by `next`. */
+  get memoryBytes(): number {
+    return this.#heldBytes + this.#more.length * PIECE_BYTES;
+  }
+
+  /** Discards everything that has arrived. */
+  clear(): void {
+    this.#bytes = EMPTY;
+    this.#at = 0;
+    if (this.#more.length > 0) this.#more = [];
+    this.#moreBytes = 0;
   }
 
   get #heldBytes(): number {
@@ -110,7 +124,8 @@ export class MessageReader {
   }
 }
 
-const compact = (chunk: Buffer): Buffer =>
+/** Copies a view that would keep a much larger buffer in memory. */
+export const compact = (chunk: Buffer): Buffer =>
   chunk.buffer.byteLength > Math.max(MOST_KEPT_BYTES, 2 * chunk.length)
     ? Buffer.from(chunk)
     : chunk;

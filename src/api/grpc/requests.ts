@@ -1,9 +1,10 @@
 /**
  * Passes the requests of one call to its service, one after the other. While one of them waits for
  * its turn, nothing more is read of this call, and HTTP/2's window makes its client wait. So a
- * client that sends a million requests at once has at most the window's bytes here.
+ * client that sends a million requests at once has at most the window's bytes here. What
+ * all calls of a connection hold together is limited as well (http2/buffers.ts).
  */
-import type { Http2Stream, StreamReader } from "../http2/stream.js";
+import { DISCARD, type Http2Stream, type StreamReader } from "../http2/stream.js";
 import type { FairInput } from "../overload/input.js";
 import type { Http2Call } from "./call.js";
 import type { MessageReader } from "./frames.js";
@@ -23,8 +24,8 @@ export interface RequestsOptions {
 
 export class CallRequests implements StreamReader {
   readonly #options: RequestsOptions;
-  /** A message waits for its turn. */
-  #isWaiting = false;
+  /** The message that waits for its turn. */
+  #waiting: Buffer | null = null;
   #hasEnded = false;
 
   constructor(options: RequestsOptions) {
@@ -38,7 +39,6 @@ export class CallRequests implements StreamReader {
     if (call.isOver) return;
     reader.push(bytes);
     this.#proceed();
-    reader.keep();
   }
 
   end(): void {
@@ -54,9 +54,26 @@ export class CallRequests implements StreamReader {
     this.#options.call.closed();
   }
 
+  overflowed(limitBytes: number): void {
+    const { stream, call } = this.#options;
+    const message = `limit of ${limitBytes} bytes of unfinished requests reached on this connection; send fewer large requests at a time`;
+    call.end(new RpcError(STATUS.resourceExhausted, message));
+    // The stream lasts until the status is sent, and must not keep the call in memory.
+    stream.reader = DISCARD;
+  }
+
   #proceed(): void {
+    const { stream, call, reader } = this.#options;
+    if (this.#waiting === null) this.#passMessages();
+    if (call.isOver) {
+      this.#waiting = null;
+      reader.clear();
+    } else reader.keep();
+    stream.holdRequest(reader.memoryBytes + (this.#waiting?.length ?? 0));
+  }
+
+  #passMessages(): void {
     const { stream, call, reader, fail } = this.#options;
-    if (this.#isWaiting) return;
     try {
       while (!call.isOver && call.isReady) {
         const message = reader.next();
@@ -65,7 +82,7 @@ export class CallRequests implements StreamReader {
           return;
         }
         this.#handle(message);
-        if (this.#isWaiting) break;
+        if (this.#waiting !== null) break;
       }
     } catch (error) {
       fail(error);
@@ -77,11 +94,12 @@ export class CallRequests implements StreamReader {
   #handle(message: Buffer): void {
     const { call, input, type, service, fail } = this.#options;
     let isLater = false;
-    this.#isWaiting = true;
+    this.#waiting = message;
     input.handle(call.source, () => {
-      this.#isWaiting = false;
+      const waiting = this.#waiting;
+      this.#waiting = null;
       try {
-        if (!call.isOver) service.message(decoded(type, message));
+        if (waiting !== null && !call.isOver) service.message(decoded(type, waiting));
       } catch (error) {
         fail(error);
       }

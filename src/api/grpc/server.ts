@@ -4,12 +4,11 @@ import type { Cancel, Clock, EndOfTurn } from "../../base/ports.js";
 import { Http2Connection } from "../http2/connection.js";
 import type { Headers } from "../http2/headers.js";
 import { encodeHeaders } from "../http2/hpack.js";
-import { ERROR } from "../http2/protocol.js";
 import type { Carrier } from "../http2/sender.js";
 import { DISCARD, type Http2Stream, type StreamReader } from "../http2/stream.js";
 import type { FairInput } from "../overload/input.js";
 import { ClientSource } from "../overload/source.js";
-import { type CallOwner, Http2Call } from "./call.js";
+import { Http2Call } from "./call.js";
 import { parseTimeout } from "./deadline.js";
 import { MessageReader } from "./frames.js";
 import type { Method, RequestReader, Services, UnaryMethod } from "./method.js";
@@ -22,8 +21,6 @@ const PING_WITHIN_MS = 20_000;
 
 /** Not `application/grpc-web`, whose frames are different. */
 const GRPC = /^application\/grpc(?:$|[+;])/;
-/** On one connection; browsers have six connections of HTTP/1.1 for the same. */
-const MOST_OTHERS = 256;
 const UNSUPPORTED_TYPE = encodeHeaders([[":status", "415"]]);
 
 export interface GrpcOptions {
@@ -33,16 +30,23 @@ export interface GrpcOptions {
   readonly input: FairInput;
   readonly maxMessageBytes: number;
   readonly maxCallsPerConnection: number;
-  /** For responses that a client has not read: above it new calls are refused. */
+  /** Requests of one connection that are incomplete or wait for their turn. */
+  readonly maxBufferedRequestBytes: number;
+  /**
+   * Responses that a client has not read, apart from the largest. Above this limit reads are
+   * rejected, and above twice the limit the streams with the most unsent data are reset.
+   */
   readonly maxUnsentBytes: number;
+  /** The paths of methods that change nothing and can have large responses. */
+  readonly reads: ReadonlySet<string>;
   /** The error of calls in progress when the node stops. */
   readonly stopped: RpcError;
   /** The error of calls that arrive when it stops: they were not started. */
   readonly refused: RpcError;
   /** A connection is closed. */
   readonly onClosed: (source: ClientSource) => void;
-  /** A bug of a service: the call ends with a general error. */
-  readonly onBug: (error: unknown, method: string) => void;
+  /** A call fails with a general error. Without `method`, its connection is closed. */
+  readonly onBug: (error: unknown, method?: string) => void;
 }
 
 export interface AcceptOptions {
@@ -54,10 +58,10 @@ export interface AcceptOptions {
   readonly certificate?: string | undefined;
 }
 
-interface Session extends CallOwner {
+interface Session {
+  readonly source: ClientSource;
+  readonly connection: Http2Connection;
   readonly calls: Set<Http2Call>;
-  /** Requests in progress that are no gRPC. */
-  others: number;
   readonly serveOther: AcceptOptions["serveOther"];
   /** Why no call on it is served. */
   readonly refusal: RpcError | null;
@@ -92,23 +96,18 @@ export class GrpcServer {
     socket: Carrier & { readonly remoteAddress?: string | undefined },
     { refusal, certificate, serveOther }: AcceptOptions,
   ): void {
-    const { clock, endOfTurn, maxCallsPerConnection, onClosed } = this.#options;
+    const { clock, endOfTurn, maxCallsPerConnection, onClosed, onBug } = this.#options;
     const address = socket.remoteAddress ?? "";
     // Each call pauses its own stream: see requests.ts.
     const source = new ClientSource({ address, certificate, connection: socket });
-    const session: Session = {
-      source,
-      calls: new Set(),
-      others: 0,
-      unsentBytes: 0,
-      refusal: refusal ?? null,
-      serveOther,
-    };
-    const connection = new Http2Connection({
+    const connection: Http2Connection = new Http2Connection({
       socket,
       clock,
       endOfTurn,
       maxStreams: maxCallsPerConnection,
+      maxRequestBytes: this.#options.maxBufferedRequestBytes,
+      maxUnsentBytes: 2 * this.#options.maxUnsentBytes,
+      onBug,
       onRequest: (stream, headers) => this.#serve(session, stream, headers),
       onClosed: () => {
         cancelPings();
@@ -116,7 +115,14 @@ export class GrpcServer {
         onClosed(source);
       },
     });
-    const cancelPings = this.#pingRegularly(connection, session);
+    const session: Session = {
+      source,
+      connection,
+      calls: new Set(),
+      refusal: refusal ?? null,
+      serveOther,
+    };
+    const cancelPings = this.#pingRegularly(session);
     this.#sessions.set(connection, session);
     if (this.#isStopping) connection.close();
   }
@@ -141,7 +147,7 @@ export class GrpcServer {
   }
 
   /** Closes a connection whose client does not answer while it has calls. */
-  #pingRegularly(connection: Http2Connection, { calls }: Session): Cancel {
+  #pingRegularly({ connection, calls }: Session): Cancel {
     const { clock } = this.#options;
     let cancel: Cancel;
     const later = (): void => {
@@ -160,7 +166,7 @@ export class GrpcServer {
 
   #serve(session: Session, stream: Http2Stream, headers: Headers["values"]): StreamReader {
     const type = headers["content-type"] ?? "";
-    if (!type.startsWith("application/grpc")) return this.#serveOther(session, stream, headers);
+    if (!type.startsWith("application/grpc")) return session.serveOther(stream, headers);
     if (headers[":method"] !== "POST" || !GRPC.test(type)) {
       stream.respond(UNSUPPORTED_TYPE);
       stream.end();
@@ -169,8 +175,11 @@ export class GrpcServer {
     const path = headers[":path"] ?? "";
     const method = this.#methods.get(path) ?? this.#unknown(path);
     const responses = method instanceof RpcError ? NONE : method.response;
-    const call = new Http2Call(stream, headers, session, responses);
-    const refusal = method instanceof RpcError ? method : this.#refusal(session, headers);
+    const call = new Http2Call(stream, headers, session.source, responses);
+    const refusal =
+      method instanceof RpcError
+        ? method
+        : (this.#refusal(session, headers) ?? this.#unread(session, path));
     if (refusal !== null || method instanceof RpcError) {
       call.end(refusal ?? undefined);
       return DISCARD;
@@ -181,6 +190,12 @@ export class GrpcServer {
       if (!(error instanceof RpcError)) this.#options.onBug(error, path);
       call.fail(error);
     };
+    // Many reads can begin before the first has a response, so the limit is checked again.
+    const answer = (response: unknown): void => {
+      const unread = this.#unread(session, path);
+      if (unread === null) call.answer(response);
+      else call.end(unread);
+    };
     try {
       const { maxMessageBytes, input } = this.#options;
       return new CallRequests({
@@ -189,32 +204,13 @@ export class GrpcServer {
         reader: new MessageReader(maxMessageBytes, headers["grpc-encoding"] === "gzip"),
         input,
         type: method.request,
-        service: method.kind === "unary" ? one(method, call, fail) : method.open(call),
+        service: method.kind === "unary" ? one(method, call, answer, fail) : method.open(call),
         fail,
       });
     } catch (error) {
       fail(error);
       return DISCARD;
     }
-  }
-
-  #serveOther(session: Session, stream: Http2Stream, headers: Headers["values"]): StreamReader {
-    if (session.others >= MOST_OTHERS) {
-      // Clients repeat it, since that says that nothing was done.
-      stream.reset(ERROR.refusedStream);
-      return DISCARD;
-    }
-    session.others += 1;
-    const reader = session.serveOther(stream, headers);
-    return {
-      data: bytes => reader.data(bytes),
-      end: () => reader.end(),
-      drained: () => reader.drained(),
-      closed: () => {
-        session.others -= 1;
-        reader.closed();
-      },
-    };
   }
 
   #unknown(path: string): RpcError {
@@ -227,15 +223,10 @@ export class GrpcServer {
   }
 
   /** Why a call is refused; null: it is not. */
-  #refusal({ calls, unsentBytes, refusal }: Session, headers: Headers["values"]): RpcError | null {
+  #refusal({ calls, refusal }: Session, headers: Headers["values"]): RpcError | null {
     if (refusal !== null) return refusal;
     if (this.#isStopping) return this.#options.refused;
-    const { maxCallsPerConnection: limit, maxUnsentBytes } = this.#options;
-    if (unsentBytes > maxUnsentBytes)
-      return new RpcError(
-        STATUS.resourceExhausted,
-        `limit of ${maxUnsentBytes} bytes of unread responses reached on this connection`,
-      );
+    const { maxCallsPerConnection: limit } = this.#options;
     if (calls.size >= limit)
       return new RpcError(
         STATUS.resourceExhausted,
@@ -250,6 +241,16 @@ export class GrpcServer {
     if (parseTimeout(headers["grpc-timeout"]) === undefined)
       return new RpcError(STATUS.internal, "malformed grpc-timeout");
     return null;
+  }
+
+  /** Returns the error for a read whose client has too much unread data, or else null. */
+  #unread({ connection }: Session, path: string): RpcError | null {
+    const { maxUnsentBytes, reads } = this.#options;
+    if (!connection.buffers.responses.exceeds(maxUnsentBytes) || !reads.has(path)) return null;
+    return new RpcError(
+      STATUS.resourceExhausted,
+      `limit of ${maxUnsentBytes} bytes of unread responses reached on this connection`,
+    );
   }
 
   #track({ calls }: Session, call: Http2Call, method: Method, headers: Headers["values"]): void {
@@ -280,6 +281,7 @@ const NONE = { encode: () => Buffer.alloc(0), toJson: () => ({}) };
 function one(
   method: UnaryMethod<unknown, unknown>,
   call: Http2Call,
+  answer: (response: unknown) => void,
   failed: (error: unknown) => void,
 ): RequestReader<unknown> {
   let isBegun = false;
@@ -287,10 +289,7 @@ function one(
     message(request) {
       if (isBegun) throw new RpcError(STATUS.internal, "too many requests: the method takes one");
       isBegun = true;
-      method
-        .handle(request, call)
-        .then(response => call.answer(response))
-        .catch(failed);
+      method.handle(request, call).then(answer).catch(failed);
     },
     end() {
       if (!isBegun) throw new RpcError(STATUS.internal, "missing request");

@@ -11,6 +11,8 @@ import {
 } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import { compact } from "../grpc/frames.js";
+import { PIECE_BYTES } from "../http2/buffers.js";
 import type { Headers } from "../http2/headers.js";
 import { encodeHeaders } from "../http2/hpack.js";
 import { ERROR } from "../http2/protocol.js";
@@ -65,7 +67,25 @@ export class InnerConnections extends Agent {
   }
 }
 
+/** These are rejected if they have a body, so an empty one must not be announced as chunked. */
+const BODYLESS: ReadonlySet<string | undefined> = new Set(["GET", "HEAD", "DELETE"]);
+
 export function passToHttp1(
+  stream: Http2Stream,
+  headers: Headers["values"],
+  agent: InnerConnections,
+): StreamReader {
+  if (headers["expect"] !== undefined && !stream.hasEnded) stream.respond(CONTINUE);
+  if (stream.hasEnded || !BODYLESS.has(headers[":method"])) return begin(stream, headers, agent);
+  // The next frame shows whether there is a body.
+  const begun = (): StreamReader => {
+    stream.reader = begin(stream, headers, agent);
+    return stream.reader;
+  };
+  return { ...DISCARD, data: bytes => begun().data(bytes), end: () => begun().end() };
+}
+
+function begin(
   stream: Http2Stream,
   headers: Headers["values"],
   agent: InnerConnections,
@@ -94,16 +114,20 @@ function pass(
     setHost: false,
   });
   let response: IncomingMessage | null = null;
+  /** The server may keep the whole body in memory until it responds. */
+  let bodyBytes = 0;
   sent.on("response", received => {
     response = received;
+    stream.holdRequest(0);
     answer(stream, received);
   });
   sent.on("drain", () => stream.read(true));
   sent.on("error", () => stream.reset(ERROR.internal));
-  if (headers["expect"] !== undefined) stream.respond(CONTINUE);
   return {
     data: bytes => {
-      if (!sent.write(bytes)) stream.read(false);
+      if (!sent.write(compact(bytes))) stream.read(false);
+      bodyBytes += bytes.length + PIECE_BYTES;
+      if (response === null) stream.holdRequest(bodyBytes);
     },
     end: () => void sent.end(),
     drained: () => void response?.resume(),
@@ -126,9 +150,19 @@ function answer(stream: Http2Stream, response: IncomingMessage): void {
   for (const [name, values = []] of Object.entries(response.headersDistinct))
     if (!HOP_BY_HOP.has(name)) for (const value of values) headers.push([name, value]);
   stream.respond(encodeHeaders(headers));
+  // An event stream keeps writing while this response is paused.
+  const socket = response.socket as unknown as MemorySocket;
+  const count = (): void =>
+    stream.holdResponse(response.readableLength + (response.complete ? 0 : socket.incomingBytes));
+  socket.onIncoming = count;
   response.on("error", () => stream.reset(ERROR.internal));
   response.on("data", (chunk: Buffer) => {
     if (!stream.write(chunk)) response.pause();
+    count();
   });
-  response.on("end", () => stream.end());
+  response.on("end", () => {
+    if (socket.onIncoming === count) socket.onIncoming = null;
+    stream.holdResponse(0);
+    stream.end();
+  });
 }

@@ -5,6 +5,8 @@ export class MemorySocket extends Duplex {
   /** As of a TCP socket. */
   remoteAddress: string | undefined;
   encrypted = false;
+  /** Called when `incomingBytes` may have changed. */
+  onIncoming: (() => void) | null = null;
   #other: MemorySocket = this;
   /** Called when the other end wants more. */
   #written: (() => void) | null = null;
@@ -14,6 +16,17 @@ export class MemorySocket extends Duplex {
     one.#other = two;
     two.#other = one;
     return [one, two];
+  }
+
+  /** Bytes that were written at the other end and not yet read at this one. */
+  get incomingBytes(): number {
+    return Math.max(this.#other.writableLength, this.readableLength);
+  }
+
+  override write(...given: [chunk: unknown, ...rest: unknown[]]): boolean {
+    const hasRoom = super.write(...(given as Parameters<Duplex["write"]>));
+    this.#other.onIncoming?.();
+    return hasRoom;
   }
 
   /** Closes it after everything was written, as Node's HTTP server expects of a socket. */
@@ -52,6 +65,10 @@ export class MemorySocket extends Duplex {
   #taken(): void {
     const written = this.#written;
     this.#written = null;
-    if (written !== null) process.nextTick(written);
+    if (written === null) return;
+    process.nextTick(() => {
+      written();
+      this.#other.onIncoming?.();
+    });
   }
 }

@@ -8,9 +8,10 @@ import { ConnectionError, ERROR } from "./protocol.js";
 /** A client may cancel all its calls at once. */
 const MOST = 20_000;
 const MORE_EACH_MS = 1;
-/** For each response or message, and one more for some bytes of it. */
+/** For each response or message. */
 const MORE_EACH_WRITE = 4;
-const BYTES_FOR_ONE = 2_048;
+/** A client may acknowledge each DATA frame twice: for its stream and for the connection. */
+const BYTES_FOR_ONE = 256;
 
 export class Budget {
   readonly #clock: Clock;
@@ -33,7 +34,12 @@ export class Budget {
       throw new ConnectionError(ERROR.enhanceYourCalm, "too many frames without a request");
   }
 
-  wrote(bytes: number): void {
-    this.#left = Math.min(MOST, this.#left + MORE_EACH_WRITE + bytes / BYTES_FOR_ONE);
+  wrote(): void {
+    this.#left = Math.min(MOST, this.#left + MORE_EACH_WRITE);
+  }
+
+  /** Credit for data is given when it leaves, since a large response is worth more than the cap. */
+  sent(bytes: number): void {
+    this.#left = Math.min(MOST, this.#left + bytes / BYTES_FOR_ONE);
   }
 }

@@ -2,9 +2,11 @@
  * The server's side of an HTTP/2 connection (RFC 9113): its streams and their windows. It ends the
  * connection if the client breaks the rules. Priorities are ignored, and nothing is pushed.
  */
+import { AssertionError } from "../../base/assert.js";
 import type { Cancel, Clock, EndOfTurn } from "../../base/ports.js";
 import { Budget } from "./budget.js";
-import { FrameReader } from "./frame-reader.js";
+import { type BufferLimits, StreamBuffers } from "./buffers.js";
+import { checkControlFrame, FrameReader } from "./frame-reader.js";
 import type { Headers } from "./headers.js";
 import { encodeHeaders, HeaderDecoder, MOST_HEADER_BYTES } from "./hpack.js";
 import {
@@ -15,6 +17,7 @@ import {
   FRAME,
   goAwayFrame,
   MAX_FRAME_BYTES,
+  MAX_STREAM_ID,
   MOST_FRAME_BYTES,
   MOST_WINDOW,
   numbersFrame,
@@ -23,7 +26,7 @@ import {
   settingsFrame,
 } from "./protocol.js";
 import { type Carrier, Sender } from "./sender.js";
-import { Http2Stream, type StreamOwner, type StreamReader } from "./stream.js";
+import { DISCARD, Http2Stream, type StreamOwner, type StreamReader } from "./stream.js";
 
 /** With HTTP/2's default of 64 KiB a large value takes several round trips. */
 const STREAM_WINDOW = 1024 * 1024;
@@ -35,6 +38,12 @@ const LINGER_MS = 500;
  * sooner, whatever they speak (`src/api/shutdown.ts`).
  */
 const READ_WITHIN_MS = 5_000;
+/** The time limit for the preface and the first frame, as for the headers of HTTP/1.1. */
+const SETTINGS_WITHIN_MS = 10_000;
+/** How long a closing connection waits for the reply to its ping before it refuses requests. */
+const ROUND_TRIP_WITHIN_MS = 250;
+/** The payloads of pings, which tell their replies apart. */
+const PING = { liveness: 0, closing: 1 } as const;
 /** Streams that were reset here, whose clients may not know it yet. */
 const MOST_RESET = 1_000;
 /** Streams whose windows a setting can change at the price of a frame. */
@@ -42,7 +51,7 @@ const STREAMS_FOR_ONE = 16;
 
 const TOO_LARGE = encodeHeaders([[":status", "431"]]);
 
-export interface ConnectionOptions {
+export interface ConnectionOptions extends BufferLimits {
   readonly socket: Carrier;
   readonly clock: Clock;
   readonly endOfTurn: EndOfTurn;
@@ -50,11 +59,14 @@ export interface ConnectionOptions {
   /** Returns who takes the body. */
   readonly onRequest: (stream: Http2Stream, headers: Headers["values"]) => StreamReader;
   readonly onClosed: () => void;
+  /** Serving the connection has thrown an unexpected error, and it is being closed. */
+  readonly onBug: (error: unknown) => void;
 }
 
 const broken = (message: string): ConnectionError => new ConnectionError(ERROR.protocol, message);
 
 export class Http2Connection implements StreamOwner {
+  readonly buffers: StreamBuffers;
   readonly #options: ConnectionOptions;
   readonly #budget: Budget;
   readonly #sender: Sender;
@@ -66,9 +78,11 @@ export class Http2Connection implements StreamOwner {
   #lastId = -1;
   /** The client has used all numbers from here to the last one. */
   #usedFrom = 1;
-  #receiveWindow = CONNECTION_WINDOW;
-  #readBytes = 0;
+  /** Received since the connection's window was last widened. */
+  #receivedBytes = 0;
   #whenAnswered: (() => void) | null = null;
+  /** Set once the client has been told to send no new requests. */
+  #cancelRoundTrip: Cancel | null = null;
   /** No more requests are accepted. */
   #isClosing = false;
   /** Nothing more is read. */
@@ -80,10 +94,13 @@ export class Http2Connection implements StreamOwner {
     const { socket, clock, endOfTurn, maxStreams } = options;
     this.#options = options;
     this.#budget = new Budget(clock);
+    this.buffers = new StreamBuffers(options, endOfTurn);
     this.#sender = new Sender({
       socket,
       endOfTurn,
-      onWrite: bytes => this.#budget.wrote(bytes),
+      onWrite: () => this.#budget.wrote(),
+      onData: bytes => this.#budget.sent(bytes),
+      onError: error => this.#crashed(error),
       onEnd: stream => this.#responded(stream),
     });
     const settings = [
@@ -105,11 +122,24 @@ export class Http2Connection implements StreamOwner {
     });
     // HTTP/1.1 allows clients to close their side first. In HTTP/2 such a client has disconnected.
     for (const event of ["end", "error", "close"]) socket.on(event, () => this.destroy());
+    this.#destroyAfter(SETTINGS_WITHIN_MS);
   }
 
-  /** Accepts no more requests, and closes the connection when all others are answered. */
+  /**
+   * Tells the client to send no new requests, accepts those that are already on their way, and
+   * closes the connection when all are answered (RFC 9113, section 6.8).
+   */
   close(): void {
-    if (this.#isClosing) return;
+    if (this.#isClosing || this.#isDone || this.#cancelRoundTrip !== null) return;
+    this.#sender.control(goAwayFrame(MAX_STREAM_ID, ERROR.none, ""));
+    this.#sender.control(numbersFrame(FRAME.ping, 0, 0, PING.closing));
+    const { clock } = this.#options;
+    this.#cancelRoundTrip = clock.after(ROUND_TRIP_WITHIN_MS, () => this.#refuseRequests());
+  }
+
+  #refuseRequests(): void {
+    this.#cancelRoundTrip?.();
+    if (this.#isClosing || this.#isDone) return;
     this.#isClosing = true;
     this.#sender.control(goAwayFrame(Math.max(0, this.#lastId), ERROR.none, ""));
     this.#endIfIdle();
@@ -120,6 +150,7 @@ export class Http2Connection implements StreamOwner {
     this.#isClosed = true;
     this.#isDone = true;
     this.#cancelLinger?.();
+    this.#cancelRoundTrip?.();
     this.#sender.stop();
     this.#options.socket.destroy();
     for (const stream of [...this.#streams.values()]) this.#forget(stream);
@@ -129,7 +160,7 @@ export class Http2Connection implements StreamOwner {
   /** Calls back once the client has answered. */
   ping(whenAnswered: () => void): void {
     this.#whenAnswered = whenAnswered;
-    this.#sender.control(numbersFrame(FRAME.ping, 0, 0, 0));
+    this.#sender.control(numbersFrame(FRAME.ping, 0, 0, PING.liveness));
   }
 
   /** Ends a stream at once. */
@@ -145,9 +176,16 @@ export class Http2Connection implements StreamOwner {
         throw new ConnectionError(ERROR.enhanceYourCalm, "the client does not read");
       frames.push(chunk);
     } catch (error) {
-      if (!(error instanceof ConnectionError)) throw error;
-      this.#fail(error);
+      if (error instanceof ConnectionError) this.#fail(error);
+      else this.#crashed(error);
     }
+  }
+
+  /** A bug closes only this connection. A failed assertion must stop the process. */
+  #crashed(error: unknown): void {
+    if (error instanceof AssertionError) throw error;
+    this.#options.onBug(error);
+    this.destroy();
   }
 
   /** Tells the client why, and ends everything. */
@@ -201,14 +239,15 @@ export class Http2Connection implements StreamOwner {
       this.#reject(id, ERROR.protocol, isLast);
       return;
     }
-    const stream = new Http2Stream(id, this, this.#sender, STREAM_WINDOW, contentLength);
+    const stream = new Http2Stream(id, this, this.#sender, STREAM_WINDOW, headers);
     stream.hasEnded = isLast;
     this.#streams.set(id, stream);
     if (problem === "tooLarge") {
       stream.respond(TOO_LARGE);
       stream.end();
     } else stream.reader = this.#options.onRequest(stream, values);
-    if (isLast) stream.reader?.end();
+    if (stream.reader !== null && stream.reader !== DISCARD) stream.holdRequest(0);
+    if (isLast && !stream.isClosed) stream.reader?.end();
   }
 
   #trailers(id: number, headers: Headers, isLast: boolean): void {
@@ -228,12 +267,9 @@ export class Http2Connection implements StreamOwner {
 
   #data(id: number, bytes: Buffer, size: number, isLast: boolean): void {
     if (id > this.#lastId) throw broken("data before headers");
-    this.#receiveWindow -= size;
-    if (this.#receiveWindow < 0)
-      throw new ConnectionError(ERROR.flowControl, "more data than the connection's window");
+    this.#widen(size);
     const stream = this.#streams.get(id);
     if (stream === undefined || stream.hasEnded) {
-      this.#widen(size);
       if (!this.#reset.has(id)) this.#reject(id, ERROR.streamClosed, isLast);
       return;
     }
@@ -292,7 +328,7 @@ export class Http2Connection implements StreamOwner {
     stream.isClosed = true;
     this.#streams.delete(stream.id);
     this.#sender.forget(stream);
-    this.#widen(stream.unreadBytes);
+    this.buffers.forget(stream);
     stream.unreadBytes = 0;
     stream.reader?.closed();
     this.#endIfIdle();
@@ -303,7 +339,6 @@ export class Http2Connection implements StreamOwner {
     const { unreadBytes } = stream;
     if (unreadBytes === 0) return;
     stream.unreadBytes = 0;
-    this.#widen(unreadBytes);
     stream.readBytes += unreadBytes;
     if (stream.readBytes < STREAM_WINDOW / 2 || stream.hasEnded || stream.isClosed) return;
     this.#sender.control(numbersFrame(FRAME.windowUpdate, stream.id, stream.readBytes));
@@ -311,12 +346,12 @@ export class Http2Connection implements StreamOwner {
     stream.readBytes = 0;
   }
 
+  /** On arrival, so that paused streams cannot block the others. `buffers` limits their memory. */
   #widen(bytes: number): void {
-    this.#readBytes += bytes;
-    if (this.#readBytes < CONNECTION_WINDOW / 2 || this.#isDone) return;
-    this.#sender.control(numbersFrame(FRAME.windowUpdate, 0, this.#readBytes));
-    this.#receiveWindow += this.#readBytes;
-    this.#readBytes = 0;
+    this.#receivedBytes += bytes;
+    if (this.#receivedBytes < CONNECTION_WINDOW / 2 || this.#isDone) return;
+    this.#sender.control(numbersFrame(FRAME.windowUpdate, 0, this.#receivedBytes));
+    this.#receivedBytes = 0;
   }
 
   #other(type: number, flags: number, id: number, payload: Buffer): void {
@@ -324,22 +359,19 @@ export class Http2Connection implements StreamOwner {
     if (!this.#hasSettings && (type !== FRAME.settings || isReply))
       throw broken("the first frame must be SETTINGS");
     this.#budget.spend(1);
-    const isOfConnection = type === FRAME.settings || type === FRAME.ping || type === FRAME.goAway;
-    const isOfStream = type === FRAME.priority || type === FRAME.reset;
-    if ((isOfConnection && id !== 0) || (isOfStream && id === 0))
-      throw broken(`a frame of type ${type} on stream ${id}`);
-    checkSize(type, isReply, payload.length);
+    checkControlFrame(type, isReply, id, payload.length);
     if (type === FRAME.settings && !isReply) this.#settings(payload);
     else if (type === FRAME.ping) this.#ping(payload, isReply);
     else if (type === FRAME.windowUpdate) this.#windowUpdate(id, payload.readUInt32BE(0));
     else if (type === FRAME.reset) this.#cancelled(id);
-    else if (type === FRAME.goAway) this.close();
+    else if (type === FRAME.goAway) this.#refuseRequests();
     else if (type === FRAME.pushPromise) throw broken("a client cannot push");
     else if (type === FRAME.priority && (payload.readUInt32BE(0) & MOST_WINDOW) === id)
       throw broken("a stream depends on itself");
   }
 
   #settings(payload: Buffer): void {
+    if (!this.#hasSettings && !this.#isDone) this.#cancelLinger?.();
     this.#hasSettings = true;
     for (let at = 0; at < payload.length; at += 6) {
       const [setting, value] = [payload.readUInt16BE(at), payload.readUInt32BE(at + 2)];
@@ -368,12 +400,11 @@ export class Http2Connection implements StreamOwner {
   }
 
   #ping(payload: Buffer, isReply: boolean): void {
-    if (!isReply) {
-      this.#sender.control(replyFrame(FRAME.ping, payload));
-      return;
-    }
-    this.#whenAnswered?.();
-    this.#whenAnswered = null;
+    if (!isReply) this.#sender.control(replyFrame(FRAME.ping, payload));
+    else if (payload.readUInt32BE(4) !== PING.closing) {
+      this.#whenAnswered?.();
+      this.#whenAnswered = null;
+    } else if (this.#cancelRoundTrip !== null) this.#refuseRequests();
   }
 
   #windowUpdate(id: number, given: number): void {
@@ -398,17 +429,4 @@ export class Http2Connection implements StreamOwner {
     const stream = this.#streams.get(id);
     if (stream !== undefined) this.#forget(stream);
   }
-}
-
-const SIZES: Readonly<Record<number, number>> = {
-  [FRAME.priority]: 5,
-  [FRAME.reset]: 4,
-  [FRAME.ping]: 8,
-  [FRAME.windowUpdate]: 4,
-};
-
-function checkSize(type: number, isReply: boolean, size: number): void {
-  const isSettings = type === FRAME.settings && (isReply ? size > 0 : size % 6 !== 0);
-  if (isSettings || (SIZES[type] ?? size) !== size || (type === FRAME.goAway && size < 8))
-    throw new ConnectionError(ERROR.frameSize, `a frame of type ${type} with ${size} bytes`);
 }

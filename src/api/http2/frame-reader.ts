@@ -135,3 +135,21 @@ function unpadded(flags: number, bytes: Buffer, begin: number, end: number): Buf
   if (begin === end || begin + 1 + padding > end) throw broken("the padding is too long");
   return bytes.subarray(begin + 1, end - padding);
 }
+
+const SIZES: Readonly<Record<number, number>> = {
+  [FRAME.priority]: 5,
+  [FRAME.reset]: 4,
+  [FRAME.ping]: 8,
+  [FRAME.windowUpdate]: 4,
+};
+
+/** Checks the stream and the size of a frame that carries neither headers nor data. */
+export function checkControlFrame(type: number, isReply: boolean, id: number, size: number): void {
+  const isOfConnection = type === FRAME.settings || type === FRAME.ping || type === FRAME.goAway;
+  const isOfStream = type === FRAME.priority || type === FRAME.reset;
+  if ((isOfConnection && id !== 0) || (isOfStream && id === 0))
+    throw broken(`a frame of type ${type} on stream ${id}`);
+  const isSettings = type === FRAME.settings && (isReply ? size > 0 : size % 6 !== 0);
+  if (isSettings || (SIZES[type] ?? size) !== size || (type === FRAME.goAway && size < 8))
+    throw new ConnectionError(ERROR.frameSize, `a frame of type ${type} with ${size} bytes`);
+}

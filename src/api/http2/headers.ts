@@ -17,6 +17,8 @@ export interface Headers {
   readonly isTrailers: boolean;
   /** Of the body; -1 if unknown. */
   readonly contentLength: number;
+  /** The decoded size of all fields. */
+  readonly bytes: number;
 }
 
 const FIELD_BYTES = 32;
@@ -45,6 +47,7 @@ const failed = (problem: "malformed" | "tooLarge"): Headers => ({
   problem,
   isTrailers: false,
   contentLength: -1,
+  bytes: 0,
 });
 
 /**
@@ -56,7 +59,9 @@ export function readHeaders(fields: readonly Field[] | null): Headers {
   const values: Record<string, string> = Object.create(null) as Record<string, string>;
   let isTrailers = true;
   let hasOrdinary = false;
-  for (const { name, value, isValid } of fields) {
+  let bytes = 0;
+  for (const { name, value, isValid, bytes: fieldBytes } of fields) {
+    bytes += fieldBytes;
     const before = values[name];
     if (!isValid) return failed("malformed");
     if (name.startsWith(":")) {
@@ -71,7 +76,7 @@ export function readHeaders(fields: readonly Field[] | null): Headers {
   const length = values["content-length"];
   if (length !== undefined && !/^\d{1,15}$/.test(length)) return failed("malformed");
   if (!isTrailers && !isRequest(values)) return failed("malformed");
-  return { values, problem: null, isTrailers, contentLength: Number(length ?? -1) };
+  return { values, problem: null, isTrailers, contentLength: Number(length ?? -1), bytes };
 }
 
 function isRequest(values: Readonly<Record<string, string>>): boolean {

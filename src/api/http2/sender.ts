@@ -34,10 +34,14 @@ export type Carrier = Pick<Duplex, "on" | "write" | "cork" | "uncork" | "end" | 
 export interface SenderOptions {
   readonly socket: Carrier;
   readonly endOfTurn: EndOfTurn;
-  /** So much of a response was written. */
-  readonly onWrite: (bytes: number) => void;
+  /** A part of a response was queued. */
+  readonly onWrite: () => void;
+  /** A DATA frame with this many bytes is being sent. */
+  readonly onData: (bytes: number) => void;
   /** The response is sent. */
   readonly onEnd: (stream: Http2Stream) => void;
+  /** A callback has thrown. Frames may have been lost, so the connection must be closed. */
+  readonly onError: (error: unknown) => void;
 }
 
 export class Sender {
@@ -56,7 +60,13 @@ export class Sender {
   #isStopped = false;
   #whenDone: (() => void) | null = null;
   #mustResetTable = false;
-  readonly #send = (): void => this.#flush();
+  readonly #send = (): void => {
+    try {
+      this.#flush();
+    } catch (error) {
+      this.#options.onError(error);
+    }
+  };
 
   constructor(options: SenderOptions) {
     this.#options = options;
@@ -64,13 +74,13 @@ export class Sender {
 
   /** A stream has something to send. */
   ready(stream: Http2Stream): void {
-    if (stream.isClosed) return;
+    if (stream.isClosed || stream.isAbandoned) return;
     this.#ready.add(stream);
     this.#schedule();
   }
 
-  wrote(stream: Http2Stream, bytes: number): void {
-    this.#options.onWrite(bytes);
+  wrote(stream: Http2Stream): void {
+    this.#options.onWrite();
     this.ready(stream);
   }
 
@@ -211,6 +221,8 @@ export class Sender {
     }
     if (whole === chunks.length) chunks.length = 0;
     else chunks.splice(0, whole);
+    stream.countUnsent();
+    this.#options.onData(size);
   }
 
   #headers(id: number, given: Buffer, isLast: boolean): void {

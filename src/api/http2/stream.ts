@@ -1,4 +1,6 @@
 /** One request over HTTP/2 and its response: what is unsent and unread, and who reads. */
+import type { StreamBuffers } from "./buffers.js";
+import type { Headers } from "./headers.js";
 import type { Sender } from "./sender.js";
 
 /** Takes the body of a request, and learns what becomes of the response. */
@@ -11,6 +13,11 @@ export interface StreamReader {
   drained(): void;
   /** Request and response are complete, or the stream was reset. */
   closed(): void;
+  /**
+   * The connection holds too many bytes of requests, and this request must fail and release its
+   * memory. Without this method the stream is reset.
+   */
+  overflowed?(limitBytes: number): void;
 }
 
 /** Of a request that is answered whatever its body is. */
@@ -18,6 +25,7 @@ export const DISCARD: StreamReader = { data() {}, end() {}, drained() {}, closed
 
 /** The connection. */
 export interface StreamOwner {
+  readonly buffers: StreamBuffers;
   /** The client may send as much again as was read. */
   countRead(stream: Http2Stream): void;
   reset(stream: Http2Stream, code: number): void;
@@ -30,6 +38,7 @@ export class Http2Stream {
   readonly id: number;
   readonly #owner: StreamOwner;
   readonly #sender: Sender;
+  readonly #headerBytes: number;
   reader: StreamReader | null = null;
 
   /** How many bytes the client may send. */
@@ -53,6 +62,10 @@ export class Http2Stream {
   /** Set: the response is complete, and ends with these unless they are empty. */
   trailers: Buffer | null = null;
   needsDrain = false;
+  /** Bytes of the response that wait with its producer. */
+  #upstreamBytes = 0;
+  /** Nothing more is sent, and a reset follows. */
+  isAbandoned = false;
   isClosed = false;
 
   constructor(
@@ -60,14 +73,15 @@ export class Http2Stream {
     owner: StreamOwner,
     sender: Sender,
     receiveWindow: number,
-    contentLength: number,
+    headers: Headers,
   ) {
     this.id = id;
     this.#owner = owner;
     this.#sender = sender;
     this.sendWindow = sender.initialWindow;
     this.receiveWindow = receiveWindow;
-    this.missingBytes = contentLength;
+    this.missingBytes = headers.contentLength;
+    this.#headerBytes = headers.bytes;
   }
 
   /** Begins the response with a block of headers, before anything else is written. */
@@ -79,11 +93,38 @@ export class Http2Stream {
   /** False: much is unsent, and `drained` follows when everything has been sent. */
   write(bytes: Buffer): boolean {
     if (this.isClosed) return true;
+    if (this.isAbandoned) return false;
     this.chunks.push(bytes);
     this.chunkBytes += bytes.length;
     this.needsDrain ||= this.chunkBytes > HIGH_WATER_BYTES;
-    this.#sender.wrote(this, bytes.length);
+    this.#sender.wrote(this);
+    this.countUnsent();
     return !this.needsDrain;
+  }
+
+  /** Reports how many bytes of the request's body are in memory. This may fail any stream. */
+  holdRequest(bodyBytes: number): void {
+    if (!this.isClosed) this.#owner.buffers.requests.set(this, this.#headerBytes + bodyBytes);
+  }
+
+  /** Reports how many bytes of the response exist that were not passed to `write` yet. */
+  holdResponse(bytes: number): void {
+    this.#upstreamBytes = bytes;
+    this.countUnsent();
+  }
+
+  countUnsent(): void {
+    if (this.isClosed || this.isAbandoned) return;
+    this.#owner.buffers.responses.set(this, this.chunkBytes + this.#upstreamBytes);
+  }
+
+  /** Discards the unsent response. The caller must reset the stream. */
+  abandon(): void {
+    this.isAbandoned = true;
+    this.needsDrain = true;
+    this.chunks.length = 0;
+    this.chunkBytes = 0;
+    this.#sender.forget(this);
   }
 
   end(trailers: Buffer = NOTHING): void {

@@ -41,6 +41,7 @@ function exchange(bytes: Buffer, pieces: number): Buffer {
   memory.socket.emit("end");
   const { echo, sent } = memory;
   hold(echo.open === 0 && echo.connections.size === 0, "nothing is left of a connection");
+  hold(echo.bugs.length === 0, `an error was thrown: ${String(echo.bugs[0])}`);
   return Buffer.concat(sent);
 }
 

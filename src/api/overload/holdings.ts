@@ -1,0 +1,62 @@
+/**
+ * Counts the bytes that the streams of one connection hold in memory, and evicts the largest
+ * holders when the sum exceeds a limit. Small calls, such as the renewal of a lease, are therefore
+ * never the ones that fail.
+ */
+
+/** Less is not counted, so that small calls cost nothing here. Their number is limited. */
+const COUNTED_BYTES = 4 * 1024;
+
+export interface HoldingsOptions<Holder> {
+  readonly limitBytes: number;
+  /** The largest holder is neither counted nor evicted, so a single one may have any size. */
+  readonly sparesLargest: boolean;
+  /** Must release the holder's memory. */
+  readonly evict: (holder: Holder) => void;
+}
+
+export class Holdings<Holder> {
+  readonly #options: HoldingsOptions<Holder>;
+  readonly #bytes = new Map<Holder, number>();
+  #totalBytes = 0;
+
+  constructor(options: HoldingsOptions<Holder>) {
+    this.#options = options;
+  }
+
+  /** Records what `holder` holds now. If that has grown, any holder may be evicted. */
+  set(holder: Holder, bytes: number): void {
+    const counted = bytes < COUNTED_BYTES ? 0 : bytes;
+    if (counted === 0 && this.#totalBytes === 0) return;
+    const growth = counted - (this.#bytes.get(holder) ?? 0);
+    this.#totalBytes += growth;
+    if (counted === 0) this.#bytes.delete(holder);
+    else this.#bytes.set(holder, counted);
+    while (growth > 0 && this.exceeds(this.#options.limitBytes)) {
+      const largest = this.#largestBesides(this.#spared()) as Holder;
+      this.set(largest, 0);
+      this.#options.evict(largest);
+    }
+  }
+
+  exceeds(limitBytes: number): boolean {
+    if (this.#totalBytes <= limitBytes) return false;
+    const spared = this.#spared();
+    return spared === null || this.#totalBytes - (this.#bytes.get(spared) ?? 0) > limitBytes;
+  }
+
+  #spared(): Holder | null {
+    return this.#options.sparesLargest ? this.#largestBesides(null) : null;
+  }
+
+  #largestBesides(excluded: Holder | null): Holder | null {
+    let largest: Holder | null = null;
+    let largestBytes = 0;
+    for (const [holder, bytes] of this.#bytes) {
+      if (bytes < largestBytes || holder === excluded) continue;
+      largest = holder;
+      largestBytes = bytes;
+    }
+    return largest;
+  }
+}
