@@ -63,6 +63,10 @@ export function costOf(name: OperationName, params: Params, keysIn: KeysIn = MAN
       return costOfTxn(params as TxnBranches, keysIn);
     case "kv.range":
       return isLongRange(params, keysIn) ? READ : null;
+    // These search the names of all locks, queues and jobs.
+    case "diagnosis.explain":
+    case "diagnosis.find":
+      return READ;
     case "kv.get":
       return params.revision === undefined ? null : READ;
     default:
@@ -95,6 +99,7 @@ const isLongPage = ({ limit }: Params): boolean => typeof limit !== "number" || 
 const searches = (params: Params): boolean =>
   (params.sortBy !== undefined && params.sortBy !== "key") ||
   params.owner !== undefined ||
+  params.orderBy === "wait" ||
   params.revision !== undefined ||
   params.minCreateRevision !== undefined ||
   params.maxCreateRevision !== undefined ||

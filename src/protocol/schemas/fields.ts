@@ -90,9 +90,7 @@ export const Consistency = Type.Union(
 export const OnlyVisible = flag(
   "Leave out what the caller has no right to see. Otherwise such a list is refused.",
 );
-export const NextName = bytes(
-  "With `more`: continue after this name. It may be no name of the list.",
-);
+export const NextName = bytes("With `more`: pass this name as `after` to continue.");
 
 /** Without a leader, reads show what the node had applied before. */
 export const LastKnown = record(

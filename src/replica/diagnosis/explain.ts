@@ -42,7 +42,9 @@ export function explain(core: ExplainContext, question: Question): Explained {
   const similar = uses.length === 0 ? similarNames(diagnosed, name, sees) : [];
   const [worst] = lost === undefined ? own : [lost];
   const chain =
-    worst === undefined || worst.code === "wait-long" ? waitsItself(machine, moment, name) : null;
+    worst === undefined || worst.code === "wait-long"
+      ? waitsItself(machine, moment, question)
+      : null;
   const said = [
     quietForMs === 0
       ? ""
@@ -111,14 +113,21 @@ function ownFindings(
 }
 
 /** The holder waits for another lock, so the cause is there. */
-function waitsItself(machine: StateMachine, moment: Moment, name: string) {
+function waitsItself(
+  machine: StateMachine,
+  moment: Moment,
+  { name, sees }: Question,
+): Pick<Finding, "cause" | "command"> | null {
   const { holder, waiterCount } = machine.lockFacts(name);
   if (holder === undefined || waiterCount === 0) return null;
   const actor = holder.request?.actor;
-  const waits = machine
+  const awaited = machine
     .holdingsOf(holder.lease, 100)
-    .find(({ isHeld, request }) => !isHeld && request?.request.actor === actor);
-  if (waits === undefined) return null;
+    .filter(({ isHeld, request }) => !isHeld && request?.request.actor === actor);
+  if (awaited.length === 0) return null;
+  const waits = awaited.find(one => sees({ kind: "lock", name: one.name }));
+  if (waits === undefined)
+    return { cause: "Its holder itself waits for a lock that you have no permission to see." };
   const { bytes } = moment;
   const cause = `Its holder itself waits for ${shownText(bytes, waits.name)}, for ${durationText(moment.nowMs - waits.sinceMs)}.`;
   return { cause, ...command(moment, "why", waits.name) };

@@ -1,5 +1,6 @@
 /** Searches the names of locks, elections, queues and jobs. */
 import type { ResultOf } from "holdfast-protocol";
+import { editDistance } from "./edit-distance.js";
 import { runOfLock } from "./runs.js";
 import type { Survey } from "./survey.js";
 
@@ -32,34 +33,27 @@ export function findNames(survey: Survey, text: string, limit: number, sees: See
   return [...first, ...later].slice(0, limit);
 }
 
-/** For a name that nobody uses. */
+/** Suggestions for a name that nobody uses, closest first. */
 export function similarNames(survey: Survey, wrong: string, sees: Sees): Match[] {
   const wanted = wrong.toLowerCase().slice(0, LONGEST_COMPARED);
-  const found: { readonly match: Match; readonly far: number }[] = [];
-  const most = Math.max(2, Math.floor(wanted.length / 4));
+  const best: { readonly match: Match; readonly far: number }[] = [];
+  let bound = Math.max(2, Math.floor(wanted.length / 4));
   let compared = 0;
   for (const match of names(survey)) {
-    const name = match.name.toLowerCase().slice(0, LONGEST_COMPARED);
+    const name = match.name.slice(0, LONGEST_COMPARED).toLowerCase();
     const isPart = wanted.length > 2 && (name.includes(wanted) || wanted.includes(name));
-    const isAlike = !isPart && Math.abs(name.length - wanted.length) <= most;
-    if (isAlike && ++compared > MOST_COMPARED) continue;
-    const far = isPart ? 0 : isAlike ? distance(wanted, name) : most + 1;
-    if (far <= most && sees(match)) found.push({ match, far });
+    const isAlike = compared < MOST_COMPARED && Math.abs(name.length - wanted.length) <= bound;
+    // Hidden names must not use up the comparisons: the result would depend on them.
+    if (!(isPart || isAlike) || !sees(match)) continue;
+    if (!isPart) compared++;
+    const far = isPart ? 0 : editDistance(wanted, name, bound);
+    if (far > bound) continue;
+    const place = best.findLastIndex(
+      one => one.far < far || (one.far === far && one.match.name.length <= match.name.length),
+    );
+    best.splice(place + 1, 0, { match, far });
+    if (best.length > MOST_SIMILAR) best.pop();
+    bound = best[MOST_SIMILAR - 1]?.far ?? bound;
   }
-  found.sort((a, b) => a.far - b.far || a.match.name.length - b.match.name.length);
-  return found.slice(0, MOST_SIMILAR).map(({ match }) => match);
-}
-
-/** How many letters must be changed, added or dropped. */
-function distance(left: string, right: string): number {
-  let previous = Array.from({ length: right.length + 1 }, (_, at) => at);
-  for (let row = 1; row <= left.length; row++) {
-    const current = [row];
-    for (let column = 1; column <= right.length; column++) {
-      const changed = (previous[column - 1] ?? 0) + (left[row - 1] === right[column - 1] ? 0 : 1);
-      current.push(Math.min(changed, (previous[column] ?? 0) + 1, (current[column - 1] ?? 0) + 1));
-    }
-    previous = current;
-  }
-  return previous[right.length] ?? 0;
+  return best.map(({ match }) => match);
 }

@@ -1,7 +1,6 @@
 /** Operations about what needs a person. They read this node's own state, also without a leader. */
 
-import type { ResultOf } from "holdfast-protocol";
-import { NEED, type Rights } from "../../state/index.js";
+import { NEED, type Refusal, type Rights } from "../../state/index.js";
 import { anyUser, seeing } from "../access/operation-rights.js";
 import type { Diagnosed } from "../diagnosis/diagnosis.js";
 import { explain } from "../diagnosis/explain.js";
@@ -9,8 +8,9 @@ import type { Finding } from "../diagnosis/finding.js";
 import { reserveOf } from "../diagnosis/member-findings.js";
 import { findNames } from "../diagnosis/names.js";
 import { overloaded } from "../failure.js";
-import type { Handler, PendingCall } from "./call.js";
+import { type Handler, isRefusal, type PendingCall, withState } from "./call.js";
 import { needing, type Operations } from "./operation.js";
+import { type Page, type Place, visiblePage } from "./visible-page.js";
 
 const DEFAULT_SHOWN = 100;
 const DEFAULT_MATCHES = 20;
@@ -20,21 +20,47 @@ type AnyCall = Pick<PendingCall<"diagnosis.list">, "core" | "caller" | "fail">;
 /** Whether the caller may see something of this kind and name. */
 export type Sees = (subject: { readonly kind: string; readonly name: string }) => boolean;
 
-/** Members are shown to every user, as `cluster.members` does. */
-export function seenBy({ core, caller }: Pick<AnyCall, "core" | "caller">): Sees {
+/** The rights that limit what the caller sees. Returns null if it sees everything. */
+function limitsOf({ core, caller }: Pick<AnyCall, "core" | "caller">): Rights | Refusal | null {
   const { machine } = core;
-  if (machine.access.mode !== "on") return () => true;
-  const rights: Rights | { readonly kind: "refused" } = machine.rights(caller);
-  if ("kind" in rights) return () => false;
-  if (rights.hasAll) return () => true;
+  if (machine.access.mode !== "on") return null;
+  const rights = machine.rights(caller);
+  return isRefusal(rights) || !rights.hasAll ? rights : null;
+}
+
+/** Members are shown to every user, as `cluster.members` does. */
+export function seenBy(call: Pick<AnyCall, "core" | "caller">): Sees {
+  const rights = limitsOf(call);
+  if (rights === null) return () => true;
+  if (isRefusal(rights)) return () => false;
   return ({ kind, name }) =>
     kind === "cluster" || kind === "member" || rights.name(NEED.see, name) === null;
 }
 
+/** Reads a page of a list by name. With `onlyVisible` it omits what the caller may not see. */
+export function pageFor<Item extends { readonly name: string }>(
+  call: Pick<AnyCall, "core" | "caller">,
+  { onlyVisible, ...place }: Place & { readonly onlyVisible: boolean | undefined },
+  read: (place: Place) => Page<Item>,
+): Page<Item> {
+  if (onlyVisible !== true) return read(place);
+  const rights = limitsOf(call);
+  if (rights !== null && isRefusal(rights)) return { items: [], more: false };
+  return visiblePage(place, rights, read);
+}
+
+/** Runs `read` on this node's state, once quick calls have had their turn. */
+const asLongRead = (call: AnyCall, read: () => void): void =>
+  withState(call, { consistency: "serializable" }, read, true);
+
+/**
+ * `use` runs as a long read: it may search all names of the survey, and any number of calls may
+ * have waited for the same survey.
+ */
 export function withSurvey(call: AnyCall, use: (diagnosed: Diagnosed) => void): void {
   call.core.diagnosis.latest(diagnosed => {
     if (diagnosed === null) call.fail(overloaded("surveys", 1));
-    else use(diagnosed);
+    else asLongRead(call, () => use(diagnosed));
   });
 }
 
@@ -54,12 +80,14 @@ export const list: Handler<"diagnosis.list"> = (call, { limit = DEFAULT_SHOWN })
 
 export const explainName: Handler<"diagnosis.explain"> = (call, { name }) =>
   withSurvey(call, diagnosed => {
-    const sees = seenBy(call);
     const { core } = call;
-    core.parts.signs.of(leasesOf(call, name), signs => {
-      const found: ResultOf<"diagnosis.explain"> = explain(core, { name, diagnosed, signs, sees });
-      call.succeed({ ...found, ...core.diagnosis.lastKnown() });
-    });
+    // The leader's replies for many calls may arrive together, so the search waits its turn again.
+    core.parts.signs.of(leasesOf(call, name), signs =>
+      asLongRead(call, () => {
+        const found = explain(core, { name, diagnosed, signs, sees: seenBy(call) });
+        call.succeed({ ...found, ...core.diagnosis.lastKnown() });
+      }),
+    );
   });
 
 function leasesOf({ core }: AnyCall, name: string): string[] {

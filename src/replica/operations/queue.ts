@@ -30,10 +30,9 @@ import {
   withState,
   writing,
 } from "./call.js";
-import { seenBy, withSurvey } from "./diagnosis.js";
+import { pageFor, withSurvey } from "./diagnosis.js";
 import { leaseEnded } from "./lease.js";
 import { inLog, needing, type Operations } from "./operation.js";
-import { visiblePage } from "./visible-page.js";
 
 const DEFAULT_SHOWN = 1000;
 type WorkersByQueue = ReadonlyMap<string, Workers>;
@@ -207,8 +206,7 @@ export const list: Handler<"queue.list"> = (call, params) =>
     const { core } = call;
     const { prefix = "", after = "", limit = DEFAULT_SHOWN } = params;
     const read = (): void => {
-      const sees = params.onlyVisible === true ? seenBy(call) : null;
-      const page = visiblePage({ after, limit, sees }, place => {
+      const page = pageFor(call, { after, limit, onlyVisible: params.onlyVisible }, place => {
         const { queues, more } = core.machine.workQueues(prefix, place.after, place.limit);
         return { items: queues, more };
       });

@@ -19,10 +19,9 @@ import {
   unexpectedResult,
   writing,
 } from "./call.js";
-import { seenBy } from "./diagnosis.js";
+import { pageFor } from "./diagnosis.js";
 import { withTimeLeft } from "./lease.js";
 import { inLog, needing, type Operations } from "./operation.js";
-import { visiblePage } from "./visible-page.js";
 
 class Claim implements Proposer {
   readonly #call: PendingCall<"slot.claim">;
@@ -133,8 +132,7 @@ export const list = reading<"slot.list">(
 export const jobs = reading<"slot.jobs">(
   (call, { prefix = "", after = "", limit = DEFAULT_SHOWN, runs: shown = 0, onlyVisible }) => {
     const { machine, diagnosis } = call.core;
-    const sees = onlyVisible === true ? seenBy(call) : null;
-    const found = visiblePage({ after, limit, sees }, place => {
+    const found = pageFor(call, { after, limit, onlyVisible }, place => {
       const { jobs: items, more } = machine.jobs(prefix, place.after, place.limit);
       return { items, more };
     });

@@ -1,41 +1,66 @@
-/** Pages of a list by name, from which may be left out what the caller has no right to see. */
+/**
+ * Pages of a list by name that leave out what the caller may not see. The scan jumps over hidden
+ * names to the caller's next permission. So a page never ends among hidden names: its cursor is a
+ * visible name, `more` is true only if another one follows, and hidden names cost little.
+ */
+import { NEED, type Rights } from "../../state/index.js";
 
-interface Place {
+export interface Place {
   readonly after: string;
   readonly limit: number;
 }
-interface Page<Item> {
+export interface Page<Item> {
   readonly items: readonly Item[];
   readonly more: boolean;
-  /** Where the next page begins, if that is not behind the last item. */
+  /** The name of the last item, if there are more. */
   readonly next?: string;
 }
 
-/** So many names are looked at for one page. */
-const MOST_LOOKED_AT = 5_000;
-const STEP = 500;
+/** How many names are read at a time. */
+const STEP = 100;
 
-interface Wanted extends Place {
-  /** Null: all are shown. */
-  readonly sees: ((subject: { readonly kind: string; readonly name: string }) => boolean) | null;
-}
-
+/** `rights` is null if the caller may see everything. */
 export function visiblePage<Item extends { readonly name: string }>(
-  { after, limit, sees }: Wanted,
+  { after, limit }: Place,
+  rights: Rights | null,
   read: (place: Place) => Page<Item>,
 ): Page<Item> {
-  if (sees === null) return read({ after, limit });
   const items: Item[] = [];
-  let next = after;
-  for (let looked = 0; looked < MOST_LOOKED_AT; looked += STEP) {
-    const page = read({ after: next, limit: STEP });
+  let starts: string[] | null = null;
+  for (let position = after; ; ) {
+    const page = read({ after: position, limit: STEP });
     for (const item of page.items) {
-      if (items.length >= limit) return { items, more: true, next };
-      next = item.name;
-      // Whatever its kind, it is judged by its name.
-      if (sees({ kind: "", name: item.name })) items.push(item);
+      if (rights !== null && rights.name(NEED.see, item.name) !== null) continue;
+      if (items.length >= limit) return { items, more: true, next: items.at(-1)?.name ?? after };
+      items.push(item);
     }
-    if (!page.more) return { items, more: false };
+    const last = page.items.at(-1)?.name;
+    if (!page.more || last === undefined) return { items, more: false };
+    if (rights === null || rights.key(NEED.see, last) === null) {
+      position = last;
+      continue;
+    }
+    starts ??= rights.rangeStarts(NEED.see).flatMap(firstNames).sort().reverse();
+    let start = starts.at(-1);
+    for (; start !== undefined && start <= last; start = starts.at(-1)) starts.pop();
+    if (start === undefined) return { items, more: false };
+    position = justBefore(start);
   }
-  return { items, more: true, next };
+}
+
+/**
+ * The names at which a range of keys that begins with `from` may become visible. A name is judged
+ * by the keys below `name/`, so a permission for `team/` also covers `team`, which sorts before it.
+ */
+function firstNames(from: string): string[] {
+  const names = [from];
+  for (let length = 1; length < from.length; length++)
+    if (from.charAt(length) <= "/") names.push(from.slice(0, length));
+  return names;
+}
+
+/** A position after all lesser names and before `name`. Names are bytes, so none has U+0100. */
+function justBefore(name: string): string {
+  const [head, last] = [name.slice(0, -1), name.charCodeAt(name.length - 1)];
+  return last === 0 ? head : `${head}${String.fromCharCode(last - 1)}\u0100`;
 }

@@ -70,6 +70,13 @@ export class Rights {
     return this.#allows(need, `${name}/`, `${name}0`) ? null : this.#denied(need, { name });
   }
 
+  /** The first key of each of the caller's permissions that satisfy `need`, in no order. */
+  rangeStarts({ bits }: Need): string[] {
+    const roles = this.#user === null ? [] : this.#state.access.rolesOf(this.#user);
+    const permissions = roles.flatMap(role => role.permissions);
+    return permissions.filter(({ verbs }) => (verbs & bits) !== 0).map(({ from }) => from);
+  }
+
   /** To keep a lease, to end it, or to put something on it: only for who made it. */
   lease(id: string): Refusal | null {
     const lease = this.#state.leases.get(id);
@@ -122,8 +129,8 @@ export class Rights {
   }
 
   /**
-   * `lease`: the one that the key is to be attached to; "": none. `isFirst`: nothing is deleted before, so
-   * that a lock request stays one.
+   * `lease`: the one that the key is to be attached to; "": none. `isFirst`: nothing is deleted
+   * before, so that a lock request stays one.
    */
   put(key: string, lease: string, isFirst = true): Refusal | null {
     if (isFirst && this.ownsKey(key)) return null;

@@ -1,0 +1,58 @@
+/** Many requests for the diagnosis must not keep a node from serving other clients. */
+import fc from "fast-check";
+import { afterEach, expect, it, vi } from "vitest";
+import { Diagnosis } from "../../src/replica/diagnosis/diagnosis.js";
+import { editDistance } from "../../src/replica/diagnosis/edit-distance.js";
+import { Cluster } from "./cluster.js";
+
+afterEach(() => vi.restoreAllMocks());
+
+it.each(["diagnosis.explain", "live.next"])("calls of %s take turns with other work", operation => {
+  const s = new Cluster();
+  s.loop.advance(3_000);
+  // Each explanation takes 20 ms on the node's clock.
+  const [now, findings] = [s.loop.monotonicMs.bind(s.loop), Diagnosis.prototype.clusterFindings];
+  let explained = 0;
+  vi.spyOn(s.loop, "monotonicMs").mockImplementation(() => now() + 20 * explained);
+  vi.spyOn(Diagnosis.prototype, "clusterFindings").mockImplementation(function (this: Diagnosis) {
+    explained++;
+    return findings.call(this);
+  });
+  const client = s.client();
+  const calls = Array.from({ length: 20 }, (_, n) => {
+    const params = { name: `unused/${n}` };
+    return operation === "live.next"
+      ? client.call("live.next", { reads: [{ operation: "diagnosis.explain", params }] })
+      : client.call("diagnosis.explain", params);
+  });
+  let most = explained;
+  for (let before = explained; s.loop.turn(); before = explained)
+    most = Math.max(most, explained - before);
+  expect(calls.every(({ outcome }) => outcome?.ok)).toBe(true);
+  expect(most).toBe(1);
+});
+
+function fullDistance(left: string, right: string): number {
+  let previous = Array.from({ length: right.length + 1 }, (_, at) => at);
+  for (const [row, letter] of [...left].entries()) {
+    const current = [row + 1];
+    for (const [at, other] of [...right].entries()) {
+      const replaced = (previous[at] as number) + (letter === other ? 0 : 1);
+      current.push(
+        Math.min(replaced, (previous[at + 1] as number) + 1, (current[at] as number) + 1),
+      );
+    }
+    previous = current;
+  }
+  return previous[right.length] as number;
+}
+
+it("the bounded edit distance equals the full one up to its bound", () => {
+  const word = fc.string({ unit: fc.constantFrom("a", "b", "c"), maxLength: 12 });
+  fc.assert(
+    fc.property(word, word, fc.nat({ max: 8 }), (left, right, bound) => {
+      expect(editDistance(left, right, bound)).toBe(Math.min(fullDistance(left, right), bound + 1));
+    }),
+    { numRuns: 2_000 },
+  );
+});
