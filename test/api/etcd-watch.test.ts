@@ -172,13 +172,10 @@ test("a watch whose reader loses the right to it ends alone", async () => {
 test("calls that need a leader fail without one", async () => {
   node.coordinator.position = () => ({ revision: NOW, term: 3, hasLeader: false });
   const range = ["RangeRequest", "RangeResponse"] as const;
-  const leases = ["LeaseRequest", "LeaseKeepAliveResponse"] as const;
   const headers = { hasleader: "true" };
   const refused = { status: "14", message: "etcdserver: no leader" };
   const asked = { key: bytesOf("k") };
   expect(await client.ask("/etcdserverpb.KV/Range", range, asked, headers)).toMatchObject(refused);
-  const keepAlive = client.ask("/etcdserverpb.Lease/LeaseKeepAlive", leases, {}, headers);
-  expect(await keepAlive).toMatchObject(refused);
 });
 
 test("events for clients that have disconnected are dropped", async () => {

@@ -5,9 +5,9 @@
  */
 
 import { proofOf } from "../calls/proof.js";
-import type { Method, RequestReader, RpcCall, Services, StreamMethod } from "../grpc/method.js";
-import { RpcError } from "../grpc/status.js";
+import type { Method, RpcCall, Services, StreamMethod } from "../grpc/method.js";
 import type { Backend } from "./backend.js";
+import { type Admit, deferringOpen } from "./deferred-open.js";
 import { endOfStream, errorOf } from "./errors.js";
 
 /** These need no user: clients log in with them, and load balancers check the health. */
@@ -22,11 +22,9 @@ function tokenIn({ metadata }: RpcCall): string | undefined {
   return textIn(token) ?? textIn(authorization) ?? offered?.trim();
 }
 
-type Identify = (call: RpcCall, next: () => void, refuse: (error: RpcError) => void) => void;
-
 function unaryOf<T extends Extract<Method, { readonly kind: "unary" }>>(
   method: T,
-  identify: Identify,
+  identify: Admit,
 ): T {
   return {
     ...method,
@@ -53,64 +51,16 @@ function unaryOf<T extends Extract<Method, { readonly kind: "unary" }>>(
   };
 }
 
-/** Requests that arrive before the caller is identified are queued. */
-function streamOf(
-  method: StreamMethod<unknown, unknown>,
-  identify: Identify,
-): StreamMethod<unknown, unknown> {
-  return {
-    ...method,
-    open(stream) {
-      let reader: RequestReader<unknown> | null = null;
-      const early: ((opened: RequestReader<unknown>) => void)[] = [];
-      const pass = (what: (opened: RequestReader<unknown>) => void): void => {
-        if (reader === null) early.push(what);
-        else what(reader);
-      };
-      const begin = (): void => {
-        if (stream.isOver) return;
-        const opened = method.open(stream);
-        reader = opened;
-        for (const what of early) what(opened);
-      };
-      let isLate = false;
-      const refuse = (error: RpcError): void => {
-        if (!isLate) throw endOfStream(error);
-        stream.end(endOfStream(error));
-      };
-      const known = (): void => {
-        if (isLate) {
-          stream.pause(false);
-          endingWith(stream, begin);
-        } else begin();
-      };
-      identify(stream, known, refuse);
-      isLate = true;
-      if (reader === null) stream.pause(true);
-      return (
-        reader ?? {
-          message: request => pass(opened => opened.message(request)),
-          end: () => pass(opened => opened.end()),
-        }
-      );
-    },
-  };
-}
-
-/** For callbacks without a caller that catches errors: the stream ends with the error. */
-function endingWith(stream: { end(error?: RpcError): void }, run: () => void): void {
-  try {
-    run();
-  } catch (error) {
-    if (!(error instanceof RpcError)) throw error;
-    stream.end(error);
-  }
-}
+/** Streams end with errors after which clients resume them. */
+const streamOf = (method: StreamMethod<unknown, unknown>, identify: Admit): Method =>
+  deferringOpen(method, (call, next, refuse) =>
+    identify(call, next, error => refuse(endOfStream(error))),
+  );
 
 /** The same services, for callers that are known. */
 export function identified(services: Services, { context: { coordinator } }: Backend): Services {
   const identify =
-    (isOpen: boolean): Identify =>
+    (isOpen: boolean): Admit =>
     (call, next, refuse) => {
       const { address, certificate } = call.source;
       coordinator.identify(proofOf(tokenIn(call), certificate), address, caller => {
