@@ -32,14 +32,48 @@ test.each([
   ["more records than fit", 10_001, "v", {}],
   ["more records than fit, with a higher limit", 10_001, "v", { limit: 20_000 }],
   ["more bytes than fit", 5, "x".repeat(1_000_000), { limit: 5 }],
-])("a range with %s is refused, and nothing is written", async (name, count, value, more) => {
-  const prefix = `${name}/`;
-  await fill(prefix, count, value);
-  const written = `written beside ${name}`;
-  const refused = await node.etcd("kv/txn", { success: [range(prefix, more), put(written)] });
-  expect(refused).toMatchObject({ status: 400, message: expect.stringContaining("holdfast: ") });
-  const { kvs } = await node.etcd("kv/range", { key: b64(written) });
-  expect(kvs).toBeUndefined();
+])(
+  "a range with %s is rejected beside a write, and complete without one",
+  async (name, count, value, more) => {
+    const prefix = `${name}/`;
+    await fill(prefix, count, value);
+    const written = `written beside ${name}`;
+    const refused = await node.etcd("kv/txn", { success: [range(prefix, more), put(written)] });
+    // Not code 9: older versions of Go's client hide the message of such errors.
+    const message = expect.stringContaining("holdfast: ");
+    expect(refused).toMatchObject({ status: 400, code: 3, message });
+    const { kvs } = await node.etcd("kv/range", { key: b64(written) });
+    expect(kvs).toBeUndefined();
+    const { responses } = await node.etcd("kv/txn", { success: [range(prefix, more)] });
+    expect(responses).toMatchObject([{ response_range: { kvs: { length: count } } }]);
+  },
+);
+
+test("a large read-only transaction takes its branches and reads all ranges at one revision", async () => {
+  await fill("paged/", 5, "x".repeat(1_000_000));
+  let isReading = true;
+  const writing = (async () => {
+    while (isReading) await node.etcd("kv/txn", { success: [put("clock/now")] });
+  })();
+  const isAbsent = { key: b64("paged/0"), target: "VERSION", result: "EQUAL", version: 0 };
+  const nested = { requestTxn: { success: [range("paged/", { sortOrder: "DESCEND" })] } };
+  const result = await node.etcd("kv/txn", {
+    compare: [isAbsent],
+    success: [range("none/")],
+    failure: [range("clock/"), nested, range("clock/")],
+  });
+  isReading = false;
+  await writing;
+  const [before, inner, after] = result.responses as { readonly response_range?: object }[];
+  expect(result.succeeded).toBeUndefined();
+  expect(after).toEqual(before);
+  const kvs = [4, 3, 2, 1, 0].map(n => ({ key: b64(`paged/${n}`) }));
+  expect(inner).toMatchObject({ response_txn: { responses: [{ response_range: { kvs } }] } });
+  const repeated = await node.etcd("kv/txn", { success: Array(20).fill(range("paged/")) });
+  expect(repeated).toMatchObject({
+    code: 3,
+    message: expect.stringContaining("separate requests"),
+  });
 });
 
 test("a range is complete up to its limit", async () => {

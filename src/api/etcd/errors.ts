@@ -85,6 +85,16 @@ export const ERRORS = {
 export const holdfastError = (code: StatusCode, text: string): RpcError =>
   new RpcError(code, `holdfast: ${text}`);
 
+/**
+ * The response would exceed a limit. The status is not FailedPrecondition, because older versions
+ * of Go's client replace the text of such errors with "the client connection is closing".
+ */
+export class ResultTooLarge extends RpcError {
+  constructor(text: string) {
+    super(invalidArgument, `holdfast: ${text}`);
+  }
+}
+
 export const notAvailable = (what: string, instead = ""): RpcError =>
   holdfastError(unimplemented, `${what} is not available${instead}`);
 
@@ -141,6 +151,7 @@ export function endOfStream(reason: unknown): RpcError {
 
 export function errorOf({ code, message, details }: Failure): RpcError {
   if (code === "NOT_AUTHENTICATED") return notAuthenticated(details?.reason);
+  if (code === "RESULT_TOO_LARGE") return new ResultTooLarge(textOf(message));
   const known = BY_CODE[code];
   if (known !== undefined) return known();
   const status = code === "INVALID_PARAMETER" ? invalidArgument : failedPrecondition;

@@ -76,7 +76,7 @@ export async function range(
   const problem = rangeProblem(request);
   if (problem !== null) throw problem;
   const params = rangeParams(request);
-  const found = await complete(backend, params, limitOf(request), call);
+  const found = await completeRange(backend, params, limitOf(request), call);
   return rangeReply(backend.header(found.revision), found);
 }
 
@@ -93,27 +93,34 @@ export function rangeReply(
 export const isOneKey = ({ key, rangeEnd, toEnd }: Params): boolean =>
   key !== undefined && rangeEnd === undefined && toEnd === undefined;
 
-async function complete(
+/** Reads a range up to `limit`, in as many pages as it takes. */
+export function completeRange(
   backend: Backend,
   params: Params,
   limit: number,
   call: RpcCall,
 ): Promise<Page> {
   if (isOneKey(params) || params.countOnly === true) return firstPage(backend, params, limit, call);
-  const isSorted = params.sortBy !== undefined;
-  for (let attempt = 1; ; attempt += 1) {
+  const read = async (): Promise<Page> => {
+    if (params.sortBy === undefined) return readOn(backend, params, limit, call);
     // A sorted page cannot be continued: either it is sufficient, or everything is sorted here.
-    if (isSorted && limit <= LIMITS.rangeRecords) {
+    if (limit <= LIMITS.rangeRecords) {
       const sorted = await firstPage(backend, params, limit, call);
       if (!sorted.more || sorted.records.length >= limit) return sorted;
     }
+    return sortedHere(backend, params, limit, call);
+  };
+  return params.revision === undefined ? retryingCompacted(read) : read();
+}
+
+/** Starts `read` again if the revision that it chose leaves the history before it has finished. */
+export async function retryingCompacted<Result>(read: () => Promise<Result>): Promise<Result> {
+  for (let attempt = 1; ; attempt += 1) {
     try {
-      return isSorted
-        ? await sortedHere(backend, params, limit, call)
-        : await readOn(backend, params, limit, call);
+      return await read();
     } catch (error) {
       const isGone = error instanceof RpcError && error.code === STATUS.outOfRange;
-      if (!isGone || params.revision !== undefined || attempt === ATTEMPTS) throw error;
+      if (!isGone || attempt === ATTEMPTS) throw error;
     }
   }
 }

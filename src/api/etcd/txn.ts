@@ -10,7 +10,9 @@ import { LIMITS } from "holdfast-protocol";
 import type { Mutable } from "../../base/mutable.js";
 import type { RpcCall } from "../grpc/method.js";
 import type { Backend } from "./backend.js";
+import { ResultTooLarge } from "./errors.js";
 import type { Int64, Message, Reply } from "./messages.js";
+import { pagedTxn, readsOnly } from "./paged-txn.js";
 import { putParams } from "./put.js";
 import { isOneKey, limitOf, rangeReply, stepParams } from "./range.js";
 import { txnProblem } from "./txn-check.js";
@@ -31,7 +33,14 @@ export async function txn(
 ): Promise<Reply<"TxnResponse">> {
   const problem = txnProblem(request);
   if (problem !== null) throw problem;
-  const result = await backend.ask(call, "kv.txn", branchesOf(request));
+  const branches = branchesOf(request);
+  let result: TxnResult;
+  try {
+    result = await backend.ask(call, "kv.txn", branches);
+  } catch (error) {
+    if (!(error instanceof ResultTooLarge && readsOnly(branches))) throw error;
+    result = await pagedTxn(backend, request, branches, call);
+  }
   const reply = new StepResponses(result).of(result);
   reply.header = backend.header(result.revision);
   return reply;
