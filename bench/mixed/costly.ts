@@ -4,9 +4,11 @@
  * of responses since the last time, by status.
  */
 import { setPriority } from "node:os";
+import { setTimeout as pause } from "node:timers/promises";
 import { type Client, connect } from "holdfast-client";
 import { Pool } from "undici";
-import { field, framed, integer, openStream, writable } from "./grpc.js";
+import { field, framed, type GrpcStream, integer, openStream, writable } from "./grpc.js";
+import { eachStatus, LOCAL_ADDRESS, openRaw, requestText, sendForever } from "./raw-http.js";
 
 export type Tally = Readonly<Record<string, number>>;
 
@@ -29,10 +31,8 @@ const forever = (workers: number, work: (worker: number, n: number) => Promise<u
 const nameOf = (error: unknown): string =>
   String((error as { readonly code?: unknown }).code ?? (error as Error).name);
 
-/** Linux accepts all of 127.0.0.0/8, so this client can have an address of its own. */
-const localAddress = process.platform === "linux" ? { localAddress: "127.0.0.2" } : {};
 const pools = endpoints.map(
-  origin => new Pool(origin, { connections: 256, pipelining: 1, connect: localAddress }),
+  origin => new Pool(origin, { connections: 256, pipelining: 1, connect: LOCAL_ADDRESS }),
 );
 
 async function post(
@@ -104,6 +104,124 @@ async function endingWatches(): Promise<void> {
   }, 1_000);
 }
 
+const endpointOf = (worker: number): string => endpoints[worker % endpoints.length] as string;
+/** A client whose connection was closed waits this long before it connects again. */
+const RECONNECT_MS = 100;
+
+/** Sends requests without waiting for responses, and reads the responses only if `reads` is set. */
+async function pipelining(
+  worker: number,
+  path: string,
+  body: object,
+  reads: boolean,
+): Promise<void> {
+  const endpoint = endpointOf(worker);
+  const connection = openRaw(endpoint);
+  count("connections");
+  if (reads) eachStatus(connection, count);
+  sendForever(connection, requestText(endpoint, path, body).repeat(500));
+  await connection.closed;
+  await pause(RECONNECT_MS);
+}
+
+/** Stops in the headers, or shortly before the end of a large body, until the node disconnects. */
+async function halfSending(worker: number): Promise<void> {
+  const endpoint = endpointOf(worker);
+  const connection = openRaw(endpoint);
+  count("connections");
+  eachStatus(connection, count);
+  const stopsInBody = worker % 4 === 0;
+  const text = requestText(endpoint, "kv/put", { key: "half", value: stopsInBody ? LARGE : "" });
+  connection.socket.write(stopsInBody ? text.slice(0, -10) : text.slice(0, 40));
+  await connection.closed;
+  await pause(RECONNECT_MS);
+}
+
+/** Sends the steps in transactions of 100, and repeats those that fail under load. */
+async function writeAll(steps: readonly object[]): Promise<void> {
+  for (let from = 0; from < steps.length; ) {
+    const result = await post(0, "kv/txn", { success: steps.slice(from, from + 100) });
+    if (isRetryable(result)) await pause(RECONNECT_MS);
+    else from += 100;
+  }
+}
+
+const RETRYABLE: readonly unknown[] = ["OVERLOADED", "UNAVAILABLE", "OUTCOME_UNKNOWN"];
+const isRetryable = (result: unknown): boolean =>
+  RETRYABLE.includes((result as { readonly error?: { readonly code: string } }).error?.code);
+
+const puts = (prefix: string, length: number): object[] =>
+  Array.from({ length }, (_, n) => ({ put: { key: `${prefix}${n}`, value: "" } }));
+
+/**
+ * 1,000 watches of a prefix, whose 20,000 keys are then deleted at once. The watches end after some
+ * seconds, so that the keys can be written again without 20 million events.
+ */
+async function watchedDeletes(): Promise<void> {
+  const keys = puts("cache/", 20_000);
+  const range = Buffer.concat([field(1, Buffer.from("cache/")), field(2, Buffer.from("cache0"))]);
+  const watches = Buffer.concat(Array.from({ length: 100 }, () => framed(field(1, range))));
+  const watching = async (): Promise<GrpcStream> => {
+    let responses = 0;
+    let done = (): void => {};
+    const open = openStream(endpointOf(0), "Watch/Watch", () => {
+      responses += 1;
+      if (responses === 100) done();
+      if (responses > 100) count("deletes delivered");
+    });
+    await new Promise<void>(resolve => {
+      done = resolve;
+      open.stream.once("close", resolve).write(watches);
+    });
+    return open;
+  };
+  await writeAll(keys);
+  forever(1, async () => {
+    const streams = await Promise.all(Array.from({ length: 10 }, watching));
+    try {
+      await post(0, "kv/delete", { prefix: "cache/" });
+      await pause(4_000);
+    } finally {
+      for (const { session } of streams) session.destroy();
+    }
+    await writeAll(keys);
+  });
+}
+
+/**
+ * Asks about unused names that resemble those of 2,000 held locks, directly and as the web UI does.
+ */
+async function diagnoses(): Promise<void> {
+  const name = (kind: string, n: number): string =>
+    `tenants/${String(n * 7_919).padStart(12, "0")}/billing/invoices/monthly/${kind}`;
+  const client = connect(endpoints);
+  await Promise.all(
+    Array.from({ length: 2_000 }, (_, n) => client.lock(name("export", n)).acquire()),
+  );
+  forever(128, (worker, n) => {
+    const params = { name: name("import", worker + n) };
+    return worker % 2 === 0
+      ? post(worker, "diagnosis/explain", params)
+      : post(worker, "live/next", { reads: [{ operation: "diagnosis.explain", params }] });
+  });
+}
+
+/**
+ * A lock whose lease has 150 nested directories, with 18,000 keys in the innermost. Each
+ * transaction deletes the lock and then fails, so it changes nothing and can be sent again.
+ */
+async function nestedDirectories(): Promise<void> {
+  const lock = { name: `nested/${process.pid}`, ttlMs: 120_000 };
+  const { lease, key } = (await post(0, "lock/acquire", lock)) as Record<string, string>;
+  const directory = (depth: number): string => `tree${process.pid}${"/".repeat(depth)}`;
+  const directories = Array.from({ length: 150 }, (_, n) => ({
+    put: { key: directory(n + 1), value: "", directory: true, lease },
+  }));
+  await writeAll([...directories, ...puts(directory(150), 18_000)]);
+  const success = [{ delete: { key } }, { put: { key: "absent", keepValue: true } }];
+  forever(4, worker => post(worker, "kv/txn", { success }));
+}
+
 /** Measuring begins when the promise of a kind resolves. */
 const KINDS: Readonly<Record<string, () => void | Promise<void>>> = {
   "small reads": () => forever(128, worker => post(worker, "kv/get", { key: `many/${worker}` })),
@@ -158,6 +276,14 @@ const KINDS: Readonly<Record<string, () => void | Promise<void>>> = {
       for await (const _ of client.kv.watch({ prefix: "" })) count("events");
     });
   },
+  "pipelined requests": () =>
+    forever(8, worker => pipelining(worker, "kv/get", { key: `many/${worker}` }, true)),
+  "unread responses": () =>
+    forever(16, worker => pipelining(worker, "kv/range", { ...ALL, limit: 10_000 }, false)),
+  "half-sent requests": () => forever(600, halfSending),
+  "watched large deletes": watchedDeletes,
+  "a flood of diagnoses": diagnoses,
+  "nested directories": nestedDirectories,
 };
 
 const start = KINDS[kind];

@@ -31,6 +31,12 @@ const KINDS = [
   "a flood over gRPC",
   "100k watches that end",
   "watches of everything",
+  "pipelined requests",
+  "unread responses",
+  "half-sent requests",
+  "watched large deletes",
+  "a flood of diagnoses",
+  "nested directories",
 ];
 const KEYS = 99_900;
 const repository = fileURLToPath(new URL("../../..", import.meta.url));
