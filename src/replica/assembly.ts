@@ -70,7 +70,7 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
   const boot = random.below(2 ** 48);
   const shared = { batcher, bytes, limits, scheduler, self };
   const proposals = new Proposals({ ...shared, log, boot });
-  const forwardingServer = new ForwardingServer({ ...shared, leadership: () => log.leadership() });
+  const forwardingServer = new ForwardingServer({ ...shared, log, life });
   for (const code of [RPC.propose, RPC.openStream])
     rpc.serveRaw(code, (from, respond) => forwardingServer.received(code, from, respond));
   const leader = new LeaderDuties({

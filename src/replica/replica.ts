@@ -198,6 +198,7 @@ class Running implements Replica, Coordinator, LogHost {
     this.#parts.log.start(this, failure => {
       if (failure === null) {
         if (this.#life.phase === "starting") this.#life.phase = "running";
+        this.#forwardingServer.leadershipChanged(this.#parts.log.leadership());
         this.#tickedMs = this.#clock.monotonicMs();
         this.#tickLater(this.#parts.limits.tickMs);
       }

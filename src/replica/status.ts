@@ -15,6 +15,7 @@ export function statusOf(core: ReplicaContext): CoordinatorStatus {
     revision,
     clusterTimeMs,
     state: stateOf(core),
+    isBlocked: core.parts.proposals.blockedMs > 0,
     counters: life.counters(),
   };
 }

@@ -61,6 +61,7 @@ export class FakeCoordinator implements Coordinator {
   standings: (leases: readonly string[]) => readonly LeaseStatus[] | null | "never" = leases =>
     leases.map(lease => ({ lease }));
   state: CoordinatorStatus["state"] = "ready";
+  isBlocked = false;
   /** The answer to `watchProgress`. */
   progress: number | null = null;
   /** The revision that watches have reached while `progress` is null. */
@@ -190,6 +191,7 @@ export class FakeCoordinator implements Coordinator {
       revision: 12,
       clusterTimeMs: 1,
       state: this.state,
+      isBlocked: this.isBlocked,
       counters: { appliedCommands: 5 },
     };
   }

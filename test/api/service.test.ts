@@ -46,6 +46,14 @@ describe("health", () => {
     node.coordinator.probeAnswer = true;
   });
 
+  test("is 503 while reads work but the leader accepts no writes from this node", async () => {
+    node.coordinator.isBlocked = true;
+    const answers = [await node.ask("GET", "/health"), await node.ask("GET", "/readyz")];
+    node.coordinator.isBlocked = false;
+    for (const { status, json } of answers)
+      expect([status, json.error?.message]).toEqual([503, expect.stringContaining("writes")]);
+  });
+
   test("is not readiness: a node that is still starting is not ready", async () => {
     expect((await node.ask("GET", "/readyz")).status).toBe(200);
     node.coordinator.state = "starting";

@@ -3,8 +3,12 @@
  * hours.
  */
 import { expect, it } from "vitest";
+import { Writer } from "../../src/base/codec.js";
 import { SeededRandom } from "../../src/base/random.js";
+import type { LogHost } from "../../src/log/port/index.js";
 import { createReplica } from "../../src/replica/index.js";
+import { TAKEN, writeStreamHead } from "../../src/replica/proposals/streams.js";
+import { RPC, writeRpc } from "../../src/replica/rpc/wire.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
 import { quickSecrets } from "../../src/testing/secrets.js";
 import { VirtualEventLoop } from "../../src/testing/virtual-loop.js";
@@ -17,7 +21,9 @@ function starting() {
   const log = cluster.logs[0]!;
   const start = log.start.bind(log);
   let go = () => {};
+  let onRequest: LogHost["onRequest"] = () => {};
   log.start = (host, started) => {
+    onRequest = host.onRequest.bind(host);
     go = () => start(host, started);
   };
   const replica = createReplica({
@@ -38,7 +44,7 @@ function starting() {
     cluster.elect(log);
     loop.settle();
   };
-  return { loop, cluster, log, replica, start: () => go(), serve };
+  return { loop, cluster, log, replica, start: () => go(), serve, onRequest };
 }
 
 const codeOf = ({ outcome }: Asked<never>) =>
@@ -101,4 +107,19 @@ it("are held for the moment that a node needs to elect itself after its start", 
   cluster.elect(log);
   loop.settle();
   expect(put.outcome).toMatchObject({ ok: true });
+});
+
+it("are held if a follower forwards them to a node that has won an election while starting", () => {
+  const { loop, cluster, log, start, onRequest } = starting();
+  const request = new Writer(nodeBytes, 32);
+  writeRpc(request, RPC.openStream);
+  writeStreamHead(request, 1, 42, 2);
+  const replies: unknown[] = [];
+  onRequest(log.id, request.finish(), reply => replies.push(reply[0]));
+  loop.advance(2_000);
+  expect(replies).toEqual([]);
+  start();
+  cluster.elect(log);
+  loop.settle();
+  expect(replies).toEqual([TAKEN.all]);
 });

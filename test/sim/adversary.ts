@@ -17,6 +17,7 @@ import {
   SilentLeader,
   StallingLeader,
 } from "./scenarios.js";
+import { SlowReplay } from "./slow-replay.js";
 import { Trap } from "./trap.js";
 
 /** Not the number of plans, so that a new plan changes no draw of the others. */
@@ -24,6 +25,8 @@ const SPREAD = 11;
 
 /** Plans that were added later replace a similar one in half of the seeds. */
 function instead(seed: number, drawn: Plan | null): Plan | null {
+  if (drawn === "stallingLeader" && randomStream(seed, "adversary/replay").below(2) === 0)
+    return "slowReplay";
   const isOther = randomStream(seed, "adversary/instead").below(2) === 0;
   return drawn === "doubleVote" && isOther ? "hastyCandidate" : drawn;
 }
@@ -62,6 +65,7 @@ export class Adversary {
     else if (this.plan === "lonelyFarewell") new IsolatedRemoval(...told).begin();
     else if (this.plan === "emptyDisk") new EmptyDisk(...told).begin();
     else if (this.plan === "hastyCandidate") new HastyCandidate(...told).begin();
+    else if (this.plan === "slowReplay") new SlowReplay(...told).begin();
     else if (this.plan === "leaderHunt") this.#hunt();
     else if (this.plan !== null) this.#again();
   }

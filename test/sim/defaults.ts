@@ -115,6 +115,7 @@ export const PLANS = [
   "lonelyChange",
   "lonelyFarewell",
   "hastyCandidate",
+  "slowReplay",
 ] as const;
 export type Plan = (typeof PLANS)[number];
 

@@ -28,6 +28,7 @@ import { NodeCoverage } from "./node-coverage.js";
 import { NodeDisk } from "./node-disk.js";
 import { observed } from "./observed-log.js";
 import { drawDrift, Process } from "./process.js";
+import { Replay, type ReplayOptions } from "./replay.js";
 import type { NodeLimits } from "./settings.js";
 import type { Trap } from "./trap.js";
 
@@ -173,7 +174,7 @@ export class SimNode {
     return this.#log?.leadership().serving === true;
   }
 
-  start(): void {
+  start(replayOptions: ReplayOptions = {}): void {
     const cluster = this.#cluster;
     this.#life += 1;
     this.starts += 1;
@@ -218,9 +219,10 @@ export class SimNode {
       note: (level, message) => cluster.note(`${this.name} ${level}: ${message}`),
     });
     this.#log = log;
+    const replay = new Replay(process, log, replayOptions);
     const replica: Replica = createReplica({
       log: observed(log, {
-        host: host => this.#observer(host, log, process),
+        host: host => this.#observer(host, log, process, replay),
         hash: () => replica.hash().hash,
         cluster,
         name: this.name,
@@ -240,6 +242,7 @@ export class SimNode {
     this.#skipped = new Set(cluster.skipCommands);
     this.#replica = replica;
     replica.start(failure => {
+      replay.end();
       if (failure !== null) this.#failed(process, failure);
       else if (process.isAlive) this.#began(log);
     });
@@ -334,7 +337,7 @@ export class SimNode {
    * The host of the log, which passes everything to the checks first. A dead process reports
    * nothing.
    */
-  #observer(host: LogHost, log: ReplicatedLog, process: Process): LogHost {
+  #observer(host: LogHost, log: ReplicatedLog, process: Process, replay: Replay): LogHost {
     const { truth, consensus, settings, membership } = this.#cluster;
     const coverage = new NodeCoverage(this.#cluster, this);
     this.#coverage = coverage;
@@ -362,6 +365,7 @@ export class SimNode {
         coverage.committed(index, term);
         if (!this.#applies(() => host.committed(index, term, payload))) return;
         process.spend(applyMs(truth.workAt(index), payload.length));
+        replay.applied();
         if (index % settings.hashEvery === 0) compare("applied");
       },
       isBusy: () => host.isBusy?.() === true,
@@ -379,7 +383,11 @@ export class SimNode {
         coverage.leadershipChanged(now);
         host.leadershipChanged(now);
       },
-      onRequest: (from, question, answer) => host.onRequest(from, question, answer),
+      onRequest: (from, question, answer) => {
+        const rejection = replay.rejection(question);
+        if (rejection === null) host.onRequest(from, question, answer);
+        else answer(rejection);
+      },
       snapshotWanted: () => host.snapshotWanted(),
       fatal: failure => host.fatal(failure),
     };

@@ -20,7 +20,7 @@ const ONE_IN = 3;
 /** Scenarios that need exactly three nodes, take a disk away or change members themselves. */
 const ALONE: readonly (Plan | null)[] = [
   ...["emptyDisk", "figureEight", "doubleVote", "hastyCandidate", "lonelyCopy"],
-  ...["lonelyChange", "lonelyFarewell"],
+  ...["lonelyChange", "lonelyFarewell", "slowReplay"],
 ] as const;
 const SPARES = ["n4", "n5", "n6", "n7"];
 const MOST_VOTERS = 5;

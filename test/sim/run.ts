@@ -10,6 +10,7 @@ import { SimClient } from "./client.js";
 import { ENOUGH, SimCluster } from "./cluster.js";
 import { sometimes, takeHits } from "./coverage.js";
 import { PLAIN, type SlowPart } from "./defaults.js";
+import { expectEveryMemberToServe } from "./every-member-serves.js";
 import { Faults } from "./faults.js";
 import { contradictionOf, Recorder } from "./history.js";
 import { leaksOf } from "./leaks.js";
@@ -200,6 +201,7 @@ class Run {
     await this.#mustCome("removed members are notified", 10_000, () => untold() === "", untold);
     this.#operator.retire();
     cluster.membership.finish();
+    await expectEveryMemberToServe(cluster);
     await this.#nothingLeft();
     if (cluster.nodes.length === 1) sometimes("a cluster of one");
     const { resources } = this.#work;

@@ -12,6 +12,7 @@ import { sendFailure, sendJson } from "./unary-calls.js";
 /** If a read takes longer than this, the node counts as unhealthy. */
 const PROBE_WITHIN_MS = 1000;
 const UNCONFIRMED = "no leader confirmed a read within 1 s";
+const BLOCKED = "the leader has not accepted this node's writes for seconds; use another node";
 
 export function addService(app: FastifyInstance, context: ApiContext, metrics: Metrics): void {
   let document: string | null = null;
@@ -22,14 +23,16 @@ export function addService(app: FastifyInstance, context: ApiContext, metrics: M
   ): void => void app.route({ method: ["GET", "HEAD"], url, handler });
   get("/health", (_request, reply) => {
     probe(context, confirmed => {
-      if (confirmed) sendJson(reply, 200, { health: true, reason: "" });
-      else unavailable(context, reply, UNCONFIRMED);
+      if (!confirmed) unavailable(context, reply, UNCONFIRMED);
+      else if (context.coordinator.status().isBlocked) unavailable(context, reply, BLOCKED);
+      else sendJson(reply, 200, { health: true, reason: "" });
     });
   });
   get("/readyz", (_request, reply) => {
     probe(context, confirmed => {
-      const { state, waitingFor } = context.coordinator.status();
-      if (confirmed && state === "ready") sendJson(reply, 200, { ready: true });
+      const { state, waitingFor, isBlocked } = context.coordinator.status();
+      if (confirmed && isBlocked) unavailable(context, reply, BLOCKED);
+      else if (confirmed && state === "ready") sendJson(reply, 200, { ready: true });
       else if (waitingFor !== undefined)
         unavailable(context, reply, `the node is waiting for ${waitingFor}`);
       else if (state === "ready") unavailable(context, reply, UNCONFIRMED);

@@ -9,6 +9,7 @@ const Code = Type.Union(
     Type.Literal("no-majority"),
     Type.Literal("member-away"),
     Type.Literal("member-behind"),
+    Type.Literal("member-blocked"),
     Type.Literal("certificate-ends"),
     Type.Literal("disk-full"),
     Type.Literal("heap-full"),

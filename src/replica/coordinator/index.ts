@@ -161,6 +161,8 @@ export interface CoordinatorStatus extends LogStatus {
   readonly clusterTimeMs: number;
   /** "ready": serves linearizable requests, as far as it knows; "no-quorum": no leader is known. */
   readonly state: "starting" | "ready" | "no-quorum" | "stopping";
+  /** The leader is known, but has not accepted this node's commands for seconds. */
+  readonly isBlocked?: boolean;
   /** Counts for /metrics: names are stable and contain the unit. */
   readonly counters: Readonly<Record<string, number>>;
 }

@@ -36,6 +36,7 @@ interface DiagnosisContext {
     readonly time: NodeTime;
     readonly clusterTime: ClusterTime;
     readonly reads: Reads;
+    readonly proposals: { readonly blockedMs: number };
     readonly signs: SignsOfLife;
   };
 }
@@ -160,7 +161,8 @@ export class Diagnosis {
   #report(): NodeReport {
     const { appliedIndex } = this.#core.machine;
     const workers = this.#core.itemWaits.workers(MOST_WORKERS);
-    return { ...this.#health(), appliedIndex, workers };
+    const { blockedMs } = this.#parts.proposals;
+    return { ...this.#health(), appliedIndex, blockedMs, workers };
   }
 
   #ask(nowMs: number): void {

@@ -15,6 +15,7 @@ export const FINDING_CODES: readonly FindingCode[] = [
   "certificate-ends",
   "member-away",
   "member-behind",
+  "member-blocked",
   "holder-silent",
   "progress-stuck",
   "wait-long",

@@ -64,6 +64,7 @@ export function clusterFindings(moment: Moment, cluster: ClusterView): Finding[]
     // The finding about the majority names them.
     lost === null ? away(moment, cluster, member) : null,
     behind(moment, member),
+    blocked(moment, member),
     ...endingSoon(moment, member),
   ]);
   return [lost, ...found].filter(one => one !== null);
@@ -145,6 +146,19 @@ function behind(moment: Moment, member: MemberView): Finding | null {
     cause: `It is ${durationText(lagMs)} behind. Until it has caught up, it cannot replace another member.`,
     sinceMs: lagMs,
     advice: "Look at its disk, its processor and its network, and at its log.",
+    ...command(moment, "status"),
+  };
+}
+
+function blocked(moment: Moment, member: MemberView): Finding | null {
+  const blockedMs = member.report?.blockedMs ?? 0;
+  if (blockedMs === 0) return null;
+  return {
+    ...about(moment, member, "member-blocked", "critical"),
+    cause: `The leader has not accepted its commands for ${durationText(blockedMs)}, so writes through this member fail.`,
+    sinceMs: blockedMs,
+    advice:
+      "Send clients to another member. Check the leader's load and log, and the network between the two members.",
     ...command(moment, "status"),
   };
 }

@@ -27,6 +27,8 @@ export interface WaitingWorker {
 export interface NodeReport extends NodeHealth {
   /** The last entry that is applied there. */
   readonly appliedIndex: number;
+  /** For how long the leader has not accepted its commands; 0 if it does, or if that is unknown. */
+  readonly blockedMs: number;
   /** The first ones. */
   readonly workers: readonly WaitingWorker[];
 }
@@ -52,6 +54,7 @@ function writeReport(to: Writer, report: NodeReport): void {
     to.string(lease);
     to.string(owner);
   }
+  to.count(report.blockedMs);
 }
 
 function readReport(from: Reader): NodeReport {
@@ -71,7 +74,9 @@ function readReport(from: Reader): NodeReport {
       lease: from.string("lease", TEXT),
       owner: from.string("owner", TEXT),
     });
-  return { appliedIndex, ...health, certificateEnds, workers };
+  // The report of a 0.3.0 member ends here.
+  const blockedMs = from.remaining > 0 ? from.count("blockedMs") : 0;
+  return { appliedIndex, blockedMs, ...health, certificateEnds, workers };
 }
 
 export const NODE_REPORT: Method<"report", NodeReport> = {

@@ -5,6 +5,9 @@
  * that says how much of the old one is in the leader's log. So a broken connection causes neither
  * reordering nor unknown outcomes while the leader lives. If it is deposed, the terms of the log
  * decide (see proposals.ts).
+ *
+ * No rejection is final while this node knows the same leader: a leader of 0.3.0 answers "not the
+ * leader" while it replays its log at a start, and serves later in the same term.
  */
 import { Reader, Writer } from "../../base/codec.js";
 import type { NodeId } from "../../base/ids.js";
@@ -19,7 +22,7 @@ import { TAKEN, writeStreamHead } from "./streams.js";
 export interface ForwardingOutcome {
   /** Everything in the stream from `offset` on is not in the leader's log and never will be. */
   notTaken(stream: number, offset: number): void;
-  /** The node does not lead in that term: it has not accepted these. */
+  /** The node does not serve as the leader of that term: it has not accepted these. */
   refused(proposals: readonly Proposal[]): void;
   /** Commands may be submitted again. */
   ready(): void;
@@ -29,9 +32,7 @@ type Channel =
   | "open"
   /** Something was lost or refused: the next stream must be opened first. */
   | "broken"
-  | "opening"
-  /** The node does not lead in this term, or no longer. */
-  | "closed";
+  | "opening";
 
 interface ForwardingOptions {
   readonly log: ReplicatedLog;
@@ -49,10 +50,15 @@ export class ForwardingClient {
   readonly #writer: Writer;
   #term = 0;
   #leader: NodeId | null = null;
-  #channel: Channel = "closed";
+  #channel: Channel = "broken";
   #stream = 0;
   #offset = 0;
   #retryAtMs = 0;
+  /** The last request with commands was rejected or lost. */
+  #isRejected = false;
+  #blockedSinceMs: number | null = null;
+  /** For how long the known leader has not accepted this node's commands, as of the last tick. */
+  blockedMs = 0;
   asks = 0;
 
   constructor({ log, boot, bytes, limits }: ForwardingOptions, outcome: ForwardingOutcome) {
@@ -73,6 +79,7 @@ export class ForwardingClient {
       this.#stream = 1;
       this.#offset = 0;
       this.#channel = "open";
+      this.#isRejected = false;
     }
     this.#term = now.term;
     this.#leader = now.leader;
@@ -98,8 +105,13 @@ export class ForwardingClient {
     }
   }
 
-  /** Opens the next stream if the present one is broken and it is time to retry. */
-  tick(nowMs: number): void {
+  /** Opens the next stream if the current one is broken and it is time to retry. */
+  tick(nowMs: number, hasPending: boolean): void {
+    // A load balancer sends nothing to a blocked node, so the block must end without a command.
+    if (!hasPending) this.#isRejected = false;
+    const isBlocked = this.#leader !== null && (this.#channel !== "open" || this.#isRejected);
+    this.#blockedSinceMs = isBlocked ? (this.#blockedSinceMs ?? nowMs) : null;
+    this.blockedMs = nowMs - (this.#blockedSinceMs ?? nowMs);
     if (this.#channel === "broken" && this.#leader !== null && nowMs >= this.#retryAtMs) {
       this.#retryAtMs = nowMs + this.#limits.askRetryMs;
       this.#openNext();
@@ -132,16 +144,15 @@ export class ForwardingClient {
     proposals: readonly Proposal[],
     answer: Uint8Array | null,
   ): void {
-    if (term !== this.#term) return;
+    // Opening a later stream has settled these proposals, and they may have been sent again.
+    if (term !== this.#term || stream !== this.#stream) return;
     const taken = answer === null ? TAKEN.broken : this.#read(answer).taken;
+    this.#isRejected = taken !== TAKEN.all;
     if (taken === TAKEN.all) return;
-    if (taken === TAKEN.notLeader) {
-      this.#channel = "closed";
-      this.#outcome.refused(proposals);
-    } else if (stream === this.#stream && this.#channel === "open") {
-      this.#channel = "broken";
-      this.#retryAtMs = 0;
-    }
+    if (taken === TAKEN.notLeader) this.#outcome.refused(proposals);
+    if (this.#channel !== "open") return;
+    this.#channel = "broken";
+    this.#retryAtMs = 0;
   }
 
   #openNext(): void {
@@ -163,11 +174,7 @@ export class ForwardingClient {
       return;
     }
     const { taken, offset } = this.#read(answer);
-    if (taken === TAKEN.notLeader) {
-      this.#channel = "closed";
-      return;
-    }
-    if (taken === TAKEN.broken) {
+    if (taken !== TAKEN.all) {
       this.#channel = "broken";
       return;
     }

@@ -1,14 +1,14 @@
 /**
  * The leader's side of forwarding-client.ts. Adds other nodes' commands to its entries without
  * decoding them, only while it leads and serves in exactly the term that they name, and each stream
- * without a gap. Requests that arrive before it serves wait; those that arrive after it has ceased
- * to lead are refused.
+ * without a gap. Requests that arrive before it serves wait, including while it replays its log
+ * at a start. Requests that arrive after it has ceased to lead are rejected.
  */
 import { assert } from "../../base/assert.js";
 import { Reader, Writer } from "../../base/codec.js";
 import type { NodeId, Term } from "../../base/ids.js";
 import type { Bytes } from "../../base/ports.js";
-import type { AppendRefusal, Leadership } from "../../log/port/index.js";
+import type { AppendRefusal, Leadership, ReplicatedLog } from "../../log/port/index.js";
 import type { FlushScheduler } from "../flush-scheduler.js";
 import type { ReplicaLimits } from "../limits.js";
 import { decodeOrNull, RPC } from "../rpc/wire.js";
@@ -88,7 +88,8 @@ export interface ForwardingServerOptions {
   readonly limits: ReplicaLimits;
   readonly scheduler: FlushScheduler;
   readonly self: () => NodeId;
-  readonly leadership: () => Leadership;
+  readonly log: Pick<ReplicatedLog, "leadership">;
+  readonly life: { readonly phase: string };
 }
 
 export class ForwardingServer {
@@ -97,7 +98,8 @@ export class ForwardingServer {
   readonly #limits: ReplicaLimits;
   readonly #scheduler: FlushScheduler;
   readonly #self: () => NodeId;
-  readonly #leadership: () => Leadership;
+  readonly #log: ForwardingServerOptions["log"];
+  readonly #life: ForwardingServerOptions["life"];
   readonly #writer: Writer;
   readonly #sessions = new Map<number, Session>();
   #sessionsTerm = 0;
@@ -109,15 +111,15 @@ export class ForwardingServer {
     this.#limits = options.limits;
     this.#scheduler = options.scheduler;
     this.#self = options.self;
-    this.#leadership = options.leadership;
+    this.#log = options.log;
+    this.#life = options.life;
     this.#writer = new Writer(options.bytes, 16);
   }
 
   /** A request of kind `propose` or `openStream`, whose code was read already. */
   received(kind: number, from: Reader, answer: Answer): void {
-    const now = this.#leadership();
-    if (now.leader === this.#self() && !now.serving) {
-      // It is about to serve, and an answer then is more useful than a refusal now.
+    const now = this.#log.leadership();
+    if (this.#mayServeSoon(now)) {
       if (this.#held.length >= MAX_HELD) return;
       const rest = this.#bytes.allocate(from.remaining);
       rest.set(from.raw("request", from.remaining));
@@ -127,13 +129,19 @@ export class ForwardingServer {
     this.#handle(now, kind, from, answer);
   }
 
+  /** Also called when the node has started. */
   leadershipChanged(now: Leadership): void {
-    if (this.#held.length === 0 || (now.leader === this.#self() && !now.serving)) return;
+    if (this.#held.length === 0 || this.#mayServeSoon(now)) return;
     const held = this.#held;
     this.#held = [];
     for (const { kind, rest, answer } of held) {
       this.#handle(now, kind, new Reader(this.#bytes, rest), answer);
     }
+  }
+
+  /** A starting node can win an election, but its log reports no leader until it has started. */
+  #mayServeSoon(now: Leadership): boolean {
+    return this.#life.phase === "starting" || (now.leader === this.#self() && !now.serving);
   }
 
   #handle(now: Leadership, kind: number, from: Reader, answer: Answer): void {

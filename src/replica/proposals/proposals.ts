@@ -27,6 +27,8 @@ import { Proposal, ProposalTable, type Proposer, STAGE } from "./proposal.js";
 
 const NO_BYTES = new Uint8Array(0);
 const WITHOUT_ANSWER: readonly string[] = ["REQUEST_EXPIRED", "REQUESTS_FULL", "IDEMPOTENCY_FULL"];
+/** A broken link is restored, or a failed leader replaced, in less time. */
+const BLOCKED_AFTER_MS = 3_000;
 const NOBODY: Proposer = { applied() {}, failed() {} };
 
 export interface ProposalsOptions {
@@ -83,6 +85,12 @@ export class Proposals implements BatchSource, ForwardingOutcome {
 
   get asks(): number {
     return this.#forwardingClient.asks;
+  }
+
+  /** For how long the leader has not accepted this node's commands; 0 if that was only briefly. */
+  get blockedMs(): number {
+    const { blockedMs } = this.#forwardingClient;
+    return blockedMs < BLOCKED_AFTER_MS ? 0 : Math.floor(blockedMs);
   }
 
   /** Why a command of this size would be refused now; null: it would not. */
@@ -202,7 +210,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
 
   /** Once per tick: fails commands that are too late, and retries refused ones. */
   tick(nowMs: number): void {
-    this.#forwardingClient.tick(nowMs);
+    this.#forwardingClient.tick(nowMs, this.pending > 0);
     for (let n = this.#table.oldestNumber; n < this.#table.nextNumber; n++) {
       const proposal = this.#table.get(n);
       if (proposal === undefined || proposal.deadlineMs > nowMs) break;

@@ -4,7 +4,7 @@ import type { Reader, Writer } from "../../base/codec.js";
 export const TAKEN = {
   /** All of it is in the log of this term's leader. */
   all: 0,
-  /** This node does not lead in that term and never will again: it has accepted nothing of it. */
+  /** This node does not serve as the leader of that term: it has accepted nothing of it. */
   notLeader: 1,
   /**
    * It accepted only a part, or the request was out of order: open a new stream to learn which

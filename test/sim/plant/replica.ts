@@ -3,6 +3,24 @@ import { type Bug, scenario } from "./bug.js";
 
 export const REPLICA: readonly Bug[] = [
   {
+    name: "a follower that its leader rejects once does not retry in that term",
+    file: "dist/replica/proposals/forwarding-client.js",
+    find: 'this.#channel = "broken";\n        this.#retryAtMs = 0;',
+    replace:
+      'this.#channel = taken === TAKEN.notLeader ? "closed" : "broken"; this.#retryAtMs = 0;',
+    withinSeeds: 10,
+    why: "after a restart of all nodes, a follower fails every write until the next election",
+    by: /no write through/,
+    overrides: {
+      ...scenario("slowReplay"),
+      operator: false,
+      workloads: ["register", "register", "appender"],
+      faultsAfterMs: 500,
+      workMs: 4_500,
+      settings: { snapshotAfterBytes: 1_000_000 },
+    },
+  },
+  {
     name: "a deposed leader answers keep-alives",
     file: "dist/replica/leases/keepalive-service.js",
     find: "this.#log.confirmLeadership(term => {",
