@@ -5,20 +5,39 @@ import { HEAP_FOR_ALL_BYTES, type LiveHeap, stateWithin } from "../replica/index
 import { STATE_LIMITS } from "../state/index.js";
 
 const MIB = 1024 * 1024;
-const USUAL_SEMI_SPACE_MIB = 16;
+
+/** The last value of a V8 option in MiB, as V8 reads it; 0 if it is not set. */
+function optionMib(name: string, options: string): number {
+  const form = new RegExp(`--${name.replaceAll("-", "[-_]")}[= ]"?(\\d+)`, "g");
+  return Number([...options.matchAll(form)].at(-1)?.[1] ?? 0);
+}
 
 /**
- * The part for long-lived objects. V8 counts three semi-spaces for new ones to its limit as well;
- * `options` are those of Node, which may set their size.
+ * V8 does not report the size of its semi-spaces. It derives the default from the machine's memory:
+ * at most 16 MiB up to Node 22, 64 MiB in Node 24 and 32 MiB in Node 26. A semi-space is assumed to
+ * have the largest size that it can have, but no more than a 16th of the limit, which shrinks with
+ * it.
  */
-export function heapForState(limitBytes: number, options: string): number {
-  const semiSpace = /--max[-_]semi[-_]space[-_]size[= ](\d+)/.exec(options)?.[1];
-  return limitBytes - 3 * Number(semiSpace ?? USUAL_SEMI_SPACE_MIB) * MIB;
+const defaultSemiSpaceBytes = (limitBytes: number, nodeMajor: number): number =>
+  nodeMajor <= 22 ? 16 * MIB : Math.min(64 * MIB, limitBytes / 16);
+
+/**
+ * The size of the old generation, which holds the state. V8's limit also includes three semi-spaces
+ * for new objects. `options` are those of Node, in ascending precedence.
+ */
+export function heapForState(limitBytes: number, options: string, nodeMajor: number): number {
+  const oldSpace = optionMib("max-old-space-size", options) * MIB;
+  // Node lets the percentage override the size.
+  const isExact = oldSpace > 0 && !/--max[-_]old[-_]space[-_]size[-_]percentage/.test(options);
+  if (isExact && oldSpace < limitBytes) return oldSpace;
+  const semiSpace = optionMib("max-semi-space-size", options) * MIB;
+  return limitBytes - 3 * (semiSpace || defaultSemiSpaceBytes(limitBytes, nodeMajor));
 }
 
 export function heapBytes(): number {
   const options = [process.env.NODE_OPTIONS ?? "", ...process.execArgv].join(" ");
-  return heapForState(getHeapStatistics().heap_size_limit, options);
+  const nodeMajor = Number.parseInt(process.versions.node, 10);
+  return Math.floor(heapForState(getHeapStatistics().heap_size_limit, options, nodeMajor));
 }
 
 /** For the log at the start; null: all that a cluster may hold fits. */

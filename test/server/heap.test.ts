@@ -9,8 +9,18 @@ import {
 const MIB = 1024 * 1024;
 
 test("V8's space for new objects is not available for the state", () => {
-  expect(heapForState(112 * MIB, "")).toBe(64 * MIB);
-  expect(heapForState(256 * MIB, "--inspect --max-semi-space-size=64")).toBe(64 * MIB);
+  expect(heapForState(112 * MIB, "", 20)).toBe(64 * MIB);
+  expect(heapForState(256 * MIB, "--inspect --max-semi-space-size=64", 20)).toBe(64 * MIB);
+});
+
+test("the larger semi-spaces of Node 24 are not counted either", () => {
+  expect(heapForState(448 * MIB, "--max-old-space-size=256", 24)).toBe(256 * MIB);
+  expect(heapForState(4_288 * MIB, "", 24)).toBe(4_096 * MIB);
+});
+
+test("the last of several heap sizes counts, as it does for V8", () => {
+  const options = "--max-old-space-size=100 --max_old_space_size=256";
+  expect(heapForState(448 * MIB, options, 24)).toBe(256 * MIB);
 });
 
 test("the start logs what a smaller heap can hold, and what the maximum needs", () => {
