@@ -8,6 +8,8 @@ test.each([
   ["21.7.3", false],
   ["22.1.0", false],
   ["22.2.0", true],
+  ["22.7.0", false],
+  ["22.8.0", true],
   ["23.0.0", true],
   ["26.1.0", true],
 ])("Node %s: %s", (version, expected) => {

@@ -141,7 +141,7 @@ describe("the packages", () => {
     for (const path of manifests) {
       const { version, type, license, engines } = readJson(path) as Manifest;
       // A node needs zlib.crc32, which 22.0 and 22.1 lack; a client does not.
-      const node = path === "package.json" ? "^20.19.0 || >=22.2.0" : ">=20.19";
+      const node = path === "package.json" ? "^20.19.0 || >=22.2.0 <22.7.0 || >=22.8.0" : ">=20.19";
       expect({ path, version, type, license, engines }).toEqual({
         path,
         version: (readJson("package.json") as Manifest).version,
