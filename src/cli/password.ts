@@ -4,28 +4,43 @@ import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
 import { HoldfastError } from "holdfast-client";
+import { fileText, pemText, tokenText } from "holdfast-protocol";
 
 type Variables = NodeJS.ProcessEnv;
 
 const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
 
+const NO_PASSWORD = "no password was given: type it, or write it to standard input";
+
+/** Returns the first line without waiting for the end of the input, which may stay open. */
+export async function firstLine(input: AsyncIterable<Buffer>): Promise<string> {
+  let bytes = Buffer.alloc(0);
+  for await (const piece of input) {
+    bytes = Buffer.concat([bytes, piece]);
+    if (fileText("standard input", bytes).includes("\n")) break;
+  }
+  if (bytes.length === 0) throw noPassword(NO_PASSWORD);
+  const [line = ""] = fileText("standard input", bytes).split("\n");
+  if (line.includes("\ufffd")) throw noPassword("the password is not valid UTF-8 or UTF-16");
+  return line;
+}
+
 /** One line of standard input, which a terminal does not show. */
 function readHidden(question: string): Promise<string> {
   const { stdin, stderr } = process;
-  const isTerminal = stdin.isTTY === true;
-  if (isTerminal) stderr.write(question);
-  const lines = createInterface({ input: stdin, output: nowhere, terminal: isTerminal });
+  if (stdin.isTTY !== true) return firstLine(stdin);
+  stderr.write(question);
+  const lines = createInterface({ input: stdin, output: nowhere, terminal: true });
   return new Promise((resolve, reject) => {
     let line: string | null = null;
     lines.once("line", text => {
-      line = text.replace(/^\ufeff/, ""); // PowerShell begins what it pipes with it
+      line = text;
       lines.close();
     });
     lines.once("SIGINT", () => lines.close());
     lines.once("close", () => {
-      if (isTerminal) stderr.write("\n");
-      if (line === null)
-        reject(noPassword("no password was given: type it, or write it to standard input"));
+      stderr.write("\n");
+      if (line === null) reject(noPassword(NO_PASSWORD));
       else resolve(line);
     });
   });
@@ -43,11 +58,15 @@ export async function newPassword(user: string): Promise<string> {
   throw noPassword("the passwords are not the same: nothing was changed");
 }
 
+const readToken = (file: string): string => tokenText(file, readFileSync(file));
+
+export const readPem = (file: string): string => pemText(file, readFileSync(file));
+
 /** The client reads the file at each connection, and takes a failure for one that passes. */
 function checkTokenFile({ HOLDFAST_AUTH_TOKEN: token, HOLDFAST_AUTH_TOKEN_FILE: file }: Variables) {
   if (token || !file) return;
   try {
-    readFileSync(file);
+    readToken(file);
   } catch (error) {
     const message = `HOLDFAST_AUTH_TOKEN_FILE cannot be read: ${(error as Error).message}`;
     throw new HoldfastError({ code: "INVALID_PARAMETER", message });
@@ -59,8 +78,8 @@ function checkCertificate({ HOLDFAST_CERT: cert, HOLDFAST_KEY: key = cert }: Var
   if (!cert || !key) return;
   let problem: string | null = null;
   try {
-    const isPair = new X509Certificate(readFileSync(cert)).checkPrivateKey(
-      createPrivateKey(readFileSync(key)),
+    const isPair = new X509Certificate(readPem(cert)).checkPrivateKey(
+      createPrivateKey(readPem(key)),
     );
     if (!isPair) problem = `${key} is not the key of the certificate in ${cert}`;
   } catch (error) {
@@ -69,8 +88,8 @@ function checkCertificate({ HOLDFAST_CERT: cert, HOLDFAST_KEY: key = cert }: Var
   if (problem !== null) throw new HoldfastError({ code: "INVALID_PARAMETER", message: problem });
 }
 
-/** Secrets that come from a file, as in Kubernetes, end with its line end. */
-const withoutLineEnd = (text: string): string => text.replace(/[\r\n]+$/, "");
+/** Secrets that come from a file, as in Kubernetes, include its line ending and BOM. */
+const withoutLineEnd = (text: string): string => text.replace(/^\ufeff|[\r\n]+$/g, "");
 
 /** Asks for the password of `--user NAME`, and takes `NAME:PASSWORD` apart. */
 export async function completeLogin(): Promise<void> {
@@ -102,7 +121,7 @@ export function hintOfLogin({ code }: HoldfastError): string {
 export function authorizationIn(variables: Variables): string | undefined {
   const { HOLDFAST_AUTH_TOKEN_FILE: file, HOLDFAST_USER: user } = variables;
   const { HOLDFAST_PASSWORD: password = "" } = variables;
-  const token = variables.HOLDFAST_AUTH_TOKEN || (file && readFileSync(file, "utf8").trim());
+  const token = variables.HOLDFAST_AUTH_TOKEN || (file && readToken(file));
   if (token) return `Bearer ${token}`;
   return user ? `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}` : undefined;
 }

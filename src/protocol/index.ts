@@ -34,6 +34,14 @@ export {
 } from "./operations.js";
 export { type PlainFrameOptions, takePlainFrames } from "./plain-frames.js";
 export type { EndReason, GrantRef, Guard, Holder, KeyRecord, Leader } from "./shapes.js";
+export {
+  decodeText,
+  encodingOf,
+  fileText,
+  markedEncoding,
+  pemText,
+  tokenText,
+} from "./text-files.js";
 export type {
   Compare,
   PutCause,

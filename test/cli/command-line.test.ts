@@ -1,7 +1,8 @@
 /** The rearranging of arguments before commander, and reading text from files. */
+
+import { decodeText } from "holdfast-protocol";
 import { describe, expect, test } from "vitest";
 import { split, withOptionsLast } from "../../src/cli/command-line.js";
-import { textFrom } from "../../src/cli/kv/input.js";
 import { lockOf } from "../../src/cli/kv/lock-requests.js";
 import { cut } from "../../src/cli/output/table.js";
 
@@ -42,14 +43,14 @@ describe("text from a file", () => {
     const little = Buffer.from(`\ufeff${text}`, "utf16le");
     const big = Buffer.from(little).swap16();
     for (const bytes of [Buffer.from(text), Buffer.from(`\ufeff${text}`), little, big])
-      expect(textFrom(bytes)).toBe(text);
+      expect(decodeText(bytes)).toBe(text);
   });
 
   test("in another encoding is refused, with the position", () => {
     const windows = Buffer.from('{"key": "caf\u00e9"}', "latin1");
-    expect(() => textFrom(windows)).toThrow("byte 0xe9 at offset 12. If it is Windows-1252");
+    expect(() => decodeText(windows)).toThrow("byte 0xe9 at offset 12. If it is Windows-1252");
     const replaced = Buffer.concat([Buffer.from("\ufffd é "), Buffer.from([0xff])]);
-    expect(() => textFrom(replaced)).toThrow("byte 0xff at offset 7");
+    expect(() => decodeText(replaced)).toThrow("byte 0xff at offset 7");
   });
 });
 

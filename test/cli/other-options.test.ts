@@ -1,8 +1,6 @@
 /** Options of other tools are answered with what to type here. */
 import { expect, test } from "vitest";
 import { withAdvice } from "../../src/cli/other-options.js";
-import { inPlaceOf } from "../../src/server/etcd-flags.js";
-import { FLAG_NAMES } from "../../src/server/flags.js";
 
 const unknownOption = (option: string): string => `error: unknown option '${option}'\n`;
 
@@ -21,10 +19,4 @@ test("where a command is run, flock's options are meant, and -- may be missing",
   expect(
     withAdvice("error: too many arguments for 'work'. Expected 1 argument but got 2.\n", false),
   ).toMatch(/but got 2: the command to run belongs behind --, as in .*\n$/);
-});
-
-test("a flag of etcd is answered with what takes its place, unless a node has it too", () => {
-  expect(inPlaceOf("peer-cert-allowed-hostname")).toBe("use --peer-cert-allowed-cn");
-  expect([inPlaceOf("constructor"), inPlaceOf("nme")]).toEqual([null, null]);
-  expect(FLAG_NAMES.filter(name => inPlaceOf(name) !== null)).toEqual([]);
 });

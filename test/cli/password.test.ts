@@ -1,6 +1,7 @@
 /** What a command checks of a login before it connects. */
+import { Readable } from "node:stream";
 import { afterEach, expect, test, vi } from "vitest";
-import { completeLogin } from "../../src/cli/password.js";
+import { completeLogin, firstLine } from "../../src/cli/password.js";
 import { Authority } from "../tls/authority.js";
 
 afterEach(() => vi.unstubAllEnvs());
@@ -32,4 +33,18 @@ test("a key that is not that of the certificate is reported at once", async () =
   } finally {
     authority.remove();
   }
+});
+
+test.each([
+  Buffer.from("\ufeffgeheim\u00e9\r\n", "utf16le"),
+  Buffer.from("\ufeffgeheim\u00e9\r\nmore"),
+  Buffer.from("geheim\u00e9"),
+])("a piped password is decoded, even if it arrives byte by byte (%#)", async bytes => {
+  const input = Readable.from([...bytes].map(byte => Buffer.of(byte)));
+  expect(await firstLine(input)).toBe("geheim\u00e9");
+});
+
+test("a piped password in Latin-1 is rejected, because nobody could type it again", async () => {
+  const input = Readable.from([Buffer.from("geheim\u00e9\n", "latin1")]);
+  await expect(firstLine(input)).rejects.toThrow("not valid UTF-8");
 });

@@ -1,10 +1,41 @@
 import { expect, test } from "vitest";
-import { portionsOf } from "../../src/cli/commands/queue-push.js";
+import { itemsIn } from "../../src/cli/commands/queue-lines.js";
+import { noteOnValue } from "../../src/cli/kv/input.js";
 
-const linesOf = (text: string): string[] =>
-  [...portionsOf(Buffer.from(text))].flat().map(line => Buffer.from(line).toString());
+function split(text: string, encoding: BufferEncoding = "utf8") {
+  const { items, notes } = itemsIn(Buffer.from(text, encoding));
+  return { items: items.map(item => Buffer.from(item).toString()), notes: notes.join() };
+}
 
 test("lines of a file from Windows have neither its byte order mark nor its line ends", () => {
-  expect(linesOf("\ufeffa\r\n\r\nb\r\n")).toEqual(["a", "b"]);
-  expect(linesOf("a\n\ufeffb")).toEqual(["a", "\ufeffb"]);
+  expect(split("\ufeffa\r\n\r\nb\r\n").items).toEqual(["a", "b"]);
+  expect(split("\ufeffa\r\n\r\né\r\n", "utf16le").items).toEqual(["a", "é"]);
+  expect(split("a\rb\r").items).toEqual(["a", "b"]);
+  expect(split("a\rc\n\ufeffb").items).toEqual(["a\rc", "\ufeffb"]);
+});
+
+test("blank lines are skipped, and every other line of plain text is an item", () => {
+  expect(split("#general\n \t\n a \n//host/share\n")).toEqual({
+    items: ["#general", " a ", "//host/share"],
+    notes: "",
+  });
+});
+
+test("comments between JSON items are skipped and reported", () => {
+  expect(split('# orders\n{"id":1}\n// more\n[2]\n')).toEqual({
+    items: ['{"id":1}', "[2]"],
+    notes: "skipped comments between JSON items: line 1 and 1 more",
+  });
+});
+
+test("a title among JSON items and text in Latin-1 are pushed with a warning", () => {
+  const { items, notes } = split("Orders\n{}\n{}\n");
+  expect(items).toHaveLength(3);
+  expect(notes).toMatch(/pushed as plain text: line 1$/);
+  expect(split("café\n", "latin1").notes).toContain("not UTF-8");
+});
+
+test("a single value with a byte order mark is reported", () => {
+  expect(noteOnValue(Buffer.from("\ufeff{}", "utf16le"))).toContain("UTF-16LE byte order mark");
+  expect(noteOnValue(Buffer.from("{}"))).toBeNull();
 });

@@ -1,5 +1,6 @@
 /** Who the client is, from the variables that the command has as well. */
 import { readFileSync } from "node:fs";
+import { tokenText } from "holdfast-protocol";
 import type { ConnectOptions } from "../core/index.js";
 
 type Credentials = Pick<ConnectOptions, "token" | "user" | "password">;
@@ -16,6 +17,21 @@ export function withCredentials(options: ConnectOptions, variables: NodeJS.Proce
   return { ...others, ...fromVariables(variables), ...given };
 }
 
+/** An empty file is not an error, because a cluster without access control needs no token. */
+function tokenReader(file: string): () => Promise<string> {
+  let hasWarned = false;
+  return async () => {
+    const token = tokenText(file, readFileSync(file));
+    if (token === "" && !hasWarned) {
+      hasWarned = true;
+      process.emitWarning(`the token file ${file} is empty, so the client sends no token`, {
+        code: "HOLDFAST_EMPTY_TOKEN_FILE",
+      });
+    }
+    return token;
+  };
+}
+
 function fromVariables(variables: NodeJS.ProcessEnv): Credentials {
   const {
     HOLDFAST_AUTH_TOKEN: token,
@@ -24,7 +40,7 @@ function fromVariables(variables: NodeJS.ProcessEnv): Credentials {
     HOLDFAST_PASSWORD: password = "",
   } = variables;
   if (token?.trim()) return { token };
-  if (file) return { token: async () => readFileSync(file, "utf8") };
+  if (file) return { token: tokenReader(file) };
   const name = user?.trim();
   return name ? { user: name, password } : {};
 }

@@ -1,6 +1,7 @@
 /** TLS to the nodes: which certificates are trusted and presented, and what a failure means. */
 import { readFileSync } from "node:fs";
 import type { PeerCertificate } from "node:tls";
+import { pemText } from "holdfast-protocol";
 import { checkOptions } from "../core/arguments.js";
 import { HoldfastError } from "../core/index.js";
 import type { Pem, TlsOptions } from "./tls-options.js";
@@ -31,12 +32,14 @@ export function tlsFromVariables(variables: NodeJS.ProcessEnv): TlsOptions | und
   };
 }
 
+const readPem = (file: string): string => pemText(file, readFileSync(file));
+
 /** For `tls.connect`. Throws the errors of reading the files. */
 export function connectionOptions(tls: TlsOptions) {
   const { caFile, certFile, keyFile = certFile, serverName } = tls;
-  const ca = caFile === undefined ? tls.ca : readFileSync(caFile);
-  const cert = certFile === undefined ? tls.cert : readFileSync(certFile);
-  const key = keyFile === undefined ? tls.key : readFileSync(keyFile);
+  const ca = caFile === undefined ? tls.ca : readPem(caFile);
+  const cert = certFile === undefined ? tls.cert : readPem(certFile);
+  const key = keyFile === undefined ? tls.key : readPem(keyFile);
   const buffer = (pem: Pem): string | Buffer => (typeof pem === "string" ? pem : Buffer.from(pem));
   return {
     ...(ca === undefined ? {} : { ca: [ca].flat().map(one => buffer(one as Pem)) }),

@@ -2,7 +2,7 @@
  * Downloads a backup from the first node that gives one. A file with its name is complete. A device
  * or a pipe gets the bytes itself: a rename would put a file in its place.
  */
-import { createWriteStream, readFileSync } from "node:fs";
+import { createWriteStream } from "node:fs";
 import { realpath, stat } from "node:fs/promises";
 import * as http from "node:http";
 import * as https from "node:https";
@@ -14,7 +14,7 @@ import { DEFAULT_ENDPOINTS, parseEndpoint } from "holdfast-protocol";
 import { FileError, writeDurably } from "../durable-file.js";
 import { EXIT } from "../output/exit-codes.js";
 import { wantsWholeOutput } from "../output/reader.js";
-import { authorizationIn, completeLogin } from "../password.js";
+import { authorizationIn, completeLogin, readPem } from "../password.js";
 
 export interface SaveOptions {
   readonly endpoints?: string;
@@ -48,8 +48,8 @@ const unreachable = (message: string): Failure => ({
 function certificates(): https.RequestOptions {
   const { HOLDFAST_CACERT: ca, HOLDFAST_CERT: cert, HOLDFAST_KEY: key = cert } = process.env;
   return {
-    ...(ca ? { ca: readFileSync(ca) } : {}),
-    ...(cert && key ? { cert: readFileSync(cert), key: readFileSync(key) } : {}),
+    ...(ca ? { ca: readPem(ca) } : {}),
+    ...(cert && key ? { cert: readPem(cert), key: readPem(key) } : {}),
   };
 }
 

@@ -1,9 +1,10 @@
 /** `queue push`: one item, or one for each line of the input. */
 import type { Command } from "commander";
 import { type CommonOptions, type Context, complain, withContext } from "../context.js";
-import { readInput } from "../kv/input.js";
+import { noteOnValue, readInput } from "../kv/input.js";
 import { EXIT } from "../output/exit-codes.js";
 import { action, clusterCommand, durationMs } from "../program.js";
+import { itemsIn, type Lines } from "./queue-lines.js";
 
 interface PushOptions extends CommonOptions {
   readonly file?: string;
@@ -18,32 +19,19 @@ interface PushOptions extends CommonOptions {
 const MOST_ITEMS = 1_000;
 const MOST_BYTES = 1_048_576;
 
-const LINE_FEED = 0x0a;
-const CARRIAGE_RETURN = 0x0d;
-const BYTE_ORDER_MARK = [0xef, 0xbb, 0xbf];
-
-/** The lines that are not empty, in portions for one request each. */
-export function* portionsOf(input: Uint8Array): Generator<Uint8Array[]> {
+/** The items in portions for one request each. */
+function* portionsOf(items: readonly Uint8Array[]): Generator<Uint8Array[]> {
   let portion: Uint8Array[] = [];
   let bytes = 0;
-  // As programs on Windows begin a file: it is in no line.
-  const hasMark = BYTE_ORDER_MARK.every((byte, at) => input[at] === byte);
-  for (let at = hasMark ? BYTE_ORDER_MARK.length : 0; at < input.length; ) {
-    const end = input.indexOf(LINE_FEED, at);
-    const next = end < 0 ? input.length : end + 1;
-    let to = end < 0 ? input.length : end;
-    if (input[to - 1] === CARRIAGE_RETURN) to--;
-    if (to > at) {
-      const isFull = portion.length === MOST_ITEMS || bytes + to - at > MOST_BYTES;
-      if (isFull && portion.length > 0) {
-        yield portion;
-        portion = [];
-        bytes = 0;
-      }
-      portion.push(input.subarray(at, to));
-      bytes += to - at;
+  for (const item of items) {
+    const isFull = portion.length === MOST_ITEMS || bytes + item.length > MOST_BYTES;
+    if (isFull && portion.length > 0) {
+      yield portion;
+      portion = [];
+      bytes = 0;
     }
-    at = next;
+    portion.push(item);
+    bytes += item.length;
   }
   if (portion.length > 0) yield portion;
 }
@@ -59,12 +47,13 @@ const fieldsOf = ({ group, delay, dedupe, dedupeFor }: PushOptions) => ({
 async function pushLines(
   { client, json, print, printJson, say }: Context,
   name: string,
-  input: Uint8Array,
+  lines: Lines,
   options: PushOptions,
 ): Promise<number> {
+  for (const note of lines.notes) say(note);
   let pushed = 0;
   try {
-    for (const portion of portionsOf(input)) {
+    for (const portion of portionsOf(lines.items)) {
       const items = portion.map(value => ({ value, ...fieldsOf(options) }));
       await client.call("queue.push", { name, items });
       pushed += items.length;
@@ -85,6 +74,8 @@ async function pushOne(
   value: string | Uint8Array,
   options: PushOptions,
 ): Promise<number> {
+  const note = noteOnValue(value);
+  if (note !== null) say(note);
   const pushed = await client.call("queue.push", { name, value, ...fieldsOf(options) });
   if (!("id" in pushed)) throw new Error("one item was pushed, and another answer came");
   if (json) printJson(pushed);
@@ -98,7 +89,10 @@ export function push(): Command {
     .argument("<name>")
     .argument("[value]", "absent or -: from standard input")
     .option("--file <path>", "the value is what is in this file")
-    .option("--lines", "each line of the file or of standard input is an item")
+    .option(
+      "--lines",
+      "each line of the file or of standard input is an item, except blank lines and comments between JSON lines",
+    )
     .option("--group <text>", "items of one group are processed one after another")
     .option("--delay <duration>", "deliver it after this time at the earliest", durationMs)
     .option("--dedupe <key>", "add nothing if this key was pushed within --dedupe-for")
@@ -117,14 +111,16 @@ export function push(): Command {
     if (dedupeFor !== undefined && dedupe === undefined)
       return complain("--dedupe-for needs --dedupe KEY", options);
     let value: string | Uint8Array;
+    let split: Lines | null;
     try {
       value = isInput ? await readInput(file) : text;
+      split = lines && typeof value !== "string" ? itemsIn(value) : null;
     } catch (error) {
       return complain(`--file: ${error instanceof Error ? error.message : error}`, options);
     }
     return withContext(options, context =>
-      lines && typeof value !== "string"
-        ? pushLines(context, name, value, options)
+      split !== null
+        ? pushLines(context, name, split, options)
         : pushOne(context, name, value, options),
     );
   });

@@ -5,6 +5,7 @@
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
+import { fileText } from "holdfast-protocol";
 import { writeDurably } from "../durable-file.js";
 import { freePorts, isFree } from "./ports.js";
 
@@ -72,7 +73,7 @@ export async function layoutFor(
 function readLayout(file: string): readonly Layout[] | null {
   let text: string;
   try {
-    text = readFileSync(file, "utf8");
+    text = fileText(file, readFileSync(file));
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     if (code === "ENOENT" || code === "ENOTDIR") return null;

@@ -8,6 +8,7 @@ import { isatty } from "node:tty";
 import { HELD_EXIT } from "../output/exit-codes.js";
 import { isHangupIgnored } from "../signals.js";
 import { ProcessTree, type Target, trySignal } from "./process-tree.js";
+import { problemOfCommand } from "./script-check.js";
 import { SenderDetection } from "./sender.js";
 
 /** The reason why CMD was not started, with its exit code. */
@@ -130,6 +131,12 @@ function endOf(child: ChildProcess, command: string, passing: Passing): Promise<
   });
 }
 
+function checkScript(command: string): void {
+  const problem = problemOfCommand(command);
+  if (problem !== null)
+    throw new CannotStart(`${command}: the script ${problem}`, HELD_EXIT.notExecutable);
+}
+
 /**
  * Some reasons why a command cannot be started are events, others are thrown: those as CannotStart.
  */
@@ -138,6 +145,7 @@ export function spawnCommand(
   args: readonly string[],
   options: SpawnOptions,
 ): ChildProcess {
+  checkScript(command);
   try {
     return spawn(command, args, options);
   } catch (error) {
@@ -171,6 +179,7 @@ export function startChild(
     : [command, args];
   let child: ChildProcess;
   try {
+    if (isWrapped) checkScript(command);
     child = spawnCommand(program, words, { stdio: "inherit", detached: !terminal, env });
   } catch (error) {
     passing.stop();

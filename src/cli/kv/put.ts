@@ -6,7 +6,7 @@ import { EXIT } from "../output/exit-codes.js";
 import { printable } from "../output/table.js";
 import { action, clusterCommand, ttlMs } from "../program.js";
 import { explainFailedCondition, type GuardOptions, guardFrom, withGuards } from "./guards.js";
-import { readInput } from "./input.js";
+import { noteOnValue, readInput } from "./input.js";
 
 interface PutOptions extends GuardOptions {
   readonly file?: string;
@@ -57,6 +57,8 @@ export function put() {
     } catch (error) {
       return complain(`--file: ${error instanceof Error ? error.message : error}`, options);
     }
+    const note = noteOnValue(value);
+    if (note !== null) say(note);
     return withContext(options, async ({ client, json, print, printJson }) => {
       const { ttl, lease } = options;
       const end = {

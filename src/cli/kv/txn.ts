@@ -1,10 +1,11 @@
 /** `txn`: a transaction from a file, as JSON. */
 import type { Txn } from "holdfast-client";
+import { decodeText } from "holdfast-protocol";
 import { type CommonOptions, complain, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
 import { withBytes } from "../output/json.js";
 import { action, clusterCommand } from "../program.js";
-import { readInput, textFrom } from "./input.js";
+import { readInput } from "./input.js";
 
 const HELP = `
 {"compare": [{"key": "a", "target": "modRevision", "op": "=", "to": 7}],
@@ -15,7 +16,9 @@ Exit codes: 0 the success branch was taken, 1 the failure branch.`;
 
 /** Throws errors whose messages are for the user. */
 async function txnFrom(file: string | undefined): Promise<Txn> {
-  const transaction = withBytes(JSON.parse(textFrom(await readInput(file))));
+  const text = decodeText(await readInput(file));
+  if (text.trim() === "") throw new Error(`${file ?? "standard input"} is empty`);
+  const transaction = withBytes(JSON.parse(text));
   if (typeof transaction !== "object" || transaction === null || Array.isArray(transaction)) {
     throw new Error('it must be a JSON object: {"compare": […], "success": […], "failure": […]}');
   }

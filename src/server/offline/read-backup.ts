@@ -1,5 +1,6 @@
 /** Reads a backup file: checks all of it, and builds the state, as a member would at its start. */
 import { createReadStream } from "node:fs";
+import { markedEncoding } from "holdfast-protocol";
 import { BackupDecoder, type BackupHeader } from "../../base/backup-format.js";
 import { DecodeError } from "../../base/codec.js";
 import { type Machine, SnapshotLoader } from "../../state/index.js";
@@ -23,7 +24,20 @@ export class BackupError extends Error {
 
 const READ_BYTES = 1024 * 1024;
 
-/** `-` is standard input. Rejects with {@link BackupError}, or ConfigurationError if it cannot be read. */
+/** PowerShell's `>` and `|` treat a program's output as text, which destroys a binary file. */
+function rejectText(file: string, start: Uint8Array): void {
+  const encoding = markedEncoding(start);
+  if (encoding === null) return;
+  throw new BackupError(
+    `${file} cannot be restored: it is ${encoding} text, as PowerShell's redirection writes it. ` +
+      "Save the backup again with holdfast backup save FILE",
+  );
+}
+
+/**
+ * `-` is standard input. Rejects with {@link BackupError}, or ConfigurationError if it cannot be
+ * read.
+ */
 export async function readBackup(file: string): Promise<Backup> {
   const loader = new SnapshotLoader(nodeBytes);
   const decoder = new BackupDecoder(nodeBytes, nodeChecksum, content => {
@@ -36,6 +50,7 @@ export async function readBackup(file: string): Promise<Backup> {
   try {
     // Its slices are copies; those of a Buffer would be views.
     for await (const part of parts as AsyncIterable<Buffer>) {
+      if (fileBytes === 0) rejectText(file, part);
       decoder.add(new Uint8Array(part.buffer, part.byteOffset, part.length));
       fileBytes += part.length;
     }

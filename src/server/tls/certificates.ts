@@ -5,6 +5,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync, unwatchFile, watchFile } from "node:fs";
 import { createSecureContext, type SecureContextOptions } from "node:tls";
+import { pemText } from "holdfast-protocol";
 import { ConfigurationError } from "../configuration-error.js";
 import type { NodeLogger } from "../logger.js";
 import type { TlsSettings } from "./settings.js";
@@ -23,7 +24,14 @@ const WARN_DAYS = 30;
 const DER_SEQUENCE = 0x30;
 const PEM = /-----BEGIN ([A-Z0-9 ]+)-----[\s\S]+?-----END \1-----/g;
 
-const read = (path: string): string => readBytes(path).toString("utf8");
+function read(path: string): string {
+  const bytes = readBytes(path);
+  try {
+    return pemText(path, bytes);
+  } catch (error) {
+    throw new ConfigurationError((error as Error).message);
+  }
+}
 
 function readBytes(path: string): Buffer {
   try {

@@ -1,0 +1,67 @@
+/** Splits the input of `queue push --lines` into items. Items are bytes and need not be JSON. */
+import { isUtf8 } from "node:buffer";
+import { decodeText, encodingOf, markedEncoding } from "holdfast-protocol";
+
+const LINE_FEED = 0x0a;
+const CARRIAGE_RETURN = 0x0d;
+const UTF_8_MARK_BYTES = 3;
+
+export interface Lines {
+  readonly items: readonly Uint8Array[];
+  /** Messages for the user about lines that were skipped or look like mistakes. */
+  readonly notes: readonly string[];
+}
+
+type Kind = "json" | "comment" | "text";
+
+interface Line {
+  readonly number: number;
+  readonly bytes: Buffer;
+  readonly kind: Kind;
+}
+
+function withoutEncoding(input: Uint8Array): Buffer {
+  if (encodingOf(input) !== "UTF-8") return Buffer.from(decodeText(input));
+  const bytes = Buffer.from(input.buffer, input.byteOffset, input.length);
+  return markedEncoding(input) === null ? bytes : bytes.subarray(UTF_8_MARK_BYTES);
+}
+
+function kindOf(text: string): Kind {
+  if (/^(#|\/\/)/.test(text)) return "comment";
+  return /^(\{.*\}|\[.*\])$/s.test(text) ? "json" : "text";
+}
+
+/** Yields the lines that are not blank. A lone CR ends a line only in input without any LF. */
+function* linesIn(input: Buffer): Generator<Line> {
+  const separator = input.includes(LINE_FEED) ? LINE_FEED : CARRIAGE_RETURN;
+  for (let at = 0, number = 1; at < input.length; number++) {
+    const found = input.indexOf(separator, at);
+    const end = found < 0 ? input.length : found;
+    const bytes = input.subarray(at, input[end - 1] === CARRIAGE_RETURN ? end - 1 : end);
+    const text = bytes.toString().trim();
+    if (text !== "") yield { number, bytes, kind: kindOf(text) };
+    at = end + 1;
+  }
+}
+
+const described = (lines: readonly Line[]): string =>
+  `line ${lines[0]?.number}${lines.length > 1 ? ` and ${lines.length - 1} more` : ""}`;
+
+/**
+ * Comments are skipped only if all other lines are JSON objects or arrays. In plain text,
+ * `#general` is an item like any other. Throws if the input begins like UTF-16 and cannot be
+ * decoded.
+ */
+export function itemsIn(input: Uint8Array): Lines {
+  const bytes = withoutEncoding(input);
+  const lines = [...linesIn(bytes)];
+  const json = lines.filter(({ kind }) => kind === "json");
+  const others = lines.filter(({ kind }) => kind !== "json");
+  const notes = isUtf8(bytes) ? [] : ["the input is not UTF-8; its bytes are pushed unchanged"];
+  const skipsComments = json.length > 0 && others.every(({ kind }) => kind === "comment");
+  if (others.length > 0 && skipsComments)
+    notes.push(`skipped comments between JSON items: ${described(others)}`);
+  else if (others.length > 0 && json.length > others.length)
+    notes.push(`most lines are JSON, but some are pushed as plain text: ${described(others)}`);
+  return { items: (skipsComments ? json : lines).map(line => line.bytes), notes };
+}

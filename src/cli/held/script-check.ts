@@ -1,0 +1,60 @@
+/**
+ * Finds scripts that were saved on Windows, before they are started. The kernel would report a
+ * missing command for `#!/bin/sh` followed by CR. After a byte order mark it would not see the `#!`
+ * line at all, and the script would be run by /bin/sh whatever its language.
+ */
+import { accessSync, closeSync, constants, openSync, readSync, statSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { encodingOf, markedEncoding } from "holdfast-protocol";
+
+/** Linux reads no more of a `#!` line. */
+const HEAD_BYTES = 256;
+const SHELL = /[/ ](ba|da|k|z|a)?sh\s/;
+
+/** Returns why a script that begins with `head` cannot run, or null. */
+export function scriptProblem(head: Buffer): string | null {
+  if (markedEncoding(head) === "UTF-8")
+    return "begins with a byte order mark; save it as UTF-8 without BOM";
+  const encoding = encodingOf(head);
+  if (encoding !== "UTF-8") return `is saved as ${encoding}; save it as UTF-8 without BOM`;
+  if (head.includes(0)) return null;
+  const [line = ""] = head.toString("latin1").split("\n");
+  const at = line.indexOf("\r");
+  if (at < 0) return null;
+  if (at < line.length - 1) return "has CR line endings; convert them to LF (mac2unix)";
+  // The CR ends an argument here, which interpreters such as Perl accept.
+  const hasArgument = /^#!\s*(\S*\/env\s+\S+|(?!\S*\/env\s)\S+)[ \t]+\S/.test(line);
+  if (hasArgument && !SHELL.test(line)) return null;
+  return "has Windows (CRLF) line endings; convert them to LF (dos2unix)";
+}
+
+function isProgram(path: string): boolean {
+  try {
+    if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return false;
+    accessSync(path, constants.X_OK);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * Returns why `command` cannot run. Returns null if it can, or if starting it will show why not.
+ */
+export function problemOfCommand(command: string): string | null {
+  if (process.platform === "win32") return null;
+  const directories = (process.env.PATH ?? "").split(delimiter);
+  const paths = command.includes("/") ? [command] : directories.map(one => join(one, command));
+  const path = paths.find(isProgram);
+  if (path === undefined) return null;
+  let descriptor: number | undefined;
+  try {
+    descriptor = openSync(path, "r");
+    const head = Buffer.alloc(HEAD_BYTES);
+    return scriptProblem(head.subarray(0, readSync(descriptor, head)));
+  } catch {
+    return null; // A program can be executable without being readable.
+  } finally {
+    if (descriptor !== undefined) closeSync(descriptor);
+  }
+}

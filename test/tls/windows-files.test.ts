@@ -1,0 +1,68 @@
+/** Nodes and clients read certificates and tokens as Windows saves them, or name the problem. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { createSecureContext } from "node:tls";
+import { afterAll, expect, test, vi } from "vitest";
+import { withCredentials } from "../../clients/typescript/node/credentials.js";
+import { connectionOptions } from "../../clients/typescript/node/tls.js";
+import { readCertificates } from "../../src/server/tls/certificates.js";
+import { Authority } from "./authority.js";
+
+const authority = new Authority();
+afterAll(() => authority.remove());
+const pair = authority.issue("ana");
+
+function saved(name: string, content: Uint8Array | string): string {
+  const path = join(authority.directory, name);
+  writeFileSync(path, content);
+  return path;
+}
+
+const forNode = (files: { certFile: string; keyFile: string }) =>
+  readCertificates({
+    pair: files,
+    trustedCaFile: null,
+    crlFile: null,
+    minVersion: "TLSv1.2",
+    ciphers: null,
+  });
+
+function tokenIn(file: string): unknown {
+  const { token } = withCredentials({}, { HOLDFAST_AUTH_TOKEN_FILE: file }) as { token: unknown };
+  return typeof token === "function" ? token() : token;
+}
+
+const marked = (text: string): string => `\ufeff${text.replaceAll("\n", "\r\n")}`;
+
+test.each<[string, (text: string) => Buffer]>([
+  ["UTF-8 with a byte order mark", text => Buffer.from(marked(text))],
+  ["UTF-16LE", text => Buffer.from(marked(text), "utf16le")],
+  ["UTF-16BE", text => Buffer.from(marked(text), "utf16le").swap16()],
+  ["UTF-16LE without a mark", text => Buffer.from(text, "utf16le")],
+  ["CR line endings", text => Buffer.from(text.replaceAll("\n", "\r"))],
+])("files in %s are read", async (_form, encode) => {
+  const files = {
+    certFile: saved("cert", encode(readFileSync(pair.certFile, "utf8"))),
+    keyFile: saved("key", encode(readFileSync(pair.keyFile, "utf8"))),
+  };
+  expect(forNode(files)).toEqual(forNode(pair));
+  expect(() => createSecureContext(connectionOptions(files))).not.toThrow();
+  expect(await tokenIn(saved("token", encode("hfk_abc\n")))).toBe("hfk_abc");
+});
+
+test("an empty key file is named", () => {
+  const files = { certFile: pair.certFile, keyFile: saved("empty.key", "\r\n") };
+  expect(() => forNode(files)).toThrow("empty.key is empty");
+  expect(() => connectionOptions(files)).toThrow("empty.key is empty");
+});
+
+test("an empty token file is named in a warning, and one with other text is rejected", async () => {
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  try {
+    expect(await tokenIn(saved("empty.token", "\n"))).toBe("");
+    expect(warn.mock.calls[0]?.[0]).toContain("empty.token is empty");
+  } finally {
+    warn.mockRestore();
+  }
+  await expect(tokenIn(saved("two", "# web\nhfk_abc\n"))).rejects.toThrow("only a token");
+});
