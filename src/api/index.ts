@@ -33,6 +33,7 @@ import {
 import { UnaryCalls } from "./http/unary-calls.js";
 import { webSocketUpgrades } from "./http/upgrades.js";
 import { addWatch } from "./http/watch.js";
+import { ONLY_METRICS, serveOnlyMetrics } from "./metrics-listener.js";
 import { ClientShares } from "./overload/connections.js";
 import { Shutdown } from "./shutdown.js";
 import { type SocketThreadOptions, SocketThreads } from "./sockets/index.js";
@@ -49,6 +50,8 @@ export interface ListenOptions {
   readonly requiresTls?: boolean;
   /** Serve other machines only while rights are enforced. */
   readonly requiresRights?: boolean;
+  /** Serve only metrics and health. */
+  readonly onlyMetrics?: boolean;
 }
 
 export interface ApiOptions extends ApiContextOptions {
@@ -135,7 +138,7 @@ export async function startApi(options: ApiOptions): Promise<Api> {
     if (options.tls) acceptors.push(inThreads ?? new TlsAcceptor(options.tls, context.clock));
     const serveHttp1 = sharePort(app.server, context.clock, times.headersTimeoutMs, {
       http2: (socket, http1) =>
-        etcd.accept(socket, refusalOn(socket), one => {
+        etcd.accept(socket, listener.onlyMetrics ? ONLY_METRICS : refusalOn(socket), one => {
           connected(one);
           http1(one);
         }),
@@ -143,6 +146,7 @@ export async function startApi(options: ApiOptions): Promise<Api> {
     });
     app.server.on("connection", connected);
     acceptors[at]?.onDecrypted(connected);
+    if (listener.onlyMetrics) return serveOnlyMetrics(app, context, metrics);
     sockets.register(app, webSocketUpgrades(app.server, serveHttp1, context.input, inFlight));
     void app.register(async scope => {
       addOperations(scope, context, unaryCalls, streams);

@@ -11,11 +11,13 @@ export function refuse(flag: string, why: string): never {
 export function isOn(flag: string, value: boolean | string | undefined): boolean {
   if (typeof value !== "string") return value === true;
   const text = value.toLowerCase();
-  if (text === "true" || text === "1") return true;
-  if (text === "false" || text === "0" || text === "") return false;
+  if (["true", "t", "1"].includes(text)) return true;
+  if (["false", "f", "0", ""].includes(text)) return false;
   return refuse(flag, `"${value}" is neither true nor false`);
 }
 
-/** Why `file` cannot be read: Node's message, without the call. It names the file only sometimes. */
+/**
+ * Why `file` cannot be read: Node's message, without the call. It names the file only sometimes.
+ */
 export const unreadable = (file: string, { message }: Error): string =>
   `${file} cannot be read: ${message.replace(/, \w+( '.*')?$/, "")}`;

@@ -7,6 +7,7 @@ import { parseDuration } from "holdfast-protocol";
 import { entryOfSkipped } from "../state/index.js";
 import { dialable, isWildcard } from "./addresses.js";
 import { ConfigurationError, isOn, refuse } from "./configuration-error.js";
+import { rejectUnsupported } from "./etcd-flags.js";
 import type { Flags } from "./flag-values.js";
 import { clientTls, type PeerTlsSettings, peerTls, type TlsSettings } from "./tls/settings.js";
 
@@ -37,6 +38,8 @@ export interface Configuration {
   readonly listenClient: readonly Endpoint[];
   /** Empty: the URLs listened on, once their ports are known. */
   readonly advertiseClientUrls: readonly string[];
+  /** Listeners that serve only metrics and health. */
+  readonly listenMetrics?: readonly Endpoint[];
   /** Ascending by name; holds this member. */
   readonly initialCluster: readonly InitialMember[];
   readonly initialClusterState: "new" | "existing";
@@ -118,7 +121,7 @@ function parseEndpoint(flag: string, url: string): Endpoint {
   const host = parsed.hostname.replace(/^\[(.*)\]$/, "$1");
   const ownPort = protocol === "https:" ? 443 : 80;
   const port = parsed.port === "" ? ownPort : Number(parsed.port);
-  const scheme = CLIENT_FLAGS.has(flag) ? protocol : "http:";
+  const scheme = CLIENT_FLAGS.has(flag) || flag === "listen-metrics-urls" ? protocol : "http:";
   return { url: `${scheme}//${parsed.hostname}:${port}`, host, port };
 }
 
@@ -168,6 +171,21 @@ function checkTls(
       "allowed-origins",
       "* would let every web page use its visitors' certificates: name the origins",
     );
+}
+
+/** These listeners expose no data, so they may be reachable from other machines without TLS. */
+function metricsEndpoints({ listenMetricsUrls: urls }: Flags, tls: TlsSettings | null) {
+  const list = urls ? endpoints("listen-metrics-urls", urls) : [];
+  const secure = list.find(isSecure);
+  if (tls === null && secure !== undefined)
+    refuse("listen-metrics-urls", `${secure.url} needs --cert-file and --key-file, or --auto-tls`);
+  return list;
+}
+
+/** etcd has two levels above `error`. */
+function logLevelOf({ logLevel = "info" }: Flags): string {
+  const level = logLevel.toLowerCase();
+  return level === "fatal" || level === "panic" ? "fatal" : oneOf("log-level", level, LOG_LEVELS);
 }
 
 const isOfWildcard = (url: string): boolean =>
@@ -323,6 +341,7 @@ export function configurationFrom(
   flags: Flags,
   holdsMember: (directory: string) => boolean = () => false,
 ): Configuration {
+  rejectUnsupported(flags);
   const name = checkedName(flags);
   const where = flags.discovery ?? flags.discoveryEndpoints ?? flags.discoverySrv;
   if (where !== undefined)
@@ -373,6 +392,7 @@ export function configurationFrom(
     advertisePeerUrls,
     listenClient: listenClient.map(one => (isOpen(one) ? { ...one, requiresRights: true } : one)),
     advertiseClientUrls: advertisedClientUrls(flags, listenClient),
+    listenMetrics: metricsEndpoints(flags, tls),
     initialCluster: members.length === 1 ? [{ name, peerUrls: advertisePeerUrls }] : members,
     initialClusterState: oneOf("initial-cluster-state", state, ["new", "existing"]),
     token,
@@ -383,7 +403,7 @@ export function configurationFrom(
     ...storedSizes(flags),
     socketThreads: whole("socket-threads", flags.socketThreads, SOCKET_THREADS, "a whole number"),
     blockingWrites: isOn("blocking-writes", flags.blockingWrites),
-    logLevel: oneOf("log-level", flags.logLevel ?? "info", LOG_LEVELS),
+    logLevel: logLevelOf(flags),
     forceNewCluster: isOn("force-new-cluster", flags.forceNewCluster),
     quietMs: duration("quiet-time", flags.quietTime),
     skipCommands: skipCommands(flags),

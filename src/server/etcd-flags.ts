@@ -1,9 +1,10 @@
 /**
- * Flags of etcd that a node does not have: the unit files of a cluster that moves here are full of
- * them. Most have no meaning here and are ignored, some have an equivalent. The few that would make
- * the cluster safer than it then is are refused, with what takes their place. Those with the same
- * meaning have the same name, in flags.ts.
+ * The flags of etcd 3.4 to 3.7 that a node does not have. Most have no meaning here and are
+ * ignored, and some have an equivalent. A flag is rejected if ignoring it would leave the node less
+ * protected than its operator believes, or would give it another role. Flags with the same meaning
+ * in both programs are in flags.ts.
  */
+import { refuse } from "./configuration-error.js";
 import type { Flags } from "./flag-values.js";
 
 const TIMING = "the timing is fixed";
@@ -12,6 +13,10 @@ const LOG = "the log is JSON lines on standard output";
 const ALWAYS = "it is always so";
 const OWN = "this is about etcd's own program";
 const HISTORY = "--history-revisions and --history-bytes say how much history is kept";
+const NO_PROXY = "a node never acts as a proxy";
+const LOG_LEVEL = "--log-level selects what is logged";
+const NO_GATEWAY_CLIENT = "a node does not connect to its own client port";
+const CHECKS_STAY = "certificate checks cannot be relaxed";
 
 /** The ignored flags, with the reason. */
 const IGNORED: Readonly<Record<string, string>> = {
@@ -41,7 +46,6 @@ const IGNORED: Readonly<Record<string, string>> = {
   "pre-vote": ALWAYS,
   "strict-reconfig-check": ALWAYS,
   metrics: "/metrics has all of them",
-  "listen-metrics-urls": "/metrics and /health are at the client URLs",
   "enable-pprof": "Node has its own profiler",
   "auth-token": "tokens need no setting",
   "auth-token-ttl": "tokens need no setting",
@@ -56,44 +60,120 @@ const IGNORED: Readonly<Record<string, string>> = {
   "socket-reuse-port": OWN,
   "v2-deprecation": OWN,
   "max-learners": LIMITS,
+  "snapshot-catchup-entries": LIMITS,
+  "compaction-sleep-interval": HISTORY,
+  "raft-read-timeout": TIMING,
+  "raft-write-timeout": TIMING,
+  "discovery-dial-timeout": TIMING,
+  "discovery-request-timeout": TIMING,
+  "discovery-keepalive-time": TIMING,
+  "discovery-keepalive-timeout": TIMING,
+  "discovery-fallback": NO_PROXY,
+  "proxy-failure-wait": NO_PROXY,
+  "proxy-refresh-interval": NO_PROXY,
+  "proxy-dial-timeout": NO_PROXY,
+  "proxy-write-timeout": NO_PROXY,
+  "proxy-read-timeout": NO_PROXY,
+  debug: LOG_LEVEL,
+  "log-package-levels": LOG_LEVEL,
+  "log-output": LOG,
+  "disable-log-sampling": LOG,
+  "warning-apply-duration": OWN,
+  "warning-unary-request-duration": OWN,
+  "corrupt-check-time": OWN,
+  "compact-hash-check-time": OWN,
+  "downgrade-check-time": OWN,
+  "bootstrap-defrag-threshold-megabytes": OWN,
+  "memory-mlock": OWN,
+  "socket-options": OWN,
+  "enable-distributed-tracing": OWN,
+  "unsafe-no-fsync": "writes are always synced",
+  "self-signed-cert-validity": "the validity of generated certificates is fixed",
+  "client-cert-file": NO_GATEWAY_CLIENT,
+  "client-key-file": NO_GATEWAY_CLIENT,
+  "peer-skip-client-san-verification": CHECKS_STAY,
+  "discovery-insecure-skip-tls-verify": CHECKS_STAY,
 };
 
 /** Their names change from release to release. */
-const IGNORED_FAMILIES = /^(experimental|grpc-keepalive)-[a-z0-9-]+$/;
+const IGNORED_FAMILIES = /^(experimental|grpc-keepalive|distributed-tracing)-[a-z0-9-]+$/;
 
-const REFUSED: Readonly<Record<string, string>> = {
-  "client-transport-security": "use cert-file, key-file and trusted-ca-file, outside of a block",
-  "peer-transport-security":
-    "use peer-cert-file, peer-key-file and peer-trusted-ca-file, outside of a block",
-  "listen-client-http-urls": "add them to --listen-client-urls",
-  "peer-cert-allowed-hostname": "use --peer-cert-allowed-cn",
-  "client-cert-allowed-hostname": "use users and roles: a certificate's name is a user's",
+interface Unsupported {
+  /** What to do instead. */
+  readonly advice: string;
+  /** The values, besides the empty one, that ask for what a node does anyway. */
+  readonly harmless?: RegExp;
+}
+
+const ONE_PEER_CERTIFICATE: Unsupported = {
+  advice: "a member uses --peer-cert-file in both directions, so issue it for both usages",
+};
+const DISCOVERY_LOGIN: Unsupported = {
+  advice: "discovery cannot log in this way; list the members in --initial-cluster",
 };
 
-/** The replacement for this flag, given without dashes; null: etcd does not have it either. */
-export const inPlaceOf = (flag: string): string | null =>
-  Object.hasOwn(REFUSED, flag) ? (REFUSED[flag] ?? null) : null;
+const UNSUPPORTED: Readonly<Record<string, Unsupported>> = {
+  "listen-client-http-urls": { advice: "add these URLs to --listen-client-urls" },
+  "peer-cert-allowed-hostname": { advice: "use --peer-cert-allowed-cn" },
+  "client-cert-allowed-hostname": {
+    advice: "use users and roles, where a certificate's common name is the user name",
+  },
+  "ca-file": { advice: "use --trusted-ca-file" },
+  "peer-ca-file": { advice: "use --peer-trusted-ca-file" },
+  "peer-client-cert-file": ONE_PEER_CERTIFICATE,
+  "peer-client-key-file": ONE_PEER_CERTIFICATE,
+  "tls-max-version": { advice: "TLS 1.3 is always enabled", harmless: /^TLS1\.3$/i },
+  proxy: { advice: `${NO_PROXY}; give clients the members' URLs`, harmless: /^(off|false)$/i },
+  "discovery-proxy": {
+    advice: "discovery connects directly; list the members in --initial-cluster",
+  },
+  "discovery-insecure-transport": {
+    advice: "remove it, and use https:// URLs in --discovery-endpoints",
+    harmless: /^(true|t|1)$/i,
+  },
+  "discovery-cacert": { advice: "add the CA to NODE_EXTRA_CA_CERTS" },
+  "discovery-cert": DISCOVERY_LOGIN,
+  "discovery-key": DISCOVERY_LOGIN,
+  "discovery-user": DISCOVERY_LOGIN,
+  "discovery-password": DISCOVERY_LOGIN,
+  "discovery-config": { advice: "set discovery-endpoints and discovery-token outside of a block" },
+  version: { advice: "run holdfast --version" },
+};
+
+const unsupported = (name: string): Unsupported | undefined =>
+  Object.hasOwn(UNSUPPORTED, name) ? UNSUPPORTED[name] : undefined;
+
+/** Throws ConfigurationError for a setting that can be neither applied nor safely ignored. */
+export function rejectUnsupported({ ofEtcd = {} }: Flags): void {
+  for (const [name, value] of Object.entries(ofEtcd)) {
+    const rule = unsupported(name);
+    if (rule !== undefined && value !== "" && rule.harmless?.test(value) !== true)
+      refuse(name, `this setting of etcd is not supported: ${rule.advice}`);
+  }
+}
 
 function whyIgnored(name: string): string | null {
   if (Object.hasOwn(IGNORED, name)) return IGNORED[name] ?? null;
   return IGNORED_FAMILIES.test(name) ? OWN : null;
 }
 
-export const isIgnored = (name: string): boolean => whyIgnored(name) !== null;
+/** Whether etcd has this flag, given without dashes, and a node does not. */
+export const isEtcdOnly = (name: string): boolean =>
+  whyIgnored(name) !== null || unsupported(name) !== undefined;
 
 /** `--name=value`, and with one dash, as Go's programs take it. */
 const nameOf = (word: string): string => /^--?([a-z][a-z0-9-]+)(=|$)/.exec(word)?.[1] ?? "";
 
-/** Those of etcd's flags among the words that are ignored. */
-export const ignoredIn = (words: readonly string[]): readonly string[] => [
-  ...new Set(words.map(nameOf).filter(isIgnored)),
+/** The flags among the words that only etcd has. */
+export const etcdOnlyIn = (words: readonly string[]): readonly string[] => [
+  ...new Set(words.map(nameOf).filter(isEtcdOnly)),
 ];
 
 /** Flags with one dash get their second one. */
 export const withTwoDashes = (words: readonly string[], known: readonly string[]): string[] =>
   words.map(word => {
     const name = nameOf(word);
-    const isFlag = !word.startsWith("--") && (known.includes(name) || isIgnored(name));
+    const isFlag = !word.startsWith("--") && (known.includes(name) || isEtcdOnly(name));
     return isFlag ? `-${word}` : word;
   });
 
@@ -126,7 +206,7 @@ export function describeIgnored(flags: Flags): string | null {
   if (ignored.length === 0) return null;
   const byReason = new Map<string, string[]>();
   for (const name of ignored) {
-    const why = whyIgnored(name) ?? OWN;
+    const why = whyIgnored(name) ?? ALWAYS;
     byReason.set(why, [...(byReason.get(why) ?? []), `--${name}`]);
   }
   const parts = [...byReason].map(([why, all]) => `${all.join(", ")} (${why})`);

@@ -8,6 +8,7 @@ export interface Flags {
   readonly initialAdvertisePeerUrls?: string;
   readonly listenClientUrls?: string;
   readonly advertiseClientUrls?: string;
+  readonly listenMetricsUrls?: string;
   readonly initialCluster?: string;
   readonly initialClusterState?: string;
   readonly initialClusterToken?: string;

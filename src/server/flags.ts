@@ -4,7 +4,7 @@
  * it.
  */
 import { Command, Option } from "commander";
-import { ignoredIn, inPlaceOf, withTwoDashes } from "./etcd-flags.js";
+import { etcdOnlyIn, withTwoDashes } from "./etcd-flags.js";
 import type { Flags } from "./flag-values.js";
 
 export type { Flags };
@@ -27,6 +27,11 @@ const VALUE_FLAGS: readonly (readonly [flag: string, value: string, says: string
     "advertise-client-urls",
     "urls",
     "client URLs that clients are given (default: those listened on; for 0.0.0.0 this machine's address)",
+  ],
+  [
+    "listen-metrics-urls",
+    "urls",
+    "additional URLs that serve only /metrics, /health, /livez and /readyz",
   ],
   [
     "initial-cluster",
@@ -113,7 +118,7 @@ const VALUE_FLAGS: readonly (readonly [flag: string, value: string, says: string
   [
     "config-file",
     "file",
-    "these flags as YAML, by their names; flags and variables take precedence",
+    "these flags as YAML, by their names; flags and HOLDFAST_ variables take precedence",
   ],
 ];
 
@@ -161,16 +166,9 @@ export function optionOf(name: string): Option {
   return new Option(`--${flag} <${value}>`, says).env(environmentName(flag));
 }
 
-/** Adds what takes the place of a flag of etcd to commander's message. */
-function withPlace(message: string): string {
-  const [, flag = ""] = /unknown option '--([\w-]+)/.exec(message) ?? [];
-  const place = inPlaceOf(flag);
-  return place === null ? message : `error: there is no flag --${flag}: ${place}\n`;
-}
-
 /** Parses the words of the command line: also those of a unit that was written for etcd. */
 export function parseServe(words: readonly string[], act: (flags: Flags) => void): void {
-  const ignored = ignoredIn(words);
+  const ignored = etcdOnlyIn(words);
   const command = serveCommand(flags => act(withoutIgnored(flags, ignored)));
   for (const name of ignored) command.addOption(new Option(`--${name} [value]`).hideHelp());
   command.parse(withTwoDashes(words, FLAG_NAMES), { from: "user" });
@@ -191,7 +189,6 @@ function withoutIgnored(flags: Flags, ignored: readonly string[]): Flags {
 export function serveCommand(act: (flags: Flags) => void): Command {
   const command = new Command("holdfast serve")
     .description("Run one node. With no flags: a durable single node on loopback.")
-    .configureOutput({ outputError: (message, write) => write(withPlace(message)) })
     .allowExcessArguments(false)
     .exitOverride(error => process.exit(error.exitCode === 0 ? 0 : 2))
     .showHelpAfterError("(holdfast serve --help lists the flags)");

@@ -29,6 +29,7 @@ import { connectionsWithin, descriptorsAllowed } from "./descriptors.js";
 import { nodeDisk } from "./disk/index.js";
 import { freeSpaceOf } from "./disk/space.js";
 import { type ObserveSync, timedDisk } from "./disk/timed.js";
+import { rejectEtcdData } from "./etcd-data.js";
 import { refuseIfExpected } from "./expected-member.js";
 import { isForcedNow, noteForced } from "./forced-once.js";
 import { healthOf } from "./health.js";
@@ -89,6 +90,9 @@ export function checkPlatform({
       throw new ConfigurationError(
         `a node runs on Node.js, not on ${name}; clients and the other commands run on both`,
       );
+  // The command checks this too, but a program that embeds a node does not pass through it.
+  if (versions.node.startsWith("22.7."))
+    throw new ConfigurationError("Node 22.7 encodes strings incorrectly; use Node 22.8 or later");
   if (platform !== "win32") return;
   throw new ConfigurationError(
     "a node runs on Linux and macOS. On Windows start it in WSL 2 or in a Linux container; " +
@@ -96,7 +100,9 @@ export function checkPlatform({
   );
 }
 
-async function makeDirectory(path: string): Promise<void> {
+async function prepareDirectory(configuration: Configuration): Promise<void> {
+  rejectEtcdData(configuration);
+  const path = configuration.dataDirectory;
   const error = await new Promise<DiskError | null>(resolve => {
     nodeDisk.makeDirectory(path, resolve);
   });
@@ -168,13 +174,16 @@ function boundOfSockets(listeners: number, threads: number, logger: NodeLogger):
 function listenFailure(error: unknown, configuration: Configuration): unknown {
   const { code, syscall, port } = error as NodeJS.ErrnoException & { port?: number };
   if (code === undefined || syscall === undefined) return error;
+  const metrics = configuration.listenMetrics?.filter(endpoint => endpoint.port === port) ?? [];
+  const flag = metrics.length > 0 ? "--listen-metrics-urls" : "--listen-client-urls";
+  const endpoints = metrics.length > 0 ? metrics : configuration.listenClient;
   if (code !== "EADDRINUSE" || port === undefined) {
-    const urls = configuration.listenClient.map(({ url }) => url).join(", ");
-    return new ConfigurationError(`--listen-client-urls: ${urls}: ${(error as Error).message}`);
+    const urls = endpoints.map(({ url }) => url).join(", ");
+    return new ConfigurationError(`${flag}: ${urls}: ${(error as Error).message}`);
   }
   const owner = portOwner(port) ?? "another process";
-  const url = configuration.listenClient.find(endpoint => endpoint.port === port)?.url ?? "";
-  return taken("--listen-client-urls", url, owner);
+  const url = endpoints.find(endpoint => endpoint.port === port)?.url ?? "";
+  return taken(flag, url, owner);
 }
 
 /** The same for peers: the log reports the failure, and the process is found here. */
@@ -230,7 +239,7 @@ export async function startNode(
   const failed = new Promise<NodeFailure>(resolve => {
     fail = resolve;
   });
-  await makeDirectory(configuration.dataDirectory);
+  await prepareDirectory(configuration);
   const { certificates, peers } = await openNetworks(configuration, logger);
   const diskSyncs = new Durations(SYNC_BOUNDS_MS);
   const log: ReplicatedLog = makeLog(configuration, peers.network, logger, diskSyncs.add);
@@ -344,14 +353,16 @@ function rememberFlags(configuration: Configuration, log: ReplicatedLog): void {
   rememberSkipped(configuration, log.status().snapshotIndex);
 }
 
-/** For each URL that clients use, the addresses to listen on. */
-async function listenersOf({ listenClient }: Configuration) {
-  const found = await listenAddresses(listenClient);
+/** The addresses to listen on for each client URL, and then for each metrics URL. */
+async function listenersOf({ listenClient, listenMetrics = [] }: Configuration) {
+  const endpoints = [...listenClient, ...listenMetrics];
+  const found = await listenAddresses(endpoints);
   return found.map((addresses, at) => {
-    const endpoint = listenClient[at];
+    const endpoint = endpoints[at];
     const requiresTls = endpoint !== undefined && isSecure(endpoint);
     const requiresRights = endpoint?.requiresRights === true;
-    return addresses.map(address => ({ ...address, requiresTls, requiresRights }));
+    const onlyMetrics = at >= listenClient.length;
+    return addresses.map(address => ({ ...address, requiresTls, requiresRights, onlyMetrics }));
   });
 }
 

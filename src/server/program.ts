@@ -12,14 +12,16 @@ import { ConfigurationError, configurationFrom } from "./configuration.js";
 import { discovered } from "./discovery/index.js";
 import type { Joining } from "./discovery/join.js";
 import { describeIgnored } from "./etcd-flags.js";
+import { etcdVariableOf } from "./etcd-variables.js";
 import { type Flags, parseServe } from "./flags.js";
 import { LogWriter, writerTo } from "./log-writer.js";
+import { rejectLostSettings } from "./lost-settings.js";
 import { NodeFailure, type RunningNode, startNode, VERSION } from "./node.js";
 import { settingsOf } from "./settings.js";
-import { withFile } from "./settings-file.js";
 import { failureText } from "./skipped-commands.js";
+import { readSources, type Sources, withOrigin } from "./sources.js";
 import { asError, isJournal, notifyStarted, withPriority } from "./systemd.js";
-import { dropEmpty, unknownVariables } from "./variables.js";
+import { dropEmpty } from "./variables.js";
 
 const EXIT = { stopped: 0, cannotGoOn: 1, refused: 4 } as const;
 
@@ -106,7 +108,8 @@ function stopOnSignals(running: () => RunningNode | null, supervised: boolean): 
   if (!process.connected) stop(); // it went before the node was started
 }
 
-async function run(given: Flags): Promise<void> {
+async function run(sources: Sources): Promise<void> {
+  const { flags: given } = sources;
   let node: RunningNode | null = null;
   stopOnSignals(() => node, given.supervised === true);
   // Discovery waits until all members have registered.
@@ -114,15 +117,18 @@ async function run(given: Flags): Promise<void> {
   const note: Joining["note"] = (level, message) => early[level](message);
   const flags = await discovered(given, { holdsMember, note });
   const configuration = configurationFrom(flags, holdsMember);
+  if (!holdsMember(configuration.dataDirectory)) rejectLostSettings(sources);
   const settings = settingsOf(flags, configuration);
   logger = pino({ level: configuration.logLevel, base: { node: configuration.name } }, log);
   logger.info(
     { version: VERSION, runtime: process.version, settings },
     "starting with these settings",
   );
+  const variables = sources.fromEtcdVariables.map(etcdVariableOf);
+  if (variables.length > 0) logger.info({ variables }, "read settings from ETCD_ variables");
   const ignored = describeIgnored(flags);
   if (ignored !== null) logger.warn(ignored);
-  for (const variable of unknownVariables(process.env))
+  for (const variable of sources.unknownVariables)
     logger.warn({ variable }, `unknown environment variable ${variable}`);
   try {
     node = await startNode(configuration, logger);
@@ -160,7 +166,8 @@ const holdsMember = (directory: string): boolean => existsSync(join(directory, I
 
 async function main(given: Flags): Promise<void> {
   try {
-    await run(withFile(given));
+    const sources = readSources(given);
+    await run(sources).catch(error => Promise.reject(withOrigin(error, sources)));
   } catch (error) {
     await exitWith(error);
   }

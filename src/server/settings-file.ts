@@ -1,19 +1,50 @@
 /**
  * `--config-file`: the flags of a node as YAML, each by its name without the dashes. Text only, as
- * the flags are: configuration.ts checks it.
+ * the flags are: configuration.ts checks it. etcd's files, with their TLS blocks, are read too.
  *
  *     name: n1
  *     data-dir: /var/lib/holdfast
  *     listen-client-urls: [http://10.0.0.1:2379, http://127.0.0.1:2379]
  */
 import { readFileSync } from "node:fs";
-import { isMap, isScalar, isSeq, LineCounter, type Node, parseDocument } from "yaml";
+import { fileText } from "holdfast-protocol";
+import { isMap, isScalar, isSeq, LineCounter, type Node, type Pair, parseDocument } from "yaml";
 import { nearest } from "../api/calls/similar.js";
 import { ConfigurationError, unreadable } from "./configuration-error.js";
-import { equivalentsOf, inPlaceOf, isIgnored } from "./etcd-flags.js";
+import { isEtcdOnly } from "./etcd-flags.js";
 import { FLAG_NAMES, type Flags, fieldOf } from "./flags.js";
 
 const NAMES = FLAG_NAMES.filter(name => name !== "config-file");
+
+/** In etcd's files the TLS settings are in two blocks. This is the prefix of their flags. */
+const TLS_BLOCKS: ReadonlyMap<string, string> = new Map([
+  ["client-transport-security", ""],
+  ["peer-transport-security", "peer-"],
+]);
+
+/** The keys in these blocks whose flags are not simply the prefix and the key. */
+const RENAMED: ReadonlyMap<string, string> = new Map([
+  ["allowed-hostname", "client-cert-allowed-hostname"],
+  ["allowed-cn", "client-cert-allowed-hostname"],
+  ["skip-client-san-verification", "peer-skip-client-san-verification"],
+  ["peer-allowed-hostname", "peer-cert-allowed-hostname"],
+  ["peer-allowed-cn", "peer-cert-allowed-cn"],
+]);
+
+const nameOf = ({ key }: Pair): string => (isScalar(key) ? String(key.value) : "");
+
+/** Yields each setting with the name of its flag. Settings in TLS blocks become top-level flags. */
+function* settingsIn(pairs: readonly Pair[]): Generator<readonly [name: string, pair: Pair]> {
+  for (const pair of pairs) {
+    const prefix = TLS_BLOCKS.get(nameOf(pair));
+    if (prefix !== undefined && isMap(pair.value)) {
+      for (const inner of pair.value.items) {
+        const name = prefix + nameOf(inner);
+        yield [RENAMED.get(name) ?? name, inner];
+      }
+    } else if (prefix === undefined || textOf(pair.value) !== "") yield [nameOf(pair), pair];
+  }
+}
 
 /** Throws ConfigurationError, which names the file and the line. */
 export function flagsFromFile(file: string): Flags {
@@ -39,14 +70,14 @@ export function flagsFromFile(file: string): Flags {
   const flags: Record<string, string> = {};
   const ofEtcd: Record<string, string> = {};
   const problems: string[] = [];
-  for (const { key, value } of contents.items) {
-    const name = isScalar(key) ? String(key.value) : "";
+  for (const [name, { key, value }] of settingsIn(contents.items)) {
     const text = textOf(value);
-    if (isIgnored(name)) {
-      ofEtcd[name] = text ?? "";
+    if (isEtcdOnly(name)) {
+      ofEtcd[name] ||= text ?? String(value);
       continue;
     }
-    const problem = NAMES.includes(name) ? problemWith(name, text) : unknown(name);
+    const earlier = flags[fieldOf(name)];
+    const problem = NAMES.includes(name) ? problemWith(name, text, earlier) : unknown(name);
     if (text === null || problem !== null) {
       const { line } = lines.linePos((key as Node).range?.[0] ?? 0);
       problems.push(`${file}, line ${line}: ${problem}`);
@@ -57,28 +88,18 @@ export function flagsFromFile(file: string): Flags {
   return Object.keys(ofEtcd).length === 0 ? flags : { ...flags, ofEtcd };
 }
 
-/** Flags and variables, which `given` has, take precedence over the file that it may name. */
-export function withFile(given: Flags): Flags {
-  const { configFile } = given;
-  return merged(configFile === undefined ? {} : flagsFromFile(configFile), given);
-}
-
-/** Settings for etcd have the lowest precedence. */
-export function merged(ofFile: Flags, given: Flags): Flags {
-  const ofEtcd = { ...ofFile.ofEtcd, ...given.ofEtcd };
-  if (Object.keys(ofEtcd).length === 0) return { ...ofFile, ...given };
-  return { ...equivalentsOf({ ofEtcd }), ...ofFile, ...given, ofEtcd };
-}
-
 function unknown(name: string): string {
+  if (TLS_BLOCKS.has(name)) return `${name} must be a block of settings such as cert-file`;
   const similar = nearest(name, NAMES);
   const guess = similar === null ? "holdfast serve --help lists them" : `is it ${similar}?`;
-  const hint = inPlaceOf(name) ?? guess;
-  return `there is no flag "${name}": ${hint}`;
+  return `there is no flag "${name}": ${guess}`;
 }
 
-function problemWith(name: string, text: string | null): string | null {
+function problemWith(name: string, text: string | null, earlier?: string): string | null {
   if (text === null) return `${name} must be a text, or a list of texts`;
+  if (text !== "" && earlier !== undefined && earlier !== text)
+    return `${name} is set twice, inside and outside of a block`;
+  if (text.includes("\ufffd")) return `${name} is not valid UTF-8: save the file as UTF-8`;
   // A directory of this name would be made.
   return /^~(\/|$)/.test(text) ? `${name} must have the whole path: only a shell replaces ~` : null;
 }
@@ -92,13 +113,11 @@ function textOf(value: unknown): string | null {
 }
 
 function read(file: string): string {
-  let text: string;
   try {
-    text = readFileSync(file, "utf8");
+    return fileText(file, readFileSync(file));
   } catch (error) {
-    throw new ConfigurationError(`--config-file: ${unreadable(file, error as Error)}`);
+    const why =
+      "syscall" in (error as Error) ? unreadable(file, error as Error) : (error as Error).message;
+    throw new ConfigurationError(`--config-file: ${why}`);
   }
-  // As PowerShell on Windows writes it.
-  if (text.includes("\0")) throw new ConfigurationError(`${file} is UTF-16: save it as UTF-8`);
-  return text;
 }

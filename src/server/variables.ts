@@ -23,20 +23,29 @@ const OF_CLIENTS: readonly string[] = [
   "WATCH_REVISION",
 ].map(name => `HOLDFAST_${name}`);
 
-/** Kubernetes sets these in each pod beside a service named holdfast. */
-const OF_KUBERNETES = /_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT(_\d+_(TCP|UDP|SCTP)\w*)?)$/;
+/** Kubernetes sets these in each pod for every service, such as one named holdfast or etcd. */
+export const isServiceLink = (name: string): boolean =>
+  /_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT(_\d+_(TCP|UDP|SCTP)\w*)?)$/.test(name);
 
-type Variables = Record<string, string | undefined>;
+export type Variables = Record<string, string | undefined>;
 
-/** An empty variable counts as not set. */
+/** Returns the value without the CR that an environment file from Windows leaves at its end. */
+export const settingIn = (variables: Variables, name: string): string =>
+  (variables[name] ?? "").replace(/\r$/, "");
+
+/** Removes trailing CRs, and deletes empty variables, which count as not set. */
 export function dropEmpty(variables: Variables): void {
-  for (const name of environmentNames()) if (variables[name] === "") delete variables[name];
+  for (const name of environmentNames()) {
+    const value = settingIn(variables, name);
+    if (value === "") delete variables[name];
+    else variables[name] = value;
+  }
 }
 
 /** Variables that look like those of a node but are unknown. */
 export function unknownVariables(variables: Variables): readonly string[] {
   const known = [...environmentNames(), ...OF_CLIENTS];
   return Object.keys(variables).filter(
-    name => name.startsWith("HOLDFAST_") && !known.includes(name) && !OF_KUBERNETES.test(name),
+    name => name.startsWith("HOLDFAST_") && !known.includes(name) && !isServiceLink(name),
   );
 }

@@ -6,7 +6,9 @@ import { expect, onTestFinished, test } from "vitest";
 import { configurationFrom } from "../../src/server/configuration.js";
 import { describeIgnored } from "../../src/server/etcd-flags.js";
 import { FLAG_NAMES, type Flags, parseServe } from "../../src/server/flags.js";
-import { withFile } from "../../src/server/settings-file.js";
+import { readSources } from "../../src/server/sources.js";
+
+const withFile = (given: Flags): Flags => readSources(given, {}).flags;
 
 function flagsOf(...words: readonly string[]): Flags {
   let flags: Flags = {};
@@ -60,4 +62,29 @@ test("what has an equivalent is taken, unless that is given too", () => {
 test("no flag of a node is taken for one of etcd's", () => {
   const all = FLAG_NAMES.map(name => `--${name}=true`);
   expect(flagsOf(...all.filter(word => !word.startsWith("--config-file"))).ofEtcd).toBeUndefined();
+});
+
+test.each([
+  "--proxy-refresh-interval=70000",
+  "--proxy=off",
+  "--debug=false",
+  "--snapshot-catchup-entries=5000",
+  "--distributed-tracing-address=localhost:4317",
+  "--tls-max-version=TLS1.3",
+  "--peer-cert-allowed-hostname=",
+  "--listen-metrics-urls=",
+  "--log-level=panic",
+])("%s is accepted", word => {
+  expect(configurationFrom(flagsOf(word)).name).toBe("default");
+});
+
+test.each([
+  ["--proxy=on", "never acts as a proxy"],
+  ["--tls-max-version=TLS1.2", "TLS 1.3 is always enabled"],
+  ["--peer-cert-allowed-hostname=a", "use --peer-cert-allowed-cn"],
+  ["--peer-client-cert-file=a.pem", "in both directions"],
+  ["--discovery-insecure-transport=false", "use https://"],
+  ["--discovery-cacert=ca.pem", "NODE_EXTRA_CA_CERTS"],
+])("%s is rejected, not ignored", (word, advice) => {
+  expect(() => configurationFrom(flagsOf(word))).toThrow(advice);
 });

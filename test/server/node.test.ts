@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
@@ -40,6 +40,14 @@ test("a member of an existing cluster does not make a new one in an empty direct
   expect(left).not.toContain("identity");
 });
 
+test("etcd's data directory is rejected and left untouched", async () => {
+  const { error, left } = await refusedStart({}, async directory => {
+    mkdirSync(join(directory, "member/snap"), { recursive: true });
+  });
+  expect(error).toMatch(/contains etcd's data.*migrating-from-etcd\.md/);
+  expect(left).toEqual(["member"]);
+});
+
 test("a start without a place for the audit log is refused, and nothing goes on in the process", async () => {
   const stopped = vi.spyOn(HeapMeter.prototype, "stop");
   const { error } = await refusedStart({ auditLog: join(tmpdir(), "holdfast-absent", "a.log") });
@@ -51,6 +59,11 @@ test("on Windows the start reports at once where a node can run", () => {
   const { versions } = process;
   expect(() => checkPlatform({ platform: "win32", versions })).toThrow(/WSL 2 or in a Linux/);
   expect(() => checkPlatform({ platform: "darwin", versions })).not.toThrow();
+});
+
+test("a node does not start on Node 22.7", () => {
+  const versions = { ...process.versions, node: "22.7.0" };
+  expect(() => checkPlatform({ platform: "linux", versions })).toThrow("use Node 22.8 or later");
 });
 
 test.each([

@@ -6,12 +6,13 @@ import { afterAll, expect, test } from "vitest";
 import { configurationFrom } from "../../src/server/configuration.js";
 import { checkConfig } from "../../src/server/offline/check-config.js";
 import { settingsOf } from "../../src/server/settings.js";
-import { flagsFromFile, withFile } from "../../src/server/settings-file.js";
+import { flagsFromFile } from "../../src/server/settings-file.js";
+import { readSources } from "../../src/server/sources.js";
 
 const directory = mkdtempSync(join(tmpdir(), "holdfast-settings-"));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-function fileOf(text: string): string {
+function fileOf(text: string | Uint8Array): string {
   const path = join(directory, "node.yaml");
   writeFileSync(path, text);
   return path;
@@ -40,7 +41,7 @@ listen-peer-urls: http://10.0.0.1:2380
 
 test("flags and variables take precedence over the file", () => {
   const configFile = fileOf("name: of-file\nlog-level: warn\n");
-  const flags = withFile({ configFile, name: "given" });
+  const flags = readSources({ configFile, name: "given" }, {}).flags;
   const configuration = configurationFrom(flags);
   expect(configuration).toMatchObject({ name: "given", logLevel: "warn" });
   expect(settingsOf(flags, configuration)).toMatchObject({
@@ -54,10 +55,9 @@ test("flags and variables take precedence over the file", () => {
 
 test.each([
   ["name: n1\ndatadir: /x\n", /line 2: there is no flag "datadir": is it data-dir\?/],
-  [
-    "client-transport-security:\n  auto-tls: true\n",
-    /line 1: there is no flag "client-transport-security": use cert-file/,
-  ],
+  ["client-transport-security: on\n", /line 1: client-transport-security must be a block/],
+  ["peer-transport-security:\n  certfile: a\n", /line 2: .*"peer-certfile": is it peer-cert-file/],
+  ["cert-file: a\nclient-transport-security:\n  cert-file: b\n", /line 3: cert-file is set twice/],
   ["zzz: 1\n", /line 1: there is no flag "zzz": holdfast serve --help lists them/],
   ["yyy: x\nname: a\nzzz: 1\n", /line 1: .*"yyy".*\n.*, line 3: .*"zzz"/],
   ["config-file: other.yaml\n", /there is no flag "config-file"/],
@@ -78,14 +78,51 @@ test("a file that is not there is refused by the flag's name", () => {
   expect(() => flagsFromFile(directory)).toThrow(`${directory} cannot be read: EISDIR`);
 });
 
-test("a file from Windows is read, or refused with what to do", () => {
-  expect(flagsFromFile(fileOf("\ufeffname: n1\r\nlog-level: warn\r\n"))).toEqual({
-    name: "n1",
-    logLevel: "warn",
+test.each([
+  ["a byte order mark and CRLF", Buffer.from("\ufeffname: n1\r\nlog-level: warn\r\n")],
+  ["UTF-16", Buffer.from("\ufeffname: n1\r\nlog-level: warn\r\n", "utf16le")],
+  ["CR line endings", Buffer.from("# settings\rname: n1\rlog-level: warn\r")],
+  ["a comment in Latin-1", Buffer.from("# caf\xe9\nname: n1\nlog-level: warn\n", "latin1")],
+])("a file with %s is read", (_form, bytes) => {
+  expect(flagsFromFile(fileOf(bytes))).toEqual({ name: "n1", logLevel: "warn" });
+});
+
+test("a value in Latin-1 is rejected, because it would name another directory", () => {
+  const file = fileOf(Buffer.from("data-dir: /caf\xe9\n", "latin1"));
+  expect(() => flagsFromFile(file)).toThrow("line 1: data-dir is not valid UTF-8");
+});
+
+test("the TLS blocks of etcd's files are read as flags", () => {
+  const file = fileOf(`
+client-transport-security:
+  cert-file: server.pem
+  key-file:
+  client-cert-auth: true
+peer-transport-security:
+  cert-file: peer.pem
+  auto-tls: false
+  allowed-cn: [a, b]
+`);
+  expect(flagsFromFile(file)).toEqual({
+    certFile: "server.pem",
+    clientCertAuth: "true",
+    peerCertFile: "peer.pem",
+    peerAutoTls: "false",
+    peerCertAllowedCn: "a,b",
   });
-  const file = fileOf("");
-  writeFileSync(file, "\ufeffname: n1\r\n", "utf16le");
-  expect(() => flagsFromFile(file)).toThrow("is UTF-16: save it as UTF-8");
+  expect(flagsFromFile(fileOf("peer-transport-security:\n"))).toEqual({});
+});
+
+test.each([
+  "client-transport-security:\n  allowed-hostname: [a]\n",
+  "peer-transport-security:\n  client-cert-file: a.pem\n",
+  "discovery-config:\n  discovery-token: t\n",
+])("the unsupported setting in %j is rejected", text => {
+  expect(() => checkConfig(fileOf(`name: n1\n${text}`), false)).toThrow("is not supported");
+});
+
+test("the check rejects an empty file", () => {
+  expect(() => checkConfig(fileOf(""), false)).toThrow("contains no settings");
 });
 
 test("the check of a file names the variables that take precedence over it", () => {

@@ -196,6 +196,7 @@ export const resourcePaths = (): Record<string, Json> => ({
     },
   },
   "/health": probe("health", "200 while a leader can be confirmed within 1 s."),
+  "/livez": plain("live", "200 while the process responds, even without a majority."),
   "/readyz": probe("ready", "200 when the node is healthy and has caught up."),
   "/metrics": plain("metrics", "Prometheus' text format.", "text/plain"),
   "/version": plain("version", "The versions of the node and of the protocol."),

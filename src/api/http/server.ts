@@ -216,7 +216,7 @@ const challengesFor = ({ headers }: FastifyRequest): string[] => [
 ];
 
 /** Kubernetes and load balancers request these, without a certificate. */
-const PROBES: ReadonlySet<string> = new Set(["/health", "/readyz", "/version"]);
+const PROBES: ReadonlySet<string> = new Set(["/health", "/livez", "/readyz", "/version"]);
 
 const unserved = (url: string, refusal: Failure | null): Failure | null =>
   refusal?.code === "NOT_AUTHENTICATED" && PROBES.has(pathOf(url)) ? null : refusal;

@@ -14,14 +14,21 @@ const PROBE_WITHIN_MS = 1000;
 const UNCONFIRMED = "no leader confirmed a read within 1 s";
 const BLOCKED = "the leader has not accepted this node's writes for seconds; use another node";
 
-export function addService(app: FastifyInstance, context: ApiContext, metrics: Metrics): void {
-  let document: string | null = null;
-  /** Some load balancers use HEAD. */
-  const get = (
-    url: string,
-    handler: (request: FastifyRequest, reply: FastifyReply) => void,
-  ): void => void app.route({ method: ["GET", "HEAD"], url, handler });
-  get("/health", (_request, reply) => {
+/** Some load balancers use HEAD. */
+const getOn =
+  (app: FastifyInstance) =>
+  (url: string, handler: (request: FastifyRequest, reply: FastifyReply) => void): void =>
+    void app.route({ method: ["GET", "HEAD"], url, handler });
+
+/** The routes for probes and scrapers, which metrics listeners serve as well. */
+export function addMonitoring(app: FastifyInstance, context: ApiContext, metrics: Metrics): void {
+  const get = getOn(app);
+  // Liveness must not depend on a majority, because restarting this node would not restore one.
+  get("/livez", (_request, reply) => sendJson(reply, 200, { live: true }));
+  get("/health", (request, reply) => {
+    // Liveness probes for versions of etcd without /livez use this parameter.
+    if (/[?&]serializable=true(&|$)/.test(request.originalUrl))
+      return sendJson(reply, 200, { health: true, reason: "" });
     probe(context, confirmed => {
       if (!confirmed) unavailable(context, reply, UNCONFIRMED);
       else if (context.coordinator.status().isBlocked) unavailable(context, reply, BLOCKED);
@@ -49,6 +56,12 @@ export function addService(app: FastifyInstance, context: ApiContext, metrics: M
       );
     });
   });
+}
+
+export function addService(app: FastifyInstance, context: ApiContext, metrics: Metrics): void {
+  let document: string | null = null;
+  const get = getOn(app);
+  addMonitoring(app, context, metrics);
   get("/version", (_request, reply) => {
     const { clusterId, nodeId, name } = context.coordinator.status();
     sendJson(reply, 200, {

@@ -9,6 +9,7 @@ import { join as pathOf } from "node:path";
 import { configurationFrom } from "../configuration.js";
 import { ConfigurationError, refuse, unreadable } from "../configuration-error.js";
 import { writeDurably } from "../durable-file.js";
+import { rejectEtcdData } from "../etcd-data.js";
 import type { Flags } from "../flag-values.js";
 import { type Joining, join, patiently, registrationOf } from "./join.js";
 import { type DiscoverySource, discoverySource } from "./settings.js";
@@ -37,7 +38,9 @@ export async function discovered(flags: Flags, options: DiscoveryOptions = {}): 
   const source = discoverySource(flags);
   if (source === null) return flags;
   const others = withoutDiscovery(flags);
-  const { dataDirectory } = configurationFrom(others);
+  const configuration = configurationFrom(others);
+  rejectEtcdData(configuration); // before this node takes a place in the registry
+  const { dataDirectory } = configuration;
   const file = pathOf(dataDirectory, FILE);
   const kept = foundBefore(file);
   if (kept !== null) return withFound(others, kept);

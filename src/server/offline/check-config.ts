@@ -6,10 +6,13 @@ import { type Configuration, ConfigurationError, configurationFrom } from "../co
 import { withoutDiscovery } from "../discovery/index.js";
 import { shownUrl } from "../discovery/request.js";
 import { type DiscoverySource, discoverySource } from "../discovery/settings.js";
+import { rejectEtcdData } from "../etcd-data.js";
 import { describeIgnored } from "../etcd-flags.js";
+import { etcdVariableOf } from "../etcd-variables.js";
 import { environmentName, FLAG_NAMES, type Flags, fieldOf, serveCommand } from "../flags.js";
+import { rejectLostSettings } from "../lost-settings.js";
 import { settingsOf } from "../settings.js";
-import { flagsFromFile, merged } from "../settings-file.js";
+import { readSources, type Sources, withOrigin } from "../sources.js";
 import { readCertificates } from "../tls/certificates.js";
 
 /** As `serve` gets them from its variables. */
@@ -22,10 +25,11 @@ function flagsOfVariables(): Flags {
 }
 
 /** A refusal also names the variables: they may be why a file that looks right is refused. */
-function checked(flags: Flags, fields: readonly string[]): Configuration {
+function checked(flags: Flags, fields: readonly string[], sources: Sources): Configuration {
   try {
     return configurationFrom(flags, () => true);
-  } catch (error) {
+  } catch (thrown) {
+    const error = withOrigin(thrown, sources);
     if (!(error instanceof ConfigurationError) || fields.length === 0) throw error;
     const names = FLAG_NAMES.filter(flag => fields.includes(fieldOf(flag))).map(environmentName);
     const set = names.join(", ");
@@ -42,11 +46,13 @@ function shownSource(source: DiscoverySource | null): Record<string, string> {
 
 /** Throws ConfigurationError. */
 export function checkConfig(file: string, isJson: boolean): string {
-  const ofFile = flagsFromFile(file);
   const { configFile: _other, ...ofVariables } = flagsOfVariables();
-  const flags = merged(ofFile, ofVariables);
+  const sources = readSources({ ...ofVariables, configFile: file });
+  const { configFile: _file, ...flags } = sources.flags;
+  rejectLostSettings(sources);
   const source = discoverySource(flags);
-  const configuration = checked(withoutDiscovery(flags), Object.keys(ofVariables));
+  const configuration = checked(withoutDiscovery(flags), Object.keys(ofVariables), sources);
+  rejectEtcdData(configuration);
   for (const tls of [configuration.clientTls, configuration.peerTls])
     if (tls !== null && tls.pair !== null) readCertificates({ ...tls, pair: tls.pair });
   const shown = { ...settingsOf(flags, configuration), ...shownSource(source) };
@@ -54,11 +60,9 @@ export function checkConfig(file: string, isJson: boolean): string {
   if (source !== null) delete shown["initial-cluster"];
   const settings = Object.entries(shown).map(([flag, value]) => {
     const field = fieldOf(flag);
-    const from = Object.hasOwn(ofVariables, field)
-      ? environmentName(flag)
-      : Object.hasOwn(ofFile, field)
-        ? "file"
-        : "default";
+    let from = sources.fromEtcdVariables.includes(flag) ? etcdVariableOf(flag) : "default";
+    if (Object.hasOwn(sources.ofFile, field)) from = "file";
+    if (Object.hasOwn(ofVariables, field)) from = environmentName(flag);
     return { flag, value, from };
   });
   if (isJson) return JSON.stringify({ file, settings });

@@ -10,9 +10,10 @@ import { membersInDns } from "../discovery/index.js";
 import { discoverySource } from "../discovery/settings.js";
 import type { SrvResolver } from "../discovery/srv.js";
 import { nodeDisk } from "../disk/index.js";
+import { rejectEtcdData } from "../etcd-data.js";
 import { type Flags, fieldOf } from "../flags.js";
 import { nodeBytes, nodeChecksum, nodeClock, nodeRandom } from "../ports/index.js";
-import { withFile } from "../settings-file.js";
+import { readSources } from "../sources.js";
 import { type Backup, readBackup } from "./read-backup.js";
 import { restoreEntry } from "./restore-entry.js";
 
@@ -63,8 +64,10 @@ export async function restore(
   options: RestoreOptions,
 ): Promise<Restored> {
   const { quietMs, keepsSequences } = options;
-  const given = await withMembers(withFile(flags), options);
-  const { name, dataDirectory, initialCluster, token } = memberFrom(given);
+  const given = await withMembers(readSources(flags).flags, options);
+  const member = memberFrom(given);
+  rejectEtcdData(member);
+  const { name, dataDirectory, initialCluster, token } = member;
   const backup = await readBackup(file);
   if (given.initialCluster === undefined && options.isAlone !== true) checkAlone(backup);
   const { machine, header } = backup;

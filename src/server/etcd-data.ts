@@ -1,0 +1,27 @@
+/**
+ * Holdfast cannot read etcd's files. A node that was started in etcd's place would be ready and
+ * empty, and clients would take the missing keys and locks for the truth.
+ */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { IDENTITY_NAME } from "../storage/names.js";
+import type { Configuration } from "./configuration.js";
+import { refuse } from "./configuration-error.js";
+
+const isEtcdData = (directory: string): boolean =>
+  ["member/snap", "member/wal", "snap/db"].some(path => existsSync(join(directory, path)));
+
+/** Throws ConfigurationError. A member that an earlier release created there keeps starting. */
+export function rejectEtcdData({ name, dataDirectory }: Configuration): void {
+  if (existsSync(join(dataDirectory, IDENTITY_NAME))) return;
+  // Without --data-dir the two programs use different directories.
+  const etcdDefault = dataDirectory === `${name}.holdfast` ? [`${name}.etcd`] : [];
+  const found = [dataDirectory, ...etcdDefault].find(isEtcdData);
+  if (found === undefined) return;
+  refuse(
+    "data-dir",
+    `${found} contains etcd's data, which Holdfast cannot read, so this node would start empty. ` +
+      "Choose a new directory with --data-dir and copy the keys as described in " +
+      "docs/guides/migrating-from-etcd.md",
+  );
+}

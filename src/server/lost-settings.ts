@@ -1,0 +1,38 @@
+/**
+ * A node without settings starts a cluster of one. If its settings were lost, each machine of the
+ * intended cluster would do so, and they would all grant the same locks. So a first start without
+ * a list of members is rejected if there is evidence that settings are missing.
+ */
+import { nearest } from "../api/calls/similar.js";
+import { ConfigurationError } from "./configuration-error.js";
+import { FLAG_NAMES } from "./flags.js";
+import { namesMembers, type Sources } from "./sources.js";
+
+/** The flags that decide which cluster a node belongs to. */
+const DECISIVE = /^(initial-cluster(-state)?|discovery(-srv|-endpoints)?|data-dir|config-file)$/;
+
+function evidenceIn({ flags, ofFile, unknownVariables }: Sources): string | null {
+  const isEmpty = Object.keys(ofFile).every(field => field === "ofEtcd");
+  if (flags.configFile !== undefined && isEmpty)
+    return ofFile.ofEtcd === undefined
+      ? `${flags.configFile} contains no settings`
+      : `${flags.configFile} contains only settings that Holdfast ignores`;
+  for (const variable of unknownVariables) {
+    const [prefix, ...words] = variable.split("_");
+    const meant = nearest(words.join("-").toLowerCase(), FLAG_NAMES);
+    if (meant === null || !DECISIVE.test(meant)) continue;
+    const correct = `${prefix}_${meant.replaceAll("-", "_").toUpperCase()}`;
+    return `the variable ${variable} is unknown (did you mean ${correct}?)`;
+  }
+  return null;
+}
+
+/** Call this only if the data directory holds no member yet. Throws ConfigurationError. */
+export function rejectLostSettings(sources: Sources): void {
+  const evidence = namesMembers(sources.flags) ? null : evidenceIn(sources);
+  if (evidence === null) return;
+  throw new ConfigurationError(
+    `${evidence}, so this node would start a new cluster of one. Correct the settings or, if ` +
+      "that is intended, name this member in --initial-cluster",
+  );
+}

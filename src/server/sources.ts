@@ -1,0 +1,60 @@
+/**
+ * Combines the sources of a node's settings. In descending precedence they are: flags, `HOLDFAST_*`
+ * variables, the configuration file, `ETCD_*` variables, and equivalents of etcd's other flags.
+ */
+import { ConfigurationError } from "./configuration-error.js";
+import { equivalentsOf } from "./etcd-flags.js";
+import { etcdVariableOf, readEtcdVariables, SHARED_FLAGS } from "./etcd-variables.js";
+import { type Flags, fieldOf } from "./flags.js";
+import { flagsFromFile } from "./settings-file.js";
+import { unknownVariables, type Variables } from "./variables.js";
+
+export interface Sources {
+  /** The result of combining all sources. */
+  readonly flags: Flags;
+  readonly ofFile: Flags;
+  /** The names of the flags whose values come from `ETCD_*` variables. */
+  readonly fromEtcdVariables: readonly string[];
+  readonly unknownVariables: readonly string[];
+}
+
+/** Whether the flags list the members or say how to discover them. */
+export const namesMembers = (flags: Flags): boolean =>
+  (flags.initialCluster ?? flags.discovery ?? flags.discoveryEndpoints ?? flags.discoverySrv) !==
+  undefined;
+
+/** The ways to name the members exclude each other, so they are overridden together. */
+const withoutMembers = (flags: Flags): Flags =>
+  Object.fromEntries(
+    Object.entries(flags).filter(([field]) => !/^(initialCluster$|discovery)/.test(field)),
+  );
+
+/** `given` holds the flags and the `HOLDFAST_*` variables. Throws ConfigurationError. */
+export function readSources(given: Flags, variables: Variables = process.env): Sources {
+  // The nodes of `holdfast dev` must not become members of the machine's real cluster.
+  const etcd = readEtcdVariables(given.supervised === true ? {} : variables);
+  const file = given.configFile ?? etcd.flags.configFile;
+  const ofFile = file === undefined ? {} : flagsFromFile(file);
+  const own = { ...ofFile, ...given };
+  const inherited = namesMembers(own) ? withoutMembers(etcd.flags) : etcd.flags;
+  const ofEtcd = { ...inherited.ofEtcd, ...ofFile.ofEtcd, ...given.ofEtcd };
+  const flags = { ...equivalentsOf({ ofEtcd }), ...inherited, ...own };
+  const ownOfEtcd = { ...ofFile.ofEtcd, ...given.ofEtcd };
+  return {
+    flags: Object.keys(ofEtcd).length === 0 ? flags : { ...flags, ofEtcd },
+    ofFile,
+    fromEtcdVariables: [
+      ...SHARED_FLAGS.filter(flag => fieldOf(flag) in inherited && !(fieldOf(flag) in own)),
+      ...Object.keys(inherited.ofEtcd ?? {}).filter(flag => !(flag in ownOfEtcd)),
+    ],
+    unknownVariables: [...unknownVariables(variables), ...etcd.unknown],
+  };
+}
+
+/** Adds the variable's name to an error about a flag that was set by an `ETCD_*` variable. */
+export function withOrigin(error: unknown, { fromEtcdVariables }: Sources): unknown {
+  if (!(error instanceof ConfigurationError)) return error;
+  const flag = fromEtcdVariables.find(one => error.message.startsWith(`--${one}:`));
+  if (flag === undefined) return error;
+  return new ConfigurationError(`${error.message} (set by ${etcdVariableOf(flag)})`);
+}
