@@ -4,7 +4,7 @@
 import { spawn, spawnSync } from "node:child_process";
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, relative } from "node:path";
+import { delimiter, dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
@@ -14,10 +14,10 @@ let failed = 0;
 /** What failed and why, said again at the end: logs are often kept by their last lines only. */
 const failures = [];
 
-function run(title, command, args) {
+function run(title, command, args, env = process.env) {
   const startedMs = Date.now();
   console.log(`\n== ${title}`);
-  const { status, error } = spawnSync(command, args, { cwd: root, stdio: "inherit" });
+  const { status, error } = spawnSync(command, args, { cwd: root, stdio: "inherit", env });
   if (error) console.error(String(error));
   return ended(title, status, startedMs);
 }
@@ -66,12 +66,12 @@ function beside(title, command, args) {
 }
 
 /** Counts vitest's own report: tests, and files that could not even be loaded. */
-function count(report) {
+function count(title, report) {
   const { testResults } = JSON.parse(readFileSync(report, "utf8"));
   const before = failed;
   let other = 0;
   for (const file of testResults) {
-    const name = relative(root, file.name);
+    const name = `${title}: ${relative(root, file.name)}`;
     for (const { status, fullName, failureMessages } of file.assertionResults) {
       if (status === "passed") passed += 1;
       else if (status === "failed") fail(`${name}: ${fullName}`, failureMessages);
@@ -137,7 +137,8 @@ function pythonTests() {
   }
 }
 
-function tests() {
+/** Runs vitest on the Node at `node`, which the processes that the tests start then use too. */
+function tests(title, node, selection) {
   const directory = mkdtempSync(join(tmpdir(), "holdfast-test-"));
   const report = join(directory, "report.json");
   const unhandled = join(directory, "unhandled.json");
@@ -145,19 +146,25 @@ function tests() {
   try {
     const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${report}`];
     reporters.push(`--reporter=${join(root, "scripts/unhandled.js")}`);
-    const config = ["run"];
-    if (!isWhole) config.push("--project=!long");
-    const ok = run("tests", bin("vitest"), [...config, ...reporters, ...process.argv.slice(2)]);
+    const args = [join(root, "node_modules/vitest/vitest.mjs"), "run", ...reporters, ...selection];
+    const PATH = [dirname(node), process.env.PATH].join(delimiter);
+    const ok = run(title, node, args, { ...process.env, PATH });
     // An unhandled error fails the run without failing a test.
     const errors = existsSync(unhandled) ? JSON.parse(readFileSync(unhandled, "utf8")) : [];
-    for (const error of errors) fail("tests: an error outside of any test", [error]);
-    if (count(report) === 0 && errors.length === 0 && !ok) fail("tests: ended with an error");
+    for (const error of errors) fail(`${title}: an error outside of any test`, [error]);
+    if (count(title, report) === 0 && errors.length === 0 && !ok)
+      fail(`${title}: ended with an error`);
   } catch (error) {
-    fail(`the tests left no report: ${error.message}`);
+    fail(`${title} left no report: ${error.message}`);
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
 }
+
+/** About a minute of tests for the Node of the Dockerfile: the heap, TLS, sockets and signals. */
+const ON_NODE_24 = ["small-heap", "etcd-unit", "bad-input", "orderly-stop", "tls"].map(
+  name => `test/e2e/${name}.test.ts`,
+);
 
 // In .ci/run: the long tests, and the simulator's own command.
 const isWhole = process.env.CI_WHOLE === "1";
@@ -167,7 +174,11 @@ const simulator = isWhole
   ? beside("simulator: seeds and injected bugs", "node", ["dist/sim/main.js", "ci"])
   : null;
 step("lint", bin("biome"), ["check", "--error-on-warnings", "."]);
-tests();
+tests("tests", process.execPath, [
+  ...(isWhole ? [] : ["--project=!long"]),
+  ...process.argv.slice(2),
+]);
+if (process.env.CI_NODE_24) tests("tests on Node 24", process.env.CI_NODE_24, ON_NODE_24);
 pythonTests();
 if (simulator !== null) countStep("simulator", await simulator);
 
