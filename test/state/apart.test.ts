@@ -70,6 +70,38 @@ test("items that are tried apart do not keep others waiting, and an ended one fr
   expect(taken()).toMatchObject([{ value: "2" }]);
 });
 
+test.each([
+  [4, 0],
+  [5, 7_200_000],
+])("in format %i an item that is tried apart pauses for %i ms", (format, pauseMs) => {
+  const driver = new Driver();
+  driver.format = format;
+  const configure = (retryMs: number) => {
+    const settings = { maxAttempts: 6, retryMs, retryMaxMs: retryMs };
+    driver.do({ kind: "queue.configure", name: Q, settings });
+  };
+  const taken = (lease: string) => {
+    driver.do({ kind: "lease.grant", lease, ttlMs: 5_000 });
+    const found = driver.do(claim(lease, 5));
+    return found.kind === "claimed" ? driver.machine.claimedItems(found) : [];
+  };
+  configure(0);
+  driver.do(push(["deadly", "harmless"]));
+  for (const lease of ["1", "2", "3", "4"]) {
+    taken(lease);
+    // The last pause is longer than an item waits for the item before it.
+    if (lease === "4") configure(7_200_000);
+    driver.do({ kind: "lease.revoke", lease });
+  }
+  const [harmless] = taken("5");
+  expect(harmless?.value).toBe("harmless");
+  driver.do({ kind: "queue.ack", name: Q, token: harmless?.token ?? 0, puts: [] });
+  driver.machine = restored(driver.machine, 1_000);
+  expect(kept(driver)).toMatchObject([{ value: "deadly", dueMs: pauseMs }]);
+  driver.nowMs = pauseMs;
+  expect(taken("6")).toMatchObject([{ value: "deadly" }]);
+});
+
 const nth = fc.nat(5);
 const anyStep = fc.oneof(
   { weight: 4, arbitrary: fc.record({ does: fc.constant("claim"), nth }) },

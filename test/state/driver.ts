@@ -6,6 +6,7 @@ import {
   type Change,
   type Command,
   type CommandResult,
+  ENTRY_FORMAT,
   type EndReason,
   EntryBuilder,
   encodeCommand,
@@ -94,6 +95,8 @@ const scratch = new Writer(bytes);
 export class Driver {
   machine: Machine;
   nowMs = 0;
+  /** The format in which entries are written. */
+  format = ENTRY_FORMAT;
   wallAheadMs = 1_700_000_000_000;
   #builder = new EntryBuilder(bytes);
   #number = 0;
@@ -105,7 +108,7 @@ export class Driver {
 
   /** One entry with these commands, as bytes. */
   entry(steps: readonly Step[]): Uint8Array {
-    this.#builder.begin(this.nowMs, this.wallAheadMs + this.nowMs);
+    this.#builder.begin(this.nowMs, this.wallAheadMs + this.nowMs, this.format);
     for (const { command, request, caller } of steps) {
       const origin = {
         boot: 7,

@@ -8,7 +8,7 @@
  *     the third ends the process: it goes behind the fifth, and the fourth is tried
  *     the third is tried last, ends the process again, and is dead after its tenth attempt
  *
- * Other items are claimed meanwhile.
+ * Other items are claimed meanwhile. Each item also waits for its own pause between attempts.
  */
 import type { ReplicatedState } from "../replicated-state.js";
 import { itemKey, type QueueItem, stateOf } from "./item.js";
@@ -16,7 +16,10 @@ import { itemKey, type QueueItem, stateOf } from "./item.js";
 // Part of the log entry format: they decide what apply does.
 /** Before, the deaths may have had other causes, and all are tried at once. */
 const LEAST_DEATHS = 3;
-/** An item waits no longer for the one before it, which may take days. */
+/**
+ * How long after the end of its own pause an item waits for the item before it, which may take
+ * days. So the pause of a held item ends at `dueMs - HELD_MS`.
+ */
 const HELD_MS = 3_600_000;
 /** As many as one lease may have. */
 const MOST_APART = 1_000;
@@ -42,7 +45,9 @@ export function tryApart(state: ReplicatedState, ended: readonly Ended[]): void 
   }
 }
 
-/** The item that waits until this one is over, unless its time was up or it was tried on request. */
+/**
+ * The item that waits until this one is over, unless its time was up or it was tried on request.
+ */
 export function waitingFor(
   { workQueues }: ReplicatedState,
   item: QueueItem,
@@ -57,6 +62,11 @@ export function tryNext(state: ReplicatedState, over: QueueItem): void {
   if (item === undefined) return;
   const { applying, clusterTimeMs: sinceMs, isQuiet, workQueues } = state;
   const queue = workQueues.ofItem(item);
+  const pauseEndMs = item.dueMs - HELD_MS;
+  if (pauseEndMs > sinceMs) {
+    workQueues.put(queue, item, { ...item, isHeld: false, dueMs: pauseEndMs });
+    return;
+  }
   workQueues.put(queue, item, { ...item, isHeld: false, dueMs: 0, sinceMs });
   queue.ready.putBack(item.id, item.turn);
   if (queue.claimable > 0 && !isQuiet) applying.out.itemsClaimable(queue.name);
@@ -79,9 +89,11 @@ function holdBehind(
   item: QueueItem | undefined,
 ): void {
   if (before === undefined || item === undefined || before === item) return;
-  const { workQueues, clusterTimeMs } = state;
+  const { applying, workQueues, clusterTimeMs } = state;
   const queue = workQueues.ofItem(item);
   if (stateOf(item) === "ready") queue.ready.remove(item.id, item.turn);
-  workQueues.put(queue, item, { ...item, isHeld: true, dueMs: clusterTimeMs + HELD_MS });
+  // Before format 5 a held item lost its pause.
+  const pauseEndMs = applying.format >= 5 ? Math.max(item.dueMs, clusterTimeMs) : clusterTimeMs;
+  workQueues.put(queue, item, { ...item, isHeld: true, dueMs: pauseEndMs + HELD_MS });
   workQueues.put(workQueues.ofItem(before), before, { ...before, next: keyOf(item) });
 }
