@@ -5,6 +5,9 @@ import type { LockQueue } from "./lock/lock-queue.js";
 import { type MachineOutput, SILENT } from "./output.js";
 import { FREE_WORK, MAX_WORK } from "./work.js";
 
+/** The refusal of a command whose entry has used up its budget. */
+export const overBudget = (): Refusal => refuse("STATE_FULL", { work: MAX_WORK });
+
 export class ApplyContext {
   /** The format in which the entry was written. It decides which rules apply to its commands. */
   format = 0;
@@ -21,6 +24,8 @@ export class ApplyContext {
   readonly ownLeasesLeft: string[] = [];
   /** How many keys have gone with others: in this command, or in what was due before. */
   gone = 0;
+  /** The sum of `gone` over all that the entry did before the current command. */
+  goneBefore = 0;
   #work = 0;
   #workBefore = 0;
 
@@ -29,6 +34,7 @@ export class ApplyContext {
     this.out = out;
     this.deadlockLooks = 0;
     this.gone = 0;
+    this.goneBefore = 0;
     this.#work = 0;
     this.#workBefore = 0;
   }
@@ -36,6 +42,7 @@ export class ApplyContext {
   /** A command that begins within the budget is always completed. */
   beginCommand(user: number): void {
     this.user = user;
+    this.goneBefore += this.gone;
     this.gone = 0;
     this.#workBefore = this.#work;
   }
@@ -53,6 +60,19 @@ export class ApplyContext {
     return this.#work >= MAX_WORK && this.format >= 3;
   }
 
+  /**
+   * Whether the current command will be refused if it needs more than `FREE_WORK`. Before format 5
+   * a command found that out only after it had been planned in full.
+   */
+  get allowsOnlyFreeWork(): boolean {
+    return this.#workBefore >= MAX_WORK && this.format >= 5;
+  }
+
+  /** Counts work that was done without changing anything. Before format 5 it was not counted. */
+  waste(work: number): void {
+    if (this.format >= 5 && work > FREE_WORK) this.#work += work;
+  }
+
   /** Counts work that must be done in any case. */
   spend(work: number): void {
     this.#work += work;
@@ -65,6 +85,6 @@ export class ApplyContext {
     const isRefused = this.format >= 3 && this.#workBefore >= MAX_WORK && own > FREE_WORK;
     if (!isRefused) return null;
     this.#work -= work;
-    return refuse("STATE_FULL", { work: MAX_WORK });
+    return overBudget();
   }
 }

@@ -1,7 +1,7 @@
 /** What several commands have in common in their cost: see work.ts and the declarations. */
-import type { GrantRef, KeySpan, Txn, TxnStep } from "./command/command.js";
+import type { GrantRef, KeySpan, RangeQuery, Txn, TxnStep } from "./command/command.js";
 import { keysGoingWith } from "./kv/foreseen.js";
-import { unboundedWork } from "./kv/range.js";
+import { pageSize, unboundedWork } from "./kv/range.js";
 import type { KvRecord } from "./kv/record.js";
 import { boundsOf } from "./kv/scan.js";
 import { findRequest } from "./lock/grant-status.js";
@@ -54,29 +54,54 @@ export function deleteWork(state: ReplicatedState, span: KeySpan): number {
   return work;
 }
 
+/**
+ * Only one branch of each transaction is taken, but estimating examines all of them. Beyond this
+ * much work in all branches together, the command simply gets an entry of its own.
+ */
+const MAX_EXAMINED_WORK = 4 * ENTRY_WORK;
+
+/** The work of the deletes that an estimate has examined so far, in all branches. */
+interface Examined {
+  work: number;
+}
+
 export function txnWork(state: ReplicatedState, txn: Txn): number {
+  const examined = { work: 0 };
+  const work = branchesWork(state, txn, examined);
+  return examined.work < MAX_EXAMINED_WORK ? work : Math.max(work, ENTRY_WORK);
+}
+
+function branchesWork(state: ReplicatedState, txn: Txn, examined: Examined): number {
   let work = 0;
   for (const compare of txn.compare) {
     if (compare.target === "heldBy" || "key" in compare.span) continue;
     work += state.kv.count(compare.span.from, compare.span.to) * WORK.record;
   }
-  return work + Math.max(stepsWork(state, txn.success), stepsWork(state, txn.failure));
+  const success = stepsWork(state, txn.success, examined);
+  return work + Math.max(success, stepsWork(state, txn.failure, examined));
 }
 
-function stepsWork(state: ReplicatedState, steps: readonly TxnStep[]): number {
+function stepsWork(state: ReplicatedState, steps: readonly TxnStep[], examined: Examined): number {
   let work = 0;
   for (const step of steps) {
-    if (step.op === "txn") work += txnWork(state, step.txn);
-    else if (step.op === "delete") work += WORK.change + deleteWork(state, step.span);
+    if (step.op === "txn") work += branchesWork(state, step.txn, examined);
+    else if (step.op === "delete") work += WORK.change + deleteStepWork(state, step.span, examined);
     else if (step.op === "push") work += step.items.length * WORK.change;
     else if (step.op !== "range") work += WORK.change;
-    else
-      work +=
-        (unboundedWork(state.kv, step.query) + pastWork(state, step.query.revision)) * WORK.record;
+    else work += rangeWork(state, step.query);
   }
   return work;
 }
 
-function pastWork({ history }: ReplicatedState, revision: number | undefined): number {
-  return revision === undefined ? 0 : history.walkFrom(revision + 1).left;
+function deleteStepWork(state: ReplicatedState, span: KeySpan, examined: Examined): number {
+  if (examined.work >= MAX_EXAMINED_WORK) return 0;
+  const work = deleteWork(state, span);
+  examined.work += work;
+  return work;
+}
+
+function rangeWork(state: ReplicatedState, query: RangeQuery): number {
+  const { history, kv } = state;
+  const changes = query.revision === undefined ? 0 : history.walkFrom(query.revision + 1).left;
+  return (changes + unboundedWork(kv, query) + pageSize(state, query)) * WORK.record;
 }

@@ -61,6 +61,12 @@ test("finds, counts, iterates and deletes like a sorted array, and its clones do
         expect(downward(map, from, to)).toEqual(listing(twin, from, to));
         expect(map.count(from, to)).toBe(listing(twin, from, to).length);
         expect(map.count(from, null)).toBe(listing(twin, from).length);
+        const names = [...twin.keys()].sort();
+        expect([...names, undefined].map((_, rank) => map.keyAt(rank))).toEqual([
+          ...names,
+          undefined,
+        ]);
+        expect(map.firstKey(from, to)).toBe(names.find(name => name >= from && name < to));
         for (const [name, value] of twin) expect(map.get(name)).toBe(value);
         for (const [clone, content] of clones) expect(upward(clone)).toEqual(content);
         for (const name of twin.keys()) expect(map.delete(name)).toBe(true);

@@ -1,10 +1,12 @@
 /**
- * Log entries of the first release, and the state that its program reached with them. During an
- * upgrade both programs apply the same log, so the present one must reach the same state.
+ * Log entries of released formats, and the states that the released programs reached with them.
+ * During an upgrade both programs apply the same log, so the current one must reach the same state.
  */
+import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { Driver } from "./driver.js";
+import { FOREST_LIMITS, forest } from "./random/forest.js";
 
 const recorded = new URL("./testdata/released-entries.base64", import.meta.url);
 
@@ -24,4 +26,26 @@ test("entries of the first release lead to the state that it recorded", () => {
     else expect(driver.applyBytes(Buffer.from(line, "base64"))).toBeNull();
   }
   expect(driver.machine.entryFormat).toBe(2);
+});
+
+// The digests were recorded with release 0.3.0, and must never be recorded again with newer code.
+test.each([
+  [3, 1, "a0fe54b3e15e3a08"],
+  [3, 2, "32fc2b4081535b25"],
+  [3, 3, "1cf9abb7656069de"],
+  [3, 4, "bc28aa2caa06920d"],
+  [4, 1, "2aab7c4963b43255"],
+  [4, 2, "41ecfe9f89d07161"],
+  [4, 3, "c448748b86b9f6e4"],
+  [4, 4, "3a4a980b82e2bae9"],
+])("nested directories in format %i end as in release 0.3.0 (seed %i)", (format, seed, digest) => {
+  const driver = new Driver(FOREST_LIMITS);
+  driver.format = format;
+  const states = createHash("sha256");
+  for (const commands of forest(seed, 100)) {
+    driver.nowMs += 1_000;
+    driver.apply(...commands.map(command => ({ command })));
+    if (driver.nowMs % 10_000 === 0) states.update(driver.machine.hash());
+  }
+  expect(states.digest("hex").slice(0, 16)).toBe(digest);
 });

@@ -6,6 +6,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import type { Command, CommandResult, TxnStep } from "../../src/state/index.js";
 import { KeyMap } from "../../src/state/kv/key-map.js";
 import { Driver } from "./driver.js";
+import { visits } from "./visits.js";
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -20,28 +21,6 @@ const txn = (...success: TxnStep[]): Command => ({
   failure: [],
 });
 const within = (prefix: string) => ({ span: { from: `${prefix}/`, to: `${prefix}0` } });
-
-/** Counts the records that all scans of ordered maps visit while `run` runs. */
-function visits(run: () => void): number {
-  let seen = 0;
-  for (const way of ["scan", "scanBackward"] as const) {
-    const scan = KeyMap.prototype[way];
-    vi.spyOn(KeyMap.prototype, way).mockImplementation(function (
-      this: KeyMap<unknown>,
-      from: string,
-      to: string | null,
-      visit: (key: string, value: unknown) => boolean,
-    ) {
-      scan.call(this, from, to, (key, value) => {
-        seen++;
-        return visit(key, value);
-      });
-    });
-  }
-  run();
-  vi.restoreAllMocks();
-  return seen;
-}
 
 function filled(driver: Driver, prefix: string, keys: number): void {
   const digits = (i: number) => String(i).padStart(6, "0");

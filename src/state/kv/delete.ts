@@ -2,12 +2,14 @@
  * `kv.delete`: one key or a range. Deleting a request of a queue is a release with cause
  * `deleted`.
  */
+import { overBudget } from "../apply-context.js";
 import type { CommandOf } from "../command/command.js";
 import type { CommandResult } from "../command/result.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
 import { checkConditions, checkFormer, invalid } from "./check.js";
 import { Plan } from "./plan.js";
+import { FREE_KEYS } from "./planned-changes.js";
 import { type KvRecord, viewOf } from "./record.js";
 import { removeRecord } from "./remove.js";
 import { boundsOf } from "./scan.js";
@@ -21,19 +23,22 @@ export function applyDelete(
   if (prevRevision !== undefined) return invalid("prevRevision");
   if (prevValue !== undefined) return invalid("prevValue");
   const { from, to } = boundsOf(span);
+  const first = prevExist === undefined ? undefined : state.kv.firstKey(from, to);
   const refused = checkConditions(
     state,
     command,
-    prevExist === undefined ? undefined : firstIn(state, from, to),
+    first === undefined ? undefined : state.kv.get(first),
   );
   if (refused !== null) return refused;
+  if (state.applying.allowsOnlyFreeWork && state.kv.count(from, to) > FREE_KEYS)
+    return overBudget();
   const plain = plainRecords(state, from, to);
   if (plain !== null) return deletePlain(state, command, plain);
   const plan = new Plan(state);
   const result = plan.delete(span, command.prev === true, command.skipsLocks === true);
-  if (result.kind === "refused") return result;
+  if (result.kind === "refused") return plan.abandon(result);
   const failed = plan.check(0) ?? state.applying.take(plan.work);
-  if (failed !== null) return failed;
+  if (failed !== null) return plan.abandon(failed);
   if (!plan.writes) return { ...result, revision: state.revision };
   plan.commit();
   return result;
@@ -66,6 +71,7 @@ function deletePlain(
 ): CommandResult {
   const wantsPrev = command.prev === true;
   const tooLarge = wantsPrev ? checkFormer(state, found) : null;
+  if (tooLarge !== null) state.applying.waste(found.length * WORK.record);
   const failed = tooLarge ?? state.applying.take(found.length * WORK.change);
   if (failed !== null) return failed;
   const revision = found.length === 0 ? state.revision : state.beginWrite();
@@ -93,13 +99,4 @@ function deleteOne(
   removeRecord(state, record, { cause: "deleted" });
   const result = { kind: "delete", deleted: 1, revision } as const;
   return command.prev === true ? { ...result, prev: [viewOf(record)] } : result;
-}
-
-function firstIn(state: ReplicatedState, from: string, to: string | null): KvRecord | undefined {
-  let first: KvRecord | undefined;
-  state.kv.scan(from, to, (_key, record) => {
-    first = record;
-    return false;
-  });
-  return first;
 }

@@ -7,18 +7,24 @@
  * the estimate of a command's work. So none of them foresees less than what happens.
  *
  * There is no recursion, since clients decide how long such a chain is. The order is that of a
- * recursion: it is part of the log entry format.
+ * recursion: it is part of the log entry format. Clients also decide how deeply directories are
+ * nested, so an open directory keeps only a cursor, and never visits a key that is already deleted.
  */
 import { prefixEnd } from "../../base/byte-string.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import type { Clearing } from "./clearing.js";
-import { DIRECTORY, type KvRecord, NO_GROUP } from "./record.js";
+import { isDirectory, mayDeleteBelow } from "./directory.js";
+import type { KeyMap } from "./key-map.js";
+import { type KvRecord, NO_GROUP } from "./record.js";
 import type { Removal } from "./removal.js";
+import { RemovedKeys } from "./removed-keys.js";
 
 /** Where things end: in the live state, or in the view of somebody who only wants to know. */
 export interface Ending {
   readonly state: ReplicatedState;
-  /** How many keys have gone in this write. */
+  /** The log entry format whose rules apply. */
+  readonly format: number;
+  /** How many keys this write has removed or, since format 5, passed over. */
   readonly gone: number;
   /** From then on, directories are left to later entries. */
   readonly most: number;
@@ -27,8 +33,13 @@ export interface Ending {
   record(key: string): KvRecord | undefined;
   /** In order of bytes. */
   keysOn(lease: string): readonly string[];
-  /** In order of bytes, from `clearing.from` on, at most so many. */
-  below(clearing: Clearing, most: number): readonly KvRecord[];
+  /**
+   * All keys, in a map that reflects later calls of `remove`. Returns null if nothing is to be
+   * deleted below this directory.
+   */
+  keysFor(clearing: Clearing): KeyMap<KvRecord> | null;
+  /** Counts a key below a directory that was examined and stays. */
+  pass(): void;
   remove(record: KvRecord, removal: Removal): void;
   /** The request stays for its lock delay, without its lease. */
   delay(record: KvRecord, delayMs: number): void;
@@ -36,61 +47,71 @@ export interface Ending {
   clearLater(rest: Clearing): void;
 }
 
+/** A directory whose keys are being deleted. */
+interface OpenDirectory {
+  readonly step: "below";
+  readonly clearing: Clearing;
+  readonly keys: KeyMap<KvRecord>;
+  readonly removed: RemovedKeys;
+  /** The position in `removed` when the directory was opened. */
+  readonly openedAt: number;
+  /** The range that is still to be examined in this write. */
+  from: string;
+  readonly to: string | null;
+}
+
 type Step =
   | { readonly step: "lease"; readonly lease: string }
   | { readonly step: "leaseEnd"; readonly lease: string }
   | { readonly step: "directory"; readonly clearing: Clearing }
-  | {
-      readonly step: "below";
-      readonly clearing: Clearing;
-      readonly records: readonly KvRecord[];
-      next: number;
-    };
+  | OpenDirectory;
+
+interface Walk {
+  readonly ending: Ending;
+  readonly removal: Removal;
+  /** A stack of the remaining steps. */
+  readonly left: Step[];
+  /** Null until a directory is opened; most endings have none. */
+  removed: RemovedKeys | null;
+}
 
 /** Removes a record, with all that goes with it. */
 export function endRecord(ending: Ending, record: KvRecord, removal: Removal): void {
-  const lease = endRequest(ending, record, removal, false);
-  if (lease !== "") endLease(ending, lease, removal);
+  const walk: Walk = { ending, removal, left: [], removed: null };
+  endRequest(walk, record, false);
+  run(walk);
 }
 
 /** Ends a lease: first every key on it, then what is below its directories, then the lease. */
 export function endLease(ending: Ending, lease: string, removal: Removal): void {
-  run(ending, removal, { step: "lease", lease });
+  run({ ending, removal, left: [{ step: "lease", lease }], removed: null });
 }
 
 /** Goes on below a directory whose lease has ended. */
 export function endBelow(ending: Ending, clearing: Clearing, removal: Removal): void {
-  run(ending, removal, { step: "directory", clearing });
+  run({ ending, removal, left: [{ step: "directory", clearing }], removed: null });
 }
 
-function run(ending: Ending, removal: Removal, first: Step): void {
-  const left = [first];
+function run(walk: Walk): void {
+  const { ending, left, removal } = walk;
   for (let step = left.pop(); step !== undefined; step = left.pop()) {
-    if (step.step === "lease") endKeysOn(ending, step.lease, removal, left);
+    if (step.step === "lease") endKeysOn(walk, step.lease);
     else if (step.step === "leaseEnd") ending.endLease(step.lease, removal);
-    else if (step.step === "directory") open(ending, step.clearing, left);
-    else {
-      const record = step.records[step.next++];
-      if (record === undefined) continue;
-      left.push(step);
-      if (ending.gone >= ending.most) {
-        ending.clearLater({ ...step.clearing, from: record.key });
-        left.pop();
-      } else if (ending.record(record.key) === record && !stays(ending, step.clearing, record)) {
-        const lease = endRequest(ending, record, removal, ending.state.applying.format >= 4);
-        if (lease !== "") left.push({ step: "lease", lease });
-      }
-    }
+    else if (step.step === "directory") open(walk, step.clearing);
+    else if (ending.gone < ending.most) endNext(walk, step);
+    else postpone(ending, step);
   }
 }
 
-function endKeysOn(ending: Ending, lease: string, removal: Removal, left: Step[]): void {
+function endKeysOn(walk: Walk, lease: string): void {
+  const { ending, left, removal } = walk;
   const directories: string[] = [];
   for (const key of ending.keysOn(lease)) {
     const record = ending.record(key);
     if (record === undefined) continue;
-    if (record.tag === DIRECTORY) directories.push(key);
-    endOne(ending, record, removal, true);
+    if (isDirectory(record) && (ending.format < 5 || mayDeleteBelow(ending.state, record)))
+      directories.push(key);
+    endOne(walk, record, true);
   }
   left.push({ step: "leaseEnd", lease });
   const { revision } = ending;
@@ -102,45 +123,66 @@ function endKeysOn(ending: Ending, lease: string, removal: Removal, left: Step[]
     });
 }
 
-/** Looks at as many keys as this write may still delete. The rest is left to a later one. */
-function open(ending: Ending, clearing: Clearing, left: Step[]): void {
+/** Takes on as many keys as this write may still delete. The rest is left to a later write. */
+function open(walk: Walk, clearing: Clearing): void {
+  const { ending, left } = walk;
+  const keys = ending.keysFor(clearing);
+  if (keys === null) return;
+  const { from } = clearing;
+  const end = endOf(clearing);
   const room = Math.max(0, ending.most - ending.gone);
-  const records = ending.below(clearing, room + 1);
-  const rest = records[room];
-  if (rest !== undefined) ending.clearLater({ ...clearing, from: rest.key });
-  const now = rest === undefined ? records : records.slice(0, room);
-  if (now.length > 0) left.push({ step: "below", clearing, records: now, next: 0 });
+  const rest = keys.count(from, end) > room ? keys.keyAt(keys.rank(from) + room) : undefined;
+  if (rest !== undefined) ending.clearLater({ ...clearing, from: rest });
+  if (room === 0) return;
+  walk.removed ??= new RemovedKeys();
+  const { removed } = walk;
+  const openedAt = removed.position;
+  left.push({ step: "below", clearing, keys, removed, openedAt, from, to: rest ?? end });
+}
+
+function endNext(walk: Walk, directory: OpenDirectory): void {
+  const { ending, left } = walk;
+  const key = directory.keys.firstKey(directory.from, directory.to);
+  const record = key === undefined ? undefined : directory.keys.get(key);
+  if (record === undefined) return;
+  directory.from = `${record.key}\0`;
+  left.push(directory);
+  if (!stays(ending, directory, record)) endRequest(walk, record, ending.format >= 4);
+  else if (ending.format >= 5) ending.pass();
 }
 
 /**
- * Removes the record, and the other requests of a multi-lock. Returns the lease that ends with
- * them; "": none.
+ * Leaves the rest of a directory to a later write, from the next key that existed when the
+ * directory was opened. That key is stored in the state even if it has been deleted since, so the
+ * choice is part of the log entry format.
  */
-function endRequest(
-  ending: Ending,
-  record: KvRecord,
-  removal: Removal,
-  keepsDelay: boolean,
-): string {
+function postpone(ending: Ending, directory: OpenDirectory): void {
+  const { clearing, keys, removed, openedAt, from, to } = directory;
+  const existing = keys.firstKey(from, to);
+  const next = removed.firstSince(openedAt, from, existing ?? to) ?? existing;
+  if (next !== undefined) ending.clearLater({ ...clearing, from: next });
+}
+
+/** Removes the record and the other requests of a multi-lock. Their private lease ends next. */
+function endRequest(walk: Walk, record: KvRecord, keepsDelay: boolean): void {
+  const { ending, left } = walk;
   const { request, lease } = record;
   const group = request === null ? NO_GROUP : ending.state.groupOf(record);
-  if (group.length === 0) {
-    endOne(ending, record, removal, keepsDelay);
-    return request?.ownsLease === true ? lease : "";
-  }
-  let ownsLease = false;
+  let ownsLease = group.length === 0 && request?.ownsLease === true;
+  if (group.length === 0) endOne(walk, record, keepsDelay);
   for (const key of group) {
     const part = ending.record(key);
     if (part === undefined) continue;
     ownsLease ||= part.request?.ownsLease === true;
-    endOne(ending, part, removal, keepsDelay);
+    endOne(walk, part, keepsDelay);
   }
-  return ownsLease ? lease : "";
+  if (ownsLease && lease !== "") left.push({ step: "lease", lease });
 }
 
-function endOne(ending: Ending, record: KvRecord, removal: Removal, keepsDelay: boolean): void {
+function endOne({ ending, removal, removed }: Walk, record: KvRecord, keepsDelay: boolean): void {
   const isLost = keepsDelay && removal.cause === "expired";
   const delayMs = isLost ? lockDelayMs(ending.state, record) : 0;
+  removed?.add(record.key, delayMs > 0);
   if (delayMs > 0) ending.delay(record, delayMs);
   else ending.remove(record, removal);
 }
@@ -152,17 +194,18 @@ function lockDelayMs(state: ReplicatedState, { request }: KvRecord): number {
 }
 
 /**
- * What is below a directory and does not go with it. A request in its lock delay: the holder has
- * lost the lock, and nobody may have it yet. In entries of older formats it went. And what was
- * written since the lease ended, when the rest is deleted later.
+ * Whether a key below a directory is kept. A request in its lock delay is kept, because nobody may
+ * have the lock yet; before format 4 it was kept only if the delay began while the directory was
+ * open. A key that was written after the lease ended is kept when the rest is deleted later.
  */
 function stays(
-  { state, revision }: Ending,
-  clearing: Clearing,
-  { request, lease, modRevision }: KvRecord,
+  { format, revision }: Ending,
+  { clearing, removed, openedAt }: OpenDirectory,
+  { key, request, lease, modRevision }: KvRecord,
 ): boolean {
-  const isInDelay = request !== null && lease === "" && state.applying.format >= 4;
-  return isInDelay || (revision > clearing.revision && modRevision >= clearing.revision);
+  const isInDelay = request !== null && lease === "";
+  if (isInDelay && (format >= 4 || removed.isDelayedSince(openedAt, key))) return true;
+  return revision > clearing.revision && modRevision >= clearing.revision;
 }
 
 /** The end of the range of keys that begin with the directory's. */

@@ -1,8 +1,8 @@
 /** Counts what would go with a record or lease, for the estimate of a command's work. */
 import type { ReplicatedState } from "../replicated-state.js";
 import { ENTRY_WORK, WORK } from "../work.js";
-import type { Clearing } from "./clearing.js";
-import { type Ending, endLease, endOf, endRecord } from "./ending.js";
+import { type Ending, endLease, endRecord } from "./ending.js";
+import type { KeyMap } from "./key-map.js";
 import type { KvRecord } from "./record.js";
 
 /** A command that takes more along has an entry of its own: how many it is does not matter. */
@@ -30,14 +30,18 @@ export function keysEndingWith(state: ReplicatedState, lease: string): number {
 
 class Counted implements Ending {
   readonly state: ReplicatedState;
+  readonly format: number;
   readonly most = ENOUGH;
   readonly revision: number;
   /** Those that were not counted one by one. */
   #others = 0;
   readonly #seen = new Set<string>();
+  /** The live keys without those in `#seen`; null until a directory needs them. */
+  #keys: KeyMap<KvRecord> | null = null;
 
   constructor(state: ReplicatedState) {
     this.state = state;
+    this.format = state.entryFormat;
     this.revision = state.revision;
   }
 
@@ -56,17 +60,23 @@ class Counted implements Ending {
     return [];
   }
 
-  below(clearing: Clearing, most: number): readonly KvRecord[] {
-    const found: KvRecord[] = [];
-    this.state.kv.scan(clearing.from, endOf(clearing), (_key, record) => found.push(record) < most);
-    return found;
+  keysFor(): KeyMap<KvRecord> {
+    if (this.#keys === null) {
+      this.#keys = this.state.kv.clone();
+      for (const key of this.#seen) this.#keys.delete(key);
+    }
+    return this.#keys;
   }
 
+  pass(): void {
+    this.#others++;
+  }
   remove({ key }: KvRecord): void {
     this.#seen.add(key);
+    this.#keys?.delete(key);
   }
-  delay({ key }: KvRecord): void {
-    this.#seen.add(key);
+  delay(record: KvRecord): void {
+    this.remove(record);
   }
   endLease(): void {}
   clearLater(): void {}

@@ -111,6 +111,29 @@ export class KeyMap<V> {
     return rankBelow(this.#root, key);
   }
 
+  /** The key that has `rank` keys before it. */
+  keyAt(rank: number): string | undefined {
+    if (rank >= this.size) return undefined;
+    let node = this.#root;
+    let left = rank;
+    while (node.children !== null) {
+      let at = 0;
+      for (; left >= childAt(node.children, at).size; at++) left -= childAt(node.children, at).size;
+      node = childAt(node.children, at);
+    }
+    return node.keys[left];
+  }
+
+  /** The first key from `from` (inclusive) to `to` (exclusive; null: to the end). */
+  firstKey(from: string, to: string | null): string | undefined {
+    let first: string | undefined;
+    this.scan(from, to, key => {
+      first = key;
+      return false;
+    });
+    return first;
+  }
+
   /** The number of keys from `from` (inclusive) to `to` (exclusive; null: to the end). */
   count(from: string, to: string | null): number {
     if (to === null) return this.#root.size - this.rank(from);

@@ -29,6 +29,8 @@ export class Plan {
   readonly #state: ReplicatedState;
   readonly #changes: PlannedChanges;
   readonly #queuesEntered = new Set<string>();
+  /** How many records the delete steps have found. */
+  #scanned = 0;
 
   constructor(state: ReplicatedState) {
     this.#state = state;
@@ -42,7 +44,13 @@ export class Plan {
 
   /** The cost of committing. */
   get work(): number {
-    return this.#changes.layer.size * WORK.change;
+    return this.#changes.work;
+  }
+
+  /** Counts the work of planning a command that is refused, and returns the refusal. */
+  abandon(refusal: Refusal): Refusal {
+    this.#state.applying.waste(Math.max(this.work, this.#scanned * WORK.record));
+    return refusal;
   }
 
   put(step: PutStep): PutResult | Refusal {
@@ -69,6 +77,8 @@ export class Plan {
       found.push(record);
       return this.#changes.hasRoom(found.length);
     });
+    this.#scanned += found.length;
+    this.#state.applying.waste(locksSkipped * WORK.record);
     if (!this.#changes.hasRoom(found.length)) return this.#changes.tooManyKeys();
     if (locksSkipped > MAX_LOOKED_AT) return refuse("TOO_MANY_KEYS", { limit: MAX_LOOKED_AT });
     const tooLarge = wantPrev ? checkFormer(this.#state, found) : null;

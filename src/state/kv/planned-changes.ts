@@ -3,19 +3,21 @@
  * once in a write, so (revision, key) identifies one change: a key that is put and deleted in one
  * transaction is only deleted, or never there.
  */
+import { overBudget } from "../apply-context.js";
 import type { PutCause } from "../command/command.js";
 import { type Refusal, refuse } from "../command/result.js";
 import type { Lease } from "../lease/lease.js";
 import { addLease } from "../lease/lease-commands.js";
 import type { ReplicatedState } from "../replicated-state.js";
+import { FREE_WORK, WORK } from "../work.js";
 import { type Clearing, clearLater, mostAtOnce } from "./clearing.js";
-import { type Ending, endOf, endRecord } from "./ending.js";
+import { type Ending, endRecord } from "./ending.js";
 import { KeyMap } from "./key-map.js";
 import type { EarlierSteps, PreparedPut } from "./prepare-put.js";
 import { growth, KvRecord, recordBytes } from "./record.js";
 import type { Removal } from "./removal.js";
 import { removeRecord } from "./remove.js";
-import { type Layer, scan } from "./scan.js";
+import type { Layer } from "./scan.js";
 import { closeLease, leaseBytes, putRecord, removeOne } from "./write.js";
 
 interface PlannedPut {
@@ -36,6 +38,9 @@ interface EndingLease {
 type PlannedChange = PlannedPut | KvRecord | Whole | EndingLease | Clearing | null;
 
 const DELETED: Removal = { cause: "deleted" };
+
+/** How many keys a command may change even if its entry has used up its budget. */
+export const FREE_KEYS = Math.floor(FREE_WORK / WORK.change);
 
 const NONE: ReadonlyMap<string, Lease> = new Map();
 
@@ -59,12 +64,19 @@ export class PlannedChanges implements Ending, EarlierSteps {
   readonly state: ReplicatedState;
   /** What steps see in front of the live keys; null: deleted. */
   readonly layer: Layer = new KeyMap();
+  readonly format: number;
   readonly revision: number;
   readonly most: number;
   gone = 0;
   /** Of the state, in bytes. */
   growth = 0;
   readonly #isOld: boolean;
+  /** How many keys the plan may change. */
+  readonly #maxKeys: number;
+  /** How many keys below directories were examined and stay. */
+  #passed = 0;
+  /** The live keys with the layer applied; null until a directory needs them. */
+  #merged: KeyMap<KvRecord> | null = null;
   readonly #changes: PlannedChange[] = [];
   /** For the first deletion; most plans have none. */
   #puts: PlannedPuts | null = null;
@@ -78,8 +90,13 @@ export class PlannedChanges implements Ending, EarlierSteps {
   constructor(state: ReplicatedState) {
     this.state = state;
     this.revision = state.revision + 1;
-    this.most = mostAtOnce(state.limits);
-    this.#isOld = state.applying.format < 4;
+    const { applying, limits } = state;
+    this.format = applying.format;
+    this.#isOld = applying.format < 4;
+    // A plan that will be refused for its work must stop before it has done that work.
+    const affordable = applying.allowsOnlyFreeWork ? FREE_KEYS : Number.POSITIVE_INFINITY;
+    this.#maxKeys = Math.min(limits.maxKeysPerCommand, affordable);
+    this.most = Math.min(mostAtOnce(limits), affordable + 1);
   }
 
   /** How many changes there are: the position of the next one. */
@@ -95,13 +112,20 @@ export class PlannedChanges implements Ending, EarlierSteps {
     return this.#leasesMade ?? NONE;
   }
 
-  /** Whether the plan can change so many keys more. */
-  hasRoom(keys: number): boolean {
-    return this.layer.size + keys <= this.state.limits.maxKeysPerCommand;
+  /** The cost of planning and committing. */
+  get work(): number {
+    return (this.layer.size + this.#passed) * WORK.change;
   }
 
+  /** Whether the plan can change so many keys more. */
+  hasRoom(keys: number): boolean {
+    return this.layer.size + keys <= this.#maxKeys;
+  }
+
+  /** The refusal for a plan that has no room. */
   tooManyKeys(): Refusal {
-    return refuse("TOO_MANY_KEYS", { limit: this.state.limits.maxKeysPerCommand });
+    const limit = this.state.limits.maxKeysPerCommand;
+    return this.#maxKeys < limit ? overBudget() : refuse("TOO_MANY_KEYS", { limit });
   }
 
   isEnding(lease: string): boolean {
@@ -129,6 +153,7 @@ export class PlannedChanges implements Ending, EarlierSteps {
     this.#puts?.add(put, this.#changes.length);
     this.#changes.push({ put, cause });
     this.layer.set(key, record);
+    this.#merged?.set(key, record);
     this.growth += growth(prev, record);
   }
 
@@ -173,6 +198,11 @@ export class PlannedChanges implements Ending, EarlierSteps {
   keysOn(lease: string): readonly string[] {
     const joined = this.#putsSoFar().onLease.get(lease) ?? [];
     if (this.#isOld && joined.length > 0) this.#refusal ??= twice(lease);
+    // Every key on the lease is changed by this plan, so too many are refused without sorting them.
+    if (this.format >= 5 && this.state.leaseKeys.count(lease) > this.#maxKeys) {
+      this.#refusal ??= this.tooManyKeys();
+      return [];
+    }
     const live = this.state.leaseKeys.sorted(lease);
     const all = joined.length === 0 ? live : [...new Set([...live, ...joined])].sort();
     const found: string[] = [];
@@ -188,13 +218,23 @@ export class PlannedChanges implements Ending, EarlierSteps {
     return found;
   }
 
-  below(clearing: Clearing, most: number): readonly KvRecord[] {
+  keysFor(): KeyMap<KvRecord> | null {
     // Older formats did not foresee it.
-    if (this.#isOld) return [];
-    const found: KvRecord[] = [];
-    const bounds = { from: clearing.from, to: endOf(clearing) };
-    scan(this.state.kv, this.layer, bounds, false, record => found.push(record) < most);
-    return found;
+    if (this.#isOld) return null;
+    if (this.#merged !== null) return this.#merged;
+    const merged = this.state.kv.clone();
+    this.layer.scan("", null, (key, record) => {
+      if (record === null) merged.delete(key);
+      else merged.set(key, record);
+      return true;
+    });
+    this.#merged = merged;
+    return merged;
+  }
+
+  pass(): void {
+    this.gone++;
+    this.#passed++;
   }
 
   remove(record: KvRecord): void {
@@ -204,6 +244,7 @@ export class PlannedChanges implements Ending, EarlierSteps {
     else if (!this.#isOld) this.#changes.push(record);
     this.gone++;
     this.layer.set(key, null);
+    this.#merged?.delete(key);
     this.growth -= recordBytes(record);
     this.#grow(lease, -1);
   }

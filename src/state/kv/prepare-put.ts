@@ -19,7 +19,8 @@ import {
   checkPut,
   checkValue,
 } from "./check.js";
-import { DIRECTORY, KvRecord, LockRequest, PLAIN_KEY } from "./record.js";
+import { directoryTag } from "./directory.js";
+import { KvRecord, LockRequest, PLAIN_KEY } from "./record.js";
 import { lockNameOfNewKey } from "./sequence.js";
 
 /** What earlier steps of the same write have planned. */
@@ -151,7 +152,8 @@ function rewritten(
   if (prev.request === null) changes.lease = lease;
   // A directory's lease ends all below it. So each put that concerns its lease must say that it
   // means a directory: rights for the other keys are asked then. Older formats left the tag.
-  if (isDirectory || state.applying.format >= 4) changes.tag = isDirectory ? DIRECTORY : "";
+  if (isDirectory || state.applying.format >= 4)
+    changes.tag = isDirectory ? directoryTag(state) : "";
   return prev.rewritten(state.revision + 1, changes);
 }
 
@@ -166,7 +168,7 @@ function newRecord(
   const revision = state.revision + 1;
   const queue = isPrivate ? "" : lockNameOfNewKey(key, revision, lease);
   const request = queue === "" ? null : plainRequest(state, queue, sub, lease);
-  const tag = isDirectory ? DIRECTORY : "";
+  const tag = isDirectory ? directoryTag(state) : "";
   return KvRecord.created(revision, { key, value, lease, request, tag });
 }
 

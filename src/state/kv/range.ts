@@ -128,6 +128,15 @@ export function unboundedWork(live: KeyMap<KvRecord>, query: RangeQuery): number
   return live.count(from, to);
 }
 
+/** How many records a query returns at most. */
+export function pageSize({ kv, limits }: ReplicatedState, query: RangeQuery): number {
+  const { countOnly, limit = limits.maxRangeItems, span } = query;
+  if (countOnly === true) return 0;
+  if ("key" in span) return 1;
+  const { from, to } = pageBounds(span, query);
+  return Math.min(limit, limits.maxRangeItems, kv.count(from, to));
+}
+
 /** For counts that need an examination of every record. */
 function walkAll(
   live: KeyMap<KvRecord>,

@@ -192,14 +192,11 @@ export interface KvRecordFields {
   readonly version: number;
   /** "" when it has none. */
   readonly lease: string;
-  /** `DIRECTORY` or "". */
+  /** Marks a directory (see `directory.ts`); empty for any other key. */
   readonly tag: string;
   /** Not null: the record is a request of a queue. */
   readonly request: LockRequest | null;
 }
-
-/** The tag of a directory: when its lease ends, all keys that begin with its key are deleted. */
-export const DIRECTORY = "d";
 
 /** Immutable; `with` and `rewritten` make changed copies. */
 export class KvRecord implements KvRecordFields {

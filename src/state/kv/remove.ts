@@ -10,8 +10,10 @@ import {
   removalOf,
   takeClearing,
 } from "./clearing.js";
+import { isDirectory } from "./directory.js";
 import { type Ending, endBelow, endLease, endOf, endRecord } from "./ending.js";
-import { DIRECTORY, type KvRecord } from "./record.js";
+import type { KeyMap } from "./key-map.js";
+import type { KvRecord } from "./record.js";
 import type { Removal } from "./removal.js";
 import { closeLease, removeOne, startLockDelay } from "./write.js";
 
@@ -28,7 +30,7 @@ export function removeRecord(state: ReplicatedState, record: KvRecord, removal: 
   if (state.applying.format >= 4 && work > FREE_WORK) state.applying.spend(work);
 }
 
-/** Ends a lease within the present write. Returns the number of keys that went with it. */
+/** Ends a lease within the present write. Returns the number of keys that it counted. */
 export function endLeaseWithin(state: ReplicatedState, lease: string, removal: Removal): number {
   const before = state.applying.gone;
   endLease(new LiveEnding(state), lease, removal);
@@ -56,7 +58,8 @@ export function endOwnLeasesLeft(state: ReplicatedState): void {
 export function keysBelowDirectories({ kv, leaseKeys, limits }: ReplicatedState, lease: string) {
   let keys = 0;
   for (const key of leaseKeys.sorted(lease)) {
-    if (kv.get(key)?.tag !== DIRECTORY) continue;
+    const record = kv.get(key);
+    if (record === undefined || !isDirectory(record)) continue;
     const count = kv.count(key, prefixEnd(key));
     if (count <= limits.maxKeysPerCommand) keys += count;
   }
@@ -79,12 +82,18 @@ class LiveEnding implements Ending {
     this.state = state;
   }
 
+  get format(): number {
+    return this.state.applying.format;
+  }
   get gone(): number {
     return this.state.applying.gone;
   }
   get most(): number {
     const { applying, limits } = this.state;
-    return applying.format < 4 ? Number.POSITIVE_INFINITY : mostAtOnce(limits);
+    if (applying.format < 4) return Number.POSITIVE_INFINITY;
+    const most = mostAtOnce(limits);
+    // Releases are never refused, so only this limits an entry that holds many of them.
+    return applying.format >= 5 && applying.goneBefore >= most ? 0 : most;
   }
   get revision(): number {
     return this.state.revision;
@@ -98,14 +107,16 @@ class LiveEnding implements Ending {
     return this.state.leaseKeys.sorted(lease);
   }
 
-  below(clearing: Clearing, most: number): readonly KvRecord[] {
-    const { applying, kv, limits } = this.state;
-    const to = endOf(clearing);
+  keysFor(clearing: Clearing): KeyMap<KvRecord> | null {
+    const { kv, limits } = this.state;
     // Older formats left all of them if there were too many.
-    if (applying.format < 4 && kv.count(clearing.from, to) > limits.maxKeysPerCommand) return [];
-    const found: KvRecord[] = [];
-    kv.scan(clearing.from, to, (_key, record) => found.push(record) < most);
-    return found;
+    const isLeft =
+      this.format < 4 && kv.count(clearing.from, endOf(clearing)) > limits.maxKeysPerCommand;
+    return isLeft ? null : kv;
+  }
+
+  pass(): void {
+    this.state.applying.gone++;
   }
 
   remove(record: KvRecord, removal: Removal): void {

@@ -3,6 +3,7 @@
  * refused step refuses the whole. A superset of etcd's transactions.
  */
 import { assert } from "../../base/assert.js";
+import { overBudget } from "../apply-context.js";
 import type {
   Compare,
   CompareOperator,
@@ -24,7 +25,7 @@ import { answerBytes } from "../dedup/answer-bytes.js";
 import { grantStatus } from "../lock/grant-status.js";
 import { SILENT } from "../output.js";
 import type { ReplicatedState } from "../replicated-state.js";
-import { WORK } from "../work.js";
+import { FREE_WORK, WORK } from "../work.js";
 import { QueuePlan } from "../work-queue/plan.js";
 import { checkGuard, checkName, invalid } from "./check.js";
 import { Plan } from "./plan.js";
@@ -32,6 +33,7 @@ import {
   checkPast,
   checkWhole,
   MAX_LOOKED_AT,
+  pageSize,
   readRange,
   unboundedWork,
   withoutUselessSort,
@@ -51,7 +53,7 @@ export function applyTxn(state: ReplicatedState, command: TxnCommand): CommandRe
   const run = new Run(state);
   const result = run.txn(command);
   const failed = run.refusal ?? run.check();
-  if (failed !== null) return failed;
+  if (failed !== null) return run.plan.abandon(failed);
   if (answerBytes(result) > 2 * state.limits.maxRangeBytes) {
     return refuse("RESULT_TOO_LARGE", { limitBytes: 2 * state.limits.maxRangeBytes });
   }
@@ -241,13 +243,17 @@ class Run {
     // Older formats read the present instead of the past, and sort before counting.
     const isOld = state.applying.format < 3;
     const query = isOld ? asked : withoutUselessSort(asked);
+    if (state.applying.allowsOnlyFreeWork && pageSize(state, query) * WORK.record > FREE_WORK)
+      return overBudget();
     const { revision: past } = asked;
     if (past !== undefined && !isOld) return this.#rangeOfPast(query, past);
     const planned = this.plan.plannedWithin(query.span);
     const tooMany = this.#look(planned + unboundedWork(state.kv, query));
     if (tooMany !== null) return tooMany;
     const result = this.plan.range(query);
-    return checkWhole(query, result, state.limits) ?? this.#look(result.records.length) ?? result;
+    const partial = checkWhole(query, result, state.limits);
+    if (partial !== null) state.applying.waste(result.records.length * WORK.record);
+    return partial ?? this.#look(result.records.length) ?? result;
   }
 
   /** Like `kv.range`: reads the state before this transaction, without its earlier steps. */
@@ -259,7 +265,10 @@ class Run {
     const tooMany = this.#look(changesSince + unboundedWork(state.kv, query));
     if (tooMany !== null) return tooMany;
     const result = readRange(state, query);
-    if (result.kind === "refused") return result;
+    if (result.kind === "refused") {
+      state.applying.waste(pageSize(state, query) * WORK.record);
+      return result;
+    }
     return this.#look(result.records.length) ?? { ...result, revision: state.revision + 1 };
   }
 
@@ -279,11 +288,14 @@ class Run {
     }
     let all = true;
     let seen = 0;
+    const most = state.applying.allowsOnlyFreeWork ? FREE_WORK / WORK.record : MAX_LOOKED_AT;
     scan(state.kv, null, boundsOf(compare.span), false, record => {
       seen++;
       all = recordHolds(compare, record);
-      return all && seen + this.#lookedAt <= MAX_LOOKED_AT;
+      return all && seen + this.#lookedAt <= most;
     });
+    // `#look` does not count work that exceeds the limit, but this scan has already been done.
+    if (seen + this.#lookedAt > MAX_LOOKED_AT) state.applying.waste(seen * WORK.record);
     this.refusal = this.#look(seen) ?? this.refusal;
     return seen === 0 ? absentHolds(compare) : all;
   }
