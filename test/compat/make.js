@@ -181,6 +181,15 @@ const item = { queue: "mails", token: claimed.items[0].token };
 await write("sequence/next", { name: "invoices", count: 3 });
 await write("sequence/next", { name: "invoices", item });
 
+// Two items that are tried apart after three crashes of their worker, in a queue that is paused.
+await write("queue/configure", { name: "crashes", maxAttempts: 6, retryMs: 0 });
+await write("queue/push", { name: "crashes", items: [{ value: "first" }, { value: "second" }] });
+for (let crashes = 0; crashes < 3; crashes++) {
+  const { lease } = await done("queue/claim", { name: "crashes", ...LONG, limit: 2 });
+  await done("lease/revoke", { lease });
+}
+await write("queue/configure", { name: "crashes", paused: true, by: "ana", why: "a deployment" });
+
 // Rights, which nobody enforces here: the reads below need no login.
 await done("role/add", { role: "ops" });
 await done("role/grant", { role: "ops", verbs: ["read", "lock"], prefix: "jobs/" });
@@ -239,6 +248,8 @@ for (const [path, body] of [
   ["queue/inspect", { name: "mails" }],
   ["queue/items", { name: "mails" }],
   ["queue/items", { name: "mails", state: "dead" }],
+  ["queue/inspect", { name: "crashes" }],
+  ["queue/items", { name: "crashes" }],
   ["sequence/list", {}],
   ["user/list", {}],
   ["role/list", {}],

@@ -28,7 +28,7 @@ export function hasRelease(): boolean {
 
 /**
  * The path of its server program. Built once for a checkout, with the dependencies that are
- * installed now: it used the same major versions. `sorted-btree` is installed for it alone.
+ * installed now: it used the same major versions.
  */
 export async function releasedServer(): Promise<string> {
   const home = join(ROOT, `node_modules/.released-${RELEASED}-bundled`);

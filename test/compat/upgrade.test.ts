@@ -1,6 +1,9 @@
 /** A running cluster of the last release becomes one of this version, node by node, under load. */
 import { connect } from "holdfast-client";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { BackupDecoder } from "../../src/base/backup-format.js";
+import { nodeBytes, nodeChecksum } from "../../src/server/ports/index.js";
+import { BASE_ENTRY_FORMAT, ENTRY_FORMAT, SnapshotLoader } from "../../src/state/index.js";
 import { Cluster, type Node } from "../e2e/harness/cluster.js";
 import { PATIENT, Workers } from "../e2e/harness/workers.js";
 import { hasRelease, releasedServer } from "./released.js";
@@ -21,10 +24,14 @@ beforeAll(async () => {
 });
 afterAll(() => cluster?.close());
 
-/** The status of a request that needs the newest format of log entries. */
-async function newerStatus(node: Node): Promise<number> {
-  const success = [{ put: { key: "brief", value: "" } }, { delete: { key: "brief" } }];
-  return (await node.post("/v1/kv/txn", { success })).status;
+/** The format of the newest log entry that the node has applied, read from a backup. */
+async function entryFormat(node: Node): Promise<number> {
+  const response = await fetch(`${node.url}/v1/backup`);
+  expect(response.status).toBe(200);
+  const loader = new SnapshotLoader(nodeBytes);
+  const decoder = new BackupDecoder(nodeBytes, nodeChecksum, part => void loader.add(part));
+  decoder.add(new Uint8Array(await response.arrayBuffer()));
+  return loader.finish().entryFormat;
 }
 
 test.runIf(isPossible)("an upgrade node by node, the leader first, loses nothing", async () => {
@@ -70,12 +77,12 @@ test.runIf(isPossible)("an upgrade node by node, the leader first, loses nothing
   await cluster.ready();
   await turns(20);
   // Nothing was written that this one could not read.
-  expect(await newerStatus(first)).toBe(400);
+  expect(await entryFormat(first)).toBe(BASE_ENTRY_FORMAT);
   expect(await third!.stop()).toBe(0);
   third!.start();
   await cluster.ready();
   await turns(20);
-  const isNew = async () => (await newerStatus(first)) === 200;
+  const isNew = async () => (await entryFormat(first)) === ENTRY_FORMAT;
   await cluster.until("all members are known to read the newest format", isNew);
 
   expect(held.signal.aborted).toBe(false);
