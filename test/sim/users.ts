@@ -3,7 +3,7 @@
  * user writes and reads at all nodes. What is asked after a change was acknowledged, and answered
  * before the next one is asked for, goes by that change; and while the right is missing, no write
  * of the user comes into the log, however long it was under way, and none of its requests waits for
- * a lock.
+ * a lock. Nor can it delete keys by revoking the lease of a directory that it put earlier.
  */
 import type { ErrorCode, OperationName, WireParamsOf } from "holdfast-protocol";
 import { HoldfastError } from "../../clients/typescript/core/index.js";
@@ -20,7 +20,13 @@ export const users: Workload = async (me, work) => {
   while (!work.isOver()) {
     const user = new User(me, work);
     if (!(await user.isMade())) continue;
-    const writing = Promise.all([user.works(), user.works(), user.works(), user.locks()]);
+    const writing = Promise.all([
+      user.works(),
+      user.works(),
+      user.works(),
+      user.locks(),
+      user.directories(),
+    ]);
     while (!work.isOver() && (await user.isChanged())) await me.sleep(me.random.below(400));
     user.isGone = true;
     await writing;
@@ -121,6 +127,50 @@ class User {
       await this.#asks(node, { op: "lock.acquire", params }, "", TAKING);
       await this.#me.sleep(100);
     }
+  }
+
+  /** Puts a directory while it has permission, and revokes its lease after losing permission. */
+  async directories(): Promise<void> {
+    while (await this.#untilMay(true)) {
+      const directory = `of/${this.#name}/${this.#work.nextNumber()}/`;
+      const granted = await this.#asUser({ op: "lease.grant", params: { ttlMs: 10_000 } });
+      const lease = granted?.["lease"];
+      if (typeof lease !== "string") continue;
+      const put = { key: directory, value: "", directory: true, lease };
+      await this.#asUser({ op: "kv.txn", params: { success: [{ put }] } });
+      await this.#untilMay(false);
+      await this.#revokesAbove(`${directory}kept`, lease);
+    }
+  }
+
+  async #revokesAbove(key: string, lease: string): Promise<void> {
+    const { truth } = this.#me.cluster;
+    const stage = this.#stage;
+    // Until every member has reported its version, the leader writes entries of an older format.
+    const isDenied = this.#may === false && truth.machine.entryFormat >= 5;
+    if (!(await isDone(this.#me, this.#work, "kv.put", { key, value: "" }))) return;
+    await this.#asUser({ op: "lease.revoke", params: { lease } });
+    if (!isDenied || stage !== this.#stage) return;
+    if (truth.keys.of(key).some(({ kind }) => kind === "delete"))
+      truth.fail(`${this.#name} deleted ${key} through a directory, without permission`);
+  }
+
+  /** Waits until the permission is known to be in this state. Returns false if work is over. */
+  async #untilMay(may: boolean): Promise<boolean> {
+    do {
+      await this.#me.sleep(20);
+      if (this.isGone || this.#work.isOver()) return false;
+    } while (this.#may !== may);
+    return true;
+  }
+
+  async #asUser(
+    call: Parameters<SimClient["plainCall"]>[1],
+  ): Promise<Record<string, unknown> | null> {
+    const me = this.#me;
+    const node = pick(me, me.cluster.names);
+    const outcome = await me.plainCall(node, { ...call, user: this.#name }, 5_000);
+    return resultOf(outcome, this.#work, [DENIED, "LEASE_ENDED", "NO_SUCH_LEASE"]);
   }
 
   async #writesAt(node: string): Promise<void> {

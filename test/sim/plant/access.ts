@@ -25,6 +25,16 @@ export const ACCESS: readonly Bug[] = [
     overrides: USERS,
   },
   {
+    name: "a directory outlasts its user's permission",
+    file: "dist/state/kv/directory.js",
+    find: "return user !== undefined && access.allows(user, NEED.write, key, prefixEnd(key));",
+    replace: "return true;",
+    withinSeeds: 10,
+    why: "a user without permission deletes other users' keys by revoking a lease",
+    by: /through a directory/,
+    overrides: USERS,
+  },
+  {
     name: "a read is judged before it is read",
     file: "dist/replica/operations/call.js",
     find: "const refused = isRead ? this.denied() : null;",
