@@ -75,7 +75,7 @@ describe.each([0, 1])("with %i socket threads", threads => {
   });
 
   test("pipelined requests are parsed no faster than they are served, and all are answered", async () => {
-    const count = 12_000;
+    const count = 7_000;
     let [handled, maxQueued] = [0, 0];
     parsed = 0;
     node.coordinator.scripts["kv.get"] = call => {
@@ -88,7 +88,7 @@ describe.each([0, 1])("with %i socket threads", threads => {
     await expect.poll(() => handled, { timeout: 50_000 }).toBe(count);
     await expect.poll(() => client.count("HTTP/1.1 200")).toBe(count);
     // One read of 64 KiB holds about 1,500 of them.
-    expect(maxQueued).toBeLessThan(5_000);
+    expect(maxQueued).toBeLessThan(4_000);
   });
 
   test("requests behind an unanswered one are limited in bytes", async () => {
@@ -101,6 +101,13 @@ describe.each([0, 1])("with %i socket threads", threads => {
     await expect.poll(() => client.count("bytes of pipelined requests")).toBe(1);
     client.socket.write(put);
     await expect.poll(() => client.count("HTTP/1.1 200")).toBe(5);
+  });
+
+  test("a body in very many chunks is rejected before it is complete", async () => {
+    const client = dial();
+    const head = "PUT /v1/kv/a HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n";
+    client.socket.write(head + "1\r\nx\r\n".repeat(66_000));
+    await expect.poll(() => client.count("send larger chunks")).toBe(1);
   });
 
   test("invalid bytes behind unread responses close only their connection", async () => {

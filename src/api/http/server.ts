@@ -158,6 +158,23 @@ function addBodies(app: FastifyInstance): void {
   app.addContentTypeParser("*", { parseAs: "buffer" }, (_request, body, done) => done(null, body));
 }
 
+/** Fastify keeps each piece of a body as an object, which takes far more memory than one byte. */
+const MAX_BODY_PIECES = 65_536;
+
+function limitPieces(request: IncomingMessage): void {
+  const length = request.headers["content-length"];
+  if (length !== undefined && Number(length) <= MAX_BODY_PIECES) return;
+  let pieces = 0;
+  // Unlike `on`, this does not make the body flow before fastify reads it.
+  request.prependListener("data", () => {
+    pieces += 1;
+    // Without a listener, fastify has already stopped collecting the body.
+    if (pieces !== MAX_BODY_PIECES + 1 || request.listenerCount("error") === 0) return;
+    const message = `the body arrived in more than ${MAX_BODY_PIECES} pieces; send larger chunks`;
+    request.emit("error", new Refusal({ code: "INVALID_REQUEST", message }));
+  });
+}
+
 function addChecks(
   app: FastifyInstance,
   context: ApiContext,
@@ -192,6 +209,7 @@ function addChecks(
     // On its paths, etcd ignores such a body, and Patroni sends one.
     if (BODYLESS.has(method) && hasBody(headers) && pathOf(request.originalUrl).startsWith("/v1/"))
       return sendFailure(context, reply, bodyless(method));
+    if (hasBody(headers)) limitPieces(request.raw);
     // An invalid Content-Type would be refused before the parser that accepts all.
     if (request.raw.headers["content-type"] !== undefined || request.method !== "GET")
       request.raw.headers["content-type"] = "application/octet-stream";
