@@ -1,27 +1,23 @@
 /**
  * The HTTP API of a whole node, over real sockets: requests of every kind, and malformed bytes.
  * Each response must be valid HTTP with a status and a code of the error table, never 500, never a
- * stack trace; nothing may be logged as a bug; and the next request must be served.
+ * stack trace; nothing may be logged as a bug; and the next request must be served. Each input
+ * is sent twice: to the main thread's socket, and through a socket thread.
  */
 import { connect } from "node:net";
 import fc from "fast-check";
 import { ERRORS, isErrorCode } from "holdfast-protocol";
-import { pino } from "pino";
-import type { Replica } from "../../../src/replica/index.js";
-import { nodeClock, nodeEndOfTurn } from "../../../src/server/ports/index.js";
-import { type NodeUnderTest, startNode as startDoors } from "../../api/node-under-test.js";
 import { mutated } from "../mutator.js";
 import { Broken, type FuzzTarget, hold } from "../target.js";
 import { etcdRequest } from "./http-etcd-requests.js";
+import { HttpNode, SERVED_WITHIN_MS } from "./http-node.js";
 import { bytesOf, plain, RAW, type Request, request } from "./http-requests.js";
-import { startNode } from "./one-node.js";
 
 type Input =
   | { readonly requests: readonly Request[] }
   /** `hangsUp`: the client disconnects before it can get a response. */
   | { readonly raw: Uint8Array; readonly hangsUp: boolean };
 
-const SERVED_WITHIN_MS = 10_000;
 /** Incomplete requests time out soon, so that every exchange ends. */
 const TIMES = {
   headersTimeoutMs: 400,
@@ -35,25 +31,8 @@ const ENDLESS = /text\/event-stream|HTTP\/1\.1 101 |x-accel-buffering|\{"result"
 const UNKNOWN = 2;
 const STACK = /\bat \S*[:(]\S*:\d+:\d+|node:internal/;
 
-interface Doors {
-  readonly node: NodeUnderTest;
-  readonly replica: Replica;
-  /** Lines that were logged as errors. */
-  readonly bugs: string[];
-}
+const httpNode = new HttpNode({ times: TIMES });
 
-let doors: Promise<Doors> | null = null;
-
-async function open(): Promise<Doors> {
-  const replica = startNode({ clock: nodeClock, endOfTurn: nodeEndOfTurn });
-  const bugs: string[] = [];
-  const logger = pino({ level: "error" }, { write: line => void bugs.push(line) });
-  const node = await startDoors({ coordinator: replica.coordinator, logger, times: TIMES });
-  const deadline = performance.now() + SERVED_WITHIN_MS;
-  while ((await node.ask("GET", "/health")).status !== 200)
-    hold(performance.now() < deadline, "the node becomes healthy");
-  return { node, replica, bugs };
-}
 /**
  * Sends `bytes` on a connection of its own and returns everything the node sends until it closes.
  */
@@ -110,6 +89,14 @@ function checkError(status: number, body: string): void {
   hold(error.message !== "" && error.requestId !== undefined, `${error.code} says what is wrong`);
 }
 
+async function send(port: number, input: Input): Promise<string> {
+  if ("raw" in input) return judge(await exchange(port, input.raw, input.hangsUp), "GET");
+  let outcome = "none";
+  for (const one of input.requests)
+    outcome = judge(await exchange(port, bytesOf(one), false), one.method, one.path);
+  return outcome;
+}
+
 export const http: FuzzTarget<Input> = {
   name: "http",
   promise: "every request gets a status and a code of the table, never 500, and no stack",
@@ -141,29 +128,10 @@ export const http: FuzzTarget<Input> = {
     ),
 
   fuzz: async input => {
-    doors ??= open();
-    const { node, bugs } = await doors;
-    bugs.length = 0;
-    let outcome = "none";
-    if ("raw" in input) {
-      outcome = judge(await exchange(node.port, input.raw, input.hangsUp), "GET");
-    } else {
-      for (const one of input.requests) {
-        const answer = await exchange(node.port, bytesOf(one), false);
-        outcome = judge(answer, one.method, one.path);
-      }
-    }
-    const { status } = await node.ask("GET", "/version");
-    hold(status === 200, "the next caller is served");
-    hold(bugs.length === 0, `logged as a bug: ${bugs[0]}`);
+    const outcome = await httpNode.serve(false, ({ port }) => send(port, input));
+    await httpNode.serve(true, ({ port }) => send(port, input));
     return outcome;
   },
 
-  close: async () => {
-    if (doors === null) return;
-    const { node, replica } = await doors;
-    doors = null;
-    await node.stop();
-    await new Promise<void>(resolve => replica.stop(resolve));
-  },
+  close: () => httpNode.close(),
 };

@@ -1,6 +1,7 @@
 /** All targets, in the order in which they run. */
 import type { FuzzTarget } from "../target.js";
 import { client } from "./client.js";
+import { connections } from "./connections.js";
 import { etcd } from "./etcd.js";
 import { http } from "./http.js";
 import { http2 } from "./http2.js";
@@ -20,6 +21,7 @@ export const TARGETS: readonly FuzzTarget[] = [
   websocket,
   http,
   http2,
+  connections,
   etcd,
   client,
 ];
