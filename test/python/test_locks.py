@@ -155,8 +155,9 @@ def test_what_was_granted_to_an_interrupted_thread_is_given_back():
         return SimpleNamespace(give_back_unused=given_back.set)
 
     task = LoopTask(runner.loop, grant())
-    until(task.future.done)
-    task.abandon()  # the signal came after the grant, and before its thread had it
+    runner.soon(task.begin)
+    assert task.wakeup.wait(10)
+    runner.soon(task.abandon)  # the signal came after the grant, and before its thread had it
     assert given_back.wait(10)
     runner.stop()
 

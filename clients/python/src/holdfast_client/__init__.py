@@ -13,19 +13,21 @@ from . import aio
 from ._aio.election import Leader
 from ._aio.held import YieldAsked
 from ._aio.kv import Written
-from ._aio.queue import JSON, RAW, Codec, Pushed
+from ._aio.queue import Pushed
 from ._aio.records import Change, Entry
 from ._aio.registry import Member
 from ._settings import Tls
 from ._sync.client import Client, connect
 from ._sync.held import Held, Item, Leadership, Run
-from ._sync.kv import Kv
+from ._sync.kv import Kv, Listing
 from ._sync.live import LiveMap, Members
 from ._sync.lock import Election, Lock
 from ._sync.queue import NumberSequence, Queue
+from ._sync.recipes import Barrier, Counter, DoubleBarrier, Latch, Round
 from ._sync.registry import Registration, Registry
 from ._sync.schedule import Schedule
 from ._sync.session import Session
+from ._values import JSON, RAW, Codec
 from .errors import (
     HoldfastError,
     LockHeld,
@@ -38,17 +40,22 @@ from .errors import (
 __all__ = [
     "JSON",
     "RAW",
+    "Barrier",
     "Change",
     "Client",
     "Codec",
+    "Counter",
+    "DoubleBarrier",
     "Election",
     "Entry",
     "Held",
     "HoldfastError",
     "Item",
     "Kv",
+    "Latch",
     "Leader",
     "Leadership",
+    "Listing",
     "LiveMap",
     "Lock",
     "LockHeld",
@@ -61,6 +68,7 @@ __all__ = [
     "Queue",
     "Registration",
     "Registry",
+    "Round",
     "Run",
     "Schedule",
     "Session",

@@ -8,7 +8,7 @@ daily tick has 23 or 25 hours when the clocks change.
 from __future__ import annotations
 
 import time
-from datetime import datetime, timezone
+from datetime import datetime, timezone, tzinfo
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from .errors import invalid
@@ -18,14 +18,16 @@ HALF_HOUR = 1_800_000
 
 
 class Ticks:
-    def __init__(self, every: float, tz: str | None) -> None:
+    def __init__(self, every: float, tz: str | tzinfo | None) -> None:
         if every < 1000 or every % 1000:
             raise invalid("every", "whole seconds, one at least")
         self.every = int(every)
-        self._is_local = tz is not None and tz.lower() == "local"
+        self._is_local = isinstance(tz, str) and tz.lower() == "local"
+        self._zone = tz if isinstance(tz, tzinfo) else None
         try:
-            self._zone = None if tz is None or self._is_local else ZoneInfo(tz)
-        except (ZoneInfoNotFoundError, ValueError, OSError):
+            if tz is not None and not isinstance(tz, tzinfo) and not self._is_local:
+                self._zone = ZoneInfo(tz)
+        except (ZoneInfoNotFoundError, ValueError, OSError, TypeError):
             raise invalid("tz", f"a time zone like Europe/London, and not {tz!r}") from None
 
     def _offset(self, ms: int) -> int:

@@ -6,43 +6,58 @@ from ._aio.client import Client, connect
 from ._aio.election import Election, Leader
 from ._aio.held import Held, Leadership, Run, YieldAsked
 from ._aio.item import Item
-from ._aio.kv import Kv, Written
+from ._aio.kv import Kv, Listing, Written
 from ._aio.live import LiveMap
 from ._aio.lock import Lock
 from ._aio.own_session import SessionOf as Session
-from ._aio.queue import JSON, RAW, Codec, Pushed, Queue
+from ._aio.queue import Pushed, Queue
+from ._aio.recipes import Barrier, Counter, DoubleBarrier, Latch, Round
 from ._aio.records import Change, Entry
 from ._aio.registry import Member, Members, Registration, Registry
 from ._aio.schedule import Schedule
 from ._aio.sequence import Sequence
 from ._settings import Tls
+from ._values import JSON, RAW, Codec
+from .errors import HoldfastError, LockHeld, LockLost, OutcomeUnknown, Unavailable, WaitTimeout
 
 __all__ = [
     "JSON",
     "RAW",
+    "Barrier",
     "Change",
     "Client",
     "Codec",
+    "Counter",
+    "DoubleBarrier",
     "Election",
     "Entry",
     "Held",
+    "HoldfastError",
     "Item",
     "Kv",
+    "Latch",
     "Leader",
     "Leadership",
+    "Listing",
     "LiveMap",
     "Lock",
+    "LockHeld",
+    "LockLost",
     "Member",
     "Members",
+    "OutcomeUnknown",
     "Pushed",
     "Queue",
     "Registration",
     "Registry",
+    "Round",
     "Run",
     "Schedule",
     "Sequence",
     "Session",
     "Tls",
+    "Unavailable",
+    "WaitTimeout",
     "Written",
     "YieldAsked",
     "connect",

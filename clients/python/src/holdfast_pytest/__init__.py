@@ -6,9 +6,10 @@
     def test_my_service(holdfast_cluster):          # the cluster, for other programs
         start(HOLDFAST_ENDPOINTS=holdfast_cluster.endpoints)
 
-It starts once for all tests, with ``holdfast dev``. Where that command is, tell the ini option
-``holdfast_command`` or the variable ``HOLDFAST_COMMAND``; default: ``node_modules/.bin/holdfast``
-of the project or a directory above it, or ``holdfast`` on the PATH.
+The cluster starts once for all tests, with ``holdfast dev``, and ``HOLDFAST_ENDPOINTS`` names it
+while it runs. The command is taken from the variable ``HOLDFAST_COMMAND`` or the ini option
+``holdfast_command``. Without them it is searched for in ``node_modules/.bin`` of the project, on
+the PATH, and in the clone from which this package was installed.
 """
 
 from __future__ import annotations
@@ -36,13 +37,15 @@ def holdfast_cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
     from .cluster import Cluster, command_in
 
     told = os.environ.get("HOLDFAST_COMMAND") or str(request.config.getini("holdfast_command"))
-    with Cluster(command_in(told, request.config.rootpath)) as cluster:
+    command = command_in(told, request.config.rootpath)
+    with Cluster(command) as cluster, pytest.MonkeyPatch.context() as patch:
+        patch.setenv("HOLDFAST_ENDPOINTS", cluster.endpoints)
         yield cluster
 
 
 @pytest.fixture
 def holdfast(holdfast_cluster: Cluster) -> Iterator[Client]:
-    """A client. Keys, queues and sequences of earlier tests are gone."""
+    """A client. Keys, queues with their settings, and sequences of earlier tests are gone."""
     from holdfast_client import connect
 
     with connect(holdfast_cluster.endpoints) as client:

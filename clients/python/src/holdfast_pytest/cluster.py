@@ -12,9 +12,12 @@ import socket
 import subprocess
 import sys
 import threading
+from importlib import metadata
 from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING, Any
+from urllib.parse import urlparse
+from urllib.request import url2pathname
 
 if TYPE_CHECKING:
     from holdfast_client import Client
@@ -22,22 +25,47 @@ if TYPE_CHECKING:
 END_WITHIN = 20
 _BACK = re.compile(r"(\w+) is back as pid (\d+)")
 _MISSING = (
-    "the command `holdfast` was not found: install Holdfast with npm in this project, or name it "
-    "in the ini option holdfast_command or in HOLDFAST_COMMAND"
+    "the `holdfast` command was not found. It needs Node.js: clone the Holdfast repository, run "
+    "`npm ci` there, and set HOLDFAST_COMMAND (or the ini option holdfast_command) to "
+    "<clone>/node_modules/.bin/holdfast"
 )
+#: Tests are not expected to configure this queue, so its settings are the defaults.
+_UNUSED_QUEUE = "holdfast/unused"
 
 
 def command_in(told: str, root: Path) -> list[str]:
     if told:
         return shlex.split(told)
-    for directory in (root, *root.parents):
-        program = directory / "node_modules" / ".bin" / "holdfast"
-        if program.exists():
-            return [str(program)]
-    found = shutil.which("holdfast")
+    found = _installed_above(root) or shutil.which("holdfast") or _installed_above(_source())
     if found is None:
         raise RuntimeError(_MISSING)
     return [found]
+
+
+def _installed_above(start: Path) -> str | None:
+    programs = (one / "node_modules" / ".bin" / "holdfast" for one in (start, *start.parents))
+    return next((str(program) for program in programs if program.exists()), None)
+
+
+def _source() -> Path:
+    """Returns the directory from which pip installed this package, or else its location."""
+    try:
+        recorded = metadata.distribution("holdfast-client").read_text("direct_url.json")
+    except metadata.PackageNotFoundError:
+        recorded = None
+    url = urlparse(json.loads(recorded or "{}").get("url", ""))
+    return Path(url2pathname(url.path)) if url.scheme == "file" else Path(__file__).parent
+
+
+def _listed(client: Client, op: str, field: str, key: str) -> list[dict[str, Any]]:
+    found: list[dict[str, Any]] = []
+    after = None
+    while True:
+        page = client.call(op, {"after": after})
+        found += page[field]
+        if not page.get("more"):
+            return found
+        after = page.get("next") or found[-1][key]
 
 
 def free_port() -> int:
@@ -93,13 +121,15 @@ class Cluster:
                 self._pids[back[1]] = int(back[2])
 
     def empty(self, client: Client) -> None:
-        """Deletes keys, items of queues, sequences and the memory of jobs. Locks are released."""
+        """Deletes keys, queues, sequences and the history of jobs. Locks are released."""
         client.call("kv.delete", {"prefix": ""})
-        for queue in client.call("queue.list")["queues"]:
-            client.queue(queue["name"]).purge("all")
-        for one in client.call("sequence.list")["sequences"]:
+        for listed in _listed(client, "queue.list", "queues", "name"):
+            queue = client.queue(listed["name"])
+            queue.purge("all")
+            queue.configure(**client.queue(_UNUSED_QUEUE).inspect()["settings"])
+        for one in _listed(client, "sequence.list", "sequences", "name"):
             client.sequence(one["name"]).drop(one["nextNumber"])
-        for job in client.call("slot.jobs")["jobs"]:
+        for job in _listed(client, "slot.jobs", "jobs", "job"):
             client.call("slot.forget", {"job": job["job"]})
 
     def close(self) -> None:

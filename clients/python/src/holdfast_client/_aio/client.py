@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Mapping, Sequence
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Mapping, Sequence
+from datetime import tzinfo
+from functools import partial
 from ssl import SSLContext
 from types import TracebackType
 from typing import Any, Callable, Literal, TypeVar, Union
@@ -11,6 +13,8 @@ from typing import Any, Callable, Literal, TypeVar, Union
 from .._core.failures import closed
 from .._durations import Duration, ms_of
 from .._settings import Secret, Settings, Tls, settings_from
+from .._signals import close_at_signals
+from .._values import JSON, Codec, V
 from ..errors import HoldfastError, LockLost
 from .context import Context
 from .election import Election
@@ -18,7 +22,8 @@ from .held import Run
 from .kv import Kv
 from .lock import Lock
 from .own_session import SessionOf, lock_on, semaphore_on
-from .queue import JSON, Codec, Queue
+from .queue import Queue
+from .recipes import Barrier, Counter, DoubleBarrier, Latch
 from .registry import Registry
 from .schedule import Schedule
 from .sequence import Sequence as NumberSequence
@@ -39,6 +44,7 @@ def connect(
     tls: Union[Tls, SSLContext, None] = None,
     owner: str | None = None,
     labels: Mapping[str, str] | None = None,
+    close_on_signal: bool = False,
 ) -> Client:
     """A client of the cluster at `endpoints`, such as ``http://10.0.0.1:2379``. It connects at the
     first call.
@@ -47,8 +53,11 @@ def connect(
     ``HOLDFAST_AUTH_TOKEN``, ``HOLDFAST_AUTH_TOKEN_FILE``, or ``HOLDFAST_USER`` and
     ``HOLDFAST_PASSWORD``. `ttl`: when this process dies, its locks pass on after so long. `margin`
     (a fifth of it): the time for work to stop when its lock is lost.
+
+    With `close_on_signal`, SIGTERM and SIGHUP close the client before they terminate the process,
+    unless the program handles these signals itself.
     """
-    return Client(
+    client = Client(
         settings_from(
             endpoints,
             ttl=ttl,
@@ -62,6 +71,9 @@ def connect(
             labels=labels,
         )
     )
+    if close_on_signal:
+        close_at_signals(client)
+    return client
 
 
 class Client:
@@ -72,21 +84,54 @@ class Client:
         self._made: tuple[Context, Session] | None = None
         self._is_closed = False
         self._on_lost: list[Callable[[LockLost], None]] = []
+        self._on_state: list[Callable[[str], None]] = []
+        self._closing: asyncio.Task[None] | None = None
 
     def _open(self) -> tuple[Context, Session]:
+        """Needs no running loop, so that a module can create its locks and schedules on import."""
         if self._is_closed:
             raise closed("client")
-        loop = asyncio.get_running_loop()
-        if self._made is not None and self._made[0].loop is not loop:
-            if not self._made[0].loop.is_closed():
+        loop = _running_loop()
+        if self._made is not None and self._made[0].platform.is_bound:
+            own = self._made[0].loop
+            if own.is_closed():
+                self._made = None
+            elif loop not in (None, own):
                 raise RuntimeError("this client belongs to another event loop; make one for each")
-            self._made = None
         if self._made is None:
             context = Context(self._settings)
             session = Session(context, self._settings.ttl, self._settings.margin, renews=True)
             session.on_lost = self._lost
+            context.on_state = partial(self._state_changed, context)
+            context.when_running(partial(self._close_with_loop, context, session))
             self._made = context, session
+        if loop is not None:
+            self._made[0].platform.bind()
         return self._made
+
+    def _close_with_loop(self, context: Context, session: Session) -> None:
+        """Releases the locks of a client that is still open when `asyncio.run` returns.
+
+        asyncio has no shutdown hook, but it closes suspended async generators after all tasks.
+        """
+
+        async def guard() -> AsyncGenerator[None, None]:
+            try:
+                yield
+            finally:
+                if not context.is_closing:
+                    if self._made is not None and self._made[0] is context:
+                        self._made = None
+                    await _close(context, session)
+
+        if not context.is_closing:
+            # The context keeps it, or garbage collection would release locks that are in use.
+            context.guard = guard()
+            context.spawn(_advance(context.guard))
+
+    def _state_changed(self, context: Context, state: str) -> None:
+        for callback in self._on_state:
+            context.notify(callback, state)
 
     @property
     def context(self) -> Context:
@@ -95,7 +140,7 @@ class Client:
     @property
     def is_idle(self) -> bool:
         """It holds, watches and waits for nothing."""
-        if self._made is None:
+        if self._made is None or not self._made[0].platform.is_bound:
             return True
         engine = self._made[0].engine
         leases = engine.keepalive.leases()
@@ -115,6 +160,19 @@ class Client:
     def on_lost(self, callback: Callable[[LockLost], None]) -> None:
         """Calls back whenever all locks of this client are lost at once, with their lease."""
         self._on_lost.append(callback)
+
+    def on_state(self, callback: Callable[[str], None]) -> Callable[[], None]:
+        """Calls back whenever :attr:`state` changes.
+
+        Returns a function that removes the callback.
+        """
+        self._on_state.append(callback)
+
+        def remove() -> None:
+            if callback in self._on_state:
+                self._on_state.remove(callback)
+
+        return remove
 
     def lock(
         self,
@@ -146,7 +204,7 @@ class Client:
         job: str,
         *,
         every: Duration | None = None,
-        tz: str | None = None,
+        tz: str | tzinfo | None = None,
         on_abandon: Literal["reclaim", "close"] | None = None,
         late: Duration | None = None,
         retry: bool = False,
@@ -160,12 +218,28 @@ class Client:
         how: dict[str, Any] = {"on_abandon": on_abandon, "late": late, "retry": retry}
         return Schedule(self._open()[1], job, every=every, tz=tz, **how)
 
-    def queue(self, name: str, codec: Codec = JSON) -> Queue:
+    def queue(self, name: str, codec: Codec[V] = JSON) -> Queue[V]:
         """The work queue of this name. Values are JSON unless `codec` says otherwise."""
         return Queue(*self._open(), name, codec)
 
     def sequence(self, name: str) -> NumberSequence:
         return NumberSequence(self._open()[0], name)
+
+    def barrier(self, name: str) -> Barrier:
+        """A barrier at which clients wait while it is closed."""
+        return Barrier(self.context, name)
+
+    def double_barrier(self, name: str, count: int) -> DoubleBarrier:
+        """A barrier with which `count` clients start and finish each round together."""
+        return DoubleBarrier(self._open()[1], name, count)
+
+    def latch(self, name: str, count: int) -> Latch:
+        """A latch that opens when `count` clients have counted down."""
+        return Latch(self.context, name, count)
+
+    def counter(self, name: str) -> Counter:
+        """A shared number that clients add to atomically."""
+        return Counter(self.context, name)
 
     def registry(self, name: str) -> Registry:
         """The instances of the service of this name."""
@@ -209,7 +283,9 @@ class Client:
         """connecting, ready, no-quorum or closed."""
         if self._is_closed:
             return "closed"
-        return "connecting" if self._made is None else self._made[0].engine.service.state
+        if self._made is None or not self._made[0].platform.is_bound:
+            return "connecting"
+        return self._made[0].engine.service.state
 
     async def ready(self, timeout: Duration | None = None) -> None:
         """Waits until the cluster serves. Raises :class:`Unavailable`."""
@@ -224,17 +300,28 @@ class Client:
         """Gives back all that is held. Limited in time; never fails."""
         made, self._made = self._made, None
         self._is_closed = True
-        if made is None:
+        if made is not None and made[0].platform.is_bound and not made[0].loop.is_closed():
+            self._closing = asyncio.ensure_future(_close_for_good(*made))
+        if self._closing is not None and not self._closing.done():
+            # Cancelling the caller must not leave locks held.
+            await asyncio.shield(self._closing)
+
+    def close_then(self, done: Callable[[], None]) -> None:
+        """For a signal handler, which cannot wait for the loop."""
+        context = None if self._made is None else self._made[0]
+        if context is None or not context.platform.is_bound or not context.loop.is_running():
+            done()
             return
-        context, session = made
-        ending = [asyncio.ensure_future(close()) for close in list(context.closing)]
-        if ending:
-            await asyncio.wait(ending, timeout=CLOSE_WITHIN)
-        context.is_closing = True
-        sessions = [session, *context.sessions]
-        await asyncio.gather(*(one.close() for one in sessions), return_exceptions=True)
-        context.engine.close()
-        await context.platform.sockets_closed()
+        context.loop.call_soon_threadsafe(
+            lambda: context.spawn(self.close()).add_done_callback(lambda _task: done())
+        )
+
+    async def run_forever(self) -> None:
+        """Waits until the client is closed. For programs that only run scheduled jobs."""
+        is_closed = asyncio.Event()
+        self._open()
+        self.on_state(lambda state: is_closed.set() if state == "closed" else None)
+        await is_closed.wait()
 
     async def __aenter__(self) -> Client:
         self._open()
@@ -247,3 +334,32 @@ class Client:
         _trace: TracebackType | None,
     ) -> None:
         await self.close()
+
+
+def _running_loop() -> asyncio.AbstractEventLoop | None:
+    try:
+        return asyncio.get_running_loop()
+    except RuntimeError:
+        return None
+
+
+async def _advance(generator: AsyncGenerator[None, None]) -> None:
+    async for _ in generator:
+        return
+
+
+async def _close_for_good(context: Context, session: Session) -> None:
+    await _close(context, session)
+    if context.guard is not None:
+        await context.guard.aclose()
+
+
+async def _close(context: Context, session: Session) -> None:
+    ending = [asyncio.ensure_future(close()) for close in list(context.closing)]
+    if ending:
+        await asyncio.wait(ending, timeout=CLOSE_WITHIN)
+    context.is_closing = True
+    sessions = [session, *context.sessions]
+    await asyncio.gather(*(one.close() for one in sessions), return_exceptions=True)
+    context.engine.close()
+    await context.platform.sockets_closed()

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+import inspect
 import logging
 import secrets
 import weakref
-from collections.abc import Awaitable, Mapping
-from typing import TYPE_CHECKING, Any, Callable, TypeVar, overload
+from collections.abc import AsyncGenerator, Awaitable, Mapping
+from functools import cached_property
+from typing import Any, Callable, Protocol, TypeVar, overload
 
 from .._core.call import Call
 from .._core.engine import Engine
@@ -18,16 +20,13 @@ from .._settings import Settings
 from ..errors import HoldfastError
 from .platform import AsyncioPlatform
 
-if TYPE_CHECKING:
-    from .session import Session
-
 T = TypeVar("T")
 log = logging.getLogger("holdfast")
 
 #: A node hashes passwords one at a time, and slowly on purpose.
 _HASHING = frozenset({"user.add", "user.password", "auth.login"})
 _HASHED_WITHIN_MS = 30_000
-#: `live.next` is answered after five seconds if nothing changes.
+#: `live.next` is answered after 2.5 seconds if nothing changes.
 _CHANGED_WITHIN_MS = 9_000
 
 
@@ -35,24 +34,47 @@ def nothing(_ok: Fields) -> None:
     return None
 
 
+class Closable(Protocol):
+    async def close(self) -> None: ...
+
+
 class Context:
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
         self.platform = AsyncioPlatform(settings)
-        self.loop = self.platform.loop
-        self.engine = Engine(
+        self.on_state: Callable[[str], None] = lambda _state: None
+        self.is_closing = False
+        #: Closes the client when the event loop shuts down.
+        self.guard: AsyncGenerator[None, None] | None = None
+        #: Ends what works in the background, before the leases are given back.
+        self.closing: set[Callable[[], Awaitable[None]]] = set()
+        #: All that may have a lease.
+        self.sessions: weakref.WeakSet[Closable] = weakref.WeakSet()
+        self._background: set[asyncio.Task[Any]] = set()
+
+    @property
+    def loop(self) -> asyncio.AbstractEventLoop:
+        return self.platform.loop
+
+    @cached_property
+    def engine(self) -> Engine:
+        settings = self.settings.at_first_use()
+        engine = Engine(
             self.platform,
             settings.urls,
             secrets.token_hex(8),
             has_password=settings.user is not None,
             is_guess=settings.is_guess,
         )
-        self.is_closing = False
-        #: Ends what works in the background, before the leases are given back.
-        self.closing: set[Callable[[], Awaitable[None]]] = set()
-        #: All that may have a lease.
-        self.sessions: weakref.WeakSet[Session] = weakref.WeakSet()
-        self._background: set[asyncio.Task[Any]] = set()
+        engine.service.listeners.append(self.on_state)
+        return engine
+
+    def when_running(self, callback: Callable[[], None]) -> None:
+        """Calls back now or, before the client has an event loop, as soon as it has one."""
+        if self.platform.is_bound:
+            callback()
+        else:
+            self.platform.on_bound.append(callback)
 
     def now(self) -> float:
         return self.platform.now()
@@ -134,9 +156,17 @@ class Context:
         self.loop.call_soon(call_safely, callback, *args)
 
 
+#: The event loop keeps only weak references to tasks.
+_async_callbacks: set[asyncio.Task[Any]] = set()
+
+
 def call_safely(callback: Callable[..., Any], *args: Any) -> None:
     """An exception of a callback concerns nobody else."""
     try:
-        callback(*args)
+        result = callback(*args)
+        if inspect.iscoroutine(result):
+            task = asyncio.ensure_future(result)
+            _async_callbacks.add(task)
+            task.add_done_callback(_async_callbacks.discard)
     except Exception:
         log.exception("a callback has failed")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Callable, TypeVar
+from typing import Callable, TypeVar
 
 from .._core.platform import FOREVER, Fields
 from .._core.wire import Text, bytes_of, text_of
@@ -13,9 +13,7 @@ from ..errors import HoldfastError
 from .held import Leadership
 from .lock import run_holding
 from .reader import Reader
-
-if TYPE_CHECKING:
-    from .session import Session
+from .session import Session
 
 T = TypeVar("T")
 
@@ -96,10 +94,17 @@ class Election:
         params = {"name": self.name}
         return await self._session.context.request("election.leader", params, timeout, _leader)
 
-    def observe(self) -> Reader[Leader | None]:
-        """Each new leader or value; None: nobody leads. `async for` over it."""
-        params = {"name": self.name}
-        context = self._session.context
+    def observe(self, *, start: int = 0) -> Reader[Leader | None]:
+        """Yields each new leader or value, and None when nobody leads. Use `async for`.
+
+        By default it begins with the current leader. With `start`, it yields every change from that
+        revision on, and raises ``HISTORY_GONE`` if the cluster no longer has those changes.
+        """
         return Reader(
-            context, "election.observe", params, lambda event: [_leader(event)], begins_anew=True
+            self._session.context,
+            "election.observe",
+            {"name": self.name},
+            lambda event: [_leader(event)],
+            start=start,
+            begins_anew=start == 0,
         )

@@ -46,6 +46,8 @@ class Held(Tenancy):
         self.asked: YieldAsked | None = None
         self._on_asked: list[Callable[[YieldAsked], None]] = []
         self._releasing_now: asyncio.Future[bool] | None = None
+        #: The holder has released it or left its block. Cleanup after a loss does not count.
+        self.was_let_go = False
         self._progress: str | None = None
         self._reports: asyncio.Task[Any] | None = None
         if not lease.has_ended:
@@ -59,6 +61,20 @@ class Held(Tenancy):
     def guard(self) -> dict[str, Any]:
         """Names it in the conditions of writes."""
         return {"key": self.key}
+
+    @property
+    def is_held(self) -> bool:
+        """True until the lock is released or lost."""
+        return not self.is_released and not self.lost
+
+    def check(self) -> None:
+        """Raises :class:`LockLost` if the lock is lost or was released."""
+        super().check()
+        if self.is_released:
+            raise self.released_error()
+
+    def released_error(self) -> LockLost:
+        return LockLost(f"{self.name} was released; acquire it again", reason="revoked")
 
     def on_yield_asked(self, callback: Callable[[YieldAsked], None]) -> None:
         """Calls back whenever somebody asks for the lock."""
@@ -105,6 +121,7 @@ class Held(Tenancy):
 
     async def release(self, timeout: Duration | None = None) -> bool:
         """Whether it was held until now. Without an answer in time it goes on by itself."""
+        self.was_let_go = True
         if self._releasing_now is None:
             self._releasing_now = self._send_release()
         waiting = asyncio.shield(self._releasing_now)
@@ -118,6 +135,14 @@ class Held(Tenancy):
         """Gives it back in the background."""
         if self._releasing_now is None:
             self._releasing_now = self._send_release()
+
+    def release_soon(self) -> None:
+        """Releases it in the background. Safe to call from any thread."""
+        self.was_let_go = True
+        try:
+            self._context.loop.call_soon_threadsafe(self.abandon)
+        except RuntimeError:
+            pass  # The loop is closed, so the lease is no longer renewed.
 
     def give_back_unused(self) -> None:
         """Its caller never received it."""
@@ -166,7 +191,7 @@ class Held(Tenancy):
         if self._releasing_now is None:
             self._releasing_now = self._context.loop.create_future()
             self._releasing_now.set_result(True)
-        self._is_given_back = True
+        self._is_given_back = self.was_let_go = True
         self._gone()
 
     def _loss_of(self, ended: Fields) -> LockLost:
@@ -181,6 +206,7 @@ class Held(Tenancy):
         The clock decides at the end of the work, and not after the release. That goes on by itself
         when the cluster is away: finished work must not fail for it.
         """
+        self.was_let_go = True
         if self._releasing_now is not None and self._releasing_now.done() and self.loss is None:
             return  # released by its holder
         if self.lost:
@@ -208,6 +234,25 @@ class Leadership(Held):
         """Changes the value that others see."""
         params = {"key": self.key, "value": value}
         await self._context.request("election.proclaim", params, timeout, nothing)
+
+    async def hand_over(self, to: str | None = None, timeout: Duration | None = None) -> None:
+        """Resigns. `to` is the key of the waiting candidate that should lead next.
+
+        After the errors ``NOT_IN_LINE`` and ``NOT_MOVABLE``, this client still leads.
+        """
+        self.check()
+        if to is None:
+            await self.release(timeout)
+            return
+
+        def resigned(ok: Fields) -> bool:
+            if ok.get("released"):
+                self._ended_well()
+            return bool(ok.get("released"))
+
+        params = {"key": self.key, "toKey": to}
+        if not await self._context.request("election.resign", params, timeout, resigned):
+            await self.confirm(timeout)
 
 
 class Run(Held):

@@ -3,22 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import Any, Generic, Union
 
 from .._core.call import SETTLE, Call
 from .._core.lease import Lease
 from .._core.platform import Fields
 from .._core.wire import Text, clipped, text_of
 from .._durations import Duration, ms_of
+from .._values import V
 from ..errors import HoldfastError, LockLost
 from .context import Context, nothing
 from .tenancy import Tenancy
 
+#: `Mapping` is invariant in its keys, so each key type is listed.
+Results = Union[Mapping[str, Text], Mapping[bytes, Text], Mapping[Text, Text]]
 
-class Item(Tenancy):
-    def __init__(
-        self, context: Context, lease: Lease, queue: str, wire: Fields, value: Any
-    ) -> None:
+
+class Item(Tenancy, Generic[V]):
+    def __init__(self, context: Context, lease: Lease, queue: str, wire: Fields, value: V) -> None:
         super().__init__(context, lease)
         self.queue = queue
         self.id = int(wire["id"])
@@ -55,7 +57,7 @@ class Item(Tenancy):
 
     async def ack(
         self,
-        put: Mapping[Text, Text] | None = None,
+        put: Results | None = None,
         *,
         also: Sequence[Mapping[str, Any]] = (),
         timeout: Duration | None = None,

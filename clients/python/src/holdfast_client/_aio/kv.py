@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncGenerator, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Literal, Protocol, Union
+from typing import Any, Literal, Protocol, Union
 
 from .._core.platform import Fields
 from .._core.wire import Text, text_of
@@ -14,9 +14,7 @@ from .context import Context
 from .live import LiveMap
 from .reader import Reader
 from .records import Change, Entry, changes_of
-
-if TYPE_CHECKING:
-    from .session import Session
+from .session import Session
 
 PAGE = 1000
 
@@ -56,6 +54,29 @@ def conditions(if_revision: Condition | None, held_by: HeldBy | None) -> dict[st
             raise invalid("held_by", "what acquiring gave, or an item that is claimed")
         params["heldBy"] = guard
     return params
+
+
+class Listing:
+    """The entries of :meth:`Kv.list`, as an async iterator."""
+
+    def __init__(self, pages: AsyncGenerator[tuple[Sequence[Entry], int], None]) -> None:
+        #: The revision of the list, once iteration has begun. Watch from ``revision + 1``.
+        self.revision = 0
+        self._pages = pages
+        self._page: Iterator[Entry] = iter(())
+
+    def __aiter__(self) -> Listing:
+        return self
+
+    async def __anext__(self) -> Entry:
+        while (entry := next(self._page, None)) is None:
+            page, self.revision = await self._pages.__anext__()
+            self._page = iter(page)
+        return entry
+
+    async def aclose(self) -> None:
+        self._page = iter(())
+        await self._pages.aclose()
 
 
 class Kv:
@@ -115,23 +136,27 @@ class Kv:
         value: Text,
         *,
         held_by: HeldBy | None = None,
+        session: Session | None = None,
         timeout: Duration | None = None,
     ) -> Written:
-        """Creates ``<prefix>/<20 digits>``; the numbers grow in the order of the writes."""
+        """Creates ``<prefix>/<20 digits>``; the numbers grow in the order of the writes.
+
+        With `session`, the key is deleted when that session ends.
+        """
         params = {"prefix": prefix, "value": value, **conditions(None, held_by)}
+        if session is not None:
+            params["lease"] = (await session.obtain(self._context.timeout_ms(timeout))).id
         return await self._context.request("kv.append", params, timeout, _written)
 
-    async def list(
+    def list(
         self, prefix: Text = "", *, keys_only: bool = False, timeout: Duration | None = None
-    ) -> AsyncIterator[Entry]:
-        """All keys with a prefix, in order, as of one moment."""
-        async for page, _ in self.pages(prefix, keys_only=keys_only, timeout=timeout):
-            for entry in page:
-                yield entry
+    ) -> Listing:
+        """All keys with a prefix, in order, as of one revision."""
+        return Listing(self.pages(prefix, keys_only=keys_only, timeout=timeout))
 
     async def pages(
         self, prefix: Text, *, keys_only: bool = False, timeout: Duration | None = None
-    ) -> AsyncIterator[tuple[Sequence[Entry], int]]:
+    ) -> AsyncGenerator[tuple[Sequence[Entry], int], None]:
         """The same in pages, each with the revision of all."""
         params: dict[str, Any] = {"prefix": prefix, "limit": PAGE, "keysOnly": keys_only or None}
         while True:

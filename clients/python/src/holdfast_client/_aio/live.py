@@ -7,21 +7,17 @@ in one step, so that nobody sees half of a transaction.
 from __future__ import annotations
 
 import asyncio
-import threading
-from collections.abc import ItemsView, Iterator, Mapping, ValuesView
-from typing import TYPE_CHECKING, Any, Callable, TypeVar
+from collections.abc import AsyncIterator, ItemsView, Iterator, Mapping, Sequence, ValuesView
+from typing import Any, Callable, Protocol, TypeVar
 
 from .._core.failures import closed
 from .._core.platform import FOREVER
 from .._durations import Duration
+from .._threads import Mutex
 from ..errors import HoldfastError
 from .context import Context, call_safely, log
 from .reader import Reader
-from .records import Change, changes_of
-
-if TYPE_CHECKING:
-    from .kv import Kv
-    from .records import Entry
+from .records import Change, Entry, changes_of
 
 T = TypeVar("T")
 _AGAIN = 1.0
@@ -29,10 +25,16 @@ _AGAIN = 1.0
 _AT_ONCE = 100
 
 
+class Pages(Protocol):
+    def pages(
+        self, prefix: str, *, timeout: Duration | None = None
+    ) -> AsyncIterator[tuple[Sequence[Entry], int]]: ...
+
+
 class LiveMap(Mapping[str, str]):
     """By what follows the prefix. While the cluster cannot be reached it stays as it is."""
 
-    def __init__(self, context: Context, kv: Kv, prefix: str) -> None:
+    def __init__(self, context: Context, kv: Pages, prefix: str) -> None:
         self.prefix = prefix
         #: The revision that it shows.
         self.revision = 0
@@ -42,7 +44,7 @@ class LiveMap(Mapping[str, str]):
         self._kv = kv
         self._entries: dict[str, Entry] = {}
         #: Other threads may read it.
-        self._lock = threading.Lock()
+        self._lock = Mutex()
         self._listeners: list[Callable[[list[str]], None]] = []
         #: Those who wait for a condition. They are also told of the end.
         self._waiting: list[Callable[[], None]] = []
@@ -79,6 +81,10 @@ class LiveMap(Mapping[str, str]):
         """All entries as of one revision."""
         with self._lock:
             return dict(self._entries)
+
+    def differences(self, other: LiveMap) -> list[str]:
+        """Takes no mutex, which a fork may have left locked. Call it only in the event loop."""
+        return _differences(self._entries, other._entries)
 
     def on_change(self, listener: Callable[[list[str]], None]) -> Callable[[], None]:
         """Calls back after each step with the names that changed. Returns what ends that."""
@@ -195,7 +201,7 @@ class LiveMap(Mapping[str, str]):
         with self._lock:
             before, self._entries = self._entries, entries
             self.revision = revision
-        names = [name for name in {*before, *entries} if before.get(name) != entries.get(name)]
+        names = _differences(before, entries)
         if names:
             self._tell(names)
 
@@ -206,3 +212,7 @@ class LiveMap(Mapping[str, str]):
                 call_safely(listener, names)
         for ask in list(self._waiting):
             ask()
+
+
+def _differences(one: dict[str, Entry], other: dict[str, Entry]) -> list[str]:
+    return [name for name in {*one, *other} if one.get(name) != other.get(name)]

@@ -3,22 +3,39 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Mapping, Sequence
+from collections.abc import Awaitable, Iterable, Mapping, Sequence
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Callable, Literal, TypeVar, Union, overload
+from typing import Any, Callable, Literal, TypeVar, Union, overload
 
 from .._core.call import ORDINARY, QUEUED, Call
 from .._core.platform import FOREVER, Fields
 from .._durations import Duration, ms_of
+from .._holds import Block, Hold, Holds, per_block
 from ..errors import HoldfastError, LockLost, WaitTimeout, invalid
 from .context import nothing
 from .held import Held
 from .scope import Scope
-
-if TYPE_CHECKING:
-    from .session import Session
+from .session import Session
 
 T = TypeVar("T")
+
+
+def names_of(names: Any) -> list[str]:
+    is_several = isinstance(names, Iterable) and not isinstance(names, (str, bytes))
+    found: list[str] = list(names) if is_several else [names]
+    for name in found:
+        if not isinstance(name, str):
+            raise invalid("name", f"a string or a list of strings, not {type(name).__name__}")
+    if not found or not all(found):
+        raise invalid("name", "a string or a list of strings, and not empty")
+    return found
+
+
+def _current() -> object:
+    try:
+        return asyncio.current_task()
+    except RuntimeError:  # No event loop is running.
+        return None
 
 
 class Lock:
@@ -38,9 +55,7 @@ class Lock:
         on_lost: Callable[[LockLost], None] | None = None,
         on_waiting: Callable[[Mapping[str, Any]], None] | None = None,
     ) -> None:
-        self.names = [names] if isinstance(names, str) else list(names)
-        if not self.names or not all(isinstance(one, str) and one for one in self.names):
-            raise invalid("name", "text, or a list of texts, and not empty")
+        self.names = names_of(names)
         self.name = self.names[0]
         self._session = session
         one = len(self.names) == 1
@@ -52,17 +67,21 @@ class Lock:
         self._wait_ms = FOREVER if wait is None else ms_of("wait", wait)
         self._on_lost = on_lost
         self._on_waiting = on_waiting
-        #: What this object holds; with its scope where a block does.
-        self._holds: list[tuple[Held, Scope | None]] = []
+        self._holds: Holds[Held] = Holds(self.name)
 
     def __repr__(self) -> str:
         return f"<Lock {', '.join(self.names)}>"
 
     @property
     def held(self) -> Held | None:
-        """What was acquired last and not released yet."""
-        self._holds = [hold for hold in self._holds if not hold[0].is_released]
-        return self._holds[-1][0] if self._holds else None
+        """The grant that :meth:`release` would end if this task called it. It may be lost."""
+        hold = self._holds.find(_current())
+        return None if hold is None else hold.held
+
+    def owned(self) -> bool:
+        """Whether this task holds the lock through this object."""
+        held = self._holds.own(_current())
+        return held is not None and held.is_held
 
     @overload
     async def acquire(
@@ -76,39 +95,48 @@ class Lock:
         `timeout` limits the waiting (:class:`WaitTimeout`). With ``blocking=False`` it returns None
         if somebody else has the lock.
         """
+        task = asyncio.current_task()
         try:
             held = await self.grant(0 if not blocking else self.patience(timeout))
-        except WaitTimeout:
-            if blocking:
+        except BaseException as error:
+            self._holds.missed(task)
+            if blocking or not isinstance(error, WaitTimeout):
                 raise
             return None
-        self._holds.append((held, None))
+        self._holds.add(Hold(held, task))
         return held
 
     async def release(self, timeout: Duration | None = None) -> bool:
-        """Releases what was acquired last. Whether it was held until now."""
-        held = self.held
-        if held is None:
-            raise RuntimeError(f"{self.name} is not held by this object")
+        """Releases this task's newest grant. Returns False if that grant was already lost.
+
+        A task without a grant releases the oldest grant of this object.
+        """
+        task = asyncio.current_task()
+        held = self._holds.take(task)
+        if held.lost:
+            self._holds.missed(task)
         return await held.release(timeout)
 
     async def __aenter__(self) -> Held:
+        block = Block.entering(self)
         held = await self.grant(self._wait_ms)
-        self._holds.append((held, Scope(held)))
+        hold = Hold(held, asyncio.current_task())
+        hold.scope = Scope(held)
+        self._holds.enter(hold, block)
         return held
 
+    @per_block
     async def __aexit__(
         self,
         _kind: type[BaseException] | None,
         error: BaseException | None,
         _trace: TracebackType | None,
     ) -> None:
-        task = asyncio.current_task()
-        at = next(
-            (i for i, hold in enumerate(self._holds) if hold[1] and hold[1].belongs_to(task)), -1
-        )
-        held, scope = self._holds.pop(at)
-        await end_of(held, scope, error)
+        await self._leave(error, None)
+
+    async def _leave(self, error: BaseException | None, hold: Hold[Held] | None) -> None:
+        hold = self._holds.leave(asyncio.current_task(), hold)
+        await end_of(hold.held, hold.scope, error)
 
     def patience(self, timeout: Duration | None) -> float:
         if timeout is None or timeout == -1:  # as threading.Lock has it
@@ -152,14 +180,23 @@ class Lock:
 
     async def break_(
         self,
-        token: int,
-        why: str,
+        token: int | None = None,
+        why: str | None = None,
         *,
+        key: str | None = None,
         force: bool = False,
         timeout: Duration | None = None,
     ) -> bool:
-        """Takes it from its holder, who has the rest of its TTL to stop unless `force` is given."""
-        params: dict[str, Any] = {"name": self.name, "token": token, "why": why, "by": self._by()}
+        """Takes the lock from a holder. Without `force`, it has the rest of its TTL to stop.
+
+        Name the grant by `token` or by `key`. Readers share a token, so a reader needs its key.
+        """
+        if (token is None) == (key is None):
+            raise invalid("break_", "given either the token of a grant or its key")
+        if why is None:
+            raise invalid("why", "given, because the holder and the audit log show it")
+        grant = {"name": self.name, "token": token} if key is None else {"key": key}
+        params: dict[str, Any] = {**grant, "why": why, "by": self._by()}
         if force:
             params["force"] = True
         context = self._session.context
@@ -180,6 +217,7 @@ async def end_of(held: Held, scope: Scope | None, error: BaseException | None) -
         except LockLost as loss:
             raise loss from error
         return
+    held.was_let_go = True
     held.abandon()
     if isinstance(error, Exception):
         # The next one gets it before the error is handled, if the cluster is there.

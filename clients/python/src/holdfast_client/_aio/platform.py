@@ -8,6 +8,7 @@ import os
 import random
 import sys
 import time
+from functools import cached_property
 from typing import Callable
 
 from .._core.platform import Cancel, WireEvents
@@ -30,12 +31,25 @@ clock = _clock()
 
 class AsyncioPlatform:
     def __init__(self, settings: Settings) -> None:
-        self.loop = asyncio.get_running_loop()
         self._settings = settings
+        self.is_bound = False
+        self.on_bound: list[Callable[[], None]] = []
         self.has_new_tokens = settings.has_new_tokens
         self._random = random.SystemRandom()
         self._sockets: set[Socket] = set()
         self._tasks: set[asyncio.Task[None]] = set()
+
+    @cached_property
+    def loop(self) -> asyncio.AbstractEventLoop:
+        """Bound at first use, so that a module can create locks before its loop runs."""
+        loop = asyncio.get_running_loop()
+        self.is_bound = True
+        for callback in self.on_bound:
+            loop.call_soon(callback)
+        return loop
+
+    def bind(self) -> asyncio.AbstractEventLoop:
+        return self.loop
 
     def now(self) -> float:
         return clock() * 1000

@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 import asyncio
-import json
 import math
 from collections.abc import AsyncIterator, Awaitable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Callable, Literal, Union
+from typing import Any, Callable, Generic, Literal, Union
 
 from .._core.call import ORDINARY, QUEUED, RELEASE, Call
 from .._core.lease import Lease
 from .._core.platform import FOREVER, Fields
 from .._core.wire import bytes_of, clipped
 from .._durations import Duration, ms_of
+from .._values import JSON, Codec, V
 from ..errors import HoldfastError, invalid
 from .context import Context
 from .item import Item
@@ -30,23 +30,12 @@ class Pushed:
     duplicate: bool
 
 
-@dataclass(frozen=True)
-class Codec:
-    """How values become text or bytes. If `decode` fails, the item is dead."""
-
-    encode: Callable[[Any], Union[str, bytes]] = json.dumps
-    decode: Callable[[bytes], Any] = json.loads
-
-
-JSON = Codec()
-#: Values are bytes (or text, when they are pushed).
-RAW = Codec(encode=lambda value: value, decode=lambda value: value)
-
-
-class Queue:
+class Queue(Generic[V]):
     """A work queue by its name. It has no state."""
 
-    def __init__(self, context: Context, session: Session, name: str, codec: Codec = JSON) -> None:
+    def __init__(
+        self, context: Context, session: Session, name: str, codec: Codec[V] = JSON
+    ) -> None:
         if not name:
             raise invalid("name", "text, and not empty")
         self.name = name
@@ -56,7 +45,7 @@ class Queue:
 
     async def push(
         self,
-        value: Any,
+        value: V,
         *,
         group: str | None = None,
         delay: Duration | None = None,
@@ -76,17 +65,22 @@ class Queue:
 
     async def push_all(
         self,
-        values: Iterable[Any],
+        values: Iterable[V],
         *,
-        group: Union[str, Callable[[Any], str | None], None] = None,
-        delay: Duration | None = None,
+        group: Union[str, Callable[[V], str | None], None] = None,
+        delay: Union[Duration, Callable[[V], Duration | None], None] = None,
+        dedupe_key: Callable[[V], str | None] | None = None,
+        dedupe: Union[Duration, Callable[[V], Duration | None], None] = None,
         timeout: Duration | None = None,
     ) -> list[Pushed]:
-        """All or none; at most 1,000. `group` may be a function of the value."""
-        items = []
-        for value in values:
-            its_group = group(value) if callable(group) else group
-            items.append(self._item(value, its_group, delay, None, None))
+        """Pushes up to 1,000 items, all or none. Each option may be a function of the value."""
+        if dedupe_key is not None and not callable(dedupe_key):
+            raise invalid("dedupe_key", "a function of the value, since each item has its own key")
+        options: list[Any] = [group, delay, dedupe_key, dedupe]
+        items = [
+            self._item(value, *(one(value) if callable(one) else one for one in options))
+            for value in values
+        ]
         if not items:
             return []
         params = {"name": self.name, "items": items}
@@ -95,7 +89,7 @@ class Queue:
 
     def _item(
         self,
-        value: Any,
+        value: V,
         group: str | None,
         delay: Duration | None,
         dedupe_key: str | None,
@@ -115,7 +109,7 @@ class Queue:
         *,
         wait: Duration | None = None,
         timeout: Duration | None = None,
-    ) -> list[Item]:
+    ) -> list[Item[V]]:
         """Claims items. Acknowledge each, or give it back.
 
         They stay claimed while this client lives.
@@ -127,22 +121,25 @@ class Queue:
 
     async def work(
         self,
-        handle: Callable[[Item], Awaitable[Any]],
+        handle: Callable[[Item[V]], Awaitable[Any]],
         *,
         concurrency: int = 1,
         stop: asyncio.Event | None = None,
         until_empty: bool = False,
         drain: Duration = 30,
         ttl: Duration = WORKER_TTL,
+        on_error: Callable[[Exception, Item[V]], Any] | None = None,
     ) -> None:
         """Has `handle` work on items, `concurrency` at once, until `stop` is set.
 
         When it returns, the item is acknowledged, unless it has done that itself. After an
         exception the item is tried again, by any worker. When the item is lost, the task of
         `handle` is cancelled. After `stop`, what runs has the time `drain` to finish.
+        `on_error` receives the failures of handlers and acknowledgements instead of the log.
         """
         worker = self.worker(handle, concurrency, stop or asyncio.Event(), drain, ttl)
         worker.until_empty = until_empty
+        worker.on_error = on_error
         await worker.run()
 
     def worker(
@@ -184,16 +181,22 @@ class Queue:
             session.attach(call, lease)
 
             def decode(ok: Fields, lease: Lease = lease) -> _Items:
-                return _Items(self._items(lease, ok))
+                return self._items(lease, ok)
 
             try:
-                return await self._context.run(call, left + timeout_ms, decode)
+                items = await self._context.run(call, left + timeout_ms, decode)
             except HoldfastError as error:
                 if not session.has_ended(lease, error):
                     raise
+                continue
+            if items or not items.burials:
+                return items
+            # Every item was unreadable, which does not mean that the queue is empty. The next item
+            # of a group can be claimed only after the one before it is marked dead.
+            await asyncio.wait(items.burials)
 
-    def _items(self, lease: Lease, ok: Fields) -> list[Item]:
-        items = []
+    def _items(self, lease: Lease, ok: Fields) -> _Items:
+        items = _Items()
         for wire in ok.get("items") or []:
             try:
                 value = self._codec.decode(bytes_of(wire, "value"))
@@ -201,7 +204,7 @@ class Queue:
                 # No other attempt could read it either.
                 item = Item(self._context, lease, self.name, wire, None)
                 why = f"the value cannot be read: {error}"
-                self._context.spawn(_bury(item, why))
+                items.burials.append(self._context.spawn(_bury(item, why)))
             else:
                 items.append(Item(self._context, lease, self.name, wire, value))
         return items
@@ -239,7 +242,8 @@ class Queue:
         self, ids: Sequence[int] | None = None, timeout: Duration | None = None
     ) -> int:
         """Has all dead items tried again, or these. Returns their number."""
-        return await self._change("queue.requeue", "requeued", {"ids": ids}, timeout)
+        chosen = None if ids is None else _ids("ids", ids, "a list of item ids")
+        return await self._change("queue.requeue", "requeued", {"ids": chosen}, timeout)
 
     async def purge(
         self,
@@ -252,10 +256,11 @@ class Queue:
 
         `why` is for the audit log.
         """
-        if isinstance(which, str):
-            params: dict[str, Any] = {"state": "dead"} if which == "dead" else {}
-        else:
-            params = {"ids": which}
+        params: dict[str, Any] = {}
+        if which == "dead":
+            params["state"] = "dead"
+        elif which != "all":
+            params["ids"] = _ids("which", which, 'a list of item ids, "dead" or "all"')
         if why is not None:
             params.update(by=self._context.settings.shown()["owner"], why=clipped(why))
         return await self._change("queue.purge", "purged", params, timeout)
@@ -264,6 +269,8 @@ class Queue:
         self, op: str, counted: str, how: Mapping[str, Any], timeout: Duration | None
     ) -> int:
         """One call changes at most a thousand items."""
+        if how.get("ids") == []:
+            return 0
         changed = 0
         while True:
             ok = await self._context.request(op, {"name": self.name, **how}, timeout)
@@ -272,7 +279,20 @@ class Queue:
                 return changed
 
 
+def _ids(parameter: str, ids: object, expected: str) -> list[int]:
+    """A request without ids applies to every item, so nothing unclear may get through."""
+    if isinstance(ids, Iterable) and not isinstance(ids, (str, bytes, bytearray)):
+        found = list(ids)
+        if all(isinstance(one, int) and not isinstance(one, bool) for one in found):
+            return found
+    raise invalid(parameter, f"{expected}, not {ids!r:.60}")
+
+
 class _Items(list[Item]):
+    def __init__(self) -> None:
+        super().__init__()
+        self.burials: list[asyncio.Task[None]] = []
+
     def give_back_unused(self) -> None:
         for item in self:
             item.abandon()

@@ -11,6 +11,7 @@ from types import TracebackType
 from typing import Any, Callable, TypeVar
 
 from .._durations import Duration, ms_of
+from .._values import to_json
 from ..errors import HoldfastError, LockLost, invalid
 from .context import Context, log
 from .kv import Kv
@@ -83,7 +84,7 @@ class Registration:
         self._kv = kv
         self._session = session
         self._key = key
-        self._value = value
+        self._value = to_json(value)
         #: Those with which this instance has written its key. With another one it is not its own.
         self._leases: list[str] = []
         #: Of its last write.
@@ -97,7 +98,7 @@ class Registration:
         self._session.on_lost = self._lost
         async with self._writing:
             lease = await self._lease(timeout)
-            params = {"key": self._key, "value": json.dumps(self._value), "lease": lease}
+            params = {"key": self._key, "value": self._value, "lease": lease}
             ok = await self._context.request("kv.put", params, timeout)
             self._revision = int(ok["revision"])
         self._keeping = self._context.spawn(self._keep())
@@ -105,7 +106,7 @@ class Registration:
     async def update(self, value: Any, timeout: Duration | None = None) -> None:
         """Changes what others see."""
         async with self._writing:
-            before, self._value = self._value, value
+            before, self._value = self._value, to_json(value)
             try:
                 # Once replaced, it writes no more: also not when the other one has gone.
                 if self.is_replaced or not await self._write(timeout):
@@ -146,7 +147,7 @@ class Registration:
     async def _write(self, timeout: Duration | None) -> bool:
         """Writes the own key, or creates it again. False: it is somebody else's."""
         lease = await self._lease(timeout)
-        put = {"key": self._key, "value": json.dumps(self._value), "lease": lease}
+        put = {"key": self._key, "value": self._value, "lease": lease}
         for condition in [*({"lease": own} for own in self._leases), None]:
             if condition is None:
                 compare = {"key": self._key, "target": "version", "op": "=", "to": 0}

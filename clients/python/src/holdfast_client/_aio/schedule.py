@@ -5,8 +5,8 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Awaitable
-from datetime import datetime
-from typing import TYPE_CHECKING, Any, Callable, Literal, TypeVar, Union
+from datetime import datetime, tzinfo
+from typing import Any, Callable, Literal, TypeVar, Union
 
 from .._durations import Duration, ms_of
 from .._ticks import Ticks
@@ -14,10 +14,8 @@ from ..errors import HoldfastError, LockLost, invalid
 from .context import log
 from .held import Run
 from .scope import Scope
+from .session import Session
 from .waiting import wait_for
-
-if TYPE_CHECKING:
-    from .session import Session
 
 T = TypeVar("T")
 R = TypeVar("R", bound=Callable[[Run], Awaitable[Any]])
@@ -34,7 +32,7 @@ class Schedule:
         job: str,
         *,
         every: Duration | None = None,
-        tz: str | None = None,
+        tz: str | tzinfo | None = None,
         on_abandon: Literal["reclaim", "close"] | None = None,
         late: Duration | None = None,
         retry: bool = False,
@@ -72,17 +70,21 @@ class Schedule:
     def __call__(self, work: R) -> R:
         """As a decorator: `work` is called at each tick, as long as the client is open."""
         self.regular()
-        stop = asyncio.Event()
         context = self._session.context
-
-        async def close() -> None:
-            stop.set()
 
         async def perform_one(claim: Run) -> None:
             await perform_logged(claim, work, cancels=True)
 
-        context.closing.add(close)
-        context.spawn(self.keep(perform_one, stop))
+        def start() -> None:
+            stop = asyncio.Event()
+
+            async def close() -> None:
+                stop.set()
+
+            context.closing.add(close)
+            context.spawn(self.keep(perform_one, stop))
+
+        context.when_running(start)
         return work
 
     def _number(self, slot: Slot | None) -> int:

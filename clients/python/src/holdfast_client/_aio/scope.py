@@ -19,9 +19,6 @@ class Scope:
         self._cancelling = self._count("cancelling")
         tenancy.on_lost(self._lose)
 
-    def belongs_to(self, task: asyncio.Task[Any] | None) -> bool:
-        return self._task is task
-
     def _count(self, method: str) -> int:
         counted = getattr(self._task, method, None)
         return int(counted()) if counted is not None else 0

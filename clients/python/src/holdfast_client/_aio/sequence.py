@@ -2,13 +2,9 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from .._durations import Duration
 from .context import Context, nothing
-
-if TYPE_CHECKING:
-    from .kv import Guard
+from .kv import Guard
 
 
 class Sequence:

@@ -4,17 +4,14 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable
-from typing import TYPE_CHECKING, Any, Callable
+from typing import Any, Callable, Protocol
 
 from .._core.platform import FOREVER
 from ..errors import HoldfastError, LockLost
-from .context import log
+from .context import call_safely, log
 from .item import Item
 from .scope import Scope
-
-if TYPE_CHECKING:
-    from .queue import Queue
-    from .session import Session
+from .session import Session
 
 MOST_ITEMS = 100
 PAUSE = 1.0
@@ -34,12 +31,20 @@ _PASSING = frozenset(
 )
 
 
+class Source(Protocol):
+    name: str
+
+    async def take(
+        self, session: Session, limit: int, wait_ms: float, timeout_ms: float
+    ) -> list[Item]: ...
+
+
 class Worker:
     """It has a session of its own, so that all remaining claims end with it."""
 
     def __init__(
         self,
-        queue: Queue,
+        queue: Source,
         new_session: Callable[[], Session],
         handle: Callable[[Any], Awaitable[Any]],
         concurrency: int,
@@ -53,6 +58,8 @@ class Worker:
         self._stop = stop
         self._drain = drain
         self.until_empty = False
+        #: Receives failures of handlers and acknowledgements, which are otherwise logged.
+        self.on_error: Callable[[Exception, Any], Any] | None = None
         #: Handlers are tasks, which are cancelled when their item is lost. Threads cannot be.
         self.cancels = True
         self._running: dict[asyncio.Task[None], Item] = {}
@@ -161,13 +168,13 @@ class Worker:
     async def _failed(self, item: Item, error: BaseException) -> None:
         if item.is_settled:
             if isinstance(error, Exception):
-                log.warning("%r was settled, and then its handler failed", item, exc_info=error)
+                self._report(error, item, "the handler failed after settling the item")
         elif item.is_stopped:
             await item.give_back()  # it was asked to stop, so it did not fail
         elif item.lost:
             log.warning("%r was lost: %s", item, error)
         elif isinstance(error, Exception):
-            log.warning("%r: attempt %d has failed", item, item.attempt, exc_info=error)
+            self._report(error, item, f"attempt {item.attempt} has failed")
             why = f"{type(error).__name__}: {error}"
             await self._settle(item, item.nack(why, timeout=self._patience))
         else:
@@ -182,7 +189,13 @@ class Worker:
         try:
             await settling
         except HoldfastError as error:
-            log.warning("%r: %s", item, error)
+            self._report(error, item, "the item could not be settled")
+
+    def _report(self, error: Exception, item: Item, what: str) -> None:
+        if self.on_error is None:
+            log.warning("%r: %s", item, what, exc_info=error)
+        else:
+            call_safely(self.on_error, error, item)
 
     async def _end(self) -> None:
         """What runs may finish. After `drain` it is asked to stop, and then it is given back."""

@@ -7,20 +7,18 @@ client is another one.
 from __future__ import annotations
 
 from collections.abc import Awaitable, Iterator
-from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar
+from typing import Any, Callable, Generic, TypeVar
 
 from .._aio.client import Client as AioClient
 from .._aio.reader import Reader
-
-if TYPE_CHECKING:
-    from .client import Client
+from .connection import Connection
 
 A = TypeVar("A")
 T = TypeVar("T")
 
 
 class Bridge(Generic[A]):
-    def __init__(self, client: Client, make: Callable[[AioClient], A]) -> None:
+    def __init__(self, client: Connection, make: Callable[[AioClient], A]) -> None:
         self._client = client
         self._make = make
 
@@ -39,7 +37,7 @@ class Bridge(Generic[A]):
         return _iterate(self._client, self._client.run(begin))
 
 
-def _iterate(client: Client, source: Any) -> Iterator[Any]:
+def _iterate(client: Connection, source: Any) -> Iterator[Any]:
     end = object()
 
     async def following(_hf: AioClient) -> Any:

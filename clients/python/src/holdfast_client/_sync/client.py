@@ -2,34 +2,30 @@
 
 from __future__ import annotations
 
-import atexit
-import os
-import threading
-import weakref
-from collections.abc import Awaitable, Coroutine, Iterator, Mapping, Sequence
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import tzinfo
 from ssl import SSLContext
 from types import TracebackType
-from typing import Any, Callable, Literal, TypeVar, Union
+from typing import Any, Callable, Literal, Union
 
 from .._aio.client import Client as AioClient
-from .._aio.context import log
-from .._aio.queue import JSON, Codec
-from .._core.failures import closed
 from .._durations import Duration
-from .._settings import Secret, Settings, Tls, settings_from
+from .._settings import Secret, Tls, settings_from
+from .._signals import close_at_signals
+from .._values import JSON, Codec, V
 from ..errors import LockLost
+from .blocking import require_blocking
 from .bridge import Bridge
+from .connection import Connection
 from .kv import Kv
 from .lock import Election, Lock
-from .queue import NumberSequence, Queue
+from .queue import Event, NumberSequence, Queue
+from .recipes import Barrier, Counter, DoubleBarrier, Latch
 from .registry import Registry
-from .runner import Runner
+from .runner import LOOK_EVERY
 from .schedule import Schedule
 from .session import Session, lock_of
-
-T = TypeVar("T")
-
-_clients: weakref.WeakSet[Client] = weakref.WeakSet()
 
 
 def connect(
@@ -44,6 +40,7 @@ def connect(
     tls: Union[Tls, SSLContext, None] = None,
     owner: str | None = None,
     labels: Mapping[str, str] | None = None,
+    close_on_signal: bool = False,
 ) -> Client:
     """A client of the cluster at `endpoints`, such as ``http://10.0.0.1:2379``.
 
@@ -52,8 +49,11 @@ def connect(
     those of ``HOLDFAST_AUTH_TOKEN``, ``HOLDFAST_AUTH_TOKEN_FILE``, or ``HOLDFAST_USER`` and
     ``HOLDFAST_PASSWORD``. `ttl`: when this process dies, its locks pass on after so long. `margin`
     (a fifth of it): the time for work to stop when its lock is lost.
+
+    With `close_on_signal`, SIGTERM and SIGHUP close the client before they terminate the process,
+    unless the program handles these signals itself.
     """
-    return Client(
+    client = Client(
         settings_from(
             endpoints,
             ttl=ttl,
@@ -67,84 +67,32 @@ def connect(
             labels=labels,
         )
     )
+    if close_on_signal:
+        close_at_signals(client)
+    return client
 
 
-class Client:
-    """Made by :func:`connect`."""
-
-    def __init__(self, settings: Settings) -> None:
-        self._settings = settings
-        self._lock = threading.Lock()
-        self._made: tuple[Runner, AioClient] | None = None
-        self._is_closed = False
-        self._on_lost: list[Callable[[LockLost], None]] = []
-        #: What works in the background; also in a forked process, once it uses this client.
-        self._kept: list[Callable[[AioClient], Coroutine[Any, Any, None]]] = []
-        _clients.add(self)
-
-    # For the objects that it makes.
-
-    @property
-    def is_open(self) -> bool:
-        return not self._is_closed
-
-    @property
-    def runner(self) -> Runner:
-        return self._open()[0]
-
-    def _open(self) -> tuple[Runner, AioClient]:
-        made = self._made
-        if made is not None:
-            return made
-        with self._lock:
-            if self._is_closed:
-                raise closed("client")
-            if self._made is None:
-                runner, client = Runner(), AioClient(self._settings)
-                client.on_lost(_teller(weakref.ref(self), runner))
-                self._made = runner, client
-                for work in self._kept:
-                    runner.start(work(client))
-                dropped: Any = weakref.finalize(self, _dropped, runner, client, os.getpid())
-                dropped.atexit = False  # _close_all does it then
-            return self._made
-
-    def _lost(self, runner: Runner, error: LockLost) -> None:
-        for callback in self._on_lost:
-            runner.notify(callback, error)
-
-    def run(self, work: Callable[[AioClient], Awaitable[T]]) -> T:
-        runner, client = self._open()
-        return runner.run(_called(work, client))
-
-    def run_until(
-        self,
-        work: Callable[[AioClient], Awaitable[T]],
-        stop: Callable[[], bool],
-        tell: Callable[[], Any],
-    ) -> T:
-        runner, client = self._open()
-        return runner.run_until(_called(work, client), stop, tell)
-
-    def keep(self, work: Callable[[AioClient], Coroutine[Any, Any, None]]) -> None:
-        runner, client = self._open()
-        self._kept.append(work)
-        runner.start(work(client))
-
-    def after_fork(self) -> None:
-        """In the child: whatever is held belongs to the parent."""
-        made, self._made = self._made, None
-        self._lock = threading.Lock()
-        if made is not None:
-            runner, client = made
-            client.forget()
-            runner.forget()
-
-    # For users.
+class Client(Connection):
+    """Created by :func:`connect`."""
 
     def on_lost(self, callback: Callable[[LockLost], None]) -> None:
         """Calls back, in another thread, when all locks are lost at once, with their lease."""
+        require_blocking("callback", callback)
         self._on_lost.append(callback)
+
+    def on_state(self, callback: Callable[[str], None]) -> Callable[[], None]:
+        """Calls back, in another thread, whenever :attr:`state` changes.
+
+        Returns a function that removes the callback.
+        """
+        require_blocking("callback", callback)
+        self._on_state.append(callback)
+
+        def remove() -> None:
+            if callback in self._on_state:
+                self._on_state.remove(callback)
+
+        return remove
 
     def lock(
         self,
@@ -177,7 +125,7 @@ class Client:
         job: str,
         *,
         every: Duration | None = None,
-        tz: str | None = None,
+        tz: str | tzinfo | None = None,
         on_abandon: Literal["reclaim", "close"] | None = None,
         late: Duration | None = None,
         retry: bool = False,
@@ -192,12 +140,28 @@ class Client:
         how: dict[str, Any] = {"on_abandon": on_abandon, "late": late, "retry": retry}
         return Schedule(self, lambda hf: hf.schedule(job, every=every, tz=tz, **how))
 
-    def queue(self, name: str, codec: Codec = JSON) -> Queue:
+    def queue(self, name: str, codec: Codec[V] = JSON) -> Queue[V]:
         """The work queue of this name. Values are JSON unless `codec` says otherwise."""
         return Queue(self, lambda hf: hf.queue(name, codec))
 
     def sequence(self, name: str) -> NumberSequence:
         return NumberSequence(self, lambda hf: hf.sequence(name))
+
+    def barrier(self, name: str) -> Barrier:
+        """A barrier at which clients wait while it is closed."""
+        return Barrier(self, lambda hf: hf.barrier(name))
+
+    def double_barrier(self, name: str, count: int) -> DoubleBarrier:
+        """A barrier with which `count` clients start and finish each round together."""
+        return DoubleBarrier(self, lambda hf: hf.double_barrier(name, count))
+
+    def latch(self, name: str, count: int) -> Latch:
+        """A latch that opens when `count` clients have counted down."""
+        return Latch(self, lambda hf: hf.latch(name, count))
+
+    def counter(self, name: str) -> Counter:
+        """A shared number that clients add to atomically."""
+        return Counter(self, lambda hf: hf.counter(name))
 
     def registry(self, name: str) -> Registry:
         """The instances of the service of this name."""
@@ -242,17 +206,14 @@ class Client:
         """Waits until the cluster serves. Raises :class:`Unavailable`."""
         self.run(lambda hf: hf.ready(timeout))
 
-    def close(self) -> None:
-        """Gives back all that is held. Limited in time. The end of the process does it, too."""
-        with self._lock:
-            made, self._made = self._made, None
-            self._is_closed = True
-        if made is not None:
-            runner, client = made
-            try:
-                runner.run(client.close())
-            finally:
-                runner.stop()
+    def run_forever(self, stop: Event | None = None) -> None:
+        """Blocks until `stop` is set, the client is closed, or Ctrl-C is pressed.
+
+        Scheduled jobs do not keep the process alive. Call this in a program that only runs jobs.
+        """
+        self.unattended.clear()
+        while self.is_open and not (stop is not None and stop.is_set()):
+            time.sleep(LOOK_EVERY)
 
     def __enter__(self) -> Client:
         return self
@@ -264,50 +225,3 @@ class Client:
         _trace: TracebackType | None,
     ) -> None:
         self.close()
-
-
-async def _called(work: Callable[[AioClient], Awaitable[T]], client: AioClient) -> T:
-    return await work(client)
-
-
-def _teller(client: weakref.ref[Client], runner: Runner) -> Callable[[LockLost], None]:
-    """The loop must not keep a client that nobody uses."""
-
-    def tell(error: LockLost) -> None:
-        one = client()
-        if one is not None:
-            one._lost(runner, error)
-
-    return tell
-
-
-def _dropped(runner: Runner, client: AioClient, pid: int) -> None:
-    """Nobody can use it any more. What it holds stays held, since the program may rely on it."""
-    if pid != os.getpid() or runner.loop.is_closed():
-        return
-
-    async def end() -> None:
-        if client.is_idle:
-            await client.close()
-            runner.stop()
-        else:
-            log.warning("a client was dropped that still holds something: keep it, or close it")
-
-    runner.start(end())
-
-
-@atexit.register
-def _close_all() -> None:
-    """So that the next program need not wait for the leases of this one."""
-    for client in list(_clients):
-        if client._made is not None:
-            client.close()
-
-
-def _forked() -> None:
-    for client in list(_clients):
-        client.after_fork()
-
-
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_forked)

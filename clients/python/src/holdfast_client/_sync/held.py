@@ -4,20 +4,21 @@ from __future__ import annotations
 
 import os
 from collections.abc import Coroutine, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Callable, Generic, TypeVar
+from typing import Any, Callable, Generic, TypeVar
 
 from .._aio.held import Held as AioHeld
 from .._aio.held import Leadership as AioLeadership
 from .._aio.held import Run as AioRun
 from .._aio.held import YieldAsked
 from .._aio.item import Item as AioItem
+from .._aio.item import Results
 from .._aio.tenancy import Tenancy
 from .._core.wire import Text
 from .._durations import Duration
+from .._values import V
 from ..errors import LockLost
-
-if TYPE_CHECKING:
-    from .client import Client
+from .blocking import require_blocking
+from .connection import Connection
 
 T = TypeVar("T")
 A = TypeVar("A", bound=Tenancy)
@@ -26,7 +27,7 @@ A = TypeVar("A", bound=Tenancy)
 class Holding(Generic[A]):
     """It belongs to the process that acquired it. For a forked child it is lost."""
 
-    def __init__(self, client: Client, inner: A) -> None:
+    def __init__(self, client: Connection, inner: A) -> None:
         # Without the client nobody would renew it.
         self._client = client
         self._runner = client.runner
@@ -71,19 +72,19 @@ class Holding(Generic[A]):
 
     def check(self) -> None:
         """Raises :class:`LockLost` if it is lost."""
+        if not self.is_own:
+            raise LockLost(f"{self!r} belongs to the parent process", reason="unproven")
         if self.lost:
-            raise self._inner.loss or LockLost(
-                f"{self!r} is lost: no keep-alive was answered in time, or another process has it",
-                reason="unproven",
-            )
+            raise self._inner.loss or self._inner.unproven()
 
     def on_lost(self, callback: Callable[[LockLost], None]) -> None:
         """Calls back, once and in another thread, when it is lost."""
+        require_blocking("callback", callback)
 
         def told(error: LockLost) -> None:
             self._runner.notify(callback, error)
 
-        self._runner.loop.call_soon_threadsafe(self._inner.on_lost, told)
+        self._runner.soon(self._inner.on_lost, told)
 
     def _run(self, work: Coroutine[Any, Any, T]) -> T:
         if not self.is_own:
@@ -112,17 +113,33 @@ class Held(Holding[AioHeld]):
     def is_released(self) -> bool:
         return self._inner.is_released or not self.is_own
 
+    @property
+    def is_held(self) -> bool:
+        """True until the lock is released or lost."""
+        return self.is_own and self._inner.is_held
+
+    @property
+    def was_let_go(self) -> bool:
+        return self._inner.was_let_go or not self.is_own
+
+    def check(self) -> None:
+        """Raises :class:`LockLost` if the lock is lost or was released."""
+        super().check()
+        if self.is_released:
+            raise self._inner.released_error()
+
     def on_yield_asked(self, callback: Callable[[YieldAsked], None]) -> None:
         """Calls back, in another thread, whenever somebody asks for the lock."""
+        require_blocking("callback", callback)
 
         def told(asked: YieldAsked) -> None:
             self._runner.notify(callback, asked)
 
-        self._runner.loop.call_soon_threadsafe(self._inner.on_yield_asked, told)
+        self._runner.soon(self._inner.on_yield_asked, told)
 
     def annotate(self, progress: str) -> None:
         """Shows `progress` to people beside the lock. Does not wait."""
-        self._runner.loop.call_soon_threadsafe(self._inner.annotate, progress)
+        self._runner.soon(self._inner.annotate, progress)
 
     def confirm(self, timeout: Duration | None = None) -> None:
         """Asks the cluster, too. Raises :class:`LockLost`. It does not fence: tokens do."""
@@ -130,7 +147,16 @@ class Held(Holding[AioHeld]):
 
     def release(self, timeout: Duration | None = None) -> bool:
         """Whether it was held until now. Without an answer in time it goes on by itself."""
-        return self.is_own and self._run(self._inner.release(timeout))
+        try:
+            return self.is_own and self._run(self._inner.release(timeout))
+        except BaseException:
+            self.release_soon()  # An interrupt must not cancel a release.
+            raise
+
+    def release_soon(self) -> None:
+        """Releases the lock without waiting for the result."""
+        if self.is_own:
+            self._inner.release_soon()
 
     def finish(self, error: BaseException | None = None) -> None:
         """The end of a block: releases it. Raises :class:`LockLost` if it was lost meanwhile."""
@@ -141,6 +167,9 @@ class Held(Holding[AioHeld]):
         except LockLost:
             if error is None:
                 raise
+        except BaseException:
+            self.release_soon()
+            raise
 
 
 class Leadership(Held):
@@ -151,6 +180,13 @@ class Leadership(Held):
     def proclaim(self, value: Text, timeout: Duration | None = None) -> None:
         """Changes the value that others see."""
         self._run(self._inner.proclaim(value, timeout))
+
+    def hand_over(self, to: str | None = None, timeout: Duration | None = None) -> None:
+        """Resigns. `to` is the key of the waiting candidate that should lead next.
+
+        After the errors ``NOT_IN_LINE`` and ``NOT_MOVABLE``, this client still leads.
+        """
+        self._run(self._inner.hand_over(to, timeout))
 
 
 class Run(Held):
@@ -176,16 +212,16 @@ class Run(Held):
         self._run(self._inner.fail(note, timeout))
 
 
-class Item(Holding[AioItem]):
+class Item(Holding[AioItem[V]]):
     """An item of a work queue that this process has claimed."""
 
-    def __init__(self, client: Client, inner: AioItem) -> None:
+    def __init__(self, client: Connection, inner: AioItem[V]) -> None:
         super().__init__(client, inner)
         self.queue = inner.queue
         self.id = inner.id
         #: 1 the first time.
         self.attempt = inner.attempt
-        self.value = inner.value
+        self.value: V = inner.value
         self.group = inner.group
         #: Seconds since the push.
         self.age = inner.age
@@ -194,7 +230,7 @@ class Item(Holding[AioItem]):
 
     def ack(
         self,
-        put: Mapping[Text, Text] | None = None,
+        put: Results | None = None,
         *,
         also: Sequence[Mapping[str, Any]] = (),
         timeout: Duration | None = None,

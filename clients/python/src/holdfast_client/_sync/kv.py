@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any, Callable
 
 from .._aio.kv import Condition, HeldBy, Written
 from .._aio.kv import Kv as AioKv
@@ -12,11 +12,29 @@ from .._core.wire import Text
 from .._durations import Duration
 from .bridge import Bridge
 from .live import LiveMap
+from .session import Session
 
-if TYPE_CHECKING:
-    from .session import Session
 
-T = TypeVar("T")
+class Listing(Iterator[Entry]):
+    """The entries of :meth:`Kv.list`. Pages are fetched as the iteration needs them."""
+
+    def __init__(self, start: Callable[[], Iterator[tuple[Sequence[Entry], int]]]) -> None:
+        #: The revision of the list, once iteration has begun. Watch from ``revision + 1``.
+        self.revision = 0
+        self._start = start
+        self._pages: Iterator[tuple[Sequence[Entry], int]] | None = None
+        self._page: Iterator[Entry] = iter(())
+
+    def __next__(self) -> Entry:
+        if self._pages is None:
+            self._pages = self._start()
+        while (entry := next(self._page, None)) is None:
+            page, self.revision = next(self._pages)
+            self._page = iter(page)
+        return entry
+
+    def close(self) -> None:
+        self._pages = self._page = iter(())
 
 
 class Kv(Bridge[AioKv]):
@@ -48,7 +66,7 @@ class Kv(Bridge[AioKv]):
                 if_revision=if_revision,
                 held_by=held_by,
                 ttl=ttl,
-                session=None if session is None else session.inner,
+                session=None if session is None else session.own(),
                 timeout=timeout,
             )
         )
@@ -72,18 +90,25 @@ class Kv(Bridge[AioKv]):
         value: Text,
         *,
         held_by: HeldBy | None = None,
+        session: Session | None = None,
         timeout: Duration | None = None,
     ) -> Written:
-        """Creates ``<prefix>/<20 digits>``; the numbers grow in the order of the writes."""
-        return self._run(lambda kv: kv.append(prefix, value, held_by=held_by, timeout=timeout))
+        """Creates ``<prefix>/<20 digits>``; the numbers grow in the order of the writes.
+
+        With `session`, the key is deleted when that session ends.
+        """
+        inner = None if session is None else session.own()
+        return self._run(
+            lambda kv: kv.append(prefix, value, held_by=held_by, session=inner, timeout=timeout)
+        )
 
     def list(
         self, prefix: Text = "", *, keys_only: bool = False, timeout: Duration | None = None
-    ) -> Iterator[Entry]:
-        """All keys with a prefix, in order, as of one moment."""
-        pages = self.each(lambda kv: kv.pages(prefix, keys_only=keys_only, timeout=timeout))
-        for page, _ in pages:
-            yield from page
+    ) -> Listing:
+        """All keys with a prefix, in order, as of one revision."""
+        return Listing(
+            lambda: self.each(lambda kv: kv.pages(prefix, keys_only=keys_only, timeout=timeout))
+        )
 
     def watch(
         self, key: Text | None = None, *, prefix: Text | None = None, start: int = 0

@@ -2,60 +2,111 @@
 
 from __future__ import annotations
 
+import asyncio
 import math
 import os
-import threading
 import time
-from collections.abc import ItemsView, Iterator, Mapping, Sequence, ValuesView
-from typing import TYPE_CHECKING, Any, Callable, TypeVar
+from collections.abc import Awaitable, ItemsView, Iterator, Mapping, Sequence, ValuesView
+from typing import Any, Callable, Generic, TypeVar
 
 from .._aio.client import Client as AioClient
+from .._aio.context import log
 from .._aio.live import LiveMap as AioLiveMap
 from .._aio.records import Entry
 from .._aio.registry import Member
 from .._aio.registry import Members as AioMembers
 from .._aio.registry import Registry as AioRegistry
 from .._durations import Duration, ms_of
-
-if TYPE_CHECKING:
-    from .client import Client
+from .._threads import Wakeup
+from ..errors import HoldfastError
+from .blocking import require_blocking
+from .connection import Connection
 
 T = TypeVar("T")
+A = TypeVar("A", AioLiveMap, AioMembers)
 
 
-class Following:
-    """Lets threads wait for a condition on what follows the cluster."""
+class Following(Generic[A]):
+    """Gives threads access to a view of the cluster that the event loop keeps up to date."""
 
-    def __init__(self, client: Client) -> None:
+    def __init__(
+        self,
+        client: Connection,
+        begin: Callable[[AioClient, Duration | None], Awaitable[A]],
+        timeout: Duration | None,
+    ) -> None:
         self._client = client
-        self._pid = os.getpid()
-        self._changed = threading.Condition()
-        #: How often it has changed.
-        self._changes = 0
+        self._begin: Callable[[AioClient, Duration | None], Awaitable[A]] = begin
         self._listeners: list[Callable[..., None]] = []
+        self._waiting: set[Wakeup] = set()
+        self._is_closed = False
+        self._pid = os.getpid()
+        self._reopening: tuple[int, asyncio.Future[A]] | None = None
+        self._inner: A = client.run(lambda hf: begin(hf, timeout))
+
+    @property
+    def _view(self) -> A:
+        if self._pid != os.getpid() and not self._is_closed:
+            self._client.run(self._reopen)
+        return self._inner
+
+    async def _reopen(self, hf: AioClient) -> None:
+        """A forked process follows the cluster over its own connection."""
+        pid = os.getpid()
+        if self._reopening is None or self._reopening[0] != pid:
+            self._reopening = pid, asyncio.ensure_future(self._begin(hf, None))
+        try:
+            inner = await asyncio.shield(self._reopening[1])
+        except HoldfastError:
+            self._reopening = None
+            raise
+        if self._pid != pid:
+            before, self._inner, self._pid = self._inner, inner, pid
+            self._waiting = set()
+            self._catch_up(before, inner)
+
+    async def _resume(self, hf: AioClient) -> None:
+        """Restarts the listeners in a forked process, which may never read the view itself."""
+        while self._client.is_open and not self._is_closed:
+            try:
+                await self._reopen(hf)
+                return
+            except HoldfastError as error:
+                log.warning("cannot follow changes in the forked process: %s", error)
+                if not error.retryable:
+                    return
+                await asyncio.sleep(1)
+
+    def _catch_up(self, before: A, after: A) -> None:
+        """Reports what changed between the fork and the reopening."""
+        raise NotImplementedError
 
     def _tell(self, *what: Any) -> None:
         """Called in the loop."""
-        for listener in list(self._listeners):
+        for listener in list(self._listeners) if self._client.is_open else ():
             self._client.runner.notify(self._call, listener, *what)
         self._wake()
 
     def _wake(self) -> None:
-        """Those who wait look again: something has changed, or nothing will."""
-        with self._changed:
-            self._changes += 1
-            self._changed.notify_all()
+        for wakeup in list(self._waiting):
+            wakeup.set()
 
     def _call(self, listener: Callable[..., None], *what: Any) -> None:
         if listener in self._listeners:
             listener(*what)
 
     def _listen(self, listener: Callable[..., None]) -> Callable[[], None]:
+        require_blocking("listener", listener)
         self._listeners.append(listener)
+        self._client.followers.add(self._resume)
+        if self._pid != os.getpid():
+            self._client.run(self._reopen)
 
         def remove() -> None:
             if listener in self._listeners:
                 self._listeners.remove(listener)
+            if not self._listeners:
+                self._client.followers.discard(self._resume)
 
         return remove
 
@@ -65,72 +116,74 @@ class Following:
         limit = math.inf if timeout is None else ms_of("timeout", timeout) / 1000
         end = time.monotonic() + limit
         while True:
-            before = self._changes
-            error = live().error
-            if error is not None:
-                raise error
-            # Without the lock: the loop needs it, and must not wait for the user's code.
-            result = ask()
-            if result:
-                return result
-            left = None if end == math.inf else end - time.monotonic()
-            with self._changed:
-                if not self._changed.wait_for(lambda: self._changes != before, left):  # noqa: B023
+            view = live()
+            # Registered before the condition is evaluated, so that no change is missed.
+            changed = Wakeup()
+            self._waiting.add(changed)
+            try:
+                if view.error is not None:
+                    raise view.error
+                result = ask()
+                if result:
+                    return result
+                if not changed.wait(None if end == math.inf else end - time.monotonic()):
                     raise TimeoutError("the condition was not met in time")
+            finally:
+                self._waiting.discard(changed)
+
+    def close(self) -> None:
+        """Stops following the cluster. The content stays as it is, and no listener is called."""
+        self._is_closed = True
+        self._listeners.clear()
+        self._client.followers.discard(self._resume)
+        if self._pid == os.getpid() and self._client.is_open:
+            self._client.runner.soon(self._inner.close)
 
 
-class LiveMap(Following, Mapping[str, str]):
+class LiveMap(Following[AioLiveMap], Mapping[str, str]):
     """By what follows the prefix. While the cluster cannot be reached it stays as it is."""
 
-    def __init__(self, client: Client, prefix: str, timeout: Duration | None) -> None:
-        super().__init__(client)
+    def __init__(self, client: Connection, prefix: str, timeout: Duration | None) -> None:
         self.prefix = prefix
-        self._inner = self._open(timeout)
+        super().__init__(client, self._open, timeout)
 
-    def _open(self, timeout: Duration | None) -> AioLiveMap:
-        async def begin(hf: AioClient) -> AioLiveMap:
-            live = await hf.kv.live(self.prefix, timeout)
-            live.on_change(self._tell)
-            live.on_end(self._wake)
-            return live
+    async def _open(self, hf: AioClient, timeout: Duration | None) -> AioLiveMap:
+        live = await hf.kv.live(self.prefix, timeout)
+        live.on_change(self._tell)
+        live.on_end(self._wake)
+        return live
 
-        return self._client.run(begin)
-
-    @property
-    def _map(self) -> AioLiveMap:
-        if self._pid != os.getpid():
-            # A forked process follows the cluster by itself.
-            self._pid = os.getpid()
-            self._changed = threading.Condition()
-            self._inner = self._open(None)
-        return self._inner
+    def _catch_up(self, before: AioLiveMap, after: AioLiveMap) -> None:
+        names = after.differences(before)
+        if names:
+            self._tell(names)
 
     def __getitem__(self, name: str) -> str:
-        return self._map[name]
+        return self._view[name]
 
     def __len__(self) -> int:
-        return len(self._map)
+        return len(self._view)
 
     def __iter__(self) -> Iterator[str]:
-        return iter(self._map)
+        return iter(self._view)
 
     def items(self) -> ItemsView[str, str]:
-        return self._map.items()
+        return self._view.items()
 
     def values(self) -> ValuesView[str]:
-        return self._map.values()
+        return self._view.values()
 
     @property
     def revision(self) -> int:
         """The revision that it shows."""
-        return self._map.revision
+        return self._view.revision
 
     def entry(self, name: str) -> Entry | None:
-        return self._map.entry(name)
+        return self._view.entry(name)
 
     def snapshot(self) -> dict[str, Entry]:
         """All entries as of one revision."""
-        return self._map.snapshot()
+        return self._view.snapshot()
 
     def on_change(self, listener: Callable[[list[str]], None]) -> Callable[[], None]:
         """Calls back, in another thread, with the names that changed. Returns what ends that."""
@@ -138,50 +191,36 @@ class LiveMap(Following, Mapping[str, str]):
 
     def until(self, condition: Callable[[LiveMap], T], timeout: Duration | None = None) -> T:
         """The first true result of `condition`, which is asked now and after each step."""
-        return self._until(lambda: condition(self), timeout, lambda: self._map)
-
-    def close(self) -> None:
-        """It stays as it is, and calls nobody back any more."""
-        self._listeners.clear()
-        if self._pid == os.getpid() and self._client.is_open:
-            self._client.runner.loop.call_soon_threadsafe(self._inner.close)
+        return self._until(lambda: condition(self), timeout, lambda: self._view)
 
 
-class Members(Following):
+class Members(Following[AioMembers]):
     """The live instances of a service. Use :attr:`list`; it is another one after each change."""
 
     def __init__(
-        self, client: Client, make: Callable[[AioClient], AioRegistry], timeout: Duration | None
+        self, client: Connection, make: Callable[[AioClient], AioRegistry], timeout: Duration | None
     ) -> None:
-        super().__init__(client)
         self._make = make
-        self._inner = self._open(timeout)
+        super().__init__(client, self._open, timeout)
 
-    def _open(self, timeout: Duration | None) -> AioMembers:
-        async def begin(hf: AioClient) -> AioMembers:
-            members = await self._make(hf).members(timeout)
-            members.live.on_change(lambda _names: self._tell_list(members))
-            members.live.on_end(self._wake)
-            return members
+    async def _open(self, hf: AioClient, timeout: Duration | None) -> AioMembers:
+        members = await self._make(hf).members(timeout)
+        members.live.on_change(lambda _names: self._tell_list(members))
+        members.live.on_end(self._wake)
+        return members
 
-        return self._client.run(begin)
+    def _catch_up(self, before: AioMembers, after: AioMembers) -> None:
+        if after.live.differences(before.live):
+            self._tell_list(after)
 
     def _tell_list(self, members: AioMembers) -> None:
         """It is sorted only for those who look."""
         self._tell(*([members.list] if self._listeners else []))
 
     @property
-    def _members(self) -> AioMembers:
-        if self._pid != os.getpid():
-            self._pid = os.getpid()
-            self._changed = threading.Condition()
-            self._inner = self._open(None)
-        return self._inner
-
-    @property
     def list(self) -> Sequence[Member]:
         """The longest registered first, alike for all who look."""
-        return self._members.list
+        return self._view.list
 
     def on_change(self, listener: Callable[[Sequence[Member]], None]) -> Callable[[], None]:
         """Calls back, in another thread, with the new list. Returns what ends that."""
@@ -191,9 +230,4 @@ class Members(Following):
         self, condition: Callable[[Sequence[Member]], T], timeout: Duration | None = None
     ) -> T:
         """The first true result of `condition`, which is asked now and after each change."""
-        return self._until(lambda: condition(self.list), timeout, lambda: self._members.live)
-
-    def close(self) -> None:
-        self._listeners.clear()
-        if self._pid == os.getpid() and self._client.is_open:
-            self._client.runner.loop.call_soon_threadsafe(self._inner.close)
+        return self._until(lambda: condition(self.list), timeout, lambda: self._view.live)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import threading
 from collections.abc import Iterator
 from types import TracebackType
 from typing import Any, Callable, Literal, TypeVar, overload
@@ -11,11 +10,16 @@ from typing import Any, Callable, Literal, TypeVar, overload
 from .._aio.client import Client as AioClient
 from .._aio.election import Election as AioElection
 from .._aio.election import Leader
+from .._aio.held import Held as AioHeld
 from .._aio.lock import Lock as AioLock
 from .._core.wire import Text
 from .._durations import Duration
+from .._holds import Block, Hold, Holds, per_block
+from .._threads import current
 from ..errors import HoldfastError, WaitTimeout
+from .blocking import call_blocking, require_blocking
 from .bridge import Bridge
+from .connection import Connection
 from .held import Held, Leadership
 
 T = TypeVar("T")
@@ -28,21 +32,24 @@ class Lock(Bridge[AioLock]):
     the end of the block raises :class:`LockLost`.
     """
 
-    def __init__(self, client: Any, make: Callable[[AioClient], AioLock], name: str) -> None:
+    def __init__(self, client: Connection, make: Callable[[AioClient], AioLock], name: str) -> None:
         super().__init__(client, make)
         self.name = name
-        self._holds: list[tuple[int, Held]] = []
+        self._holds: Holds[Held] = Holds(name)
 
     def __repr__(self) -> str:
         return f"<Lock {self.name}>"
 
     @property
     def held(self) -> Held | None:
-        """What this thread acquired last with this object, or else any other."""
-        self._holds = [hold for hold in self._holds if not hold[1].is_released]
-        own = [held for thread, held in self._holds if thread == threading.get_ident()]
-        others = [held for _, held in self._holds]
-        return (own or others)[-1] if others else None
+        """The grant that :meth:`release` would end if this thread called it. It may be lost."""
+        hold = self._holds.find(current())
+        return None if hold is None else hold.held
+
+    def owned(self) -> bool:
+        """Whether this thread holds the lock through this object."""
+        held = self._holds.own(current())
+        return held is not None and held.is_held
 
     @overload
     def acquire(self, blocking: Literal[True] = True, timeout: Duration | None = None) -> Held: ...
@@ -55,42 +62,67 @@ class Lock(Bridge[AioLock]):
         if somebody else has the lock.
         """
         try:
-            held = self._acquire(lambda lock: lock.patience(timeout) if blocking else 0)
-        except WaitTimeout:
-            if blocking:
+            return self._acquire(
+                lambda lock: lock.patience(timeout) if blocking else 0, self._holds.add
+            )
+        except BaseException as error:
+            self._holds.missed(current())
+            if blocking or not isinstance(error, WaitTimeout):
                 raise
             return None
-        self._holds.append((threading.get_ident(), held))
-        return held
 
-    def _acquire(self, patience: Callable[[AioLock], float]) -> Held:
-        async def grant(hf: AioClient) -> Any:
+    def _acquire(
+        self, patience: Callable[[AioLock], float], record: Callable[[Hold[Held]], None]
+    ) -> Held:
+        # The loop stores the grant here, so that it is known wherever an interrupt arrives.
+        granted: list[AioHeld] = []
+
+        async def grant(hf: AioClient) -> AioHeld:
             lock = self._make(hf)
-            return await lock.grant(patience(lock))
+            granted.append(await lock.grant(patience(lock)))
+            return granted[0]
 
-        return Held(self._client, self._client.run(grant))
+        try:
+            held = Held(self._client, self._client.run(grant))
+            record(Hold(held, current()))
+            return held
+        except BaseException:
+            for unused in granted:
+                unused.release_soon()
+            raise
 
     def release(self, timeout: Duration | None = None) -> bool:
-        """Releases what was acquired last. Whether it was held until now."""
-        held = self.held
-        if held is None:
-            raise RuntimeError(f"{self.name} is not held by this object")
-        return held.release(timeout)
+        """Releases this thread's newest grant. Returns False if that grant was already lost.
+
+        A thread without a grant releases the oldest grant of this object.
+        """
+        me = current()
+        held = self._holds.take(me)
+        try:
+            if held.lost:
+                self._holds.missed(me)
+            return held.release(timeout)
+        except BaseException:
+            held.release_soon()
+            raise
 
     def __enter__(self) -> Held:
-        held = self._acquire(lambda lock: lock.patience(None))
-        self._holds.append((threading.get_ident(), held))
-        return held
+        block = Block.entering(self)
+        return self._acquire(
+            lambda lock: lock.patience(None), lambda hold: self._holds.enter(hold, block)
+        )
 
+    @per_block
     def __exit__(
         self,
         _kind: type[BaseException] | None,
         error: BaseException | None,
         _trace: TracebackType | None,
     ) -> None:
-        me = threading.get_ident()
-        at = max(i for i, (thread, _) in enumerate(self._holds) if thread == me)
-        self._holds.pop(at)[1].finish(error)
+        self._leave(error, None)
+
+    def _leave(self, error: BaseException | None, hold: Hold[Held] | None) -> None:
+        self._holds.leave(current(), hold).held.finish(error)
 
     def inspect(self, timeout: Duration | None = None) -> dict[str, Any]:
         """Its settings, who holds it, who waits, and who held it lately."""
@@ -107,10 +139,21 @@ class Lock(Bridge[AioLock]):
         self._run(lambda lock: lock.ask_to_yield(why, grace, timeout))
 
     def break_(
-        self, token: int, why: str, *, force: bool = False, timeout: Duration | None = None
+        self,
+        token: int | None = None,
+        why: str | None = None,
+        *,
+        key: str | None = None,
+        force: bool = False,
+        timeout: Duration | None = None,
     ) -> bool:
-        """Takes it from its holder, who has the rest of its TTL to stop unless `force` is given."""
-        return self._run(lambda lock: lock.break_(token, why, force=force, timeout=timeout))
+        """Takes the lock from a holder. Without `force`, it has the rest of its TTL to stop.
+
+        Name the grant by `token` or by `key`. Readers share a token, so a reader needs its key.
+        """
+        return self._run(
+            lambda lock: lock.break_(token, why, key=key, force=force, timeout=timeout)
+        )
 
 
 class Election(Bridge[AioElection]):
@@ -132,6 +175,7 @@ class Election(Bridge[AioElection]):
         A thread cannot be cancelled: `work` must look at ``leadership.lost`` and return then. It
         returns what `work` does, or None when the client is closed.
         """
+        require_blocking("work", work)
         timeout: Duration | None = None
         while True:
             try:
@@ -143,7 +187,7 @@ class Election(Bridge[AioElection]):
             # After the first term no outage ends it, however long.
             timeout = math.inf
             try:
-                result = work(leadership)
+                result = call_blocking("work", work, leadership)
                 leadership.finish()
                 return result
             except HoldfastError as error:
@@ -158,6 +202,10 @@ class Election(Bridge[AioElection]):
     def leader(self, timeout: Duration | None = None) -> Leader | None:
         return self._run(lambda election: election.leader(timeout))
 
-    def observe(self) -> Iterator[Leader | None]:
-        """Each new leader or value; None: nobody leads."""
-        return self.each(lambda election: election.observe())
+    def observe(self, *, start: int = 0) -> Iterator[Leader | None]:
+        """Yields each new leader or value, and None when nobody leads.
+
+        By default it begins with the current leader. With `start`, it yields every change from that
+        revision on, and raises ``HISTORY_GONE`` if the cluster no longer has those changes.
+        """
+        return self.each(lambda election: election.observe(start=start))

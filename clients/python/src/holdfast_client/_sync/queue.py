@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Callable, Literal, Protocol, Union
 
 from .._aio.client import Client as AioClient
@@ -14,8 +13,12 @@ from .._aio.queue import WORKER_TTL, Pushed
 from .._aio.queue import Queue as AioQueue
 from .._aio.sequence import Sequence as AioSequence
 from .._durations import Duration
+from .._threads import starter
+from .._values import V
+from .blocking import NotBlocking, call_blocking, require_blocking
 from .bridge import Bridge
 from .held import Item
+from .pool import Exited, Pool
 
 
 class Event(Protocol):
@@ -24,12 +27,12 @@ class Event(Protocol):
     def is_set(self) -> bool: ...
 
 
-class Queue(Bridge[AioQueue]):
+class Queue(Bridge[AioQueue[V]]):
     """A work queue by its name. It has no state."""
 
     def push(
         self,
-        value: Any,
+        value: V,
         *,
         group: str | None = None,
         delay: Duration | None = None,
@@ -55,21 +58,30 @@ class Queue(Bridge[AioQueue]):
 
     def push_all(
         self,
-        values: Iterable[Any],
+        values: Iterable[V],
         *,
-        group: Union[str, Callable[[Any], str | None], None] = None,
-        delay: Duration | None = None,
+        group: Union[str, Callable[[V], str | None], None] = None,
+        delay: Union[Duration, Callable[[V], Duration | None], None] = None,
+        dedupe_key: Callable[[V], str | None] | None = None,
+        dedupe: Union[Duration, Callable[[V], Duration | None], None] = None,
         timeout: Duration | None = None,
     ) -> list[Pushed]:
-        """All or none; at most 1,000. `group` may be a function of the value."""
+        """Pushes up to 1,000 items, all or none. Each option may be a function of the value."""
         items = list(values)
         return self._run(
-            lambda queue: queue.push_all(items, group=group, delay=delay, timeout=timeout)
+            lambda queue: queue.push_all(
+                items,
+                group=group,
+                delay=delay,
+                dedupe_key=dedupe_key,
+                dedupe=dedupe,
+                timeout=timeout,
+            )
         )
 
     def claim(
         self, limit: int = 1, *, wait: Duration | None = None, timeout: Duration | None = None
-    ) -> list[Item]:
+    ) -> list[Item[V]]:
         """Claims items. Acknowledge each, or give it back.
 
         They stay claimed while this client lives. `wait` 0 does not wait; without it, it waits for
@@ -80,29 +92,51 @@ class Queue(Bridge[AioQueue]):
 
     def work(
         self,
-        handle: Callable[[Item], Any],
+        handle: Callable[[Item[V]], Any],
         *,
         concurrency: int = 1,
         stop: Event | None = None,
         until_empty: bool = False,
         drain: Duration = 30,
         ttl: Duration = WORKER_TTL,
+        on_error: Callable[[Exception, Item[V]], Any] | None = None,
     ) -> None:
         """Has `handle` work on items in `concurrency` threads, until `stop` is set or Ctrl-C.
 
         When it returns, the item is acknowledged, unless it has done that itself. After an
         exception the item is tried again, by any worker. A thread cannot be cancelled: for work
         that lasts, look at ``item.lost``. After `stop`, what runs has the time `drain` to finish.
+
+        `on_error` receives the failures of handlers and acknowledgements instead of the log.
+        ``sys.exit()`` in `handle` fails the attempt, stops the worker, and is raised from here.
         """
-        runner = self._client.runner
-        pool = ThreadPoolExecutor(concurrency, thread_name_prefix="holdfast-worker")
+        require_blocking("handle", handle)
+        require_blocking("on_error", on_error)
+        client, runner = self._client, self._client.runner
+        pool = Pool(starter(), "holdfast-worker", size=concurrency, keeps_threads=True)
         stopping: list[asyncio.Event] = []
+        fatal: list[BaseException] = []
 
         def tell() -> None:
             stopping[0].set()  # made in the loop, before anything can stop it
 
-        async def in_thread(item: AioItem) -> None:
-            await runner.loop.run_in_executor(pool, handle, Item(self._client, item))
+        async def in_thread(item: AioItem[V]) -> None:
+            try:
+                await pool.call(runner.loop, call_blocking, "handle", handle, Item(client, item))
+            except NotBlocking as error:
+                fatal.append(error)
+                tell()
+                await item.give_back()
+            except Exited as exited:
+                # Others, such as gevent.Timeout, are ordinary failures of one attempt.
+                if isinstance(exited.error, (SystemExit, KeyboardInterrupt)):
+                    fatal.append(exited.error)
+                    tell()
+                raise
+
+        def report(error: Exception, item: AioItem[V]) -> None:
+            if on_error is not None and client.is_open:
+                runner.notify(on_error, error, Item(client, item))
 
         async def work(hf: AioClient) -> None:
             event = asyncio.Event()
@@ -112,12 +146,17 @@ class Queue(Bridge[AioQueue]):
             worker = self._make(hf).worker(in_thread, concurrency, event, drain, ttl)
             worker.until_empty = until_empty
             worker.cancels = False
+            worker.on_error = None if on_error is None else report
+            # If no thread can be started, fail before an item is claimed and loses an attempt.
+            pool.grow()
             await worker.run()
 
         try:
-            self._client.run_until(work, lambda: stop is not None and stop.is_set(), tell)
+            client.run_until(work, lambda: stop is not None and stop.is_set(), tell)
         finally:
-            pool.shutdown(wait=False)
+            pool.close()
+        if fatal:
+            raise fatal[0]
 
     def inspect(self, timeout: Duration | None = None) -> dict[str, Any]:
         """Its settings, and how many items are in which state."""

@@ -4,16 +4,14 @@ from __future__ import annotations
 
 import os
 from types import TracebackType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from .._aio.registry import Registration as AioRegistration
 from .._aio.registry import Registry as AioRegistry
 from .._durations import Duration
 from .bridge import Bridge
+from .connection import Connection
 from .live import Members
-
-if TYPE_CHECKING:
-    from .client import Client
 
 
 class Registry(Bridge[AioRegistry]):
@@ -40,7 +38,7 @@ class Registry(Bridge[AioRegistry]):
 class Registration:
     """It belongs to the process that made it, and not to a forked one."""
 
-    def __init__(self, client: Client, inner: AioRegistration) -> None:
+    def __init__(self, client: Connection, inner: AioRegistration) -> None:
         self._client = client
         self._inner = inner
         self._pid = os.getpid()
@@ -60,7 +58,7 @@ class Registration:
     def end(self) -> None:
         """Others see at once that it is gone."""
         if self._pid == os.getpid() and self._client.is_open:
-            self._client.run(lambda _hf: self._inner.end())
+            self._client.run(lambda _hf: self._inner.end(), cancellable=False)
 
     def __enter__(self) -> Registration:
         return self

@@ -1,22 +1,22 @@
-"""An event loop in a thread of its own, and a thread for callbacks."""
+"""An event loop in a thread of its own, and the calls that other threads make into it."""
 
 from __future__ import annotations
 
 import asyncio
-import concurrent.futures
 import os
-import queue
 import selectors
-import threading
 from collections.abc import Coroutine
 from typing import Any, Callable, Generic, TypeVar
 
-from .._aio.context import call_safely
+from .._aio.context import log
 from .._core.failures import closed
+from .._threads import Wakeup, native_id, original, start_native, starter
+from .pool import Pool
 
 T = TypeVar("T")
-#: How often a thread that waits looks whether it should stop.
+#: How often a waiting thread checks whether it should stop.
 LOOK_EVERY = 0.1
+STOP_WITHIN = 2.0
 #: Loops of a parent process. Their objects must not be collected: that would close what is shared.
 _abandoned: list[object] = []
 
@@ -29,187 +29,200 @@ class LoopTask(Generic[T]):
         self._work = work
         self._task: asyncio.Task[T] | None = None
         self._is_abandoned = False
-        self.future: concurrent.futures.Future[T] = concurrent.futures.Future()
-        try:
-            loop.call_soon_threadsafe(self._begin)
-        except RuntimeError:
-            pass  # it is closed: see Runner
+        self.wakeup = Wakeup()
+        self.is_done = False
+        self.on_done: Callable[[LoopTask[T]], None] = lambda _task: None
 
-    def _begin(self) -> None:
-        self._task = self._loop.create_task(self._work)
-        self._task.add_done_callback(self._done)
+    # These run in the loop.
 
-    def _done(self, task: asyncio.Task[T]) -> None:
-        if task.cancelled():
-            is_wanted = not self._is_abandoned
-            self.future.set_exception(
-                closed("client") if is_wanted else concurrent.futures.CancelledError()
-            )
-            return
-        error = task.exception()
-        if error is not None:
-            self.future.set_exception(error)
-        else:
-            self.future.set_result(task.result())
-
-    def end(self) -> None:
-        """The loop is closed, so nobody else will."""
-        if self._task is None:
-            self._work.close()
-        if not self.future.done():
-            self.future.set_exception(closed("client"))
+    def begin(self) -> None:
+        """Safe to call twice, since an interrupted thread cannot know whether it already did."""
+        if self._task is None and not self.is_done:
+            self._task = self._loop.create_task(self._work)
+            self._task.add_done_callback(self._done)
 
     def abandon(self) -> None:
-        """Its thread was interrupted. What it has acquired in this very moment is given back."""
+        """The caller was interrupted: cancels the work, or returns what it has just acquired."""
         self._is_abandoned = True
-        if not self.future.done():
-            self._loop.call_soon_threadsafe(lambda: self._task and self._task.cancel())
-        self.future.add_done_callback(self._give_back)
+        if self._task is None:
+            self.end()
+        elif self.is_done:
+            self._give_back(self._task)
+        else:
+            self._task.cancel()
 
-    def _give_back(self, future: concurrent.futures.Future[T]) -> None:
-        if future.exception() is None:
-            give_back = getattr(future.result(), "give_back_unused", None)
+    def _done(self, task: asyncio.Task[T]) -> None:
+        self.end()
+        if self._is_abandoned:
+            self._give_back(task)
+
+    def _give_back(self, task: asyncio.Task[T]) -> None:
+        if not task.cancelled() and task.exception() is None:
+            give_back = getattr(task.result(), "give_back_unused", None)
             if give_back is not None:
-                self._loop.call_soon_threadsafe(give_back)
+                give_back()
+
+    # These run in any thread.
+
+    def end(self) -> None:
+        """Wakes the caller, because the work has finished or will never run."""
+        if self._task is None:
+            self._work.close()
+        self.is_done = True
+        self.on_done(self)
+        self.wakeup.set()
+
+    def result(self) -> T:
+        if self._task is None or not self._task.done() or self._task.cancelled():
+            raise closed("client")
+        return self._task.result()
+
+
+class _Loop(asyncio.SelectorEventLoop):
+    """Avoids `concurrent.futures`, which rejects all work once the main thread has returned."""
+
+    def __init__(self, selector: selectors.BaseSelector) -> None:
+        super().__init__(selector)
+        #: Runs blocking application code, such as scheduled jobs and token functions.
+        self.application = Pool(starter(), "holdfast-work")
+        self._resolvers = Pool(start_native, "holdfast-resolver")
+
+    def run_in_executor(self, _executor: Any, func: Any, *args: Any) -> Any:  # type: ignore[override]
+        return self.application.call(self, func, *args)
+
+    async def getaddrinfo(self, host: Any, port: Any, **how: Any) -> Any:
+        # gevent's resolver would stall whenever the application does not yield.
+        resolve = original("socket", "getaddrinfo")
+        return await self._resolvers.call(self, lambda: resolve(host, port, **how))
 
 
 class Runner:
     def __init__(self) -> None:
-        self._selector = selectors.DefaultSelector()
-        self.loop = asyncio.SelectorEventLoop(self._selector)
-        self._callbacks: queue.SimpleQueue[tuple[Any, ...] | None] = queue.SimpleQueue()
-        self._caller: threading.Thread | None = None
-        self._lock = threading.Lock()
-        #: Those without a result; None: the loop is closed, and gives none any more.
-        self._tasks: set[LoopTask[Any]] | None = set()
-        self.thread = threading.Thread(target=self._work, name="holdfast", daemon=True)
-        self.thread.start()
+        self._selector = original("selectors", "DefaultSelector")()
+        self.loop = _Loop(self._selector)
+        self._callbacks = Pool(starter(), "holdfast-callbacks", size=1, keeps_threads=True)
+        #: Tasks without a result. Each change is atomic, so a signal handler may make calls too.
+        self._tasks: set[LoopTask[Any]] = set()
+        self._thread_id: int | None = None
+        self._is_stopping = False
+        self._is_over = False
+        self._stopped: Wakeup | None = None
+        start_native(self._work, "holdfast")
 
     def _work(self) -> None:
+        self._thread_id = native_id()
         asyncio.set_event_loop(self.loop)
         try:
-            self.loop.run_forever()
-            # Another thread may begin one meanwhile.
+            while not self._is_stopping:
+                try:
+                    self.loop.run_forever()
+                except (SystemExit, KeyboardInterrupt):
+                    # Application code such as a codec raised it. Its task passes it to the caller.
+                    continue
+            # Another thread may start a task in the meantime.
             while left := asyncio.all_tasks(self.loop):
                 for task in left:
                     task.cancel()
                 self.loop.run_until_complete(asyncio.gather(*left, return_exceptions=True))
         finally:
             self.loop.close()
-            with self._lock:
-                unanswered, self._tasks = self._tasks or (), None
-            for one in list(unanswered):
+            self._thread_id = None
+            self._is_over = True
+            for one in list(self._tasks):
                 one.end()
+            if self._stopped is not None:
+                self._stopped.set()
 
-    def _task(self, work: Coroutine[Any, Any, T]) -> LoopTask[T]:
-        """Its future is always settled: a thread may wait for it while another one closes."""
-        task = LoopTask(self.loop, work)
-        with self._lock:
-            tasks = self._tasks
-            if tasks is not None:
-                tasks.add(task)
-        if tasks is None:
-            task.end()
-        else:
-            task.future.add_done_callback(lambda _: tasks.discard(task))
-        return task
-
-    def run(self, work: Coroutine[Any, Any, T]) -> T:
-        """Waits for the result. An interrupted thread cancels the work."""
-        if threading.current_thread() is self.thread:
-            work.close()
-            raise RuntimeError("this would wait for itself: call it from another thread")
-        task = self._task(work)
+    def soon(self, callback: Callable[..., Any], *args: Any) -> None:
+        """Calls `callback` in the loop, unless the loop is closed."""
         try:
-            return task.future.result()
+            self.loop.call_soon_threadsafe(callback, *args)
+        except RuntimeError:
+            pass
+
+    def _submit(self, task: LoopTask[Any]) -> None:
+        """The task always ends, even if another thread closes the loop at this moment."""
+        task.on_done = self._tasks.discard
+        self._tasks.add(task)
+        self.soon(task.begin)
+        if self._is_over:
+            task.end()
+
+    def run(self, work: Coroutine[Any, Any, T], *, cancellable: bool = True) -> T:
+        """Waits for the result. If the caller is interrupted, `cancellable` work is cancelled."""
+        if native_id() == self._thread_id:
+            work.close()
+            raise RuntimeError("this call would block the client's own thread; use another thread")
+        task = LoopTask(self.loop, work)
+        try:
+            self._submit(task)
+            task.wakeup.wait()
+            return task.result()
         except BaseException:
-            task.abandon()
+            self.soon(task.abandon if cancellable else task.begin)
             raise
 
     def start(self, work: Coroutine[Any, Any, Any]) -> None:
-        """In the background."""
-        self._task(work)
+        """Runs `work` in the background."""
+        self._submit(LoopTask(self.loop, work))
 
     def run_until(
         self, work: Coroutine[Any, Any, T], stop: Callable[[], bool], tell: Callable[[], None]
     ) -> T:
-        """The same, and calls `tell` in the loop as soon as `stop` is true, or on Ctrl-C."""
-        task = self._task(work)
+        """Like `run`, but calls `tell` in the loop as soon as `stop` is true, or on Ctrl-C."""
+        task = LoopTask(self.loop, work)
         has_told = False
         interrupt: KeyboardInterrupt | None = None
-        while not task.future.done():
-            try:
-                concurrent.futures.wait([task.future], timeout=LOOK_EVERY)
-                if not has_told and stop():
+        try:
+            self._submit(task)
+            while not task.is_done:
+                try:
+                    task.wakeup.wait(LOOK_EVERY)
+                    if not has_told and stop():
+                        has_told = True
+                        self.soon(tell)
+                except KeyboardInterrupt as error:
+                    if interrupt is not None:
+                        raise
+                    interrupt = error
                     has_told = True
-                    self.loop.call_soon_threadsafe(tell)
-            except KeyboardInterrupt as error:
-                if interrupt is not None:
-                    task.abandon()
-                    raise
-                interrupt = error
-                has_told = True
-                self.loop.call_soon_threadsafe(tell)
-            except BaseException:
-                task.abandon()
-                raise
+                    self.soon(tell)
+        except BaseException:
+            self.soon(task.abandon)
+            raise
         if interrupt is not None:
             raise interrupt
-        return task.future.result()
+        return task.result()
 
     def notify(self, callback: Callable[..., Any], *args: Any) -> None:
-        """Has a callback of the user called, one after the other, and never in the loop."""
-        with self._lock:
-            if self._caller is None:
-                self._caller = threading.Thread(
-                    target=self._call, name="holdfast-callbacks", daemon=True
-                )
-                self._caller.start()
-        self._callbacks.put((callback, *args))
+        """Calls an application callback. Callbacks run one at a time and never in the loop."""
 
-    def _call(self) -> None:
-        while True:
-            one = self._callbacks.get()
-            if one is None:
-                return
-            call_safely(*one)
-
-    async def in_thread(self, work: Callable[..., T], *args: Any) -> T:
-        """Runs `work` in a new thread, which ends with the process if need be."""
-        done: asyncio.Future[T] = self.loop.create_future()
-
-        def settle(result: Any, error: BaseException | None) -> None:
-            if done.done():
-                return
-            if error is None:
-                done.set_result(result)
-            else:
-                done.set_exception(error)
-
-        def run() -> None:
+        def call() -> None:
             try:
-                outcome = (work(*args), None)
-            except BaseException as error:
-                # asyncio refuses to carry it.
-                stopped = isinstance(error, StopIteration)
-                outcome = (None, RuntimeError(repr(error)) if stopped else error)  # type: ignore[assignment]
-            try:
-                self.loop.call_soon_threadsafe(settle, *outcome)
-            except RuntimeError:
-                pass  # the client was closed meanwhile
+                callback(*args)
+            except BaseException:  # Even sys.exit() must not stop later callbacks.
+                log.exception("a callback has failed")
 
-        threading.Thread(target=run, name="holdfast-work", daemon=True).start()
-        return await done
+        self._callbacks.submit(call)
+
+    def halt(self) -> None:
+        """Stops the loop. Must be called in the loop."""
+        if not self._is_stopping:
+            self._is_stopping = True
+            self._callbacks.close()
+            self.loop.stop()
 
     def stop(self) -> None:
-        self._callbacks.put(None)
-        self.loop.call_soon_threadsafe(self.loop.stop)
-        if threading.current_thread() is not self.thread:
-            self.thread.join(timeout=2)
+        """Stops the loop from another thread, and waits for that."""
+        stopped = self._stopped = Wakeup()
+        self.soon(self.halt)
+        if not self._is_over:
+            stopped.wait(STOP_WITHIN)
 
     def forget(self) -> None:
         """In a forked process: this thread does not run there, and what it had is the parent's."""
         _abandoned.append(self)
-        # Only this process's copy. To unregister sockets would do it for the parent as well.
-        if isinstance(self._selector, getattr(selectors, "EpollSelector", ())):
+        # Closes only this process's copy. Unregistering sockets would affect the parent as well.
+        # The class is matched by name because gevent removes it from the module.
+        if type(self._selector).__name__ == "EpollSelector":
             os.close(self._selector.fileno())

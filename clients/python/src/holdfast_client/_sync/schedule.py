@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import signal
+import traceback
 from typing import Any, Callable, TypeVar, cast
 
 from .._aio.client import Client as AioClient
@@ -10,8 +12,10 @@ from .._aio.held import Run as AioRun
 from .._aio.schedule import Schedule as AioSchedule
 from .._aio.schedule import Slot, perform, perform_logged
 from .._durations import Duration
+from .blocking import call_blocking, require_blocking
 from .bridge import Bridge
 from .held import Run
+from .pool import Exited
 
 T = TypeVar("T")
 F = TypeVar("F", bound=Callable[[Run], Any])
@@ -28,27 +32,43 @@ class Schedule(Bridge[AioSchedule]):
 
     def run(self, work: Callable[[Run], T], slot: Slot | None = None) -> T | None:
         """Does `work`, unless this run is somebody else's, or over: then it returns None."""
+        require_blocking("work", work)
         claim = self.claim(slot)
         if claim is None:
             return None
         # Here, and not in another thread: so it may use what belongs to this one.
         result: Any = None
-        failure: BaseException | None = None
-        try:
-            result = work(claim)
-        except BaseException as error:
-            failure = error
+        raised: BaseException | None = None
 
         async def worked(_run: AioRun) -> None:
+            failure = None if raised is None else _as_failure(raised)
             if failure is not None:
                 raise failure
 
-        self._client.run(lambda _hf: perform(claim.inner, worked, cancels=False))
+        try:
+            result = call_blocking("work", work, claim)
+        except BaseException as error:
+            if _is_interrupt(error):
+                claim.release_soon()
+                raise
+            raised = error
+        try:
+            self._client.run(
+                lambda _hf: perform(claim.inner, worked, cancels=False), cancellable=False
+            )
+        except Exception:
+            if raised is None:
+                raise
+        if raised is not None:
+            raise raised
         return cast("T", result)
 
     def __call__(self, work: F) -> F:
         """As a decorator: `work` is called at each tick, in a thread of its own."""
-        self._run(_checked)
+        require_blocking("work", work)
+        job = self._run(_checked)
+        if getattr(work, "__module__", None) == "__main__":
+            self._client.unattended.add(job)
         self._client.keep(lambda hf: self._keep(hf, work))
         return work
 
@@ -60,8 +80,16 @@ class Schedule(Bridge[AioSchedule]):
         async def close() -> None:
             stop.set()
 
-        async def in_thread(run: AioRun) -> Any:
-            return await runner.in_thread(work, Run(self._client, run))
+        async def in_thread(run: AioRun) -> None:
+            self._client.unattended.discard(schedule.job)
+            try:
+                await runner.loop.application.call(
+                    runner.loop, call_blocking, "work", work, Run(self._client, run)
+                )
+            except Exited as exited:
+                failure = _as_failure(exited.error)
+                if failure is not None:
+                    raise failure from exited.error
 
         async def perform_one(claim: AioRun) -> None:
             await perform_logged(claim, in_thread, cancels=False)
@@ -70,5 +98,24 @@ class Schedule(Bridge[AioSchedule]):
         await schedule.keep(perform_one, stop)
 
 
-async def _checked(schedule: AioSchedule) -> None:
+async def _checked(schedule: AioSchedule) -> str:
     schedule.regular()
+    return schedule.job
+
+
+def _as_failure(error: BaseException) -> Exception | None:
+    """Returns what to record for the run. As with a command, exit status 0 is a success."""
+    if isinstance(error, Exception):
+        return error
+    is_success = isinstance(error, SystemExit) and error.code in (0, None)
+    return None if is_success else Exited(error)
+
+
+def _is_interrupt(error: BaseException) -> bool:
+    """Whether the job was stopped from outside, so that its run counts as abandoned."""
+    if not isinstance(error, SystemExit):
+        return not isinstance(error, Exception)
+    # A signal handler that calls sys.exit(0) says nothing about the job it interrupted.
+    handlers = [signal.getsignal(number) for number in signal.valid_signals()]
+    codes = {getattr(getattr(one, "func", one), "__code__", None) for one in handlers}
+    return any(frame.f_code in codes for frame, _ in traceback.walk_tb(error.__traceback__))

@@ -5,20 +5,20 @@ from __future__ import annotations
 import os
 from collections.abc import Mapping, Sequence
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Callable, Union
+from typing import Any, Callable, Union
 
 from .._aio.client import Client as AioClient
+from .._aio.lock import names_of
 from .._aio.own_session import SessionOf
 from .._durations import Duration
 from ..errors import LockLost
+from .blocking import require_blocking
+from .connection import Connection
 from .lock import Election, Lock
-
-if TYPE_CHECKING:
-    from .client import Client
 
 
 def lock_of(
-    client: Client,
+    client: Connection,
     session: Callable[[AioClient], Any],
     name: Union[str, Sequence[str]],
     on_lost: Callable[[LockLost], None] | None,
@@ -28,22 +28,23 @@ def lock_of(
     def other_thread(callback: Callable[..., None] | None) -> Callable[..., None] | None:
         if callback is None:
             return None
+        require_blocking("callback", callback)
         return lambda what: client.runner.notify(callback, what)
 
     how = {**how, "on_lost": other_thread(on_lost), "on_waiting": other_thread(on_waiting)}
-    shown = name if isinstance(name, str) else ", ".join(name)
-    return Lock(client, lambda hf: session(hf).lock(name, **how), shown)
+    names = names_of(name)
+    return Lock(client, lambda hf: session(hf).lock(names, **how), ", ".join(names))
 
 
 class Session:
     """It belongs to the process that made it, and not to a forked one."""
 
-    def __init__(self, client: Client, inner: SessionOf) -> None:
+    def __init__(self, client: Connection, inner: SessionOf) -> None:
         self._client = client
         self.inner = inner
         self._pid = os.getpid()
 
-    def _own(self, _hf: AioClient) -> SessionOf:
+    def own(self, _hf: AioClient | None = None) -> SessionOf:
         if self._pid != os.getpid():
             raise RuntimeError("this session belongs to the parent process")
         return self.inner
@@ -60,16 +61,14 @@ class Session:
     ) -> Lock:
         """As :meth:`Client.lock`."""
         how = {"wait": wait, "shared": shared, "actor": actor}
-        return lock_of(self._client, self._own, name, on_lost, on_waiting, **how)
+        return lock_of(self._client, self.own, name, on_lost, on_waiting, **how)
 
     def semaphore(self, name: str, permits: int, *, wait: Duration | None = None) -> Lock:
         """As :meth:`Client.semaphore`."""
-        return Lock(
-            self._client, lambda hf: self._own(hf).semaphore(name, permits, wait=wait), name
-        )
+        return Lock(self._client, lambda hf: self.own(hf).semaphore(name, permits, wait=wait), name)
 
     def election(self, name: str) -> Election:
-        return Election(self._client, lambda hf: self._own(hf).election(name))
+        return Election(self._client, lambda hf: self.own(hf).election(name))
 
     @property
     def lost(self) -> bool:
@@ -79,7 +78,7 @@ class Session:
     def close(self) -> None:
         """Gives back all that is held on it."""
         if self._pid == os.getpid() and self._client.is_open:
-            self._client.run(lambda _hf: self.inner.close())
+            self._client.run(lambda _hf: self.inner.close(), cancellable=False)
 
     def __enter__(self) -> Session:
         return self

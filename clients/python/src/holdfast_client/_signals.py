@@ -1,0 +1,47 @@
+"""Closes clients when SIGTERM or SIGHUP would otherwise kill the process immediately.
+
+SIGINT needs no handler: Python raises `KeyboardInterrupt`, and the normal cleanup follows.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+import weakref
+from typing import Callable, Protocol
+
+from .errors import invalid
+
+_SIGNALS = [getattr(signal, name) for name in ("SIGTERM", "SIGHUP") if hasattr(signal, name)]
+
+
+class Closable(Protocol):
+    def close_then(self, done: Callable[[], None]) -> None: ...
+
+
+_clients: weakref.WeakSet[Closable] = weakref.WeakSet()
+
+
+def close_at_signals(client: Closable) -> None:
+    """Leaves alone any signal that the program handles or ignores."""
+    for number in _SIGNALS:
+        if signal.getsignal(number) == signal.SIG_DFL:
+            try:
+                signal.signal(number, _on_signal)
+            except ValueError:
+                raise invalid("close_on_signal", "requested from the main thread") from None
+    _clients.add(client)
+
+
+def _on_signal(number: int, _frame: object) -> None:
+    # From here on, a second signal kills the process immediately.
+    signal.signal(number, signal.SIG_DFL)
+    clients = list(_clients)
+
+    def close_next() -> None:
+        if clients:
+            clients.pop().close_then(close_next)
+        else:
+            os.kill(os.getpid(), number)
+
+    close_next()

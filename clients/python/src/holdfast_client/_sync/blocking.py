@@ -1,0 +1,42 @@
+"""Rejects functions that would return without running their body."""
+
+from __future__ import annotations
+
+import functools
+import inspect
+from typing import Any, Callable, TypeVar
+
+from ..errors import HoldfastError
+
+T = TypeVar("T")
+
+
+class NotBlocking(HoldfastError, TypeError):
+    """The threaded client was given an async function or a generator function."""
+
+    def __init__(self, parameter: str) -> None:
+        super().__init__(
+            f"{parameter} must be an ordinary function, because the threaded client does not run "
+            "coroutines or generators; for async def, use holdfast_client.aio",
+            code="INVALID_PARAMETER",
+            details={"parameter": parameter},
+        )
+
+
+def require_blocking(parameter: str, function: object) -> None:
+    while isinstance(function, functools.partial):
+        function = function.func
+    tests = (inspect.iscoroutinefunction, inspect.isasyncgenfunction, inspect.isgeneratorfunction)
+    if any(test(one) for test in tests for one in (function, type(function).__call__)):
+        raise NotBlocking(parameter)
+
+
+def call_blocking(parameter: str, function: Callable[[Any], T], argument: Any) -> T:
+    """Also catches an async function that is hidden behind a lambda or a decorator."""
+    result = function(argument)
+    if inspect.iscoroutine(result):
+        result.close()
+        raise NotBlocking(parameter)
+    if inspect.isasyncgen(result):
+        raise NotBlocking(parameter)
+    return result

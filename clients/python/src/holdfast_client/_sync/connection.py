@@ -1,0 +1,196 @@
+"""The life cycle of a threaded client: its loop, and what happens at a fork and at exit."""
+
+from __future__ import annotations
+
+import atexit
+import os
+import sys
+import threading
+import weakref
+from collections.abc import Awaitable, Coroutine
+from typing import Any, Callable, TypeVar
+
+from .._aio.client import Client as AioClient
+from .._aio.context import log
+from .._core.failures import closed
+from .._settings import Settings
+from .._threads import Mutex
+from ..errors import LockLost
+from .runner import Runner
+
+T = TypeVar("T")
+
+_connections: weakref.WeakSet[Connection] = weakref.WeakSet()
+
+
+class Connection:
+    """The base of `Client`, and all that the objects it creates need to know about it."""
+
+    def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+        self._mutex = Mutex()
+        self._made: tuple[Runner, AioClient] | None = None
+        self._is_closed = False
+        self._on_lost: list[Callable[[LockLost], None]] = []
+        self._on_state: list[Callable[[str], None]] = []
+        #: Background work. A forked process restarts it when it first uses this client.
+        self._kept: list[Callable[[AioClient], Coroutine[Any, Any, None]]] = []
+        #: Listeners on the cluster, which a forked process also restarts at its first use.
+        self.followers: set[Callable[[AioClient], Coroutine[Any, Any, None]]] = set()
+        #: Jobs of the main script that nothing waits for and that have never run.
+        self.unattended: set[str] = set()
+        _connections.add(self)
+
+    @property
+    def is_open(self) -> bool:
+        return not self._is_closed
+
+    @property
+    def runner(self) -> Runner:
+        return self._open()[0]
+
+    def _open(self) -> tuple[Runner, AioClient]:
+        made = self._made
+        if made is not None:
+            return made
+        with self._mutex:
+            if self._is_closed:
+                raise closed("client")
+            if self._made is None:
+                runner, client = Runner(), AioClient(self._settings)
+                client.on_lost(_forward(runner, self, lambda one: one._on_lost))
+                client.on_state(_forward(runner, self, lambda one: one._on_state))
+                self._made = runner, client
+                for work in [*self._kept, *self.followers]:
+                    runner.start(work(client))
+                dropped: Any = weakref.finalize(self, _dropped, runner, client, os.getpid())
+                dropped.atexit = False  # _close_all does it then.
+                _close_with_child_process()
+            return self._made
+
+    def run(self, work: Callable[[AioClient], Awaitable[T]], *, cancellable: bool = True) -> T:
+        runner, client = self._open()
+        return runner.run(_called(work, client), cancellable=cancellable)
+
+    def run_until(
+        self,
+        work: Callable[[AioClient], Awaitable[T]],
+        stop: Callable[[], bool],
+        tell: Callable[[], Any],
+    ) -> T:
+        runner, client = self._open()
+        return runner.run_until(_called(work, client), stop, tell)
+
+    def keep(self, work: Callable[[AioClient], Coroutine[Any, Any, None]]) -> None:
+        runner, client = self._open()
+        self._kept.append(work)
+        runner.start(work(client))
+
+    def after_fork(self) -> None:
+        """In the child: whatever is held belongs to the parent."""
+        made, self._made = self._made, None
+        self._mutex = Mutex()
+        self.unattended.clear()
+        if made is not None:
+            runner, client = made
+            client.forget()
+            runner.forget()
+
+    def close(self) -> None:
+        """Releases everything that is held, within a few seconds. A normal exit does this too."""
+        with self._mutex:
+            made, self._made = self._made, None
+            self._is_closed = True
+        if made is None:
+            return
+        runner, client = made
+
+        async def close() -> None:
+            try:
+                await client.close()
+            finally:
+                runner.loop.call_soon(runner.halt)
+
+        runner.run(close(), cancellable=False)
+        runner.stop()
+
+    def close_then(self, done: Callable[[], None]) -> None:
+        try:
+            self.close()
+        finally:
+            done()
+
+
+async def _called(work: Callable[[AioClient], Awaitable[T]], client: AioClient) -> T:
+    return await work(client)
+
+
+def _forward(
+    runner: Runner,
+    connection: Connection,
+    listeners: Callable[[Connection], list[Callable[[T], None]]],
+) -> Callable[[T], None]:
+    """Passes events to the callback thread without keeping an unused client alive."""
+    reference = weakref.ref(connection)
+
+    def forward(event: T) -> None:
+        one = reference()
+        for listener in list(listeners(one)) if one is not None else ():
+            runner.notify(listener, event)
+
+    return forward
+
+
+def _dropped(runner: Runner, client: AioClient, pid: int) -> None:
+    """Nobody can use it any more. What it holds stays held, since the program may rely on it."""
+    if pid != os.getpid() or runner.loop.is_closed():
+        return
+
+    async def end() -> None:
+        if client.is_idle:
+            await client.close()
+            runner.halt()
+        else:
+            log.warning("a client was dropped that still holds something: keep it, or close it")
+
+    runner.soon(lambda: runner.start(end()))
+
+
+@atexit.register
+def _close_all() -> None:
+    """Spares the next program the wait for this one's leases to expire."""
+    for connection in list(_connections):
+        if connection._made is None:
+            continue
+        if connection.unattended:
+            log.warning(
+                "the process is exiting before its scheduled jobs have run (%s); "
+                "call run_forever() on the client to keep it running",
+                ", ".join(sorted(connection.unattended)),
+            )
+        connection.close()
+
+
+def _close_with_child_process() -> None:
+    """Children of `multiprocessing` exit without running `atexit` functions."""
+    multiprocessing = sys.modules.get("multiprocessing")
+    if multiprocessing is None or multiprocessing.parent_process() is None:
+        return
+    from multiprocessing.util import Finalize
+
+    def close() -> None:
+        # This runs before the child joins its threads, which may still need their locks.
+        me = threading.current_thread()
+        if all(thread.daemon or thread is me for thread in threading.enumerate()):
+            _close_all()
+
+    Finalize(None, close, exitpriority=-100)
+
+
+def _forked() -> None:
+    for connection in list(_connections):
+        connection.after_fork()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_forked)

@@ -1,0 +1,95 @@
+"""Threads and waiting, with or without gevent's monkey patching.
+
+After patching, a `threading.Thread` is a greenlet. The client's event loop needs an operating
+system thread, because asyncio records the running loop per thread and Django refuses database
+queries wherever it finds one. The application's own code must stay in greenlets.
+"""
+
+from __future__ import annotations
+
+import _thread
+import sys
+import threading
+from typing import Any, Callable
+
+#: gevent does not replace this lock, so it works across real threads. Never wait while holding it.
+Mutex = _thread.RLock
+#: A pending timer stops gevent from concluding that a waiting greenlet can never wake up.
+_GREEN_WAIT = 60.0
+
+
+def _gevent(patched: str) -> Any:
+    """Returns the gevent package if it has patched the given module."""
+    monkey = sys.modules.get("gevent.monkey")
+    is_patched = monkey is not None and monkey.is_module_patched(patched)
+    return sys.modules["gevent"] if is_patched else None
+
+
+def original(module: str, name: str) -> Any:
+    """Returns an attribute of a standard module as it was before any patching."""
+    monkey = sys.modules.get("gevent.monkey")
+    return monkey.get_original(module, name) if monkey else getattr(sys.modules[module], name)
+
+
+def current() -> object:
+    """Identifies the calling thread or greenlet. Unlike a thread id, it is never reused."""
+    gevent = _gevent("socket") or _gevent("threading")
+    return gevent.getcurrent() if gevent else threading.current_thread()
+
+
+def native_id() -> int:
+    return int(original("_thread", "get_ident")())
+
+
+def start_native(target: Callable[[], None], name: str) -> None:
+    """Starts an operating system thread that does not keep the process alive."""
+    if _gevent("threading"):
+        original("_thread", "start_new_thread")(target, ())
+    else:
+        threading.Thread(target=target, name=name, daemon=True).start()
+
+
+def starter() -> Callable[[Callable[[], None], str], None]:
+    """Returns a function with which any thread can start a thread for application code.
+
+    Under gevent, that function starts greenlets in the thread that called `starter`.
+    """
+    gevent = _gevent("threading")
+    if gevent is None:
+        return start_native
+    loop = gevent.get_hub().loop
+    return lambda target, _name: loop.run_callback_threadsafe(gevent.spawn, target)
+
+
+class Wakeup:
+    """A one-time signal. The thread or greenlet that creates it waits, and any thread sets it."""
+
+    def __init__(self) -> None:
+        self._hub: Any = None
+        gevent = _gevent("socket") or _gevent("threading")
+        # Signal handlers may run in gevent's hub, which can only wait by blocking its thread.
+        if gevent is not None and gevent.getcurrent() is not gevent.get_hub():
+            self._hub = gevent.get_hub()
+            self._event = __import__("gevent.event").event.Event()
+        else:
+            self._lock = original("_thread", "allocate_lock")()
+            self._lock.acquire()
+
+    def set(self) -> None:
+        if self._hub is not None:
+            self._hub.loop.run_callback_threadsafe(self._event.set)
+            return
+        try:
+            self._lock.release()
+        except RuntimeError:
+            pass  # It was already set.
+
+    def wait(self, timeout: float | None = None) -> bool:
+        """Returns False if the timeout expired. Do not call it again after it returned True."""
+        if self._hub is None:
+            return bool(self._lock.acquire(True, -1 if timeout is None else max(timeout, 0)))
+        if timeout is not None:
+            return bool(self._event.wait(max(timeout, 0)))
+        while not self._event.wait(_GREEN_WAIT):
+            pass
+        return True

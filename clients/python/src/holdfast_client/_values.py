@@ -1,0 +1,35 @@
+"""The values of queue items and service instances."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, Callable, Generic, Union
+
+if TYPE_CHECKING:
+    # Type checkers bundle this module. The default keeps a plain `Queue` annotation valid.
+    from typing_extensions import TypeVar
+
+    V = TypeVar("V", default=Any)
+else:
+    from typing import TypeVar
+
+    V = TypeVar("V")
+
+
+def to_json(value: Any) -> str:
+    """Raises ValueError for NaN and infinity, which clients in other languages cannot parse."""
+    return json.dumps(value, allow_nan=False)
+
+
+@dataclass(frozen=True)
+class Codec(Generic[V]):
+    """Converts values to text or bytes and back. If `decode` fails, the item is marked dead."""
+
+    encode: Callable[[V], Union[str, bytes]] = to_json
+    decode: Callable[[bytes], V] = json.loads
+
+
+JSON: Codec[Any] = Codec()
+#: Values are bytes. Text is also accepted in a push.
+RAW: Codec[Any] = Codec(encode=lambda value: value, decode=lambda value: value)
