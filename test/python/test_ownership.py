@@ -98,6 +98,15 @@ def test_an_exit_stack_may_close_in_another_thread(holdfast, elsewhere):
     assert not holdfast.lock("x").locked()
 
 
+def test_a_wrapper_may_keep_and_reuse_the_methods_of_a_block(holdfast):
+    lock = holdfast.lock("x", wait=0)
+    enter, leave = lock.__enter__, lock.__exit__
+    for _ in range(2):
+        held = enter()
+        leave(None, None, None)
+        assert held.is_released
+
+
 def test_a_block_may_release_early(holdfast):
     lock = holdfast.lock("x")
     with lock as held:

@@ -76,7 +76,7 @@ class Holds(Generic[G]):
         )
 
     def enter(self, hold: Hold[G], block: Block | None) -> None:
-        if block is None:
+        if block is None or block.was_called:
             self._unpaired[hold] = True
         else:
             block.watch(hold)
@@ -119,6 +119,7 @@ class Block:
     """
 
     hold: Hold[Any] | None = None
+    was_called = False
 
     def __init__(self, lock: Any) -> None:
         self._lock = lock
@@ -133,8 +134,9 @@ class Block:
 
     def __call__(self, _kind: object, error: BaseException | None, _trace: object) -> Any:
         _handoff.entering = None
-        result = self._lock._leave(error, self.hold)
-        _watched.pop(self.hold, None)
+        hold, self.hold, self.was_called = self.hold, None, True
+        result = self._lock._leave(error, hold)
+        _watched.pop(hold, None)
         return result
 
     def watch(self, hold: Hold[Any]) -> None:
