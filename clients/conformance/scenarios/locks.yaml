@@ -136,6 +136,18 @@
     - { call: release, do: release, of: lock }
     - { result: release, ok: { value: true } }
 
+- name: a late response to a keep-alive still renews the lease
+  why: the old connection stays open until a new one has answered, since all nodes may be equally slow
+  client: { ttlMs: 6000, marginMs: 200 }
+  hold: [lease.keepalive]
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { result: lock }
+    - { request: first, op: lease.keepalive }
+    - { hello: 2, leases: 1 }
+    - { answer: first }
+    - { told: lock, event: lost, reason: unproven, notWithin: 4700 }
+
 - name: a wait whose lease has ended begins again on a new one
   why: its caller has not given up
   hold: [lock.acquire]

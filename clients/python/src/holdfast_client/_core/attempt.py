@@ -3,20 +3,26 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any, Protocol
 
 from ..errors import HoldfastError, error_from
 from .platform import Cancel, Fields, Platform, Wire
 from .wire import frame_of, messages_of
 
-if TYPE_CHECKING:
-    from .link import Link
+
+class AttemptOwner(Protocol):
+    def on_connected(self) -> None: ...
+    def on_welcome(self, attempt: Attempt, welcome: Fields, rest: list[dict[str, Any]]) -> None: ...
+    def on_failed(self, attempt: Attempt, reason: str, refusal: HoldfastError | None) -> None: ...
+    def on_frame(self, frame: bytes) -> None: ...
+    def on_lost(self, reason: str) -> None: ...
 
 
 class Attempt:
-    def __init__(self, platform: Platform, link: Link, at: int, url: str) -> None:
+    def __init__(self, platform: Platform, owner: AttemptOwner, at: int, url: str) -> None:
         self._platform = platform
-        self._link = link
+        self.owner = owner
+        self.started_at = platform.now()
         #: Its index in the list of endpoints.
         self.at = at
         self.url = url
@@ -60,13 +66,13 @@ class Attempt:
         leases = self._leases()
         hello = {**self._hello, "leases": leases} if leases else self._hello
         self.wire.send(frame_of([{"hello": hello}]))
-        self._link.on_connected()
+        self.owner.on_connected()
 
     def on_frame(self, frame: bytes) -> None:
         if self._is_over:
             return
         if self._is_used:
-            self._link.on_frame(frame)
+            self.owner.on_frame(frame)
             return
         try:
             messages = messages_of(frame)
@@ -84,13 +90,13 @@ class Attempt:
             self._timer()
             self._timer = None
         self._is_used = True
-        self._link.on_welcome(self, welcome, messages[1:])
+        self.owner.on_welcome(self, welcome, messages[1:])
 
     def on_close(self, reason: str, refusal: Fields | None) -> None:
         if self._is_over:
             return
         if self._is_used:
-            self._link.on_lost(reason)
+            self.owner.on_lost(reason)
         else:
             self._failed(reason, None if refusal is None else error_from(refusal))
 
@@ -98,4 +104,4 @@ class Attempt:
         if self._is_over:
             return
         self.drop()
-        self._link.on_failed(self, reason, refusal)
+        self.owner.on_failed(self, reason, refusal)

@@ -112,6 +112,7 @@ class Call:
         "pointless_at",
         "policy",
         "retry_at",
+        "retry_until",
         "settled",
         "state",
         "undo",
@@ -134,12 +135,14 @@ class Call:
         self.attempts = 0
         self.denied_at = FOREVER
         self.retry_at = 0.0
+        #: From then on a temporary error fails it, and it is not retried.
+        self.retry_until = FOREVER
         #: When the caller's patience ends, and how long it was at most.
         self.deadline = FOREVER
         self.limit = FOREVER
         #: When the wait at the cluster ends.
         self.wait_end = FOREVER
-        #: Without a response after this time the connection counts as dead.
+        #: Without a response after this time the connection is in doubt.
         self.answer_within = 4000.0
         #: The same when large requests are sent before it.
         self.longest_answer = FOREVER

@@ -10,6 +10,7 @@ from .failures import closed, nobody_here, refused_by_all
 from .keepalive import KeepAlive
 from .link import Link
 from .platform import FOREVER, Fields, Platform
+from .replacement import Probe
 from .requests import Requests
 from .service import Service
 from .streams import Streams
@@ -69,6 +70,12 @@ class Engine:
 
     def leases(self) -> list[str]:
         return [lease.id for lease in self.keepalive.leases()]
+
+    def probe(self) -> Probe | None:
+        return self.keepalive.probe()
+
+    def next_request_id(self) -> int:
+        return self.requests.next_id()
 
     def on_open(self, welcome: Fields) -> None:
         cluster = str(welcome.get("clusterId"))

@@ -13,6 +13,7 @@ from ..errors import HoldfastError, LockLost, blame, loss_reason
 from .call import KEEPALIVE, RELEASE, STREAM, Call
 from .lease import Lease, Tenant
 from .platform import FOREVER, DeadlineTimer, Fields, Platform
+from .replacement import Probe
 from .requests import Requests
 
 LONGEST_SILENCE_MS = 4000
@@ -78,6 +79,12 @@ class KeepAlive:
 
     def stop(self) -> None:
         self._timer.stop()
+
+    def probe(self) -> Probe | None:
+        """A keep-alive for the most urgent leases, to test a new connection; None without any."""
+        valid = [lease for lease in self.leases() if lease.remaining > 0]
+        valid.sort(key=lambda lease: lease.deadline)
+        return self._request(valid[:MOST_LEASES], int(self._platform.now())) if valid else None
 
     # What the cluster says.
 
@@ -175,26 +182,42 @@ class KeepAlive:
             lease.check()
             lease.kept_alive_at = stamp
 
+        params, on_answer = self._request(leases, stamp)
+
         def done(ok: Fields | None, error: HoldfastError | None) -> None:
             if error is not None:
-                self._again(leases, error)
-                return
-            for status in (ok or {}).get("leases") or []:
-                self._kept(status, stamp)
+                self._again(leases, stamp, error)
+            else:
+                on_answer(ok or {})
 
-        params = {"leases": [lease.id for lease in leases], "stamp": stamp}
         call = Call("lease.keepalive", params, done, KEEPALIVE)
         shortest = min(lease.ttl for lease in leases)
         left = min((lease.remaining for lease in leases if lease.remaining > 0), default=0)
-        # So that after two connections without a response there is time for a third and a fourth.
+        # When it is overdue, there must be time left to renew the leases over another connection.
         patience = max(left / 2, shortest / 20)
         call.answer_within = min(LONGEST_SILENCE_MS, shortest / 4, patience)
         call.longest_answer = max(left * 0.7, call.answer_within)
-        self._requests.run(call, shortest / 3)
+        # A node that has rejected it gets the next one instead, which renews the leases for longer.
+        call.retry_until = stamp + shortest / 3
+        # A response counts for as long as it can renew a lease, even if the next keep-alive was
+        # sent meanwhile. Without a connection, the next one replaces this one.
+        longest = max(lease.ttl for lease in leases)
+        self._requests.run(call, longest if self._requests.is_connected else shortest / 3)
+
+    def _request(self, leases: list[Lease], stamp: int) -> Probe:
+        def on_answer(ok: Fields) -> None:
+            for status in ok.get("leases") or []:
+                self._kept(status, stamp)
+
+        return Probe({"leases": [lease.id for lease in leases], "stamp": stamp}, on_answer)
 
     def _kept(self, status: Fields, stamp: float) -> None:
         lease = self._leases.get(str(status.get("lease")))
-        if lease is None or self._ended_if(status) or "remainingMs" not in status:
+        if lease is None or self._ended_if(status):
+            return
+        if "remainingMs" not in status:
+            # Undecided: its expiry is in the log, and may or may not take effect.
+            self._retry_soon(lease, stamp)
             return
         lease.prove(stamp, float(status.get("ttlMs") or lease.ttl))
         self._timer.add(self._due(lease))
@@ -208,16 +231,21 @@ class KeepAlive:
             self.end(lease, ended.get("reason"), f"the cluster says: {ended.get('reason')}")
         return True
 
-    def _again(self, leases: list[Lease], error: HoldfastError) -> None:
+    def _again(self, leases: list[Lease], stamp: float, error: HoldfastError) -> None:
         """Refused or not answered in time. A new connection sends another; on this one, soon."""
-        now = self._platform.now()
         for lease in leases:
             if lease.id not in self._leases:
                 continue
             if error.code in _DENIED:
                 lease.refusal = error.message
-            lease.kept_alive_at = min(lease.kept_alive_at, now - lease.ttl * (1 / 3 - SOON))
-            self._timer.add(self._due(lease))
+            self._retry_soon(lease, stamp)
+
+    def _retry_soon(self, lease: Lease, failed_stamp: float) -> None:
+        if lease.kept_alive_at > failed_stamp:
+            return  # A later keep-alive has been sent already.
+        soon = self._platform.now() - lease.ttl * (1 / 3 - SOON)
+        lease.kept_alive_at = min(lease.kept_alive_at, soon)
+        self._timer.add(self._due(lease))
 
 
 def _lose_grant(grant: Tenant, ended: Fields) -> None:

@@ -2,7 +2,8 @@
 
 Endpoints are dialled one after the other, the next one also beside a slow one; the first node that
 sends a welcome is used. If that names one of the endpoints as the leader's, the client goes there
-before it sends anything. It dials only when a request needs a connection.
+before it sends anything. It dials only when a request needs a connection. While a lease is
+valid, a slow connection stays in use until replacement.py has found a better one.
 """
 
 from __future__ import annotations
@@ -10,12 +11,13 @@ from __future__ import annotations
 from typing import Any, Callable, Protocol
 
 from ..errors import HoldfastError
-from .attempt import Attempt
+from .attempt import Attempt, AttemptOwner
 from .endpoints import leader_among, shown
 from .platform import Cancel, Fields, Platform
+from .replacement import Probe, Replacement
 from .wire import messages_of
 
-#: Nodes delay a welcome for up to a second, to tell the state of leases.
+#: Nodes up to 0.3.0 delay a welcome for up to a second, to tell the state of leases.
 WELCOME_WITHIN_MS = 3000
 #: After a restart of a node, the handshakes and logins of all its clients are queued.
 SLOW_WELCOME_WITHIN_MS = 10_000
@@ -38,6 +40,8 @@ SMALL_BYTES = 1024
 class LinkOwner(Protocol):
     def is_needed(self) -> bool: ...
     def leases(self) -> list[str]: ...
+    def probe(self) -> Probe | None: ...
+    def next_request_id(self) -> int: ...
     def on_open(self, welcome: Fields) -> None: ...
     def on_messages(self, messages: list[dict[str, Any]]) -> None: ...
     def on_down(self, reason: str) -> None: ...
@@ -70,6 +74,7 @@ class Link:
         self._failures: dict[str, str] = {}
         self._timer: Cancel | None = None
         self._seeks_leader = False
+        self._replacement: Replacement | None = None
 
     @property
     def is_open(self) -> bool:
@@ -116,6 +121,41 @@ class Link:
         if self.is_open:
             self._down(reason)
 
+    @property
+    def is_in_doubt(self) -> bool:
+        """Whether a replacement for the open connection is being searched."""
+        return self._replacement is not None
+
+    def doubt(self, reason: str) -> None:
+        """The open connection is dead or slow, or its node cannot serve.
+
+        If a lease is valid, a late response may still save it, so the connection is kept until
+        another one has renewed the lease. Otherwise it is given up at once. Call this again for as
+        long as the doubt lasts.
+        """
+        if self._current is None:
+            return
+        if self.probe() is None:
+            self._down(reason)
+        elif self._replacement is None:
+            self.note_failure(self._current, reason)
+            endpoints = [(self._next + n) % len(self._urls) for n in range(len(self._urls))]
+            next_after_ms = NEXT_BESIDE_OPEN_MS if self._has_password else NEXT_BESIDE_MS
+            self._replacement = Replacement(
+                self._platform, self, endpoints, next_after_ms, self.owner.next_request_id()
+            )
+            self._replacement.dial_next()
+
+    def trust(self) -> None:
+        """The open connection has responded after all, so it needs no replacement."""
+        self._stop_replacement()
+        self._failures.clear()
+
+    def _stop_replacement(self) -> None:
+        if self._replacement is not None:
+            self._replacement.stop()
+            self._replacement = None
+
     def close(self) -> None:
         self._state = "closed"
         self._drop()
@@ -125,6 +165,7 @@ class Link:
         for attempt in self._attempts:
             attempt.drop()
         self._attempts = []
+        self._stop_replacement()
         if self._current is not None:
             self._current.drop()
             self._current = None
@@ -148,12 +189,14 @@ class Link:
         at = self._next
         self._next = (at + 1) % len(self._urls)
         self._left -= 1
-        url = self._urls[at]
-        is_slow = self._has_password or url.startswith("wss:")
-        usual = SLOW_WELCOME_WITHIN_MS if is_slow else WELCOME_WITHIN_MS
-        attempt = Attempt(self._platform, self, at, url)
+        attempt = Attempt(self._platform, self, at, self._urls[at])
         self._attempts.append(attempt)
         self._plan_next(NEXT_BESIDE_MS)
+        self._start(attempt, within_ms)
+
+    def _start(self, attempt: Attempt, within_ms: float | None = None) -> None:
+        is_slow = self._has_password or attempt.url.startswith("wss:")
+        usual = SLOW_WELCOME_WITHIN_MS if is_slow else WELCOME_WITHIN_MS
         attempt.start(within_ms or usual, self._client, lambda: self.owner.leases()[:10_000])
 
     def _plan_next(self, after_ms: float) -> None:
@@ -165,7 +208,7 @@ class Link:
 
     def on_failed(self, attempt: Attempt, reason: str, refusal: HoldfastError | None) -> None:
         self._attempts.remove(attempt)
-        self._failures[shown(attempt.url)] = reason
+        self.note_failure(attempt, reason)
         if refusal is not None:
             self._refusals.append(refusal)
         if self._left > 0:
@@ -194,7 +237,10 @@ class Link:
             self._begin_round()
 
     def on_welcome(self, attempt: Attempt, welcome: Fields, rest: list[dict[str, Any]]) -> None:
-        may_seek = not self._seeks_leader and not self._has_password
+        # Where connecting is slow, a lease cannot afford a second connection just to save a hop.
+        is_slow = self._platform.now() - attempt.started_at > LEADER_WITHIN_MS
+        is_urgent = is_slow and self.probe() is not None
+        may_seek = not (self._seeks_leader or self._has_password or is_urgent)
         leader = leader_among(self._urls, welcome) if may_seek else -1
         self._seeks_leader = leader >= 0 and leader != attempt.at
         self._attempts.remove(attempt)
@@ -207,6 +253,10 @@ class Link:
             self._dial_next(LEADER_WITHIN_MS)
             return
         self._drop()
+        self._use(attempt, welcome, rest)
+
+    def _use(self, attempt: Attempt, welcome: Fields, rest: list[dict[str, Any]]) -> None:
+        attempt.owner = self
         self._current = attempt
         # The search after a loss begins behind this endpoint.
         self._next = (attempt.at + 1) % len(self._urls)
@@ -216,6 +266,28 @@ class Link:
         self.owner.on_open(welcome)
         if self.is_open and rest:
             self.owner.on_messages(rest)
+
+    # For Replacement.
+
+    def dial(self, at: int, owner: AttemptOwner) -> Attempt:
+        attempt = Attempt(self._platform, owner, at, self._urls[at])
+        self._start(attempt)
+        return attempt
+
+    def probe(self) -> Probe | None:
+        return self.owner.probe()
+
+    def note_failure(self, attempt: Attempt, reason: str) -> None:
+        self._failures[shown(attempt.url)] = reason
+
+    def replace(self, attempt: Attempt, welcome: Fields) -> None:
+        self._drop()
+        self._state = "pausing"
+        self.owner.on_down("another connection responded sooner")
+        if self._state == "pausing":
+            self._use(attempt, welcome, [])
+        else:
+            attempt.drop()
 
     # The open connection.
 

@@ -58,10 +58,13 @@ class OpenCalls:
         self.renumber(call)
         return True
 
+    def next_id(self) -> int:
+        self._next_id += 1
+        return self._next_id - 1
+
     def renumber(self, call: Call) -> None:
         self._numbered.pop(call.id, None)
-        call.id = self._next_id
-        self._next_id += 1
+        call.id = self.next_id()
         self._numbered[call.id] = call
 
     def remove(self, call: Call) -> Call | None:

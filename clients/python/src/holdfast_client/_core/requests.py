@@ -54,7 +54,15 @@ class Requests:
     def is_busy(self) -> bool:
         return len(self._calls) > 0
 
+    @property
+    def is_connected(self) -> bool:
+        return self._link.is_open
+
     # From callers.
+
+    def next_id(self) -> int:
+        """Allocates an id for a request that is sent on another connection."""
+        return self._calls.next_id()
 
     def run(self, call: Call, timeout_ms: float) -> None:
         """Starts `call`. Its outcome is told by `call.done`, perhaps at once."""
@@ -215,6 +223,7 @@ class Requests:
     # Responses.
 
     def _answered(self, call: Call, ok: Fields) -> None:
+        self._end_doubt(call)
         self._remove(call)
         if call.is_write:
             self._served()
@@ -225,8 +234,21 @@ class Requests:
         if call.needs_quorum:
             self._on_service(True)
 
+    def _end_doubt(self, call: Call) -> None:
+        """Keeps the connection if this response shows that no candidate is better.
+
+        Responses that need no quorum do not show that: a node that is cut off sends them, too.
+        """
+        if not self._link.is_in_doubt:
+            return
+        is_overdue = not call.policy.is_queued and call.answer_by <= self._platform.now()
+        if call.op == "lease.keepalive" or (is_overdue and call.needs_quorum):
+            self._link.trust()
+
     def _refused(self, call: Call, error: HoldfastError) -> None:
         code = error.code
+        if code not in TRANSIENT and code != "OUTCOME_UNKNOWN":
+            self._end_doubt(call)
         if code == "OUTCOME_UNKNOWN" and call.is_write:
             call.doubt = True
         if code in TRANSIENT or (
@@ -305,9 +327,9 @@ class Requests:
     def _look(self, now: float) -> float:
         """Checks all calls; returns when to check again."""
         following = FOREVER
-        is_dead = is_due = False
+        is_silent = is_due = False
         for call in self._calls.all():
-            if call.deadline <= now:
+            if call.deadline <= now or (call.state is State.PARKED and call.retry_until <= now):
                 if call.settled:
                     self._remove(call)
                 else:
@@ -322,13 +344,14 @@ class Requests:
             elif call.state is State.IN_FLIGHT and not call.policy.is_queued:
                 # Late, but a frame is arriving, which may have it or delay it.
                 if call.answer_by <= now and not self._link.is_receiving(now):
-                    is_dead = True
+                    is_silent = True
                 following = min(following, max(call.answer_by, now + LOOK_AGAIN_MS))
         if is_due:
             self._retry()
-        if is_dead:
-            self._outbox.on_silence()
-            self._link.rotate("a request got no answer")
+        if is_silent:
+            if not self._link.is_in_doubt:
+                self._outbox.on_silence()
+            self._link.doubt("a request got no answer")
         return following
 
     def _too_late(self, call: Call) -> HoldfastError:

@@ -75,8 +75,9 @@ class Service:
         self._asking = None
         patience = min(LEAVE_AFTER_MS, max(STAY_MS, self.shortest_ttl() / 3))
         if self._platform.now() - self._without_since >= patience:
-            self._link.rotate("the node has no quorum")
-            return
+            self._link.doubt("the node has no quorum")
+            if not self._link.is_in_doubt:
+                return
 
         def done(ok: Fields | None, _error: HoldfastError | None) -> None:
             if ok is not None and ok.get("state") == "ready":

@@ -1,0 +1,161 @@
+"""The search for a connection that can replace a slow or silent one, while that one stays in use.
+
+A welcome is not enough: the new node may be just as slow, or have no quorum. So each candidate
+sends a keep-alive, and nothing else, and the first one that gets a response wins.
+"""
+
+from __future__ import annotations
+
+from typing import Any, Callable, NamedTuple, Protocol
+
+from ..errors import TRANSIENT, HoldfastError
+from .attempt import Attempt, AttemptOwner
+from .platform import Cancel, Fields, Platform
+from .wire import frame_of, messages_of
+
+#: The pause before a keep-alive that failed temporarily is retried.
+RETRY_MS = 100
+#: A candidate that does not respond to its keep-alive within this time is dialled again.
+MAX_SILENCE_MS = 4000
+FIRST_PAUSE_MS = 100
+MAX_PAUSE_MS = 2000
+
+
+class Probe(NamedTuple):
+    """A keep-alive for a candidate connection."""
+
+    params: Fields
+    #: Renews the leases from the response.
+    on_answer: Callable[[Fields], None]
+
+
+class ReplacementOwner(Protocol):
+    def dial(self, at: int, owner: AttemptOwner) -> Attempt:
+        """Starts an attempt for the endpoint with this index."""
+
+    def probe(self) -> Probe | None:
+        """Returns None if no lease is valid any more."""
+
+    def note_failure(self, attempt: Attempt, reason: str) -> None: ...
+
+    def replace(self, attempt: Attempt, welcome: Fields) -> None:
+        """The search is over, and the owner takes over `attempt`. No request is in flight on it."""
+
+
+class Replacement:
+    """Dials `endpoints` in order, `next_after_ms` apart or as soon as a candidate fails."""
+
+    def __init__(
+        self,
+        platform: Platform,
+        owner: ReplacementOwner,
+        endpoints: list[int],
+        next_after_ms: float,
+        request_id: int,
+    ) -> None:
+        self.platform = platform
+        self.owner = owner
+        #: The client uses this id for nothing else.
+        self.request_id = request_id
+        self.is_stopped = False
+        self._endpoints = endpoints
+        self._next_after_ms = next_after_ms
+        self._candidates: list[_Candidate] = []
+        self._cancel: Cancel = lambda: None
+
+    def dial_next(self) -> None:
+        if len(self._candidates) == len(self._endpoints):
+            return
+        self._cancel()
+        self._cancel = self.platform.after(self._next_after_ms, self.dial_next)
+        candidate = _Candidate(self, self._endpoints[len(self._candidates)])
+        self._candidates.append(candidate)
+        candidate.dial()
+
+    def stop(self) -> None:
+        """Closes all candidates. No event follows."""
+        self.is_stopped = True
+        self._cancel()
+        for candidate in self._candidates:
+            candidate.stop()
+
+
+class _Candidate:
+    """Tries one endpoint until it answers a keep-alive or is stopped."""
+
+    def __init__(self, search: Replacement, at: int) -> None:
+        self._search = search
+        self._at = at
+        self._attempt: Attempt | None = None
+        self._welcome: Fields = {}
+        #: The keep-alive in flight.
+        self._probe: Probe | None = None
+        self._cancel: Cancel = lambda: None
+        self._pause_ms = FIRST_PAUSE_MS
+
+    def dial(self) -> None:
+        self._attempt = self._search.owner.dial(self._at, self)
+
+    def stop(self) -> None:
+        self._cancel()
+        if self._attempt is not None:
+            self._attempt.drop()
+
+    def _after(self, delay_ms: float, callback: Callable[[], None]) -> None:
+        self._cancel()
+        self._cancel = self._search.platform.after(delay_ms, callback)
+
+    def on_connected(self) -> None:
+        pass
+
+    def on_welcome(self, attempt: Attempt, welcome: Fields, rest: list[dict[str, Any]]) -> None:
+        self._welcome = welcome
+        self._send_probe()
+
+    def _send_probe(self) -> None:
+        self._probe = self._search.owner.probe()
+        if self._probe is None:
+            self._found()
+        elif self._attempt is not None and self._attempt.wire is not None:
+            self._after(MAX_SILENCE_MS, lambda: self.on_lost("a keep-alive got no response"))
+            request = {"id": self._search.request_id, "op": "lease.keepalive"}
+            self._attempt.wire.send(frame_of([{**request, "params": self._probe.params}]))
+
+    def on_frame(self, frame: bytes) -> None:
+        """Events are ignored: after every change of connection the client checks its grants."""
+        try:
+            messages = messages_of(frame)
+        except ValueError as error:
+            self.on_lost(f"it sent a frame that cannot be read: {error}")
+            return
+        response = next((one for one in messages if one.get("id") == self._search.request_id), None)
+        if response is None or self._probe is None:
+            return
+        probe, self._probe = self._probe, None
+        ok, failure = response.get("ok"), response.get("error")
+        if isinstance(ok, dict):
+            probe.on_answer(ok)
+        elif not isinstance(failure, dict) or failure.get("code") in TRANSIENT:
+            self._after(RETRY_MS, self._send_probe)
+            return
+        # A permanent error, such as an expired token, is handled once the connection is in use.
+        self._found()
+
+    def _found(self) -> None:
+        # A callback of a lease that the response ended may have stopped the search.
+        if self._search.is_stopped or self._attempt is None:
+            return
+        self._cancel()
+        attempt, self._attempt = self._attempt, None
+        self._search.owner.replace(attempt, self._welcome)
+
+    def on_lost(self, reason: str) -> None:
+        if self._attempt is not None:
+            self.on_failed(self._attempt, reason, None)
+
+    def on_failed(self, attempt: Attempt, reason: str, refusal: HoldfastError | None) -> None:
+        attempt.drop()
+        self._after(self._pause_ms * (1 + self._search.platform.random()) / 2, self.dial)
+        self._pause_ms = min(self._pause_ms * 2, MAX_PAUSE_MS)
+        self._search.owner.note_failure(attempt, reason)
+        self._search.dial_next()
