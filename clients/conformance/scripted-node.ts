@@ -80,6 +80,8 @@ export class ScriptedCluster {
   renewedAtMs = 0;
   /** All grants, by their tokens. */
   readonly grants = new Map<unknown, Fields>();
+  /** The connection of the last request that was not a keep-alive. */
+  lastUsed: Connection | null = null;
   #revision = 100;
 
   static async start(count: number): Promise<ScriptedCluster> {
@@ -92,8 +94,9 @@ export class ScriptedCluster {
     return this.nodes.map(node => node.url);
   }
 
-  /** The connection that is in use. */
+  /** The connection that is in use. Candidates for its replacement only carry keep-alives. */
   get connection(): Connection | undefined {
+    if (this.lastUsed?.isOpen === true) return this.lastUsed;
     return this.nodes.flatMap(node => node.connections).findLast(({ isOpen }) => isOpen);
   }
 
@@ -157,6 +160,7 @@ export class ScriptedNode {
     if (hello !== undefined) this.#welcome(hello, connection);
     if (cancel !== undefined) cluster.cancelled.add(cancel);
     if (id === undefined || op === undefined) return;
+    if (op !== "lease.keepalive") cluster.lastUsed = connection;
     const atMs = performance.now();
     const token = String(connection.hello.token ?? "");
     if (cluster.refusedTokens.has(token)) {
