@@ -6,7 +6,7 @@ import { closeSync, fstatSync, openSync, writeSync } from "node:fs";
 import type { AuditEvent } from "../replica/coordinator/index.js";
 import type { Configuration } from "./configuration.js";
 import { ConfigurationError } from "./configuration-error.js";
-import { LogWriter, writerTo } from "./log-writer.js";
+import { fileWriterTo, LogWriter, writerTo } from "./log-writer.js";
 import type { NodeLogger } from "./logger.js";
 import { nodeBytes } from "./ports/index.js";
 
@@ -49,16 +49,24 @@ export function openAuditLog({ name, auditLog: target }: Where, logger: NodeLogg
   if (target === null) return { write: () => {}, close: async () => {} };
   const fd = target === "-" ? null : opened(target);
   const writeNow = fd === null ? writerTo(1) : (bytes: Uint8Array) => writeSync(fd, bytes);
-  const writer = new LogWriter(writeNow, {
-    failed: error =>
-      logger.error({ file: target }, `the audit log cannot be written: ${error.message}`),
-    dropped: count => logger.error({ dropped: count }, "lines of the audit log were dropped"),
-  });
+  const writer = new LogWriter(
+    writeNow,
+    {
+      failed: error =>
+        logger.error({ file: target }, `the audit log cannot be written: ${error.message}`),
+      dropped: count => logger.error({ dropped: count }, "lines of the audit log were dropped"),
+    },
+    fileWriterTo(fd ?? 1),
+  );
+  // An uncaught error must not lose the lines that wait for the thread pool.
+  const flush = (): void => writer.flush();
+  process.on("exit", flush);
   return {
     write: event => writer.write(lineOf(name, event)),
     async close() {
       await writer.written(WRITTEN_WITHIN_MS);
-      if (fd !== null) closeSync(fd);
+      process.off("exit", flush);
+      if (fd !== null && !writer.isWriting) closeSync(fd);
     },
   };
 }

@@ -1,9 +1,9 @@
 /**
  * Writes lines to an open file descriptor without ever blocking the process: the log on stdout, and
  * last words on stderr. If a pipe is not read, a disk is full or a terminal is stopped, lines wait
- * in memory up to a limit; those beyond it are dropped and counted. It registers nothing that runs
- * at exit, and no write of it is in progress in another thread. Writes to a regular file block, as
- * they do for everybody: they end in the page cache.
+ * in memory up to a limit; those beyond it are dropped and counted. A regular file cannot be
+ * written without blocking, and even a write to the page cache waits for a disk that stalls. So
+ * lines for a file go through the thread pool, and only `flush` writes them on the main thread.
  */
 import * as fs from "node:fs";
 
@@ -12,6 +12,12 @@ import * as fs from "node:fs";
  * code.
  */
 export type WriteNow = (bytes: Uint8Array) => number;
+
+/** Writes in another thread, and calls `done` with the number of bytes that were written. */
+export type WriteLater = (
+  bytes: Uint8Array,
+  done: (error: NodeJS.ErrnoException | null, count: number) => void,
+) => void;
 
 export interface LogWriterEvents {
   /** Writing fails for a reason other than a full buffer. Called once until it works again. */
@@ -28,22 +34,37 @@ const FULL_RETRY_MS = 50;
 const FAILED_RETRY_MS = 1_000;
 const LAST_RETRY_MS = 10;
 
+const pause = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms));
+
 export class LogWriter {
   readonly #writeNow: WriteNow;
   readonly #events: LogWriterEvents;
+  readonly #writeLater: WriteLater | null;
   /** Waiting lines in order; of the first one, the part that is not written yet. */
   readonly #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
   #dropped = 0;
   #failed = false;
   #retry: NodeJS.Timeout | null = null;
+  #isScheduled = false;
+  #isWriting = false;
 
-  constructor(writeNow: WriteNow, events: LogWriterEvents) {
+  /** With `writeLater`, `writeNow` may block and is used only for the last lines. */
+  constructor(writeNow: WriteNow, events: LogWriterEvents, writeLater: WriteLater | null = null) {
+    this.#writeLater = writeLater;
     this.#writeNow = writeNow;
     this.#events = events;
   }
 
-  /** The line is written when this returns, unless others wait. `line` ends with a line feed. */
+  /** Whether another thread is writing to the descriptor, which must stay open until it is done. */
+  get isWriting(): boolean {
+    return this.#isWriting;
+  }
+
+  /**
+   * `line` ends with a line feed. Without `writeLater` it is written when this returns, unless
+   * others wait.
+   */
   write(line: string): void {
     const bytes = Buffer.from(line);
     if (this.#dropped > 0 || this.#waitingBytes + bytes.length > MAX_WAITING_BYTES) {
@@ -52,18 +73,52 @@ export class LogWriter {
       this.#waiting.push(bytes);
       this.#waitingBytes += bytes.length;
     }
-    if (this.#retry === null) this.flush();
+    if (this.#retry === null) this.#continue();
   }
 
-  /** Writes as much as possible now. */
+  /** Writes as much as possible now. For a file this blocks, so call it only before an exit. */
   flush(): void {
     this.#writeWaiting();
     this.#reportDropped();
+    this.#retryLater();
+  }
+
+  #continue(): void {
+    const writeLater = this.#writeLater;
+    if (writeLater === null) this.flush();
+    else if (!this.#isScheduled && !this.#isWriting) {
+      // Not at once: if the process exits in this iteration, `flush` writes the lines in order.
+      this.#isScheduled = true;
+      setImmediate(() => this.#writeInBackground(writeLater));
+    }
+  }
+
+  #writeInBackground(writeLater: WriteLater): void {
+    this.#isScheduled = false;
+    if (this.#waiting.length === 0) {
+      this.#reportDropped();
+      return;
+    }
+    const bytes = Buffer.concat(this.#waiting.splice(0));
+    this.#isWriting = true;
+    writeLater(bytes, (error, count) => {
+      const written = error === null ? count : 0;
+      this.#waitingBytes -= written;
+      if (written < bytes.length) this.#waiting.unshift(bytes.subarray(written));
+      this.#noteOutcome(error);
+      this.#reportDropped();
+      this.#isWriting = false;
+      if (written === 0) this.#retryLater();
+      else if (this.#waiting.length > 0) this.#continue();
+    });
+  }
+
+  #retryLater(): void {
     if (this.#waiting.length === 0 || this.#retry !== null) return;
     const retryMs = this.#failed ? FAILED_RETRY_MS : FULL_RETRY_MS;
     this.#retry = setTimeout(() => {
       this.#retry = null;
-      this.flush();
+      this.#continue();
     }, retryMs);
     this.#retry.unref();
   }
@@ -74,9 +129,10 @@ export class LogWriter {
    */
   async written(withinMs: number): Promise<void> {
     const limit = performance.now() + withinMs;
+    while (this.#isWriting && performance.now() < limit) await pause(1);
     this.flush();
     while (this.#waiting.length > 0 && !this.#failed && performance.now() < limit) {
-      await new Promise(resolve => setTimeout(resolve, LAST_RETRY_MS));
+      await pause(LAST_RETRY_MS);
       this.flush();
     }
   }
@@ -98,16 +154,19 @@ export class LogWriter {
   #tryWrite(bytes: Uint8Array): number {
     try {
       const count = this.#writeNow(bytes);
-      this.#failed = false;
+      this.#noteOutcome(null);
       return count;
     } catch (error) {
-      const failure = error as NodeJS.ErrnoException;
-      if (failure.code === "EAGAIN") this.#failed = false;
-      else if (!this.#failed) {
-        this.#failed = true;
-        this.#events.failed(failure);
-      }
+      this.#noteOutcome(error as NodeJS.ErrnoException);
       return 0;
+    }
+  }
+
+  #noteOutcome(error: NodeJS.ErrnoException | null): void {
+    if (error === null || error.code === "EAGAIN") this.#failed = false;
+    else if (!this.#failed) {
+      this.#failed = true;
+      this.#events.failed(error);
     }
   }
 
@@ -129,6 +188,11 @@ export class LogWriter {
 export function writerTo(fd: 1 | 2): WriteNow {
   const to = fs.fstatSync(fd).isFile() ? fd : openedAnew(fd);
   return bytes => fs.writeSync(to, bytes);
+}
+
+/** How to write to `fd` through the thread pool; null unless it is a regular file. */
+export function fileWriterTo(fd: number): WriteLater | null {
+  return fs.fstatSync(fd).isFile() ? (bytes, done) => fs.write(fd, bytes, done) : null;
 }
 
 function openedAnew(fd: 1 | 2): number {

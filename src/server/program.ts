@@ -14,7 +14,7 @@ import type { Joining } from "./discovery/join.js";
 import { describeIgnored } from "./etcd-flags.js";
 import { etcdVariableOf } from "./etcd-variables.js";
 import { type Flags, parseServe } from "./flags.js";
-import { LogWriter, writerTo } from "./log-writer.js";
+import { fileWriterTo, LogWriter, writerTo } from "./log-writer.js";
 import { rejectLostSettings } from "./lost-settings.js";
 import { NodeFailure, type RunningNode, startNode, VERSION } from "./node.js";
 import { settingsOf } from "./settings.js";
@@ -37,17 +37,26 @@ const WRITTEN_WITHIN_MS = 100;
 /** Set when the node cannot continue: the exit code, whatever else happens then. */
 let failedWith: number | null = null;
 
+/** Whether the reason for that has been printed. */
+let hasSaidWhy = false;
+
 let logger: Logger | null = null;
 
 const errors = new LogWriter(writerTo(2), { failed: () => {}, dropped: () => {} });
 
-const out = new LogWriter(writerTo(1), {
-  failed: error => {
-    if (failedWith !== null) return; // the reason for an end stays the last line
-    errors.write(`holdfast: the log cannot be written, and is tried again: ${error.message}\n`);
+const out = new LogWriter(
+  writerTo(1),
+  {
+    failed: error => {
+      if (hasSaidWhy) return; // the reason for an end stays the last line
+      errors.write(`holdfast: the log cannot be written, and is tried again: ${error.message}\n`);
+    },
+    dropped: count => logger?.error({ dropped: count }, "lines of this log were dropped"),
   },
-  dropped: count => logger?.error({ dropped: count }, "lines of this log were dropped"),
-});
+  fileWriterTo(1),
+);
+// An uncaught error must not lose the lines that wait for the thread pool.
+process.on("exit", () => out.flush());
 
 const log = isJournal(1) ? { write: (line: string) => out.write(withPriority(line)) } : out;
 
@@ -60,9 +69,10 @@ async function exit(code: number): Promise<never> {
  * Prints the reason after everything logged, so that it is the last line if both streams have the
  * same target.
  */
-function exitSaying(line: string, code: number): Promise<never> {
+async function exitSaying(line: string, code: number): Promise<never> {
   failedWith = code;
-  out.flush();
+  await out.written(WRITTEN_WITHIN_MS);
+  hasSaidWhy = true;
   const text = `holdfast: ${line}\n`;
   errors.write(isJournal(2) ? asError(text) : text);
   return exit(code);

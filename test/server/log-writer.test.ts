@@ -1,6 +1,6 @@
 /** LogWriter on a descriptor that accepts only what the test allows. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { LogWriter, MAX_WAITING_BYTES } from "../../src/server/log-writer.js";
+import { LogWriter, MAX_WAITING_BYTES, type WriteLater } from "../../src/server/log-writer.js";
 
 beforeEach(() => vi.useFakeTimers());
 afterEach(() => vi.useRealTimers());
@@ -135,4 +135,54 @@ test.each([
   await vi.advanceTimersByTimeAsync(withinMs);
   expect(over).toBe(true);
   expect(to.written).toBe("");
+});
+
+/** A file on a disk that completes a write only when the test says so. */
+function slowFile() {
+  const file = { onMainThread: "", failed: [] as unknown[] };
+  const writes: { readonly text: string; readonly done: Parameters<WriteLater>[1] }[] = [];
+  const log = new LogWriter(
+    bytes => {
+      file.onMainThread += Buffer.from(bytes).toString();
+      return bytes.length;
+    },
+    {
+      failed: error => file.failed.push(error.code),
+      dropped: count => log.write(`${count} lost\n`),
+    },
+    (bytes, done) => writes.push({ text: Buffer.from(bytes).toString(), done }),
+  );
+  return { file, writes, log };
+}
+
+test("lines for a file are written in order, one write at a time, and not on the main thread", () => {
+  const { file, writes, log } = slowFile();
+  log.write("one\n");
+  vi.advanceTimersByTime(1);
+  log.write("two\n");
+  vi.advanceTimersByTime(10_000);
+  writes[0]?.done(null, 2);
+  vi.advanceTimersByTime(1);
+  writes[1]?.done(Object.assign(new Error("full"), { code: "ENOSPC" }), 0);
+  vi.advanceTimersByTime(2_000);
+  expect(writes.map(({ text }) => text)).toEqual(["one\n", "e\ntwo\n", "e\ntwo\n"]);
+  expect(file).toEqual({ onMainThread: "", failed: ["ENOSPC"] });
+});
+
+test("while a file stalls, lines beyond the limit are dropped and reported afterwards", () => {
+  const { writes, log } = slowFile();
+  for (let n = 0; n < LINES_THAT_WAIT; n++) log.write(long("x"));
+  vi.advanceTimersByTime(1);
+  log.write("too much\n");
+  writes[0]?.done(null, MAX_WAITING_BYTES);
+  vi.advanceTimersByTime(1);
+  expect(writes[1]?.text).toBe("1 lost\n");
+});
+
+test("the last lines for a file are written before the process exits", () => {
+  const { file, writes, log } = slowFile();
+  log.write("fatal\n");
+  log.flush();
+  vi.advanceTimersByTime(1);
+  expect([file.onMainThread, writes]).toEqual(["fatal\n", []]);
 });
