@@ -134,6 +134,26 @@ def test_threads_that_share_a_semaphore_keep_their_permits(holdfast):
     assert not semaphore.locked()
 
 
+def test_a_grant_that_arrives_just_after_a_cancellation_is_released(holdfast):
+    async def main():
+        async with aio.connect() as hf:
+            requests = hf.context.engine.requests
+            receive = requests.receive
+
+            def cancel_first(messages):
+                if any("token" in message.get("ok", {}) for message in messages):
+                    acquiring.cancel()
+                receive(messages)
+
+            requests.receive = cancel_first
+            acquiring = asyncio.ensure_future(hf.lock("x").acquire())
+            await asyncio.wait([acquiring])
+            assert acquiring.cancelled()
+            await hf.lock("x").acquire(timeout=10)
+
+    asyncio.run(main())
+
+
 class Interrupt(BaseException):
     pass
 

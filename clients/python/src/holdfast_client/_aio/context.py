@@ -115,6 +115,9 @@ class Context:
 
         def done(ok: Fields | None, error: HoldfastError | None) -> None:
             if future.done():
+                # The caller was cancelled, but its task has not yet run to give the call up.
+                if ok is not None and call.undo is not None:
+                    call.undo(ok)
                 return
             if error is not None:
                 future.set_exception(error)
