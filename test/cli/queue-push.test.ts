@@ -35,6 +35,11 @@ test("a title among JSON items and text in Latin-1 are pushed with a warning", (
   expect(split("café\n", "latin1").notes).toContain("not UTF-8");
 });
 
+test("a JSON document over several lines and a line of invalid JSON are reported", () => {
+  expect(split('[\n  {"id":1},\n  {"id":2}\n]\n').notes).toContain("one JSON document");
+  expect(split('{}\n{}\n{"id":3,}\n').notes).toMatch(/plain text: line 3$/);
+});
+
 test("a single value with a byte order mark is reported", () => {
   expect(noteOnValue(Buffer.from("\ufeff{}", "utf16le"))).toContain("UTF-16LE byte order mark");
   expect(noteOnValue(Buffer.from("{}"))).toBeNull();

@@ -26,9 +26,19 @@ function withoutEncoding(input: Uint8Array): Buffer {
   return markedEncoding(input) === null ? bytes : bytes.subarray(UTF_8_MARK_BYTES);
 }
 
+function isJsonStructure(text: string): boolean {
+  if (!/^(\{.*\}|\[.*\])$/s.test(text)) return false;
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
 function kindOf(text: string): Kind {
   if (/^(#|\/\/)/.test(text)) return "comment";
-  return /^(\{.*\}|\[.*\])$/s.test(text) ? "json" : "text";
+  return isJsonStructure(text) ? "json" : "text";
 }
 
 /** Yields the lines that are not blank. A lone CR ends a line only in input without any LF. */
@@ -61,6 +71,10 @@ export function itemsIn(input: Uint8Array): Lines {
   const skipsComments = json.length > 0 && others.every(({ kind }) => kind === "comment");
   if (others.length > 0 && skipsComments)
     notes.push(`skipped comments between JSON items: ${described(others)}`);
+  else if (others.length > 0 && isJsonStructure(bytes.toString().trim()))
+    notes.push(
+      "the input is one JSON document, but each line is pushed; for an array use jq -c '.[]'",
+    );
   else if (others.length > 0 && json.length > others.length)
     notes.push(`most lines are JSON, but some are pushed as plain text: ${described(others)}`);
   return { items: (skipsComments ? json : lines).map(line => line.bytes), notes };
