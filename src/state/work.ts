@@ -26,3 +26,6 @@ export const MAX_WORK = 60_000;
 
 /** A command that needs no more than this is never refused because of others in its entry. */
 export const FREE_WORK = 100;
+
+/** How many keys or items a command can change with `FREE_WORK`. */
+export const FREE_CHANGES = Math.floor(FREE_WORK / WORK.change);

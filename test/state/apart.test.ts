@@ -165,3 +165,30 @@ test("an item that is tried apart waits for nothing once all others are over", (
   const examples: [boolean, string[], typeof again][] = [[false, ["", "", ""], again]];
   fc.assert(fc.property(fc.boolean(), anyGroups, steps, drained), { numRuns: 300, examples });
 });
+
+test("no item is claimed before the pause after its worker's crash is over", () => {
+  const PAUSE_MS = 10_000;
+  const steps = fc.array(fc.tuple(fc.integer({ min: 1, max: 4 }), fc.nat(4), fc.boolean()), {
+    minLength: 20,
+    maxLength: 40,
+  });
+  const property = fc.property(steps, rounds => {
+    const driver = new Driver();
+    const settings = { retryMs: PAUSE_MS, retryMaxMs: PAUSE_MS, maxAttempts: 6 };
+    driver.do({ kind: "queue.configure", name: Q, settings });
+    driver.do(push(["0", "1", "2", "3"]));
+    const notBeforeMs = new Map<number, number>();
+    for (const [limit, fate, waits] of rounds) {
+      if (waits) driver.nowMs += PAUSE_MS;
+      driver.do({ kind: "lease.grant", lease: "1", ttlMs: 5_000 });
+      driver.do(claim("1", limit));
+      for (const { id, token } of kept(driver).filter(item => item.token > 0)) {
+        expect(driver.nowMs).toBeGreaterThanOrEqual(notBeforeMs.get(id) ?? 0);
+        notBeforeMs.set(id, driver.nowMs + PAUSE_MS);
+        if (fate === 0) driver.do({ kind: "queue.ack", name: Q, token, puts: [] });
+      }
+      driver.do({ kind: "lease.revoke", lease: "1" });
+    }
+  });
+  fc.assert(property, { numRuns: 60 });
+});

@@ -338,3 +338,18 @@ test("whatever changes: after a minute without a loss nobody has what it has no 
     ROUNDS,
   );
 });
+
+test("leases and claims that are examined and kept count against the work of the entry", () => {
+  const world = enforced();
+  const ana = world.user("ana");
+  const items = Array.from({ length: 100 }, () => ({ value: "" }));
+  world.as(ROOT, { kind: "queue.push", name: "q", items });
+  world.as(ana, { kind: "lease.grant", lease: "1", ttlMs: 10_000 });
+  world.as(ana, { kind: "queue.claim", name: "q", lease: "1", limit: 100, asksAgain: false });
+  world.change(permit("a/", "read"));
+  world.pass(1);
+  world.nowMs += MINUTE;
+  world.apply();
+  expect(world.machine.workQueue("q").counts.claimed).toBe(100);
+  expect(world.machine.workOfEntry).toBeGreaterThan(100);
+});

@@ -68,6 +68,33 @@ test("a small command is not refused because of the refused commands before it",
   ]);
 });
 
+test("purges beyond the budget of their entry are refused without listing the items", () => {
+  const driver = filled();
+  const items = Array.from({ length: 100 }, () => ({ value: "" }));
+  for (let i = 0; i < 5; i++) driver.do({ kind: "queue.push", name: "q", items });
+  const wasteful = { command: txn([{ op: "delete", span }, FAILING]) };
+  const purge = { command: { kind: "queue.purge", name: "q", ids: [], onlyDead: false } as const };
+  const steps = [wasteful, wasteful, ...Array.from({ length: COPIES }, () => purge)];
+  expect(visits(() => driver.apply(...steps))).toBeLessThan(MAX_WORK);
+  expect(driver.machine.workQueue("q").counts.ready).toBe(500);
+});
+
+test("invalid requests to all holders of a semaphore count against the budget", () => {
+  const driver = new Driver();
+  const permit = { kind: "lock.acquire", name: "m", mode: "permit", permits: 1_000 } as const;
+  driver.apply(
+    ...Array.from({ length: 1_000 }, (_, i) => ({
+      command: { ...permit, lease: { id: (i + 1).toString(16), ttlMs: 9_000 }, wait: true },
+    })),
+  );
+  const command: Command = { kind: "lock.yield", grant: { name: "m" }, graceMs: 1, to: "absent" };
+  const events = driver.apply(...Array.from({ length: 6 }, () => ({ command })));
+  expect(events.slice(-2)).toMatchObject([
+    { result: { code: "NOT_IN_LINE" } },
+    { result: { code: "STATE_FULL" } },
+  ]);
+});
+
 describe("the estimate of a transaction", () => {
   test("includes the records that its ranges return", () => {
     const { machine } = filled();

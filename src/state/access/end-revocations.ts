@@ -59,7 +59,7 @@ export function endRevocations(state: ReplicatedState): void {
 }
 
 function checkSome(state: ReplicatedState, revocation: Revocation, untilWork: number): void {
-  const { access, applying, leases } = state;
+  const { access, applying, leases, workQueues } = state;
   const owned = leases.ownedBy(revocation.user, revocation.from, LEASES_AT_ONCE);
   applying.spend(WORK.change);
   for (const lease of owned) {
@@ -68,6 +68,8 @@ function checkSome(state: ReplicatedState, revocation: Revocation, untilWork: nu
       access.revocations.put({ ...revocation, from: lease, afterKey: reached });
       return;
     }
+    // Before format 5 a lease without keys, and claims that are kept, were examined for free.
+    if (applying.format >= 5) applying.spend((1 + workQueues.claimsOf(lease)) * WORK.record);
     if (!revocation.isAsking) checkClaims(state, lease);
     access.revocations.put({ ...revocation, from: `${lease}\0`, afterKey: "" });
     if (applying.work >= untilWork) return;

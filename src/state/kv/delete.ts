@@ -6,10 +6,9 @@ import { overBudget } from "../apply-context.js";
 import type { CommandOf } from "../command/command.js";
 import type { CommandResult } from "../command/result.js";
 import type { ReplicatedState } from "../replicated-state.js";
-import { WORK } from "../work.js";
+import { FREE_CHANGES, WORK } from "../work.js";
 import { checkConditions, checkFormer, invalid } from "./check.js";
 import { Plan } from "./plan.js";
-import { FREE_KEYS } from "./planned-changes.js";
 import { type KvRecord, viewOf } from "./record.js";
 import { removeRecord } from "./remove.js";
 import { boundsOf } from "./scan.js";
@@ -30,7 +29,7 @@ export function applyDelete(
     first === undefined ? undefined : state.kv.get(first),
   );
   if (refused !== null) return refused;
-  if (state.applying.allowsOnlyFreeWork && state.kv.count(from, to) > FREE_KEYS)
+  if (state.applying.allowsOnlyFreeWork && state.kv.count(from, to) > FREE_CHANGES)
     return overBudget();
   const plain = plainRecords(state, from, to);
   if (plain !== null) return deletePlain(state, command, plain);

@@ -9,7 +9,7 @@ import { type Refusal, refuse } from "../command/result.js";
 import type { Lease } from "../lease/lease.js";
 import { addLease } from "../lease/lease-commands.js";
 import type { ReplicatedState } from "../replicated-state.js";
-import { FREE_WORK, WORK } from "../work.js";
+import { FREE_CHANGES, WORK } from "../work.js";
 import { type Clearing, clearLater, mostAtOnce } from "./clearing.js";
 import { type Ending, endRecord } from "./ending.js";
 import { KeyMap } from "./key-map.js";
@@ -38,9 +38,6 @@ interface EndingLease {
 type PlannedChange = PlannedPut | KvRecord | Whole | EndingLease | Clearing | null;
 
 const DELETED: Removal = { cause: "deleted" };
-
-/** How many keys a command may change even if its entry has used up its budget. */
-export const FREE_KEYS = Math.floor(FREE_WORK / WORK.change);
 
 const NONE: ReadonlyMap<string, Lease> = new Map();
 
@@ -94,7 +91,7 @@ export class PlannedChanges implements Ending, EarlierSteps {
     this.format = applying.format;
     this.#isOld = applying.format < 4;
     // A plan that will be refused for its work must stop before it has done that work.
-    const affordable = applying.allowsOnlyFreeWork ? FREE_KEYS : Number.POSITIVE_INFINITY;
+    const affordable = applying.allowsOnlyFreeWork ? FREE_CHANGES : Number.POSITIVE_INFINITY;
     this.#maxKeys = Math.min(limits.maxKeysPerCommand, affordable);
     this.most = Math.min(mostAtOnce(limits), affordable + 1);
   }

@@ -3,13 +3,14 @@
  * once or at a deadline.
  */
 
+import { overBudget } from "../apply-context.js";
 import type { CommandOf, GrantRef } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
 import { invalid } from "../kv/check.js";
 import { type ActiveRequest, compactExtra, isActiveRequest } from "../kv/record.js";
 import { removeRecord } from "../kv/remove.js";
 import type { ReplicatedState } from "../replicated-state.js";
-import { WORK } from "../work.js";
+import { FREE_WORK, WORK } from "../work.js";
 import type { Blame } from "./ended.js";
 import { currentKey, grantStatus, named, notHeld } from "./grant-status.js";
 import { requestsOf, updateAll } from "./multi-lock.js";
@@ -22,9 +23,14 @@ export function applyYield(
   const { grant, graceMs, to = "", by = "", why = "" } = command;
   const asked = "key" in grant || "token" in grant ? one(state, grant) : all(state, grant.name);
   if ("code" in asked) return asked;
-  const refused = checkSaid(state, by, why) ?? checkSuccessor(state, asked, to);
-  if (refused !== null) return refused;
-  if (graceMs > state.limits.maxGraceMs) return invalid("graceMs");
+  const refused =
+    checkSaid(state, by, why) ??
+    checkSuccessor(state, asked, to) ??
+    (graceMs > state.limits.maxGraceMs ? invalid("graceMs") : null);
+  if (refused !== null) {
+    state.applying.waste(asked.length * WORK.yieldRequest);
+    return refused;
+  }
   const busy = state.applying.take(asked.length * WORK.yieldRequest);
   if (busy !== null) return busy;
   const untilMs = state.clusterTimeMs + graceMs;
@@ -88,6 +94,8 @@ function all(state: ReplicatedState, name: string): ActiveRequest[] | Refusal {
   const limit = state.limits.maxMovesPerCommand;
   if (queue !== undefined && queue.granted > limit)
     return refuse("TOO_MANY_KEYS", { limit, holderCount: queue.granted });
+  const work = (queue?.granted ?? 0) * WORK.yieldRequest;
+  if (state.applying.allowsOnlyFreeWork && work > FREE_WORK) return overBudget();
   for (const key of queue?.keys(0, queue.granted) ?? []) {
     const record = state.kv.get(key);
     if (isActiveRequest(record)) held.push(record);

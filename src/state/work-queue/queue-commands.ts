@@ -4,7 +4,7 @@ import { type CommandResult, type Refusal, refuse } from "../command/result.js";
 import { checkRoom, invalid } from "../kv/check.js";
 import { applyTxn } from "../kv/txn.js";
 import type { ReplicatedState } from "../replicated-state.js";
-import { WORK } from "../work.js";
+import { FREE_CHANGES, WORK } from "../work.js";
 import { announce, endDelay, enter, fail, remove, tellEnded } from "./changes.js";
 import { endClaimLease, MOST_CHANGES } from "./due.js";
 import { itemKey, type QueueItem, stateOf } from "./item.js";
@@ -140,7 +140,7 @@ function checkSettings(settings: Partial<QueueSettings>): Refusal | null {
  * change. `more`: there are others.
  */
 function chosen(
-  { workQueues }: ReplicatedState,
+  { applying, workQueues }: ReplicatedState,
   { name, ids }: { readonly name: string; readonly ids: readonly number[] },
   onlyDead: boolean,
   isMeant: (item: QueueItem) => boolean = item => item.dead || !onlyDead,
@@ -153,10 +153,12 @@ function chosen(
     if (item !== undefined && isMeant(item)) items.push(item);
   }
   if (ids.length > 0) return { items, more: false };
+  // If the budget is used up, one item more than is free already decides the refusal.
+  const most = applying.allowsOnlyFreeWork ? FREE_CHANGES + 1 : MOST_CHANGES;
   let more = false;
   const visit = (key: string): boolean => {
     const item = workQueues.items.get(key);
-    more = items.length === MOST_CHANGES;
+    more = items.length === most;
     if (item !== undefined && !more) items.push(item);
     return !more;
   };
