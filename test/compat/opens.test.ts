@@ -41,7 +41,11 @@ const PASSING = new Set([
   "oldestMs",
   "ageMs",
   "dueInMs",
+  "progressMs",
 ]);
+
+/** The time since the last keep-alive is known only to the running leader, and is not stored. */
+const NOT_STORED = "aliveMs";
 
 /** Without those fields, and only with fields that the release had: later ones are additions. */
 function likeThen(now: unknown, then: unknown): unknown {
@@ -52,7 +56,7 @@ function likeThen(now: unknown, then: unknown): unknown {
   const fields = then as Readonly<Record<string, unknown>>;
   return Object.fromEntries(
     Object.entries(now)
-      .filter(([name]) => name in fields)
+      .filter(([name]) => name in fields && name !== NOT_STORED)
       .map(([name, value]) => [name, PASSING.has(name) ? "…" : likeThen(value, fields[name])]),
   );
 }
