@@ -138,20 +138,21 @@ class User {
       if (typeof lease !== "string") continue;
       const put = { key: directory, value: "", directory: true, lease };
       await this.#asUser({ op: "kv.txn", params: { success: [{ put }] } });
+      const key = `${directory}kept`;
+      if (!(await isDone(this.#me, this.#work, "kv.put", { key, value: "" }))) return;
       await this.#untilMay(false);
-      await this.#revokesAbove(`${directory}kept`, lease);
+      await this.#revokesAbove(key, lease);
     }
   }
 
   async #revokesAbove(key: string, lease: string): Promise<void> {
     const { truth } = this.#me.cluster;
+    const isDeleted = () => truth.keys.of(key).some(({ kind }) => kind === "delete");
     const stage = this.#stage;
     // Until every member has reported its version, the leader writes entries of an older format.
-    const isDenied = this.#may === false && truth.machine.entryFormat >= 5;
-    if (!(await isDone(this.#me, this.#work, "kv.put", { key, value: "" }))) return;
+    const mustStay = this.#may === false && !isDeleted() && truth.machine.entryFormat >= 5;
     await this.#asUser({ op: "lease.revoke", params: { lease } });
-    if (!isDenied || stage !== this.#stage) return;
-    if (truth.keys.of(key).some(({ kind }) => kind === "delete"))
+    if (mustStay && stage === this.#stage && isDeleted())
       truth.fail(`${this.#name} deleted ${key} through a directory, without permission`);
   }
 
