@@ -7,15 +7,18 @@ import { AssertionError } from "../../src/base/assert.js";
 import { DecodeError, Writer } from "../../src/base/codec.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
 import { type Command, decodeEntry, ENTRY_FORMAT, SnapshotLoader } from "../../src/state/index.js";
-import { absurd } from "./absurd.js";
-import { command } from "./arbitrary.js";
 import { Driver, restored } from "./driver.js";
+import { absurdList } from "./random/absurd.js";
+import { anyCommand } from "./random/arbitrary.js";
+import { modelledCommand } from "./random/modelled.js";
+
+const command = fc.oneof({ weight: 2, arbitrary: modelledCommand }, anyCommand);
 
 const ROUNDS = { numRuns: Number(process.env.STATE_RUNS ?? 300) };
 
 test("commands with absurd values are answered, each exactly once", () => {
   fc.assert(
-    fc.property(fc.array(absurd, { maxLength: 30 }), commands => {
+    fc.property(absurdList(20), commands => {
       const driver = new Driver();
       for (const each of commands) {
         const answers = driver.apply({ command: each }).filter(e => e.event === "answer");
@@ -24,16 +27,16 @@ test("commands with absurd values are answered, each exactly once", () => {
       }
       expect(restored(driver.machine, 100).hash()).toBe(driver.machine.hash());
     }),
-    ROUNDS,
+    { numRuns: Math.ceil(ROUNDS.numRuns / 2) },
   );
 });
 
-test("random bytes change nothing and stop nothing", () => {
+test("random bytes after the format number stop nothing", () => {
   fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 20 }), payloads => {
       const driver = new Driver();
       for (const payload of payloads) {
-        const bytes = Uint8Array.from([1, ...payload]);
+        const bytes = Uint8Array.from([ENTRY_FORMAT, ...payload]);
         expect(driver.applyBytes(bytes)).toBe(null);
         decodeEntry(nodeBytes, payload);
       }

@@ -2,8 +2,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { StateMachine } from "../../src/state/index.js";
-import { command } from "./arbitrary.js";
 import { Driver, restored } from "./driver.js";
+import { modelledCommand } from "./random/modelled.js";
 
 /** All of it as text, in slices of `maxBytes`; `between` runs after each. */
 function bytesOf(
@@ -24,7 +24,7 @@ function bytesOf(
 
 test("the keyspace of a revision has the same bytes then and later, and on a restored node", () => {
   fc.assert(
-    fc.property(fc.array(command, { minLength: 1, maxLength: 60 }), commands => {
+    fc.property(fc.array(modelledCommand, { minLength: 1, maxLength: 60 }), commands => {
       const driver = new Driver();
       for (const lease of ["1", "2", "a3"]) driver.do({ kind: "lease.grant", lease, ttlMs: 5_000 });
       const { machine } = driver;

@@ -2,11 +2,14 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Command, CommandResult } from "../../src/state/index.js";
-import { command, queueCommand } from "./arbitrary.js";
 import { Driver, type Event, restored } from "./driver.js";
 import { Model, type Said } from "./model.js";
+import { commandList } from "./random/arbitrary.js";
+import { modelledCommand } from "./random/modelled.js";
 
 const ROUNDS = { numRuns: Number(process.env.STATE_RUNS ?? 250) };
+/** For `commandList`, whose commands mostly take effect and cost more to generate. */
+const LONG_ROUNDS = { numRuns: Math.ceil(ROUNDS.numRuns / 4) };
 
 /** The part of a real result that the model predicts. */
 function reduced(result: CommandResult): Said {
@@ -85,7 +88,7 @@ function compareStates(driver: Driver, model: Model): void {
 
 test("every command has the result and effect that the reference model has", () => {
   fc.assert(
-    fc.property(fc.array(command, { maxLength: 40 }), commands => {
+    fc.property(fc.array(modelledCommand, { maxLength: 40 }), commands => {
       const driver = new Driver({ maxTxnDepth: 4 });
       const model = new Model();
       const grants: string[] = [];
@@ -122,40 +125,39 @@ test("every command has the result and effect that the reference model has", () 
   );
 });
 
-const anyCommand = fc.oneof(command, queueCommand);
+/** Commands of all kinds, split at the moment of a snapshot. */
+const beforeAndAfter = commandList(24).map(commands => {
+  const half = Math.ceil(commands.length / 2);
+  return [commands.slice(0, half), commands.slice(half)] as const;
+});
 
 test("a restored machine answers every later command as the first one does", () => {
   fc.assert(
-    fc.property(
-      fc.array(anyCommand, { maxLength: 25 }),
-      fc.array(anyCommand, { maxLength: 25 }),
-      fc.integer({ min: 1, max: 300 }),
-      (first, second, sliceBytes) => {
-        const one = new Driver({
-          historyRevisions: 12,
-          endedEntriesKept: 5,
-          endedLeasesKept: 3,
-          requestWindowPerClient: 4,
-        });
-        first.forEach((command, i) => {
-          one.apply(identified(command, i));
-        });
-        const two = new Driver();
-        two.machine = restored(one.machine, sliceBytes);
+    fc.property(beforeAndAfter, fc.integer({ min: 1, max: 300 }), ([first, second], sliceBytes) => {
+      const one = new Driver({
+        historyRevisions: 12,
+        endedEntriesKept: 5,
+        endedLeasesKept: 3,
+        requestWindowPerClient: 4,
+      });
+      first.forEach((command, i) => {
+        one.apply(identified(command, i));
+      });
+      const two = new Driver();
+      two.machine = restored(one.machine, sliceBytes);
+      expect(two.machine.hash()).toBe(one.machine.hash());
+      expect(two.machine.counters()).toEqual(one.machine.counters());
+      second.forEach((command, i) => {
+        one.nowMs += 50_000;
+        const payload = one.entry([identified(command, i)]);
+        one.applyBytes(payload);
+        two.applyBytes(payload);
+        expect(plainEvents(two.recorder.take())).toEqual(plainEvents(one.recorder.take()));
         expect(two.machine.hash()).toBe(one.machine.hash());
-        expect(two.machine.counters()).toEqual(one.machine.counters());
-        second.forEach((command, i) => {
-          one.nowMs += 50_000;
-          const payload = one.entry([identified(command, i)]);
-          one.applyBytes(payload);
-          two.applyBytes(payload);
-          expect(plainEvents(two.recorder.take())).toEqual(plainEvents(one.recorder.take()));
-          expect(two.machine.hash()).toBe(one.machine.hash());
-        });
-        expect(two.machine.counters()).toEqual(one.machine.counters());
-      },
-    ),
-    ROUNDS,
+      });
+      expect(two.machine.counters()).toEqual(one.machine.counters());
+    }),
+    LONG_ROUNDS,
   );
 });
 
@@ -176,35 +178,31 @@ function plainEvents(events: readonly Event[]): unknown {
 
 test("a snapshot has the state of its moment, whatever is applied while it is streamed", () => {
   fc.assert(
-    fc.property(
-      fc.array(anyCommand, { maxLength: 25 }),
-      fc.array(anyCommand, { maxLength: 25 }),
-      (first, second) => {
-        const driver = new Driver({ requestWindowPerClient: 4 });
-        first.forEach((command, i) => {
-          driver.apply(identified(command, i));
-        });
-        const whole: number[] = [];
-        const still = driver.machine.snapshot();
-        for (let s = still.next(64); s !== null; s = still.next(64)) whole.push(...s);
-        const moving = driver.machine.snapshot();
-        const parts: number[] = [];
-        let i = 0;
-        for (let s = moving.next(64); s !== null; s = moving.next(64)) {
-          parts.push(...s);
-          const command = second[i++];
-          if (command !== undefined) driver.apply(identified(command, i));
-        }
-        expect(parts).toEqual(whole);
-      },
-    ),
-    ROUNDS,
+    fc.property(beforeAndAfter, ([first, second]) => {
+      const driver = new Driver({ requestWindowPerClient: 4 });
+      first.forEach((command, i) => {
+        driver.apply(identified(command, i));
+      });
+      const whole: number[] = [];
+      const still = driver.machine.snapshot();
+      for (let s = still.next(64); s !== null; s = still.next(64)) whole.push(...s);
+      const moving = driver.machine.snapshot();
+      const parts: number[] = [];
+      let i = 0;
+      for (let s = moving.next(64); s !== null; s = moving.next(64)) {
+        parts.push(...s);
+        const command = second[i++];
+        if (command !== undefined) driver.apply(identified(command, i));
+      }
+      expect(parts).toEqual(whole);
+    }),
+    LONG_ROUNDS,
   );
 });
 
 test("a past state is what the state was then", () => {
   fc.assert(
-    fc.property(fc.array(command, { maxLength: 30 }), commands => {
+    fc.property(fc.array(modelledCommand, { maxLength: 30 }), commands => {
       const driver = new Driver();
       const past = new Map<number, unknown>();
       let compacted = 0;

@@ -2,8 +2,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { RangeQuery, RangeResult, RecordView } from "../../src/state/index.js";
-import { command } from "./arbitrary.js";
 import { Driver } from "./driver.js";
+import { modelledCommand } from "./random/modelled.js";
 
 const prefix = (name: string) => ({ from: `${name}/`, to: `${name}0` });
 
@@ -24,7 +24,7 @@ const queries = fc.record({
 test("the first and last in a queue are those of a whole range, also within transactions", () => {
   fc.assert(
     fc.property(
-      fc.array(fc.tuple(command, queries), { minLength: 10, maxLength: 60 }),
+      fc.array(fc.tuple(modelledCommand, queries), { minLength: 10, maxLength: 60 }),
       fc.constantFrom("1", "2", "a3"),
       (steps, lease) => {
         const driver = new Driver();

@@ -6,9 +6,9 @@
 import { isDeepStrictEqual } from "node:util";
 import fc from "fast-check";
 import type { Command, RequestIdentity } from "../../../src/state/index.js";
-import { absurd } from "../../state/absurd.js";
-import { command } from "../../state/arbitrary.js";
 import { Driver, restored, type Step as StateStep } from "../../state/driver.js";
+import { absurd } from "../../state/random/absurd.js";
+import { modelledCommand } from "../../state/random/modelled.js";
 import { type Mutation, mutate, mutations } from "../mutator.js";
 import { type FuzzTarget, hold } from "../target.js";
 
@@ -49,7 +49,7 @@ const request: fc.Arbitrary<RequestIdentity> = fc.oneof(
 );
 
 const anyCommand = fc.oneof(
-  { weight: 4, arbitrary: command },
+  { weight: 4, arbitrary: modelledCommand },
   { weight: 1, arbitrary: absurd },
 ) as fc.Arbitrary<Command>;
 const stateStep: fc.Arbitrary<StateStep> = fc.record(

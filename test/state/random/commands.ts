@@ -49,6 +49,7 @@ function otherCommands(of: Subjects): Recipes<OtherCommand> {
         value: of.value(),
         ...dice.maybe(2, () => ({ lease: of.anyLease() })),
         ...dice.maybe(10, () => ({ heldBy: dice.one<GuardRef>(of.grant(), of.claim()) })),
+        ...dice.maybe(10, () => ({ prevRevision: dice.one(0, of.recent()) })),
       }),
     ],
     "kv.append": [
@@ -67,13 +68,19 @@ function otherCommands(of: Subjects): Recipes<OtherCommand> {
         span: dice.one<KeySpan>(of.span(), { from: "", to: null }),
         ...dice.maybe(5, () => ({ skipsLocks: true })),
         ...dice.maybe(5, () => ({ prev: true })),
+        ...dice.maybe(10, () => ({ prevValue: of.value() })),
       }),
     ],
     "kv.txn": [24, () => (!dice.in(3) ? directory() : { kind: "kv.txn", ...transaction(of) })],
     "kv.compact": [1, () => ({ kind: "kv.compact", revision: of.recent() })],
     "lease.grant": [
       4,
-      () => ({ kind: "lease.grant", lease: dice.one("1", "2", "3", "4"), ttlMs: 5_000 }),
+      () => ({
+        kind: "lease.grant",
+        lease: dice.one("1", "2", "3", "4"),
+        ttlMs: 5_000,
+        ...of.shown(),
+      }),
     ],
     "lease.revoke": [2, () => ({ kind: "lease.revoke", lease: of.lease() })],
     "lease.expire": [
@@ -87,7 +94,11 @@ function otherCommands(of: Subjects): Recipes<OtherCommand> {
     "access.change": [4, () => ({ kind: "access.change", change: accessChange(of) })],
     "system.configure": [
       1,
-      () => ({ kind: "system.configure", historyRevisions: dice.one(12, 50, 100_000) }),
+      () => ({
+        kind: "system.configure",
+        historyRevisions: dice.one(12, 50, 100_000),
+        ...dice.maybe(3, () => ({ historyBytes: 1_000_000, maxStateBytes: 1_000_000 })),
+      }),
     ],
     "system.restore": [
       1,

@@ -23,6 +23,7 @@ export function lockCommands(of: Subjects, hasGroups: boolean): Recipes<LockComm
     ...dice.maybe(3, () => ({ actor: dice.one("t1", "t2", "t3") })),
     ...dice.maybe(5, () => ({ mode: "shared" as const })),
     ...dice.maybe(5, () => ({ value: of.value() })),
+    ...of.shown(),
   });
   const permit = (): LockCommand & { readonly kind: "lock.acquire" } => ({
     kind: "lock.acquire",
@@ -51,7 +52,11 @@ export function lockCommands(of: Subjects, hasGroups: boolean): Recipes<LockComm
     "lock.handOver": [3, () => ({ kind: "lock.handOver", grant: of.grant(), to: of.request() })],
     "election.proclaim": [
       1,
-      () => ({ kind: "election.proclaim", grant: of.grant(), value: of.value() }),
+      () => ({
+        kind: "election.proclaim",
+        grant: dice.in(3) ? { name: of.name(), lease: of.lease() } : of.grant(),
+        value: of.value(),
+      }),
     ],
     "lock.configure": [
       2,
@@ -95,6 +100,8 @@ export function lockCommands(of: Subjects, hasGroups: boolean): Recipes<LockComm
         lease: of.anyLease(),
         onAbandon: dice.one("reclaim", "close"),
         ...dice.maybe(5, () => ({ retry: true })),
+        ...dice.maybe(8, () => ({ lateMs: 60_000 })),
+        ...of.shown(),
       }),
     ],
     "slot.finish": [

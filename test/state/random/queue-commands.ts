@@ -22,6 +22,7 @@ export function queueCommands(of: Subjects): Recipes<QueueCommand> {
         lease: of.anyLease(),
         limit: 1 + dice.below(3),
         asksAgain: dice.in(2),
+        ...dice.maybe(5, () => ({ owner: of.value() })),
       }),
     ],
     "queue.extend": [2, () => ({ kind: "queue.extend", ...claimed() })],
@@ -56,7 +57,9 @@ export function queueCommands(of: Subjects): Recipes<QueueCommand> {
           ...dice.maybe(3, () => ({ maxClaimed: dice.one(0, 1, 2) })),
           ...dice.maybe(5, () => ({ maxItems: dice.one(3, 100) })),
           ...dice.maybe(3, () => ({ retryMs: dice.one(0, 1_000, 4_000) })),
+          ...dice.maybe(5, () => ({ retryMaxMs: dice.one(0, 2_000) })),
         },
+        ...dice.maybe(5, () => ({ settings: { paused: true }, by: "ana", why: of.value() })),
       }),
     ],
     "queue.requeue": [

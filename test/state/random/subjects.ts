@@ -3,6 +3,7 @@ import type {
   ClaimRef,
   GrantRef,
   KeySpan,
+  Labels,
   Machine,
   PrivateLease,
 } from "../../../src/state/index.js";
@@ -35,6 +36,10 @@ export class Subjects {
       "y".repeat(this.dice.below(40)),
       "z".repeat(this.dice.in(30) ? 2_000 : 1),
     );
+
+  /** An owner and labels, in some cases. */
+  shown = (): { readonly owner?: string; readonly labels?: Labels } =>
+    this.dice.maybe(4, () => ({ owner: this.value(), labels: { zone: this.value() } }));
 
   recent = (): number => Math.max(2, this.#machine().revision - this.dice.below(12) + 1);
 

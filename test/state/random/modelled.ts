@@ -1,6 +1,8 @@
-/** Random commands over few names, so that they affect each other. */
+/**
+ * Random commands of the subset that `../model.ts` predicts. They use few names, so they interact.
+ */
 import fc from "fast-check";
-import type { Command, Compare, GrantRef, KeySpan, TxnStep } from "../../src/state/index.js";
+import type { Command, Compare, GrantRef, KeySpan, TxnStep } from "../../../src/state/index.js";
 
 const digits = (n: number) => String(n).padStart(20, "0");
 const NAMES = ["a", "b", "n/m"];
@@ -138,96 +140,7 @@ const acquire = fc
       }) as Command,
   );
 
-const claim = fc.record({ queue: name, token: fc.nat(30) });
-const queueStep: fc.Arbitrary<TxnStep> = fc.oneof(
-  fc.record({
-    op: fc.constant("push" as const),
-    name,
-    items: fc.array(fc.record({ value, group: fc.constantFrom("", "g") }), {
-      minLength: 1,
-      maxLength: 2,
-    }),
-  }),
-  fc.record({ op: fc.constant("ack" as const), name, token: fc.nat(30) }),
-  fc.record({ op: fc.constant("draw" as const), name, count: fc.constant(1) }),
-  fc.record({ op: fc.constant("draw" as const), name, count: fc.constant(1), item: claim }),
-  fc.record({ op: fc.constant("append" as const), prefix: name, value, sequence: name }),
-);
-
-/** Commands for work queues, which the reference model of keys and locks lacks. */
-export const queueCommand: fc.Arbitrary<Command> = fc.oneof(
-  fc.record({
-    kind: fc.constant("queue.push" as const),
-    name,
-    items: fc.array(
-      fc.record({
-        value,
-        group: fc.constantFrom("", "g"),
-        delayMs: fc.constantFrom(0, 60_000),
-        dedupeKey: fc.constantFrom("", "k"),
-        dedupeMs: fc.constantFrom(0, 80_000),
-      }),
-      { minLength: 1, maxLength: 4 },
-    ),
-  }),
-  fc.record({
-    kind: fc.constant("queue.claim" as const),
-    name,
-    lease: fc.oneof(
-      lease,
-      fc.record({ id: fc.constantFrom("b", "c", "d"), ttlMs: fc.constant(5_000) }),
-    ),
-    limit: fc.integer({ min: 1, max: 3 }),
-    asksAgain: fc.boolean(),
-  }),
-  fc.record({ kind: fc.constant("queue.extend" as const), name, token: fc.nat(30) }),
-  fc.record({
-    kind: fc.constant("queue.ack" as const),
-    name,
-    token: fc.nat(30),
-    puts: fc.array(fc.record({ key, value }), { maxLength: 2 }),
-  }),
-  fc.record({
-    kind: fc.constant("queue.nack" as const),
-    name,
-    token: fc.nat(30),
-    outcome: fc.constantFrom("retry" as const, "return" as const, "dead" as const),
-  }),
-  fc.record({
-    kind: fc.constant("queue.configure" as const),
-    name,
-    settings: fc.record({
-      maxAttempts: fc.constantFrom(1, 3),
-      maxRunMs: fc.constantFrom(0, 90_000),
-    }),
-  }),
-  fc.record({
-    kind: fc.constant("queue.configure" as const),
-    name,
-    settings: fc.record({ paused: fc.boolean() }),
-    by: fc.constantFrom("ana", "bo"),
-    why: fc.constantFrom("", "deploy"),
-  }),
-  fc.record({ kind: fc.constant("queue.requeue" as const), name, ids: fc.constant([]) }),
-  fc.record({ kind: fc.constant("sequence.next" as const), name, count: fc.constant(2) }),
-  fc.record({
-    kind: fc.constant("sequence.next" as const),
-    name,
-    count: fc.constant(1),
-    item: claim,
-  }),
-  fc.record({
-    kind: fc.constantFrom("sequence.set" as const, "sequence.drop" as const),
-    name,
-    next: fc.integer({ min: 1, max: 9 }),
-  }),
-  fc.record({ kind: fc.constant("kv.put" as const), key, value, heldBy: claim }),
-  fc
-    .array(fc.oneof(queueStep, plainStep), { maxLength: 5 })
-    .map(success => ({ kind: "kv.txn", compare: [], success, failure: [] }) as Command),
-);
-
-export const command: fc.Arbitrary<Command> = fc.oneof(
+export const modelledCommand: fc.Arbitrary<Command> = fc.oneof(
   { weight: 5, arbitrary: put },
   {
     weight: 2,
