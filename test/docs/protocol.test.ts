@@ -1,7 +1,6 @@
 /**
- * docs/reference/protocol.md agrees with the schemas: the table of operations is generated from the
- * registry (`REWRITE=1` writes it), and every request, response, error and event on the page is
- * valid.
+ * The protocol reference agrees with the schemas: the table of operations is generated from the
+ * registry (`REWRITE=1` writes it), and every request, response, error and event shown is valid.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -20,7 +19,8 @@ import { describe, expect, test } from "vitest";
 import { openApi } from "../../src/api/http/openapi.js";
 import { ROOT, read } from "../tidy/repository.js";
 
-const PAGE = "docs/reference/protocol.md";
+const TABLE_PAGE = "docs/reference/operations.md";
+const PAGES = ["protocol", "operations", "http", "websocket"];
 const BEGIN = "<!-- operations: REWRITE=1 npx vitest run test/docs/protocol -->\n";
 const END = "<!-- end of the operations -->";
 
@@ -230,17 +230,21 @@ const blocks = (page: string, language: string): string[] =>
     match => match[1] ?? "",
   );
 
-describe("the page on the protocol", () => {
-  const page = read(PAGE);
+describe("the protocol reference", () => {
+  const page = PAGES.map(name => read(`docs/reference/${name}.md`)).join("\n");
 
   test("has every operation with its parameters, its result and its errors", () => {
+    const page = read(TABLE_PAGE);
     const begin = page.indexOf(BEGIN) + BEGIN.length;
     const end = page.indexOf(END);
     expect(begin).toBeGreaterThan(BEGIN.length);
     if (process.env.REWRITE === "1")
-      writeFileSync(join(ROOT, PAGE), page.slice(0, begin) + operationTable() + page.slice(end));
+      writeFileSync(
+        join(ROOT, TABLE_PAGE),
+        page.slice(0, begin) + operationTable() + page.slice(end),
+      );
     else expect(page.slice(begin, end)).toBe(operationTable());
-    const above = page.slice(page.indexOf("## Operations"), begin);
+    const above = page.slice(0, begin);
     const common = [...above.matchAll(/`([A-Z_]+)`/g)].map(([, code]) => code);
     expect(common).toEqual([...COMMON_ERRORS, ...WRITE_ERRORS]);
   });
