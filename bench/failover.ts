@@ -1,5 +1,5 @@
 /**
- * `npm run bench:failover`: how long the service is interrupted when the leader is killed with
+ * `npm run bench -- failover`: how long the service is interrupted when the leader is killed with
  * SIGKILL. Three real processes with sync on; 16 workers over 8 connections put without pause. The
  * leader is killed and restarted, repeatedly. The interruption is the longest time between two
  * acknowledgements around a kill, comparable with etcd's 1.2 s.
@@ -154,7 +154,7 @@ async function measure(): Promise<readonly Kill[]> {
 const kills = await measure();
 const result = {
   what: "leader killed with SIGKILL, 16 workers over 8 connections that put, 3 nodes, sync on",
-  command: "npm run bench:failover",
+  command: "npm run bench -- failover",
   at: new Date().toISOString(),
   machine: { cpu: cpus()[0]?.model ?? "", cores: cpus().length, load: loadavg()[0] },
   kills: kills.length,

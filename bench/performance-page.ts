@@ -1,5 +1,5 @@
 /**
- * `npm run docs:performance`: writes the figures of docs/PERFORMANCE.md, and the few of README.md,
+ * `npm run bench -- docs`: writes the figures of docs/PERFORMANCE.md, and the few of README.md,
  * between their markers, from what the benches left in results/: the newest load-<date>.json,
  * failover.json, lines.json and those of queues. The benches call it when they have written there;
  * a test holds pages and results equal. It measures nothing, and no figure there is typed by hand.
@@ -69,8 +69,8 @@ interface Mixed {
   }[];
 }
 
-export const LINES_COMMAND = "node --expose-gc dist/bench/micro/line.js";
-export const BEGIN = "<!-- figures: npm run docs:performance writes them -->";
+export const LINES_COMMAND = "npm run bench -- lock-queues";
+export const BEGIN = "<!-- figures: npm run bench -- docs writes them -->";
 export const END = "<!-- end of the figures -->";
 
 const describe = ({ cpu, cores }: Machine): string => `${cpu.trim()}, ${cores} cores`;
@@ -79,14 +79,14 @@ function loadSection({ lines }: Load): readonly string[] {
   const peers = peersOf(lines);
   const byEtcdClient = lines.some(({ shape }) => shape.workload.startsWith("etcd-"));
   return [
-    "## Beside other systems",
+    "## Compared with other systems",
     "",
     ...headRow(peers),
     ...lines.map(line => row(line, peers)),
     "",
-    "`times`: how many times as many operations Holdfast did.",
+    "Each `ratio` is Holdfast's rate divided by the rate of the system to its left.",
     ...(byEtcdClient
-      ? ["In `etcd-put` and `etcd-mutex` etcd's own Go client drives both systems."]
+      ? ["In `etcd-put` and `etcd-mutex`, etcd's own Go client drives both systems."]
       : []),
     "",
   ];
@@ -97,15 +97,17 @@ function failoverSection(failover: Failover): readonly string[] {
   const row = (what: string, { median, least, most }: Spread): string =>
     `| ${what} | ${Math.round(median)} ms | ${least} to ${most} ms |`;
   return [
-    "## When the leader dies",
+    "## Failover",
     "",
-    `| the leader killed ${kills} times with SIGKILL under load | median | range |`,
+    `The leader was killed ${kills} times with SIGKILL while 16 workers were writing.`,
+    "",
+    "| Measurement | Median | Range |",
     "|---|---|---|",
-    row("no write was acknowledged for", withoutServiceMs),
-    row("every client had its next write acknowledged after", everyClientMs),
+    row("Time without any acknowledged write", withoutServiceMs),
+    row("Time until every client had a write acknowledged", everyClientMs),
     ...(gapAtReturnMs === undefined
       ? []
-      : [row("none while the killed node came back for", gapAtReturnMs)]),
+      : [row("Longest gap in writes while the killed node rejoined", gapAtReturnMs)]),
     "",
   ];
 }
@@ -120,13 +122,13 @@ function linesSection({ scale, rows, threadUs, bytesPerWaiter }: Lines): readonl
   return [
     "## Long lock queues",
     "",
-    `In a queue of ${rate(longest)} requests a step (joining, leaving, passing the lock on, asking for ` +
-      `the position) takes the state machine ${us(Math.min(...steps))} to ${us(Math.max(...steps))} µs, at most ` +
-      `${Math.max(...rows.map(row => row.ratio)).toFixed(1)} times as long as in one of ${rate(shortest)}. ` +
-      `A deadlock search among ${rate(few)} actors that are in two queues each takes ${us(fewUs)} µs, ` +
-      `among ${rate(many)}, the most there may be, ${us(manyUs)} µs. A waiting request takes ` +
-      `${rate(bytesPerWaiter.session)} bytes of the heap, with a lease of its own ` +
-      `${rate(bytesPerWaiter.privateLease)}.`,
+    `In a queue of ${rate(longest)} requests, the state machine needs ${us(Math.min(...steps))} to ` +
+      `${us(Math.max(...steps))} µs to add or remove a request, pass the lock on, or look up a position. ` +
+      `That is at most ${Math.max(...rows.map(row => row.ratio)).toFixed(1)} times as long as in a ` +
+      `queue of ${rate(shortest)}. A deadlock search takes ${us(fewUs)} µs with ${rate(few)} actors ` +
+      `that are each in two queues, and ${us(manyUs)} µs with ${rate(many)}, which is the maximum. ` +
+      `A waiting request uses ${rate(bytesPerWaiter.session)} bytes of heap, or ` +
+      `${rate(bytesPerWaiter.privateLease)} if it has its own lease.`,
     "",
   ];
 }
@@ -146,16 +148,44 @@ function mixedSection({ seconds, phases }: Mixed): readonly string[] {
   const loads = phases.map(({ loadAverage }) => loadAverage);
   const elections = phases.reduce((sum, { terms }) => sum + terms, 0);
   return [
-    "## Beside costly clients",
+    "## Isolation from expensive clients",
     "",
-    "Six clients hold locks with leases of 5 s and make small writes, while others send as many costly " +
-      `requests as they can, for ${seconds} s each (load average ${Math.min(...loads).toFixed(0)} to ` +
-      `${Math.max(...loads).toFixed(0)}). Locks lost: ${lost}; elections: ${elections}.`,
+    "Six well-behaved clients hold locks with a TTL of 5 s and make small writes, while other clients " +
+      `put as much load on the cluster as they can. Each kind of load lasts ${seconds} s, and the load ` +
+      `average was ${Math.min(...loads).toFixed(0)} to ${Math.max(...loads).toFixed(0)}. The well-behaved ` +
+      `clients lost ${lost} locks, and there were ${elections} elections. The table shows their write ` +
+      "latency in milliseconds (p50 / p99).",
     "",
-    "| beside | small writes: p50 / p99 in ms | over new connections |",
+    "| Other load | On open connections | On new connections |",
     "|---|---|---|",
     ...phases.map(
       ({ beside, steady }) => `| ${beside} | ${ms(steady.writes)} | ${ms(steady.newConnections)} |`,
+    ),
+    "",
+  ];
+}
+
+interface Python {
+  readonly rows: readonly {
+    readonly client: string;
+    readonly oneThread: number;
+    readonly sixteenThreads: number;
+    readonly cpuUs: number;
+  }[];
+}
+
+function pythonSection({ rows }: Python): readonly string[] {
+  return [
+    "## Python clients",
+    "",
+    "Each thread repeatedly acquires and releases its own lock. The CPU time is that of the client " +
+      "process, for one cycle with one thread.",
+    "",
+    "| Client and servers | 1 thread | 16 threads | CPU time |",
+    "|---|---|---|---|",
+    ...rows.map(
+      ({ client, oneThread, sixteenThreads, cpuUs }) =>
+        `| ${client} | ${rate(oneThread)}/s | ${rate(sixteenThreads)}/s | ${rate(cpuUs)} µs |`,
     ),
     "",
   ];
@@ -174,34 +204,40 @@ const parts = (load: string): readonly Part[] => [
   { file: load, what: "load", command: "npm run bench", section: loadSection },
   {
     file: "failover.json",
-    what: "fail-over",
-    command: "npm run bench:failover",
+    what: "failover",
+    command: "npm run bench -- failover",
     section: failoverSection,
   },
   {
     file: "mixed.json",
-    what: "costly clients",
-    command: "npm run bench:mixed",
+    what: "expensive clients",
+    command: "npm run bench -- mixed",
     section: mixedSection,
   },
   { file: "lines.json", what: "lock queues", command: LINES_COMMAND, section: linesSection },
   {
     file: RATES,
     what: "work queues",
-    command: "npm run bench:queues:rates",
+    command: "npm run bench -- queue-rates",
     section: ratesSection,
   },
   {
     file: DEPTH,
     what: "long work queues",
-    command: "npm run bench:queues:depth",
+    command: "npm run bench -- queue-depth",
     section: depthSection,
   },
   {
     file: SECURITY,
-    what: "TLS and rights",
-    command: "npm run bench:security",
+    what: "TLS and access control",
+    command: "npm run bench -- security",
     section: securitySection,
+  },
+  {
+    file: "python.json",
+    what: "Python clients",
+    command: "npm run bench -- python",
+    section: pythonSection,
   },
 ];
 
@@ -217,7 +253,7 @@ function environment({ machine, peers = {} }: Run): string {
   return [
     describe(machine),
     ...(node === undefined ? [] : [`Node ${node.slice(1)}`]),
-    ...Object.entries(peers).map(([peer, version]) => `${peer} ${version}`),
+    ...Object.entries(peers).map(([peer, version]) => `${peer} ${version}`.trim()),
     ...(load === undefined ? [] : [`load average ${load.toFixed(1)}`]),
   ].join(", ");
 }
@@ -238,7 +274,12 @@ export function figures(results: string): string {
     );
     return section(run as never);
   });
-  const head = ["## The runs", "", "| figures | date | machine | again by |", "|---|---|---|---|"];
+  const head = [
+    "## Hardware and commands",
+    "",
+    "| Figures | Date | Machine | Command |",
+    "|---|---|---|---|",
+  ];
   return [...sections, ...head, ...runs, ""].join("\n");
 }
 
@@ -258,7 +299,7 @@ export function headline(results: string): string {
     report === undefined ? "–" : `${rate(report.perSecond)}/s, p99 ${Math.round(report.p99Ms)} ms`;
   const peers = peersOf(lines);
   const titles = [
-    `three nodes and 256 clients on ${machine.cores} cores`,
+    `Three nodes and 256 clients on ${machine.cores} cores`,
     "Holdfast",
     ...peers.map(title),
   ];
@@ -282,8 +323,8 @@ export function headline(results: string): string {
       ? []
       : [
           "",
-          `When the leader is killed, every client has its next write acknowledged after ` +
-            `${Math.round(failover.median)} ms (median; at most ${failover.most} ms).`,
+          `When the leader is killed, all clients can write again after a median of ` +
+            `${Math.round(failover.median)} ms (${failover.most} ms in the worst case measured).`,
         ]),
     "",
   ].join("\n");

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:profile -- lock-cycle/8`: what the main thread of each node does under that load,
+ * `npm run bench -- profile lock-cycle/8`: what the main thread of each node does under that load,
  * by V8's profiler. Without the first seconds, in which it compiles.
  */
 import { readdirSync, readFileSync } from "node:fs";

@@ -1,4 +1,6 @@
-/** The workloads of `npm run bench` and `npm run bench:compare`; README.md says what each does. */
+/**
+ * The workloads of `npm run bench` and `npm run bench -- compare`; README.md says what each does.
+ */
 
 export interface Workload {
   readonly workload: string;
@@ -6,7 +8,9 @@ export interface Workload {
   readonly connections: number;
   /** Which driver: etcd's Go client can drive Holdfast as well. By default each system's own. */
   readonly by?: "etcd-client";
-  /** Measured only when it is named, since a complete run should not take longer than 10 minutes. */
+  /**
+   * Measured only when it is named, since a complete run should not take longer than 10 minutes.
+   */
   readonly isExtra?: true;
 }
 

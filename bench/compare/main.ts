@@ -1,7 +1,7 @@
 /**
- * `npm run bench:compare -- COMMIT [COMMIT]`: two builds of Holdfast in pairs, the second by default
- * that of this checkout. Both clusters stand at the same time, with a warm driver each, and work in
- * turns: A B, B A, A B, … So what else the machine does meets both alike.
+ * `npm run bench -- compare COMMIT [COMMIT]`: two builds of Holdfast in pairs, the second by
+ * default that of this checkout. Both clusters stand at the same time, with a warm driver each, and
+ * work in turns: A B, B A, A B, … So what else the machine does meets both alike.
  */
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -15,7 +15,7 @@ import { type Build, buildCommit, buildHere } from "./build.js";
 import { type Figures, table } from "./table.js";
 
 const USUAL = "lock-cycle/8,lock-cycle/256,hand-over/8,put/8,put/256";
-const USAGE = `Usage: npm run bench:compare -- COMMIT [COMMIT] [--only ${USUAL}]
+const USAGE = `Usage: npm run bench -- compare COMMIT [COMMIT] [--only ${USUAL}]
          [--rounds 12] [--measure-ms 1000] [--warm-up-ms ${WARM_UP_MS}]
 One commit is compared with the build of this checkout.`;
 

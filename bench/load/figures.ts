@@ -47,8 +47,8 @@ function times(ours: Report | undefined, theirs: Report | undefined): string {
 }
 
 export function headRow(peers: readonly string[]): readonly string[] {
-  const columns = peers.flatMap(peer => [title(peer), "times"]);
-  const cells = ["workload", "workers", "connections", "Holdfast: rate, p50 / p99", ...columns];
+  const columns = peers.flatMap(peer => [title(peer), "ratio"]);
+  const cells = ["Workload", "Workers", "Connections", "Holdfast: rate, p50 / p99", ...columns];
   return [`| ${cells.join(" | ")} |`, `|${"---|".repeat(cells.length)}`];
 }
 

@@ -1,7 +1,7 @@
 /**
- * `npm run bench:memory`: fills a cluster of three real processes with small heaps until writes are
- * refused (`STATE_FULL`), and fails if a node ends. Then deleting must make room, each node must
- * return with the full state, and one that was away must catch up by a snapshot.
+ * `npm run bench -- memory`: fills a cluster of three real processes with small heaps until writes
+ * are refused (`STATE_FULL`), and fails if a node ends. Then deleting must make room, each node
+ * must return with the full state, and one that was away must catch up by a snapshot.
  */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -4,7 +4,7 @@
  * ended entries and the request windows are full before the clock starts. Prints JSON: medians over
  * the rounds in microseconds of processor time, garbage collection included, and the state's hash,
  * which must not change with what is tuned. Run after a build:
- * node --expose-gc dist/bench/micro/apply.js [rounds] [cycle|put]
+ * npm run bench -- apply [rounds] [cycle|put]
  */
 import { nodeBytes } from "#src/server/ports/index.js";
 import {

@@ -8,9 +8,9 @@
  *
  * Run after a build:
  *
- * node --expose-gc dist/bench/micro/line.js writes bench/results/lines.json
+ * npm run bench -- lock-queues writes bench/results/lines.json
  *
- * node --expose-gc dist/bench/micro/line.js --quick small, prints only
+ * npm run bench -- lock-queues --quick small, prints only
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { cpus } from "node:os";

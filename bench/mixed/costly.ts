@@ -251,7 +251,7 @@ const KINDS: Readonly<Record<string, () => void | Promise<void>>> = {
         { "idempotency-key": `${process.pid}/${worker}/${n}` },
       ),
     ),
-  "a line of 4000": () => {
+  "a lock with 4000 waiters": () => {
     const clients = Array.from({ length: 4 }, () => connect(endpoints));
     forever(4_000, async worker => {
       const held = await (clients[worker % clients.length] as Client).lock("hot").acquire();

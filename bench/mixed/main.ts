@@ -1,5 +1,5 @@
 /**
- * `npm run bench:mixed`: how expensive clients affect others. Three real nodes and 99,900 small
+ * `npm run bench -- mixed`: how expensive clients affect others. Three real nodes and 99,900 small
  * keys. A few well-behaved clients (steady.ts) hold locks and make small writes. They are measured
  * alone, together with each kind of expensive client (costly.ts), and with all kinds at once. With
  * `--judge` they are not measured alone, and it exits with 1 if one of them lost a lock or had a
@@ -26,7 +26,7 @@ const KINDS = [
   "small writes",
   "large values",
   "a key for each write",
-  "a line of 4000",
+  "a lock with 4000 waiters",
   "a crash loop",
   "a flood over gRPC",
   "100k watches that end",
@@ -174,7 +174,7 @@ function save(phases: readonly Phase[]): void {
   const folder = isWhole ? join(repository, "bench/results") : tmpdir();
   const file = flags.output ?? join(folder, "mixed.json");
   mkdirSync(join(file, ".."), { recursive: true });
-  const result = { at, command: "npm run bench:mixed", machine, seconds, phases };
+  const result = { at, command: "npm run bench -- mixed", machine, seconds, phases };
   writeFileSync(file, `${JSON.stringify(result, null, 2)}\n`);
   console.log(`\nwritten to ${file}`);
   if (isWhole && flags.output === undefined) writePerformancePage(repository);

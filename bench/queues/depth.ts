@@ -1,7 +1,7 @@
 /**
- * `npm run bench:queues:depth`: what a queue of a million items costs. First a push, a claim and an
- * acknowledgement in a state machine with a short queue and in one with a long queue, in turn. Then
- * locks in a cluster without items and in one with a million, in turn.
+ * `npm run bench -- queue-depth`: what a queue of a million items costs. First a push, a claim and
+ * an acknowledgement in a state machine with a short queue and in one with a long queue, in turn.
+ * Then locks in a cluster without items and in one with a million, in turn.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -91,7 +91,7 @@ async function measureLocks(): Promise<Depth["locks"]> {
   }
 }
 
-const about = measured("npm run bench:queues:depth", rounds);
+const about = measured("npm run bench -- queue-depth", rounds);
 const steps = measureSteps();
 console.log(JSON.stringify(steps));
 const locks = await measureLocks();

@@ -36,26 +36,27 @@ export function ratesSection(result: Rates): readonly string[] {
   return [
     "## Work queues",
     "",
-    `| ${concurrency} at once | Holdfast | BullMQ | times |`,
+    `| ${concurrency} concurrent calls | Holdfast | BullMQ | Ratio |`,
     "|---|---|---|---|",
     row("push", "push"),
     row("claim and acknowledge", "work"),
     "",
-    `Holdfast syncs each write on two of three nodes; BullMQ ${bullmqVersion} on one Redis with ` +
-      "`appendfsync always`, without a replica.",
+    `Holdfast syncs each write on two of three nodes. BullMQ ${bullmqVersion} runs on one Redis with ` +
+      "`appendfsync always` and no replica.",
     "",
   ];
 }
 
 export function depthSection({ lengths, us, locks }: Depth): readonly string[] {
   const [shortest = 0, longest = 0] = [lengths[0], lengths.at(-1)];
-  const steps = Object.entries(us).map(
-    ([step, values]) => `${step} ${values.at(-1)?.toFixed(1)} µs (${values[0]?.toFixed(1)})`,
-  );
+  const steps = (at: number): string =>
+    Object.entries(us)
+      .map(([step, values]) => `${values.at(at)?.toFixed(1)} µs per ${step}`)
+      .join(", ");
   return [
-    `In a queue of ${rate(longest)} items (of ${rate(shortest)}) the state machine takes for a ` +
-      `${steps.join(", ")}. Locks beside that many items were ${locks.ratio} times as fast as ` +
-      "without them.",
+    `With ${rate(longest)} items in a queue, the state machine needs ${steps(-1)}. With ` +
+      `${rate(shortest)} items, it needs ${steps(0)}. With the long queue in the cluster, locks ` +
+      `ran at ${locks.ratio} times their usual rate.`,
     "",
   ];
 }

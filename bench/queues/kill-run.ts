@@ -1,9 +1,9 @@
 /**
- * `npm run bench:queues`: workers pull items of many groups from a work queue, and 64 clients draw
- * numbers from a sequence, while workers and nodes are killed. Afterwards it is compared what came
- * of it: each item acknowledged once, in order within its group, never two of a group at a time;
- * dead items exactly those that are meant to fail; numbers without a gap or a repetition. Ends with
- * 1 if any of it does not hold.
+ * `npm run bench -- queue-kills`: workers pull items of many groups from a work queue, and 64
+ * clients draw numbers from a sequence, while workers and nodes are killed. Afterwards it is
+ * compared what came of it: each item acknowledged once, in order within its group, never two of a
+ * group at a time; dead items exactly those that are meant to fail; numbers without a gap or a
+ * repetition. Ends with 1 if any of it does not hold.
  */
 import { type ChildProcess, fork } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";

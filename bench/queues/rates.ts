@@ -1,5 +1,5 @@
 /**
- * `npm run bench:queues:rates`: pushes, and claims with acknowledgements, beside BullMQ on Redis
+ * `npm run bench -- queue-rates`: pushes, and claims with acknowledgements, beside BullMQ on Redis
  * with `appendfsync always`, in turn in one run. Holdfast syncs each write on two of three nodes,
  * Redis on one.
  */
@@ -27,7 +27,7 @@ const { values: flags } = parseArgs({
   },
 });
 const repository = fileURLToPath(new URL("../../..", import.meta.url));
-const about = measured("npm run bench:queues:rates", Number(flags.rounds));
+const about = measured("npm run bench -- queue-rates", Number(flags.rounds));
 const items = Number(flags.items);
 const concurrency = Number(flags.concurrency);
 const VALUE = JSON.stringify({ id: "a7", text: "x".repeat(80) });

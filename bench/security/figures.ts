@@ -1,9 +1,7 @@
-/** What docs/PERFORMANCE.md says of the cost of TLS and of rights. */
+/** What docs/PERFORMANCE.md says of the cost of TLS and access control. */
 import type { Measured } from "../result-file.js";
 
 export const SECURITY = "security.json";
-
-const rate = (value: number): string => value.toLocaleString("en-US");
 
 export interface Security extends Measured {
   readonly lines: readonly {
@@ -19,15 +17,16 @@ export interface Security extends Measured {
 
 export function securitySection({ lines }: Security): readonly string[] {
   return [
-    "## What TLS and rights cost",
+    "## Cost of TLS and access control",
     "",
-    "The driver encrypts on the same processor.",
+    "The table shows each rate as a fraction of the rate of an unprotected cluster in the same run. " +
+      "The load generator's own encryption competes with the nodes for the CPU.",
     "",
-    "| workload | connections | plain | with TLS for clients and members | with rights enforced |",
-    "|---|---|---|---|---|",
+    "| Workload | Connections | With client and peer TLS | With access control |",
+    "|---|---|---|---|",
     ...lines.map(
-      ({ workload, connections, perSecond, tls, rights }) =>
-        `| \`${workload}\` | ${connections} | ${rate(perSecond)}/s | ${tls} times | ${rights} times |`,
+      ({ workload, connections, tls, rights }) =>
+        `| \`${workload}\` | ${connections} | ${tls} | ${rights} |`,
     ),
     "",
   ];

@@ -1,7 +1,7 @@
 /**
- * `npm run bench:security`: what TLS and the check of rights cost. Three clusters run at the same
- * time and are measured in turn: a plain one, one whose clients and members use TLS, and one that
- * enforces rights.
+ * `npm run bench -- security`: what TLS and the check of rights cost. Three clusters run at the
+ * same time and are measured in turn: a plain one, one whose clients and members use TLS, and one
+ * that enforces rights.
  */
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -95,7 +95,7 @@ const measure = (cluster: Measured, shape: (typeof SHAPES)[number]): Promise<Rep
 
 async function main(): Promise<void> {
   const rounds = Number(flags.rounds);
-  const about = measured("npm run bench:security", rounds);
+  const about = measured("npm run bench -- security", rounds);
   const directory = mkdtempSync(join(tmpdir(), "holdfast-bench-"));
   const clusters: Measured[] = [];
   try {

@@ -17,9 +17,9 @@ describe("the page of figures", () => {
   test("has the results of the benches, and so has the README", () => {
     const results = join(ROOT, "bench/results");
     const page = read("docs/PERFORMANCE.md");
-    expect(page, "npm run docs:performance writes it anew").toBe(withFigures(page, results));
+    expect(page, "npm run bench -- docs regenerates it").toBe(withFigures(page, results));
     const readme = read("README.md");
-    expect(readme, "npm run docs:performance writes it anew").toBe(withHeadline(readme, results));
+    expect(readme, "npm run bench -- docs regenerates it").toBe(withHeadline(readme, results));
   });
 
   test("has the newest load, compares only within one run, and names what was not measured", () => {
@@ -61,7 +61,7 @@ describe("the page of figures", () => {
       expect(written).toMatch(/\| `etcd-put` \|[\s\S]*etcd's own Go client drives both systems/);
       expect(written).not.toContain("9,999");
       expect(headline(folder)).toContain("| write a key | 2,500/s, p99 2 ms | 1,000/s, p99 2 ms |");
-      expect(written).toContain("| fail-over | not measured yet |");
+      expect(written).toContain("| failover | not measured yet |");
       expect(withFigures(`a ${BEGIN} old ${END} b`, folder)).toMatch(/^a [\s\S]* b$/);
       expect(() => withFigures("no markers", folder)).toThrow("markers");
     } finally {

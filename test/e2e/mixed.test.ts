@@ -1,7 +1,7 @@
 /**
  * Expensive and well-behaved clients at the same time: real nodes and the programs of `npm run
- * bench:mixed`, for some seconds. Well-behaved clients keep their locks and get responses to their
- * writes, and the leader stays.
+ * bench -- mixed`, for some seconds. Well-behaved clients keep their locks and get responses to
+ * their writes, and the leader stays.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -1,6 +1,6 @@
 /**
- * `npm run bench:queues` in small: items of a work queue and numbers of a sequence, through kills
- * of workers and nodes. The program itself compares what came of it.
+ * `npm run bench -- queue-kills` in small: items of a work queue and numbers of a sequence, through
+ * kills of workers and nodes. The program itself compares what came of it.
  */
 import { execFile } from "node:child_process";
 import { join } from "node:path";

@@ -12,6 +12,7 @@ import pytest
 
 ROOT = Path(__file__).parents[2]
 PAGES = [
+    "README.md",
     "clients/python/README.md",
     "docs/guides/celery.md",
     "docs/guides/migrating-from-redis-py.md",

@@ -17,8 +17,6 @@ async function commandOf(options: Options): Promise<boolean> {
   switch (options.command) {
     case "plant":
       return (await import("./tool/plant.js")).plant(options);
-    case "campaign":
-      return (await import("./tool/campaign.js")).campaign(options);
     case "ci":
       return (await import("./tool/ci.js")).ci(options);
     default:

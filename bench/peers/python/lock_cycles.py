@@ -1,16 +1,16 @@
-"""Lock cycles in a second: acquire a free lock, release it. Beside redis-py and kazoo.
+"""Measures lock cycles (acquire a free lock, release it) with Holdfast, redis-py and kazoo.
 
-    npm run build
     clients/python/.venv/bin/pip install redis kazoo
-    clients/python/.venv/bin/python bench/peers/python/lock_cycles.py
+    npm run bench -- python
 
 It starts all servers on this machine, from Debian's packages `redis-server` and `zookeeper`, and
-measures them in turn. Each thread has a lock of its own.
+measures them in turn. Each thread has its own lock. The result goes to bench/results/python.json.
 """
 
 from __future__ import annotations
 
 import argparse
+import json
 import logging
 import os
 import platform
@@ -21,6 +21,7 @@ import threading
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
+from importlib.metadata import version
 from pathlib import Path
 from typing import Any, Callable
 
@@ -167,15 +168,30 @@ PEERS = {
 }
 
 
+def describe_run() -> dict[str, Any]:
+    cpuinfo = Path("/proc/cpuinfo")
+    lines = cpuinfo.read_text().splitlines() if cpuinfo.exists() else []
+    models = [line.partition(":")[2] for line in lines if line.startswith("model name")]
+    cpu = models[0] if models else platform.processor()
+    return {
+        "at": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()),
+        "command": "npm run bench -- python",
+        "machine": {"cpu": cpu.strip(), "cores": os.cpu_count(), "load": os.getloadavg()[0]},
+        "peers": {
+            "Python": platform.python_version(),
+            "redis-py": version("redis"),
+            "kazoo": version("kazoo"),
+        },
+    }
+
+
 def main() -> None:
     options = argparse.ArgumentParser()
     options.add_argument("--seconds", type=float, default=3)
     options.add_argument("--rounds", type=int, default=3)
     args = options.parse_args()
     logging.getLogger("kazoo").setLevel(logging.ERROR)
-    print(
-        f"Python {platform.python_version()}, {os.cpu_count()} processors, load {os.getloadavg()}"
-    )
+    about = describe_run()
     with ExitStack() as stack:
         directory = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         peers = {}
@@ -188,12 +204,18 @@ def main() -> None:
                 for name, peer in peers.items():
                     measured = measure(peer, threads, args.seconds)
                     found.setdefault((name, threads), []).append(measured)
-    print("\n| lock cycles a second | 1 thread | 16 threads | µs of the client for each |")
-    print("|---|---|---|---|")
-    for name in PEERS:
-        one, many = ([*zip(*found[name, threads])] for threads in (1, 16))
-        rates = f"{statistics.median(one[0]):,.0f} | {statistics.median(many[0]):,.0f}"
-        print(f"| {name} | {rates} | {statistics.median(one[1]):,.0f} |")
+    rows = [
+        {
+            "client": name,
+            "oneThread": round(statistics.median(rate for rate, _ in found[name, 1])),
+            "sixteenThreads": round(statistics.median(rate for rate, _ in found[name, 16])),
+            "cpuUs": round(statistics.median(cpu for _, cpu in found[name, 1])),
+        }
+        for name in PEERS
+    ]
+    result = json.dumps({**about, "rounds": args.rounds, "rows": rows}, indent=2)
+    (ROOT / "bench/results/python.json").write_text(f"{result}\n")
+    print(result)
 
 
 if __name__ == "__main__":

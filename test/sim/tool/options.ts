@@ -10,7 +10,6 @@ export const HELP = `The simulator: a whole cluster in one thread, under faults 
   npm run sim -- --seed S               replays one, and prints its events
   npm run sim -- --script FILE          replays a reduced one
   npm run sim:plant [-- NAME ...]       injects bugs; each must be found
-  npm run sim:campaign -- --events 1e9  continues after the seeds of the ledger
   npm run sim:ci                        what continuous integration runs
 
   --seeds N      how many seeds                                   (100)
@@ -26,8 +25,6 @@ export const HELP = `The simulator: a whole cluster in one thread, under faults 
   --out DIR      reduce failing seeds and write them there as scripts
   --log FILE     with --seed or --script: write its events there
   --picture FILE with the same: draw the clients' history with the checker's verdict
-  --events N     campaign: stop after this number of events       (1e9)
-  --minutes M    campaign: stop after this time
 
 Ends with status 1 if a check failed, a bug was not found or a rare path was never reached.`;
 
@@ -46,12 +43,10 @@ export interface Options {
   readonly out: string | null;
   readonly log: string | null;
   readonly picture: string | null;
-  readonly events: number;
-  readonly minutes: number;
   readonly help: boolean;
 }
 
-const COMMANDS = ["run", "plant", "campaign", "ci"];
+const COMMANDS = ["run", "plant", "ci"];
 
 /** Throws with a description of what is wrong with the command line. */
 export function parseOptions(args: readonly string[]): Options {
@@ -73,8 +68,6 @@ export function parseOptions(args: readonly string[]): Options {
       out: text,
       log: text,
       picture: text,
-      events: text,
-      minutes: text,
       help: { ...flag, short: "h" },
     },
   });
@@ -96,8 +89,6 @@ export function parseOptions(args: readonly string[]): Options {
     out: values.out ?? null,
     log: values.log ?? null,
     picture: values.picture ?? null,
-    events: count("events", values.events ?? "1e9"),
-    minutes: values.minutes === undefined ? Number.POSITIVE_INFINITY : Number(values.minutes),
     help: values.help === true,
   };
 }

@@ -4,15 +4,16 @@
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 import type { Bug } from "../plant/bug.js";
 import { BUGS } from "../plant/index.js";
 import type { Overrides } from "../script.js";
 import type { Options } from "./options.js";
 import { Pool } from "./pool.js";
-import { ROOT } from "./product.js";
 import { range } from "./seeds.js";
 import type { Task } from "./worker.js";
 
+const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 interface Found {
   readonly seed: number;
   readonly kind: string;

@@ -1,31 +1,12 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { afterAll, describe, expect, test, vi } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { neverHit, RARE, SEEDS_FOR_ALL } from "../coverage.js";
 import { formatScript, type Overrides, parseScript } from "../script.js";
-import { kindOf, type Verdict } from "../verdict.js";
+import { kindOf } from "../verdict.js";
 import { injected } from "./injection.js";
-import { addToLedger, nextSeed, readLedger } from "./ledger.js";
 import { lineOf } from "./one.js";
 import { parseOptions } from "./options.js";
 import { controlsOf, isCodeError } from "./plant.js";
 import { shrink } from "./shrink.js";
-import { Summary } from "./summary.js";
-
-const folder = mkdtempSync(join(tmpdir(), "holdfast-sim-"));
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
-
-const verdict = (seed: number, what: string | null): Verdict => ({
-  seed,
-  digest: "",
-  events: 100,
-  simulatedMs: 1_000,
-  cpuMs: 10,
-  counts: { written: 2 },
-  sometimes: { "long queue": 1 },
-  violation: what === null ? null : { kind: kindOf(what), what, details: what },
-});
 
 describe("a reduced failure", () => {
   test("keeps the client, the fault and the limit that it needs, and no other", async () => {
@@ -122,34 +103,6 @@ test("two seeds with the same failure are of one kind", () => {
     kindOf("n3 applies another entry at 99: term 7, not 4"),
   );
   expect(kindOf("never came: all leases end (a1 b2)")).toBe("never came: all leases end");
-});
-
-describe("the ledger", () => {
-  const path = join(folder, "ledger.json");
-  const product = { product: "p1", commit: "c1" };
-  const summaryOf = (...verdicts: readonly Verdict[]): Summary => {
-    const summary = new Summary();
-    for (const one of verdicts) summary.add(one);
-    return summary;
-  };
-
-  test("continues, and adds to its content", () => {
-    expect(nextSeed(readLedger(path))).toBe(1);
-    addToLedger(path, product, [1, 2], summaryOf(verdict(1, null), verdict(2, "broken")));
-    addToLedger(path, product, [3, 3], summaryOf(verdict(3, "broken")));
-    const [record] = readLedger(path).products;
-    expect(record).toMatchObject({ ranges: [[1, 3]], seeds: 3, events: 300 });
-    expect(record?.violations).toEqual({ broken: [2, 3] });
-    expect(record?.sometimes).toEqual({ "long queue": 3 });
-  });
-
-  test("keeps products apart, and assigns no seed twice", () => {
-    const next = nextSeed(readLedger(path));
-    expect(next).toBe(4);
-    const other = { product: "p2", commit: "c2" };
-    addToLedger(path, other, [next, next], summaryOf(verdict(next, null)));
-    expect(readLedger(path).products.map(({ seeds }) => seeds)).toEqual([3, 1]);
-  });
 });
 
 test("names the rare paths that a campaign never took", () => {

@@ -1,0 +1,41 @@
+// `npm run bench -- [NAME] [OPTIONS]`: builds the project and runs one benchmark. bench/README.md
+// describes each of them.
+import { spawn, spawnSync } from "node:child_process";
+import { fileURLToPath } from "node:url";
+
+const node = (...args) => [process.execPath, ...args];
+const BENCHMARKS = {
+  load: node("dist/bench/main.js"),
+  compare: node("dist/bench/compare/main.js"),
+  profile: node("dist/bench/profile.js"),
+  failover: node("dist/bench/failover.js"),
+  mixed: node("dist/bench/mixed/main.js"),
+  memory: node("dist/bench/memory/main.js"),
+  security: node("dist/bench/security/main.js"),
+  "queue-kills": node("dist/bench/queues/kill-run.js"),
+  "queue-rates": node("dist/bench/queues/rates.js"),
+  "queue-depth": node("dist/bench/queues/depth.js"),
+  "lock-queues": node("--expose-gc", "dist/bench/micro/line.js"),
+  apply: node("--expose-gc", "dist/bench/micro/apply.js"),
+  python: ["clients/python/.venv/bin/python", "bench/peers/python/lock_cycles.py"],
+  docs: node("dist/bench/performance-page.js"),
+};
+
+const options = process.argv.slice(2);
+const name = options[0]?.startsWith("-") === false ? options.shift() : "load";
+if (!Object.hasOwn(BENCHMARKS, name)) {
+  console.error(`unknown benchmark "${name}"; choose from ${Object.keys(BENCHMARKS).join(", ")}`);
+  process.exit(2);
+}
+
+const where = { cwd: fileURLToPath(new URL("..", import.meta.url)), stdio: "inherit" };
+if (spawnSync("npm", ["run", "--silent", "build"], where).status !== 0) process.exit(1);
+
+const [program, ...args] = BENCHMARKS[name];
+const child = spawn(program, [...args, ...options], where);
+// The benchmark must get the chance to stop the servers that it has started.
+for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => child.kill(signal));
+child.on("error", error => console.error(`cannot start ${program}: ${error.message}`));
+child.on("close", status => {
+  process.exitCode = status === 0 ? 0 : 1;
+});
