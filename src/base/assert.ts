@@ -1,6 +1,6 @@
 /**
- * Assertions that stay on in production. A failed one is a bug of the program, never a user's
- * mistake: nobody catches it, and the process stops before it can do harm.
+ * Assertions that stay enabled in production. A failed assertion is a bug, never a user's mistake.
+ * It is not caught, so the process exits before it can do harm.
  */
 export class AssertionError extends Error {
   override readonly name = "AssertionError";

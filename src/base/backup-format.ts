@@ -23,22 +23,22 @@ export interface BackupMember {
   readonly peerUrls: readonly string[];
 }
 
-/** For people, but for `wallMs`. */
+/** Describes a backup to operators. The program itself uses only `wallMs`. */
 export interface BackupHeader {
   readonly clusterId: string;
-  /** The name of the node that made it. */
+  /** The name of the node that created the backup. */
   readonly node: string;
   /** The program's version. */
   readonly version: string;
-  /** The last log entry that is in it, and the revision after that. */
+  /** The last log entry that the backup includes, and the revision after that entry. */
   readonly index: number;
   readonly revision: number;
-  /** When it was begun, by that node's clock. */
+  /** When the backup was started, according to that node's clock. */
   readonly wallMs: number;
   readonly members: readonly BackupMember[];
 }
 
-/** Makes the file's bytes, in the order of the calls: `header`, pieces, `end`. */
+/** Produces the bytes of a backup file. Call `header`, then `piece` for each piece, then `end`. */
 export class BackupEncoder {
   readonly #writer: Writer;
   readonly #bytes: Bytes;
@@ -65,7 +65,7 @@ export class BackupEncoder {
     return this.#sealed();
   }
 
-  /** 1 to {@link MAX_PIECE_BYTES} bytes of the state. */
+  /** Encodes 1 to {@link MAX_PIECE_BYTES} bytes of the state. */
   piece(content: Uint8Array): Uint8Array {
     this.#sizeBytes += content.length;
     this.#writer.u32(content.length);
@@ -87,22 +87,22 @@ export class BackupEncoder {
 }
 
 /**
- * Reads the file, in parts of any size and in order. Throws DecodeError for what is not as it was
- * written; the offset in it counts from the file's beginning.
+ * Reads a backup file sequentially, in parts of any size. Throws DecodeError if the file is
+ * corrupt, with an offset that counts from the start of the file.
  */
 export class BackupDecoder {
   readonly #bytes: Bytes;
   readonly #checksum: Checksum;
   readonly #take: (content: Uint8Array) => void;
   #rest: Uint8Array;
-  /** Of the first byte of `#rest`, in the file. */
+  /** The file offset of the first byte of `#rest`. */
   #offset = 0;
   #crc = 0;
   #sizeBytes = 0;
   #header: BackupHeader | null = null;
   #isComplete = false;
 
-  /** `take` gets the state's bytes as they come: views that are valid during the call. */
+  /** `take` receives the bytes of the state, as views that are valid only during the call. */
   constructor(bytes: Bytes, checksum: Checksum, take: (content: Uint8Array) => void) {
     this.#bytes = bytes;
     this.#checksum = checksum;
@@ -114,7 +114,7 @@ export class BackupDecoder {
     return this.#header;
   }
 
-  /** The checksum so far: at the end, that of the whole file. */
+  /** The checksum of everything that has been read so far. */
   get crc32(): number {
     return this.#crc;
   }
@@ -137,7 +137,7 @@ export class BackupDecoder {
     const { length } = this.#rest;
     if (this.#header !== null && this.#isComplete) return this.#header;
     const end = this.#offset + length;
-    // What begins otherwise and is long enough was refused before.
+    // A longer file with a different signature has already been rejected.
     const isOther = this.#header === null && length < HEAD_BYTES;
     throw new DecodeError("backup", end, isOther ? "is no backup" : "cut short");
   }
@@ -151,7 +151,7 @@ export class BackupDecoder {
     return all;
   }
 
-  /** How many bytes it took; 0: it is not all here. */
+  /** Returns the number of bytes consumed, or 0 if the header is incomplete. */
   #readHeader(): number {
     if (this.#rest.length < HEAD_BYTES) return 0;
     const reader = new Reader(this.#bytes, this.#rest);
@@ -199,7 +199,7 @@ export class BackupDecoder {
     return reader.offset;
   }
 
-  /** What was read since the last checksum is what was written. */
+  /** Verifies the bytes that were read since the previous checksum. */
   #check(reader: Reader, what: string): void {
     const crc = this.#checksum.crc32(this.#rest.subarray(0, reader.offset), this.#crc);
     if (reader.u32("checksum") !== crc) throw this.#error(what, "fails its checksum");

@@ -4,8 +4,9 @@
  */
 
 /**
- * The least byte string above all that begin with `prefix`, so that those are the half-open range
- * from `prefix` to it; null when there is none (an empty prefix, or one of 0xff alone).
+ * The smallest byte string that is greater than every string with this prefix, for use as the
+ * exclusive end of a range. Returns null if there is none, because the prefix is empty or consists
+ * only of 0xff.
  */
 export function prefixEnd(prefix: string): string | null {
   for (let i = prefix.length - 1; i >= 0; i--) {

@@ -1,7 +1,7 @@
 /**
- * The codec of all binary formats except the clients': commands, log, peers, snapshots. Fixed-width
- * numbers are little-endian. Not a serializer: each format is written field by field by its owner.
- * Called for every command and message, so it allocates no closures and no objects per value.
+ * The codec for commands, the log, the peer protocol and snapshots. Fixed-width numbers are
+ * little-endian. It is not a general serializer: the owner of each format writes it field by field.
+ * It runs for every command and message, so it allocates no closures or objects per value.
  */
 import { assert } from "./assert.js";
 import type { Bytes } from "./ports.js";
@@ -22,16 +22,17 @@ export class DecodeError extends Error {
 }
 
 const TWO_32 = 0x1_0000_0000;
-/** The most bytes a varint of 53 bits takes. */
+/** The maximum length of a 53-bit varint. */
 const MAX_COUNT_BYTES = 8;
 const SHORT_STRING = 12;
 const BLOCK_BYTES = 32 * 1024;
-/** With less of a block left, the next one is begun. */
+/** A new block is started when the current block has less space left than this. */
 const LEAST_LEFT_BYTES = 4 * 1024;
 
 /**
- * Writes into memory of its own, which doubles as needed and is kept between uses. Arguments out of
- * range are bugs: wide ones are asserted, `u8` and `u16` take the low bits.
+ * Writes into its own buffer, which doubles as needed and is reused. An argument that is out of
+ * range is a bug. The methods for wide integers assert the range, whereas `u8` and `u16` keep only
+ * the low bits.
  */
 export class Writer {
   readonly #bytes: Bytes;
@@ -76,7 +77,7 @@ export class Writer {
     this.#length += 8;
   }
 
-  /** A 53-bit integer, 7 bits a byte, the low ones first: one byte below 128, at most eight. */
+  /** Writes a 53-bit integer as a varint: 7 bits per byte, low bits first, in 1 to 8 bytes. */
   count(value: number): void {
     assert(Number.isSafeInteger(value) && value >= 0, "a count must be from 0 to 2^53-1");
     this.#reserve(MAX_COUNT_BYTES);
@@ -97,7 +98,7 @@ export class Writer {
     this.u8(value ? 1 : 0);
   }
 
-  /** A byte string (code units 0–255; the caller's duty) after its length as a count. */
+  /** Writes a length as a count, followed by a byte string. Its code units must be 0 to 255. */
   string(text: string): void {
     const length = text.length;
     this.count(length);
@@ -110,20 +111,20 @@ export class Writer {
     this.#length += length;
   }
 
-  /** Bytes after their length as a count. */
+  /** Writes a length as a count, followed by the bytes. */
   array(from: Uint8Array): void {
     this.count(from.length);
     this.raw(from);
   }
 
-  /** Bytes alone: the reader must know how many. */
+  /** Writes bytes without a length, so the reader must know how many to expect. */
   raw(from: Uint8Array): void {
     this.#reserve(from.length);
     this.#buffer.set(from, this.#length);
     this.#length += from.length;
   }
 
-  /** The written bytes, as an array of exact length; the Writer starts again. */
+  /** Returns a copy of the written bytes and resets the Writer. */
   finish(): Uint8Array {
     const result = this.#bytes.allocate(this.#length);
     result.set(this.#buffer.subarray(0, this.#length));
@@ -132,8 +133,8 @@ export class Writer {
   }
 
   /**
-   * The written bytes, not copied, as a part of a block that later results share: cheaper than
-   * memory of their own. For what is soon dropped, since each part keeps its whole block.
+   * Returns the written bytes as a view of a block that later results share, which is cheaper than
+   * a copy. Use this only for short-lived data, because each view keeps its whole block alive.
    */
   takeShared(): Uint8Array {
     const buffer = this.#buffer;
@@ -174,8 +175,8 @@ export class Writer {
 }
 
 /**
- * Reads what a Writer wrote, from unchecked bytes. Every method either returns a value within its
- * stated limits or throws {@link DecodeError}; `what` names the field in that error.
+ * Reads the output of a Writer from untrusted bytes. Every method either returns a value within its
+ * stated limits or throws {@link DecodeError}. `what` names the field in that error.
  */
 export class Reader {
   readonly #bytes: Bytes;
@@ -298,7 +299,7 @@ export class Reader {
     }
   }
 
-  /** For the caller's own checks: an error at the present position. */
+  /** Creates an error at the current position, for the caller's own validation. */
   error(what: string, problem: string): DecodeError {
     return new DecodeError(what, this.#offset, problem);
   }

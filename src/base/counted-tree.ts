@@ -1,7 +1,7 @@
 /**
- * An ordered tree that knows rank and position, in O(log n), with O(1) clones: weight-balanced
- * (Adams; the parameters 3 and 2 proved sound by Hirai and Yamamoto, 2011). Its nodes are
- * immutable, so later changes do not affect a clone or cursor. Used for lock queues.
+ * An ordered tree with O(log n) rank and position queries and O(1) clones, used for lock queues. It
+ * is weight-balanced (Adams), with the parameters 3 and 2 that Hirai and Yamamoto proved sound in
+ * 2011. Its nodes are immutable, so later changes do not affect a clone or a cursor.
  */
 interface Node<K, V> {
   readonly key: K;
@@ -85,7 +85,7 @@ export class CountedTree<K, V> {
     return nodeAt(this.#root, position)?.key;
   }
 
-  /** A cursor at `position`; beyond the end it is done at once. */
+  /** A cursor at `position`. If the position is past the end, the cursor is already done. */
   cursorAt(position: number): TreeCursor<K, V> {
     return TreeCursor.at(this.#root, position);
   }
@@ -113,7 +113,7 @@ export class CountedTree<K, V> {
  * c = tree.cursorAt(0); !c.done; c.next()) use(c.key, c.value)`.
  */
 export class TreeCursor<K, V> {
-  /** The nodes still to come whose left subtrees are done; the present one is the last. */
+  /** The unvisited nodes whose left subtrees are finished. The last is the current node. */
   readonly #path: Node<K, V>[] = [];
 
   static at<K, V>(root: Node<K, V> | null, position: number): TreeCursor<K, V> {
@@ -138,12 +138,12 @@ export class TreeCursor<K, V> {
     return this.#path.length === 0;
   }
 
-  /** The present key. Must not be read when done. */
+  /** The current key. Must not be read when the cursor is done. */
   get key(): K {
     return this.#present().key;
   }
 
-  /** The present value. Must not be read when done. */
+  /** The current value. Must not be read when the cursor is done. */
   get value(): V {
     return this.#present().value;
   }

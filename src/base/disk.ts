@@ -1,9 +1,10 @@
 /**
- * The Disk port: what storage needs of a file system. It promises only what POSIX does: written
- * bytes are durable after a sync of the file, a name (created, renamed or removed) after a sync of
- * its directory. The real one is src/server/disk; src/testing/memory-disk injects faults. Every
- * operation completes later and exactly once, except where it says "now". A crashed or closed disk
- * may never complete what is in progress.
+ * The Disk port, which is the part of a file system that storage needs. It guarantees only what
+ * POSIX does: written bytes are durable after a sync of the file, and a created, renamed or removed
+ * name is durable after a sync of its directory. src/server/disk is the real implementation, and
+ * src/testing/memory-disk injects faults. Every operation completes asynchronously and exactly
+ * once, unless its name ends in "Now". A crashed or closed disk may never complete pending
+ * operations.
  */
 
 export const DISK_ERROR_CODE = {
@@ -36,9 +37,9 @@ export type DiskDone = (error: DiskError | null) => void;
 export type DiskResult<T> = (error: DiskError | null, value: T | null) => void;
 
 /**
- * `read` opens an existing file for reading; `create` creates an empty file for reading and
- * writing, or truncates an existing one. `createSynced` does the same for a file that is written in
- * many small pieces, each with its sync, which may then cost less.
+ * `read` opens an existing file for reading. `create` creates or truncates a file for reading and
+ * writing. `createSynced` is like `create`, but optimised for many small writes that are each
+ * synced.
  */
 export type OpenMode = "read" | "create" | "createSynced";
 
@@ -60,11 +61,11 @@ export interface DiskFile {
   write(parts: readonly Uint8Array[], position: number, done: DiskDone): void;
   /** Makes everything durable that was written before the call (fdatasync). */
   sync(done: DiskDone): void;
-  /** Write and, when it has succeeded, sync. */
+  /** Writes, and syncs if the write has succeeded. */
   writeAndSync(parts: readonly Uint8Array[], position: number, done: DiskDone): void;
-  /** The same, blocking the caller: for a single small write on an idle loop. */
+  /** Like `writeAndSync`, but blocks the calling thread. */
   writeAndSyncNow(parts: readonly Uint8Array[], position: number): DiskError | null;
-  /** Call it once, with nothing in progress. Makes nothing durable. */
+  /** Call this once, when no operation is pending. It does not sync the file. */
   close(done: DiskDone): void;
 }
 

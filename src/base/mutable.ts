@@ -1,8 +1,8 @@
 /**
- * `T` while it is being built, for objects with optional fields on the path of each request.
+ * `T` while it is being built, for objects with optional fields on the hot path.
  *
- * There, assign a field where it is present, or spread last: `{ a, ...rest }` takes 50 ns in Node
- * 20. After a leading spread each new field takes a microsecond: `{ ...rest, a }`. Only fields that
- * `rest` has already are cheap.
+ * On that path, assign optional fields individually or put the spread last. In Node 20, `{ a,
+ * ...rest }` takes 50 ns, whereas in `{ ...rest, a }` each field that `rest` lacks takes a
+ * microsecond.
  */
 export type Mutable<T> = { -readonly [Name in keyof T]: T[Name] };

@@ -1,8 +1,8 @@
 /**
- * The Network port: byte streams between hosts, as TCP provides them. Knows no frames and no peers
- * (src/peer does). The real one is src/server/network; src/testing/memory-network is in memory,
- * with injected faults. All callbacks come in later event-loop iterations; nothing here throws for
- * reasons outside the process.
+ * The Network port, which provides byte streams between hosts, as TCP does. Frames and peers are
+ * handled by src/peer. src/server/network is the real implementation, and
+ * src/testing/memory-network injects faults. All callbacks run in later event-loop iterations, and
+ * no method throws because of a network failure.
  */
 import type { Cancel } from "./ports.js";
 
@@ -14,7 +14,7 @@ export interface Address {
 }
 
 export const NETWORK_ERROR_CODE = {
-  /** Nobody listens there. */
+  /** Nothing is listening at that address. */
   refused: "REFUSED",
   /** No answer in time. */
   timeout: "TIMEOUT",
@@ -36,16 +36,16 @@ export interface NetworkError {
 }
 
 /**
- * Why a connection has closed. `ended`: the other side closed it, or its process died (FIN).
- * `reset`: it was aborted, or the network failed. `local`: this side closed it.
+ * Why a connection closed. `ended` means that the other side closed it or exited (FIN), `reset`
+ * that it was aborted or the network failed, and `local` that this side closed it.
  */
 export type CloseReason = "ended" | "reset" | "local";
 
 /** The events of a connection. */
 export interface ConnectionEvents {
-  /** Bytes, in order. The array belongs to the receiver: nobody else writes into it. */
+  /** Delivers the next bytes. The receiver owns the array, and nothing else modifies it. */
   received(chunk: Uint8Array): void;
-  /** All that was written has left this process, after a `write` that returned false. */
+  /** Reports that the send buffer is empty again, after a `write` that returned false. */
   drained(): void;
   /** The last event, exactly once, also after `close` and `destroy`. */
   closed(reason: CloseReason): void;
@@ -54,18 +54,19 @@ export interface ConnectionEvents {
 export interface Connection {
   readonly remote: Address;
   /**
-   * Call it once, in the event-loop iteration in which the connection is passed on: events come
-   * from then on.
+   * Starts delivering events. Call this once, in the event-loop iteration in which you receive the
+   * connection.
    */
   start(events: ConnectionEvents): void;
   /**
-   * Sends all parts one after the other, in one system call if possible. False: wait for `drained`
-   * before the next write. Parts must not be changed until then. Does nothing once closed.
+   * Sends the parts in order, in one system call if possible. If it returns false, wait for
+   * `drained` before writing again or modifying the parts. Does nothing if the connection is
+   * closed.
    */
   write(parts: readonly Uint8Array[]): boolean;
   /** Written bytes that are still in this process. */
   readonly bufferedBytes: number;
-  /** No `received` (and so no `ended`) until `resume`. */
+  /** Suspends `received` events, and therefore also `ended`, until `resume` is called. */
   pause(): void;
   resume(): void;
   /** Sends pending data, then closes. Nothing is received any more. */
@@ -75,7 +76,7 @@ export interface Connection {
 }
 
 export interface Listener {
-  /** Where it listens, with the actual port. */
+  /** The listening address, with the actual port. */
   readonly address: Address;
   /** Accepts no further connections. Existing ones stay open. */
   close(done: () => void): void;

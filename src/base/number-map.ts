@@ -1,9 +1,9 @@
 /**
- * A map from numbers to values, for short-lived entries on the hot path. Not ordered, and without
- * iteration. It replaces Map there, since V8 links the outgrown tables of a Map to their
- * successors: once one of them is in the old generation, everything that is ever inserted is kept
- * until the next full collection (measured: ten times the CPU for a small map under churn). Here
- * deleted entries are released at once.
+ * An unordered map from numbers to values, without iteration, for short-lived entries on the hot
+ * path. V8's Map is unsuitable there, because it links each outgrown table to its successor. Once
+ * one table is in the old generation, every later entry is retained until the next full collection,
+ * which was measured to cost ten times the CPU for a small map under churn. This map releases
+ * deleted entries immediately.
  */
 import { assert } from "./assert.js";
 
@@ -28,7 +28,7 @@ export class NumberMap<T> {
     return this.#values[this.#placeOf(key)];
   }
 
-  /** `key`: a safe integer from 0. */
+  /** `key` must be a non-negative safe integer. */
   set(key: number, value: T): void {
     assert(Number.isSafeInteger(key) && key >= 0, "a NumberMap's keys are integers from 0");
     if (this.#size * 2 >= this.#keys.length) this.#grow();
@@ -38,7 +38,7 @@ export class NumberMap<T> {
     this.#values[at] = value;
   }
 
-  /** False: it was not here. */
+  /** Returns false if the key was not in the map. */
   delete(key: number): boolean {
     const at = this.#placeOf(key);
     if (this.#keys[at] !== key) return false;

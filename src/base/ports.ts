@@ -18,9 +18,7 @@ export interface Clock {
   after(delayMs: number, callback: () => void): Cancel;
 }
 
-/**
- * A stream of random integers. One stream for each purpose, so that draws do not affect each other.
- */
+/** A stream of random integers. Each purpose has its own stream, so that they are independent. */
 export interface Random {
   /** An integer from 0 to bound-1; `bound` from 1 to 2^48. */
   below(bound: number): number;
@@ -45,16 +43,16 @@ export interface Bytes {
 
 /** Cryptography for users and tokens. */
 export interface Secrets {
-  /** 43 random characters, 256 bits. */
+  /** Generates a secret of 43 random characters (256 bits). */
   draw(): string;
-  /** SHA-256 of a byte string, as a byte string of 32. */
+  /** The SHA-256 hash of a byte string, as a byte string of length 32. */
   digest(text: string): string;
   /**
-   * Hashes a password slowly, with a salt of its own, and not on the thread that calls. `hash`: a
-   * text of at most 512 characters.
+   * Hashes a password with a slow algorithm and a random salt, on another thread. The resulting
+   * `hash` has at most 512 characters.
    */
   hashPassword(password: string, done: (hash: string) => void): void;
-  /** Whether it is the password of that hash. An empty hash takes as long, and never fits. */
+  /** Checks a password against a hash. An empty hash takes just as long and never matches. */
   checkPassword(password: string, hash: string, done: (fits: boolean) => void): void;
 }
 
@@ -63,15 +61,15 @@ export interface Checksum {
   crc32(bytes: Uint8Array, seed?: number): number;
 }
 
-/** The order of what is done at the end of an event-loop iteration. */
+/** The order of the stages that run at the end of an event-loop iteration. */
 export const STAGE = { requests: 0, log: 1, responses: 2, disk: 3 } as const;
 export type TurnStage = (typeof STAGE)[keyof typeof STAGE];
 
 export interface EndOfTurn {
   /**
-   * Calls back once, at the end of the event-loop iteration: when all input that is ready has been
-   * handled. From within such a callback: in the same iteration if `stage` is later than that
-   * callback's, else in the next one. Default: the first stage.
+   * Calls back once at the end of the event-loop iteration, after all ready input has been handled.
+   * `stage` defaults to the first stage. If this is called from such a callback, the new callback
+   * runs in the same iteration only if its stage is later, and otherwise in the next iteration.
    */
   schedule(callback: () => void, stage?: TurnStage): void;
 }

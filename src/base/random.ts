@@ -15,7 +15,7 @@ export class SeededRandom implements Random {
   #c: number;
   #d: number;
 
-  /** `seed`: any integer from 0 to 2^53-1. */
+  /** `seed` can be any integer from 0 to 2^53-1. */
   constructor(seed: number) {
     assert(Number.isSafeInteger(seed) && seed >= 0, "a seed must be from 0 to 2^53-1");
     let state = mix32((seed % TWO_32) ^ mix32(Math.floor(seed / TWO_32)));
@@ -26,7 +26,7 @@ export class SeededRandom implements Random {
     this.#a = next();
     this.#b = next();
     this.#c = next();
-    this.#d = next() | 1; // never all zero, the one state that does not move
+    this.#d = next() | 1; // The state must not be all zero, which is a fixed point.
   }
 
   /** An integer from 0 to 2^32-1. */
@@ -67,7 +67,7 @@ export class SeededRandom implements Random {
   }
 }
 
-/** The stream named `name` of `seed`: draws from one stream do not affect another. */
+/** Derives an independent, named stream from `seed`. */
 export function randomStream(seed: number, name: string): SeededRandom {
   let hash = 0x811c_9dc5; // FNV-1a
   for (let i = 0; i < name.length; i++) {

@@ -57,7 +57,7 @@ export class Ring<T> {
     return item;
   }
 
-  /** The oldest item, which stays; undefined if empty. */
+  /** Returns the oldest item without removing it, or undefined if the ring is empty. */
   peek(): T | undefined {
     return this.#length === 0 ? undefined : this.#slots[this.#head];
   }

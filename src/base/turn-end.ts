@@ -1,6 +1,6 @@
 /**
- * What runs at the end of an event-loop iteration, in stages: the requests that came in become
- * entries, the log sends and applies them, and the responses leave, all in one iteration.
+ * Runs work in stages at the end of an event-loop iteration. Within one iteration, incoming
+ * requests become entries, the log sends and applies entries, and responses are sent.
  */
 import type { TurnStage } from "./ports.js";
 
@@ -20,8 +20,8 @@ export class TurnEnd {
   }
 
   /**
-   * Runs the stages in their order. What a callback adds to a later stage runs as well; the rest
-   * waits for the next call, as does everything left when a callback throws.
+   * Runs the stages in order. Callbacks that are added to a later stage run in this call too. All
+   * others wait for the next call, as do the remaining callbacks if one throws.
    */
   run(): void {
     for (let stage = 0; stage < this.#stages.length; stage += 1) {

@@ -1,7 +1,7 @@
 /**
- * The state of one node, and the transitions between roles. The handlers beside it (election/,
- * replication/, reads/) work on it; raft.ts is the interface. Nothing is sent here: messages are
- * put into `outbox`, or into `deferred` when they acknowledge durability.
+ * The state of one node, and the transitions between roles. The handlers in election/, replication/
+ * and reads/ operate on this state, and raft.ts is the interface. Nothing is sent from here.
+ * Messages are put into `outbox`, or into `deferred` if they must wait for the disk.
  */
 import { assert } from "../base/assert.js";
 import { type LogIndex, logIndex, type NodeId, type Term, term } from "../base/ids.js";
@@ -30,15 +30,15 @@ export type Role = "follower" | "pre-candidate" | "candidate" | "leader";
 /** The durable state from which a node starts. */
 export interface RaftStart {
   readonly id: NodeId;
-  /** As recovered. May be behind the snapshot's term. */
+  /** The recovered term and vote. The term may be older than the snapshot's. */
   readonly hardState: HardState;
   /** The configuration at `snapshot.index`. */
   readonly configuration: Configuration;
-  /** Index and term of what precedes `entries`; both 0 for a log from its beginning. */
+  /** The index and term of the entry before `entries`. Both are 0 if the log is complete. */
   readonly snapshot: { readonly index: LogIndex; readonly term: Term };
   /** Contiguous from `snapshot.index` + 1. May hold an uncommitted tail. */
   readonly entries: readonly Entry[];
-  /** The known commit index, at most the last entry; default: that of the snapshot. */
+  /** The known commit index, at most the last entry. Defaults to the snapshot's index. */
   readonly committed?: LogIndex;
   readonly options: RaftOptions;
   /** A random stream that only this node uses. */
@@ -48,8 +48,8 @@ export interface RaftStart {
 const BATCH_NUMBERS = 2 ** 48;
 
 /**
- * No message came from a leader for an election timeout; the connection to the leader closed; the
- * leader transferred its leadership; or the caller asked for it.
+ * Why a node campaigns: the election timeout elapsed, the connection to the leader closed, the
+ * leader transferred its leadership, or the caller requested it.
  */
 export type CampaignCause = "timeout" | "connection" | "transfer" | "asked";
 
@@ -61,7 +61,7 @@ export class Core {
   role: Role = "follower";
   term: Term;
   votedFor: NodeId | null;
-  /** The leader of `term`, which is this node itself when it leads; null: none is known. */
+  /** The leader of `term`, which may be this node, or null if no leader is known. */
   leader: NodeId | null = null;
 
   readonly log: MemoryLog;
@@ -72,14 +72,16 @@ export class Core {
   readonly forwarding: Forwarding;
 
   /**
-   * Ticks since the last message of a leader, granted vote or campaign; on a leader: since the last
-   * CheckQuorum.
+   * Ticks since the last message from a leader, granted vote or campaign. On a leader, ticks since
+   * the last CheckQuorum.
    */
   electionElapsed = 0;
   heartbeatElapsed = 0;
   /** A follower campaigns when `electionElapsed` reaches it. */
   timeoutTicks = 0;
-  /** Ticks until the pre-vote after the connection to the leader closed; -1: none is planned. */
+  /**
+   * Ticks until the pre-vote that follows a closed connection to the leader, or -1 if none is due.
+   */
   failoverTicks = -1;
   /**
    * Set when this node rejected a candidate with a shorter log and has no leader. It must then
@@ -87,22 +89,23 @@ export class Core {
    * the only up-to-date log in reach. See test/raft/testdata/30-the-newest-log-is-a-learners.txt.
    */
   mustCampaign = false;
-  /** It has yielded its own pre-vote to another pre-candidate since it last followed a leader. */
+  /** True if this node has withdrawn for another pre-candidate since it last followed a leader. */
   hasYieldedPreVote = false;
-  /** Why it campaigned last, for people. */
+  /** The cause of the last campaign, for log messages. */
   campaignCause: CampaignCause = "timeout";
-  /** Ticks since the last such attempt; one is allowed per election timeout. */
+  /** Ticks since the last fast failover attempt. One attempt is allowed per election timeout. */
   sinceFailover = Number.MAX_SAFE_INTEGER;
 
-  /** Leader: the target of a leadership transfer, and the ticks since its start. */
+  /** The target of this leader's leadership transfer, and the ticks since the transfer began. */
   transferee: NodeId | null = null;
   transferElapsed = 0;
   transferSent = false;
 
   /**
-   * How much of the log is known to be durable, by completions of Readys taken in this term; 0
-   * before the first. What was durable in an earlier term may have been cut and rewritten since.
-   * Only a leader may rely on it, since only a leader's log is never cut within its term.
+   * The last index known to be durable, counting only Readys taken in this term, or 0 before the
+   * first has completed. Entries that were durable in an earlier term may have been overwritten
+   * since. Only a leader may rely on this value, because only a leader's log is never truncated
+   * within its term.
    */
   durable: LogIndex = logIndex(0);
   /** The greatest term known to be durable. */
@@ -113,7 +116,7 @@ export class Core {
   hardStateDirty = false;
   cutFrom: LogIndex | null = null;
   installed: SnapshotMetadata | null = null;
-  /** Follower: its log matches the leader's up to here, and this is not acknowledged yet. */
+  /** The index up to which this follower's log matches the leader's, if not yet acknowledged. */
   acknowledge: LogIndex | null = null;
   snapshotRequests: SnapshotRequest[] = [];
   reads: ReadState[] = [];
@@ -128,7 +131,7 @@ export class Core {
     this.durableTerm = hardState.term;
     this.votedFor = hardState.votedFor;
     this.log = new MemoryLog(snapshot.index, snapshot.term, entries);
-    // A snapshot can be durable before the term in which it came: that term's vote is then unused.
+    // A snapshot can become durable before its term does. The node cannot have voted in that term.
     if (this.log.lastTerm > this.term) this.enterTerm(this.log.lastTerm, null);
     assert(this.log.lastTerm <= this.term, "a node's term is not behind its log");
     this.membership = new Membership(snapshot.index, start.configuration);
@@ -143,24 +146,25 @@ export class Core {
     return this.role === "leader";
   }
 
-  /** According to the configuration in force. */
+  /** True if this node is a voter in the current configuration. */
   get isVoter(): boolean {
     return this.membership.isVoter(this.id);
   }
 
   /**
-   * It may campaign, though its own vote counts only while it is a voter (thesis section 4.2.2).
+   * A node may campaign without being a voter, but its own vote then does not count (thesis section
+   * 4.2.2).
    */
   get mayCampaign(): boolean {
     return this.mustCampaign || this.membership.mayVoteAfter(this.log.committed, this.id);
   }
 
-  /** An entry of the leader's own term is committed: it knows the true commit index. */
+  /** True once an entry of the leader's own term is committed, so its commit index is current. */
   get hasCommittedInTerm(): boolean {
     return this.log.termAt(this.log.committed) === this.term;
   }
 
-  /** Leader: the connections to a quorum are not known to be down. */
+  /** True unless this leader knows that it has lost its connections to a quorum. */
   get reachesQuorum(): boolean {
     return this.holdsFor(this.tracker.reachableOf);
   }
@@ -171,16 +175,16 @@ export class Core {
   }
 
   /**
-   * True if it has a leader, or is one that reaches a quorum. Then it refuses other candidates, so
-   * that a node that merely lost its connection to the leader cannot depose it (thesis section
-   * 4.2.3).
+   * True if this node has a leader, or is a leader that can reach a quorum. Such a node rejects
+   * candidates, so that a node that has merely lost its connection to the leader cannot depose it
+   * (thesis section 4.2.3).
    */
   get hearsLeader(): boolean {
     if (this.isLeader) return this.reachesQuorum;
     return this.leader !== null && this.electionElapsed < this.options.electionTicksMin;
   }
 
-  /** Draws a new random timeout: on each change of role, and after each timeout. */
+  /** Picks a new random timeout. Called on each change of role and after each timeout. */
   drawTimeout(): void {
     const { electionTicksMin, electionTicksMax } = this.options;
     this.electionElapsed = 0;
@@ -188,7 +192,7 @@ export class Core {
     this.timeoutTicks = electionTicksMin + this.random.below(span);
   }
 
-  /** Follows `leader` (null: none known) in term `at`, which is not behind the present term. */
+  /** Follows `leader` (null if unknown) in term `at`, which must be at least the current term. */
   becomeFollower(at: Term, leader: NodeId | null): void {
     assert(at >= this.term, "a node's term never falls");
     this.leaveRole();
@@ -198,7 +202,7 @@ export class Core {
     this.drawTimeout();
   }
 
-  /** Sends pre-votes to learn whether it could win. Its term does not change. */
+  /** Sends pre-votes to learn whether this node could win. The term does not change. */
   becomePreCandidate(): void {
     assert(this.role !== "leader", "a leader does not campaign");
     this.leaveRole();
@@ -221,8 +225,8 @@ export class Core {
   }
 
   /**
-   * It has won: begins its term with an empty entry, since only entries of the own term commit by
-   * counting.
+   * Starts the term with an empty entry, because a leader can directly commit only entries of its
+   * own term.
    */
   becomeLeader(): void {
     assert(this.role === "candidate", "only a candidate becomes leader");
@@ -243,14 +247,14 @@ export class Core {
     this.acknowledge = null;
   }
 
-  /** Resets everything that belongs to the present role or leader. */
+  /** Resets everything that belongs to the current role or leader. */
   private leaveRole(): void {
     if (this.isLeader) this.abandonRounds();
     this.transferee = null;
     this.failoverTicks = -1;
   }
 
-  /** Sets the leader. Reads that were on their way to another one are lost. */
+  /** Sets the leader. Reads that were forwarded to the previous leader fail. */
   follow(leader: NodeId | null): void {
     if (leader !== null) {
       this.mustCampaign = false;
@@ -283,7 +287,7 @@ export class Core {
     return { context, confirmed: false, term: this.term, index: logIndex(0) };
   }
 
-  /** Replies to a follower's batch of reads; null: it cannot be confirmed. */
+  /** Replies to a follower's batch of reads. `index` is null if the batch cannot be confirmed. */
   replyRead(to: NodeId, batch: number, index: LogIndex | null): void {
     this.outbox.push({
       type: "read-reply",
@@ -296,7 +300,7 @@ export class Core {
     });
   }
 
-  /** Leader: appends to its own log. */
+  /** Appends an entry to this leader's own log. */
   appendOwn(kind: Entry["kind"], payload: Uint8Array): LogIndex {
     const index = logIndex(this.log.lastIndex + 1);
     this.append({ term: this.term, index, kind, payload });
@@ -308,7 +312,7 @@ export class Core {
     if (this.notice(entry)) this.membershipChanged();
   }
 
-  /** The leader's entries contradict the log from `index` on, so it is cut there. */
+  /** Truncates the log from `index` on, because the leader's entries conflict with it. */
   cutLog(index: LogIndex): void {
     assert(!this.isLeader, "a leader's log is never cut");
     if (index <= this.log.submittedToStorage) {
@@ -328,7 +332,7 @@ export class Core {
     this.tracker.setNodes(this.membership.nodes, this.log.lastIndex);
   }
 
-  /** Leader: entries that are durable here count like a follower's acknowledgement. */
+  /** Counts the leader's own durable entries like a follower's acknowledgement. */
   countOwnLog(): void {
     const own = this.tracker.find(this.id);
     if (own === undefined) return;

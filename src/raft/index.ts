@@ -1,4 +1,4 @@
-/** The consensus module. README.md has its contract; messages and entries are in ./message. */
+/** The consensus module. README.md states its contract, and ./message defines its messages. */
 export type { CampaignCause, RaftStart, Role } from "./core.js";
 export type { ChangeRefusal } from "./membership/admission.js";
 export type { MembershipChange, NewMember } from "./membership/change.js";

@@ -13,11 +13,11 @@ export interface RaftOptions {
   readonly electionTicksMin: number;
   /** Timeouts are drawn from min to max, both included. */
   readonly electionTicksMax: number;
-  /** After the connection to the leader closed: pre-vote after 0 to this many ticks. */
+  /** The maximum delay before a pre-vote when the connection to the leader has closed. */
   readonly failoverTicksMax: number;
-  /** For the entries of one append message; a single larger entry is sent alone. */
+  /** The maximum size of the entries in one append message. A single larger entry is sent alone. */
   readonly messageBytes: number;
-  /** Entries sent to one follower and not yet acknowledged. */
+  /** The maximum number of entries that are in flight to one follower. */
   readonly windowEntries: number;
   readonly windowBytes: number;
   /** If more of the log than this is not applied here yet, `propose` refuses with "full". */
@@ -25,17 +25,17 @@ export interface RaftOptions {
   /** Applied entries kept in memory for lagging followers. */
   readonly tailBytes: number;
   /**
-   * The limit for entries kept for lagging followers that respond or did so not long ago, and for
-   * those that are receiving a snapshot and will need the entries after it.
+   * The maximum size of the entries that are kept for lagging followers, if they have responded
+   * recently or are receiving a snapshot and will need the entries after it.
    */
   readonly laggingTailBytes: number;
   /**
-   * How long entries are kept for a follower that does not respond: it may be restarting. Without
-   * them it would need a snapshot, and one whose heap has room for a single state must restart for
-   * each.
+   * How long entries are kept for a follower that does not respond, in case it is restarting.
+   * Without them it would need a snapshot, and a follower whose heap cannot hold two copies of the
+   * state must restart to load one.
    */
   readonly awayTicks: number;
-  /** Committed entries returned by one Ready; at least one. */
+  /** The maximum size of the committed entries in one Ready, which always contains at least one. */
   readonly committedBytes: number;
 }
 

@@ -1,7 +1,7 @@
 /**
- * One Raft node: the interface of this module. Pure and synchronous: `take()` returns what the
- * caller must do. It has no timer, disk, socket or thread. Called by the log loop (src/log) and the
- * simulator.
+ * One Raft node, and the interface of this module. The node is pure and synchronous: it has no
+ * timer, disk, socket or thread, and `take()` returns what the caller must do. It is driven by the
+ * log loop (src/log) and by the simulator.
  */
 import { assert } from "../base/assert.js";
 import type { LogIndex, NodeId, Term } from "../base/ids.js";
@@ -42,9 +42,9 @@ export interface Proposed {
 /** A refused proposal has had no effect and never will. */
 export type ProposalRefusal =
   | "not-leader"
-  /** It leads, but its connections to a quorum are known to be down. */
+  /** This node leads, but knows that it has lost its connections to a quorum. */
   | "no-quorum"
-  /** It is transferring its leadership. */
+  /** This node is transferring its leadership. */
   | "transferring"
   /** Too many bytes of the log are not applied yet. */
   | "full";
@@ -53,12 +53,12 @@ export type ConfigurationRefusal =
   | ProposalRefusal
   /** Another configuration is not committed yet. */
   | "change-pending"
-  /** The members or their roles would change: use `changeMembership`. */
+  /** The members or their roles would change, which requires `changeMembership`. */
   | "changes-members";
 
 export type TransferRefusal = "not-leader" | "not-a-voter";
 
-/** For people and tests. */
+/** A description of the node for status reports and tests. */
 export interface RaftStatus extends Leadership {
   readonly id: NodeId;
   readonly role: Role;
@@ -172,9 +172,9 @@ export class Raft {
   }
 
   /**
-   * Leader: appends one entry per payload, at `index`, `index` + 1, … They may still be lost until
-   * they are committed. Payloads are not empty, belong to the log from now on and must never
-   * change.
+   * Appends one entry per payload to this leader's log, starting at the returned index. The entries
+   * can be lost until they are committed. Payloads must not be empty, and must never be modified
+   * afterwards.
    */
   propose(payloads: readonly Uint8Array[]): Proposed | ProposalRefusal {
     const { core } = this;
@@ -189,10 +189,10 @@ export class Raft {
   }
 
   /**
-   * Leader: begins a change of the members or voters. Another set of voters takes effect through a
-   * joint configuration, which the leader at that time leaves by itself once it is committed. The
-   * change is complete when a configuration at or after the returned index is committed and not
-   * joint. One change at a time. A leader that is no voter afterwards steps down at the end.
+   * Begins a membership change on the leader. Only one change can be in progress. A change of
+   * voters goes through a joint configuration, which the leader leaves automatically once it is
+   * committed. The change is complete when a non-joint configuration at or after the returned index
+   * is committed. A leader that is no longer a voter then steps down.
    */
   changeMembership(change: MembershipChange): Proposed | ProposalRefusal | ChangeRefusal {
     const { core } = this;
@@ -203,8 +203,8 @@ export class Raft {
   }
 
   /**
-   * Leader: changes the data recorded about the members, but not the members themselves. One at a
-   * time.
+   * Changes the data that is recorded about the members, but not who they are. Only the leader can
+   * do this, and only one change can be in progress.
    */
   proposeConfiguration(next: Configuration): Proposed | ConfigurationRefusal {
     const { core } = this;
@@ -231,8 +231,8 @@ export class Raft {
   }
 
   /**
-   * Requests a read index, on any node. Answered once in `Ready.reads`, at the latest when the
-   * leader changes, or an election timeout after it was sent to one.
+   * Requests a read index, on any node. The request is answered exactly once in `Ready.reads`, at
+   * the latest when the leader changes or an election timeout after it was forwarded.
    */
   readIndex(context: number): void {
     const { core } = this;
@@ -241,9 +241,9 @@ export class Raft {
   }
 
   /**
-   * Requests a confirmation that this node leads. `Ready.confirmations` confirms it when a quorum
-   * has answered a round begun after this call, in its term, and refuses it if the node does not
-   * lead, or loses its leadership before.
+   * Requests confirmation that this node is the leader. `Ready.confirmations` reports success when
+   * a quorum has answered a round that began after this call, in the same term. It reports failure
+   * if the node is not the leader or steps down first.
    */
   confirmLeadership(context: number): void {
     const { core } = this;
@@ -252,8 +252,8 @@ export class Raft {
   }
 
   /**
-   * Leader: transfers the leadership to `to`; refuses proposals until that has happened or an
-   * election timeout has passed. Null: it has begun (or `to` leads already).
+   * Transfers the leadership to `to`, and rejects proposals until that has happened or an election
+   * timeout has passed. Returns null if the transfer has begun or `to` is already the leader.
    */
   transferLeadership(to: NodeId): TransferRefusal | null {
     const { core } = this;
@@ -264,7 +264,7 @@ export class Raft {
     return null;
   }
 
-  /** Leader: the best successor, or null if none can be reached. */
+  /** The best successor to this leader, or null if none is reachable. */
   bestSuccessor(): NodeId | null {
     return this.core.isLeader ? bestSuccessor(this.core) : null;
   }
@@ -284,15 +284,13 @@ export class Raft {
     const progress = core.tracker.find(peer);
     if (progress === undefined || peer === core.id) return;
     progress.reachable = false;
-    // Writes need not wait for it. If it campaigns all the same, it is treated like any other
-    // candidate.
+    // Writes need not wait for an unreachable successor. If it campaigns anyway, it is treated like
+    // any other candidate.
     if (core.transferee === peer) core.transferee = null;
     if (core.isLeader && progress.state !== "snapshot") progress.becomeProbe();
   }
 
-  /**
-   * A connection to `peer` was established: a leader resends from what the peer has acknowledged.
-   */
+  /** Reports a new connection to `peer`. A leader resends everything that is unacknowledged. */
   linkUp(peer: NodeId): void {
     const { core } = this;
     const progress = core.tracker.find(peer);
@@ -302,8 +300,8 @@ export class Raft {
   }
 
   /**
-   * The snapshot that a Ready requested was delivered and is durable there, or (`ok` false) was
-   * not. After a delivery the peer also acknowledges it, and only that counts.
+   * Reports whether a requested snapshot was delivered and is durable on the peer. The peer's
+   * progress advances only when the peer itself acknowledges the snapshot.
    */
   snapshotSent(peer: NodeId, ok: boolean): void {
     const { core } = this;
@@ -331,9 +329,7 @@ export class Raft {
     return ready;
   }
 
-  /**
-   * Everything that Readys up to one with this term and last index handed to storage is durable.
-   */
+  /** Reports that all Readys up to the one with this term and last index are durable. */
   persisted(at: Term, index: LogIndex): void {
     const { core } = this;
     if (at > core.durableTerm) core.durableTerm = at;
@@ -364,7 +360,7 @@ export class Raft {
     this.core.log.dropTo(index);
   }
 
-  /** The configuration in force: the newest in the log, committed or not. */
+  /** The current configuration, which is the newest in the log, whether or not it is committed. */
   get configuration(): Configuration {
     return this.core.membership.current;
   }
@@ -374,12 +370,14 @@ export class Raft {
     return this.core.membership.currentIndex;
   }
 
-  /** Leader: a change of the members is in progress, or it does not know yet whether one is. */
+  /** True if a membership change is in progress, or this leader cannot rule that out yet. */
   get isChanging(): boolean {
     return isChanging(this.core);
   }
 
-  /** The one in force at `index`, from the last applied index on. */
+  /**
+   * The configuration that was current at `index`, which must be at least the last applied index.
+   */
   configurationAt(index: LogIndex): Configuration {
     return this.core.membership.at(index);
   }
@@ -388,7 +386,7 @@ export class Raft {
     return this.core.term;
   }
 
-  /** Null while none is known; this node's own id while it leads. */
+  /** The ID of the leader, which may be this node, or null if no leader is known. */
   get leader(): NodeId | null {
     return this.core.leader;
   }
@@ -412,7 +410,7 @@ export class Raft {
     return this.core.role;
   }
 
-  /** The term of the entry at `index`; null if it is not in memory. */
+  /** The term of the entry at `index`, or null if the entry is not in memory. */
   termAt(index: LogIndex): Term | null {
     return this.core.log.termAt(index);
   }
@@ -424,7 +422,7 @@ export class Raft {
     return { ...known, committed, applied, lastIndex, baseIndex };
   }
 
-  /** One line per follower, ascending; empty unless it leads. For people and tests. */
+  /** The status of each follower in ascending order of ID. Empty unless this node is the leader. */
   followers(): readonly FollowerStatus[] {
     if (!this.core.isLeader) return [];
     return this.core.tracker.list

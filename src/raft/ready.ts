@@ -1,12 +1,12 @@
 /**
- * The result of `Raft.take()`: the node's next tasks. Data only; the log loop carries it out.
- * README.md lists the caller's duties in order.
+ * The result of `Raft.take()`, which describes what the node must do next. It is plain data, and
+ * the log loop carries it out. README.md lists the caller's duties in order.
  */
 import type { LogIndex, NodeId, Term } from "../base/ids.js";
 import type { Entry, HardState, SnapshotMetadata } from "./message/entry.js";
 import type { Message } from "./message/message.js";
 
-/** The leader as far as this node knows; null: none is known. */
+/** This node's view of the leadership. The leader is null if none is known. */
 export interface Leadership {
   readonly term: Term;
   readonly leader: NodeId | null;
@@ -16,15 +16,17 @@ export interface Leadership {
 export interface ReadState {
   /** The caller's own number, as given. */
   readonly context: number;
-  /** False: leadership was lost or unknown, or the request was lost. Ask again if still needed. */
+  /** False if the leader was unknown or changed, or the request was lost. The caller may retry. */
   readonly confirmed: boolean;
-  /** The term whose leader confirmed; if not confirmed, this node's term. */
+  /** The term of the leader that confirmed the request, or this node's term if it failed. */
   readonly term: Term;
   /** Confirmed reads may be served once this index is applied. 0 when not confirmed. */
   readonly index: LogIndex;
 }
 
-/** A follower needs a snapshot: send one of index >= `atLeast`, then call `snapshotSent`. */
+/**
+ * Asks the caller to send a snapshot with an index of at least `atLeast` and call `snapshotSent`.
+ */
 export interface SnapshotRequest {
   readonly to: NodeId;
   readonly term: Term;
@@ -35,35 +37,33 @@ export interface SnapshotRequest {
  * Readys are carried out in the order in which they were taken: README.md, "The caller's duties".
  */
 export interface Ready {
-  /** The node's term when this was taken; given back to `persisted`. */
+  /** The node's term when this Ready was taken. Pass it to `persisted`. */
   readonly term: Term;
-  /** The log's last index when this was taken; given back to `persisted`. */
+  /** The log's last index when this Ready was taken. Pass it to `persisted`. */
   readonly lastIndex: LogIndex;
   /**
-   * Everything up to here is final. To be stored after the rest, so that the node can apply it when
-   * it starts again; it need not be durable.
+   * The commit index. Store it after everything else, so that the node can apply the log up to here
+   * at its next start. It does not need to be durable.
    */
   readonly commitIndex: LogIndex;
-  /** There is something for storage. */
+  /** True if this Ready contains anything to store. */
   readonly mustPersist: boolean;
   /**
-   * A snapshot, durable already, has replaced the log: storage forgets all entries, and its log
-   * goes on after this index. The state machine loads it before it applies anything further.
+   * A snapshot that is already durable and has replaced the log. Storage must discard all entries
+   * and continue after the snapshot's index. The state machine must load it before applying
+   * anything else.
    */
   readonly snapshot: SnapshotMetadata | null;
   readonly hardState: HardState | null;
   /** Durable entries from this index on contradict the leader and must be cut. */
   readonly cutFrom: LogIndex | null;
-  /** To be appended: contiguous, after the entries that storage received before (and has cut). */
+  /** Entries to append. They directly follow the entries that storage has left after truncating. */
   readonly entries: readonly Entry[];
   /** To be sent at once, before anything is durable. */
   readonly messages: readonly Message[];
   /** To be sent when this Ready and all before it are durable. */
   readonly messagesAfterPersist: readonly Message[];
-  /**
-   * Committed entries not returned before, contiguous. Possibly only a part; the next Ready
-   * continues.
-   */
+  /** Newly committed entries, in order. If there are many, the next Ready contains the rest. */
   readonly committed: readonly Entry[];
   readonly snapshotRequests: readonly SnapshotRequest[];
   readonly reads: readonly ReadState[];

@@ -1,4 +1,4 @@
-/** Creates a Ready from everything that has collected, at the end of an event-loop iteration. */
+/** Creates a Ready from everything that has accumulated, at the end of an event-loop iteration. */
 import type { Core } from "./core.js";
 import { requestReadIndex } from "./election/timers.js";
 import { leaveJoint, mayLeaveJoint, mustStepDown, stepDown } from "./membership/leaving.js";

@@ -1,15 +1,15 @@
 /**
- * Messages of other terms: a greater term is adopted, with exceptions; the sender of a lesser one
- * receives this node's term.
+ * Handles messages from other terms. The node usually adopts a higher term, and it reports its own
+ * term to the sender of a lower one.
  */
 import { logIndex } from "../base/ids.js";
 import type { Core } from "./core.js";
 import type { Message } from "./message/message.js";
 
 /**
- * Handles the term of a message with a greater one. True if the message must be processed further.
- * Two kinds do not change this node's term: a pre-vote or its grant only names a possible future
- * term, and a vote request is ignored while this node has a leader.
+ * Handles a message with a higher term, and returns true if the message must be processed further.
+ * Two kinds of message do not change this node's term: a pre-vote or its grant, which only names a
+ * possible future term, and a vote request that is ignored because this node has a leader.
  */
 export function entersTerm(core: Core, message: Message): boolean {
   switch (message.type) {
@@ -34,9 +34,9 @@ export function entersTerm(core: Core, message: Message): boolean {
 }
 
 /**
- * Replies to a message of a lesser term. A deposed leader and a late candidate must learn this
- * term. So must a leader whose follower is in a greater term: it steps down, and the next election
- * brings both into one term. Everything else is dropped.
+ * Replies to a message with a lower term. A deposed leader or a late candidate must learn the
+ * current term. So must a leader whose follower is in a higher term: the leader steps down, and the
+ * next election brings both into the same term. All other such messages are dropped.
  */
 export function answerStale(core: Core, message: Message): void {
   const { from: to } = message;

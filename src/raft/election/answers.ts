@@ -7,8 +7,8 @@ import { countPreVotes, countVotes, requestPreVote, startVote } from "./campaign
 export function onPreVote(core: Core, message: PreVote): void {
   const { from, lastIndex, lastTerm } = message;
   const open = message.term > core.term || isFreeFor(core, from);
-  // If the current term is not durable yet (slow disk) a vote could not be persisted either:
-  // granting the pre-vote would only make the candidate start an election that it cannot win.
+  // If the current term is not durable yet, the disk is too slow to persist a vote either. Granting
+  // the pre-vote would only make the candidate start an election that it cannot win.
   const isSlow = core.durableTerm < core.term;
   const isCovered = core.log.isCoveredBy(lastIndex, lastTerm);
   if (core.hearsLeader || !open || isSlow || !isCovered) {
@@ -19,14 +19,14 @@ export function onPreVote(core: Core, message: PreVote): void {
   if (core.role === "pre-candidate") {
     if (!yieldsTo(core, message)) {
       replyPreVote(core, from, core.term, false);
-      // The rival has lost the leader too, or it would not campaign. But it may have refused this
-      // node before it did. So ask it again: now it yields. Otherwise both would wait for a
-      // timeout.
+      // The rival has lost the leader too, or it would not campaign, but it may have rejected this
+      // node's pre-vote earlier. It will grant a new request now. Without one, both nodes would
+      // wait for a timeout.
       requestPreVote(core, from);
       return;
     }
-    // Only once: otherwise a greater rival without other connections could keep this node from
-    // winning forever. See test/raft/testdata/32-withdrawn-once.txt.
+    // Withdraw only once. Otherwise a higher-ranked rival that cannot reach other nodes could keep
+    // this node from winning forever. See test/raft/testdata/32-withdrawn-once.txt.
     if (!core.hasYieldedPreVote) core.becomeFollower(core.term, null);
     core.hasYieldedPreVote = true;
   }
@@ -35,15 +35,15 @@ export function onPreVote(core: Core, message: PreVote): void {
 }
 
 /**
- * The candidate's log is shorter, so it gets no vote here, and may need one to win. Then this node
- * must be able to campaign itself.
+ * Called after rejecting a candidate with a shorter log. That candidate may be unable to win
+ * without this node's vote, so this node must be able to campaign itself.
  */
 function refusedForItsLog(core: Core, rival: NodeId): void {
-  // A leader need not remember it: if it stops leading, the candidate will ask again. See
-  // test/raft/testdata/33-a-removed-leader-does-not-campaign.txt.
+  // A leader does not need to remember this, because the candidate will retry if the leader steps
+  // down. See test/raft/testdata/33-a-removed-leader-does-not-campaign.txt.
   if (core.isLeader) return;
   core.mustCampaign = true;
-  // It may have answered this node's pre-vote while it still had a leader.
+  // The rival may have rejected this node's pre-vote while it still had a leader.
   if (core.role === "pre-candidate") requestPreVote(core, rival);
 }
 
@@ -70,7 +70,7 @@ export function onPreVoteReply(core: Core, message: PreVoteReply): void {
   countPreVotes(core);
 }
 
-/** The message has this node's term: a greater one was adopted before. */
+/** The message has this node's term, because a higher term has already been adopted. */
 export function onVote(core: Core, message: Vote): void {
   const { from, lastIndex, lastTerm } = message;
   const granted = isFreeFor(core, from) && core.log.isCoveredBy(lastIndex, lastTerm);

@@ -1,6 +1,6 @@
 /**
- * Campaigning: pre-vote (thesis section 9.6), then the vote. Called when a timer runs out, when the
- * connection to the leader closes, or when the leader asks for it.
+ * Runs a campaign, which is a pre-vote (thesis section 9.6) followed by the vote. A campaign starts
+ * when a timer expires, the connection to the leader closes, or the leader requests it.
  */
 import { term } from "../../base/ids.js";
 import type { Core } from "../core.js";
@@ -8,8 +8,8 @@ import type { Core } from "../core.js";
 /** Begins with pre-votes. Does nothing if the node may not campaign. */
 export function startPreVote(core: Core): void {
   if (!core.mayCampaign) {
-    // It may be a voter in a configuration that it does not have yet, so it must not wait for a
-    // leader that is gone.
+    // This node may be a voter in a configuration that it has not received yet, so it must stop
+    // waiting for a leader that is gone.
     core.follow(null);
     core.drawTimeout();
     return;
@@ -33,7 +33,8 @@ export function requestPreVote(core: Core, to: typeof core.id): void {
 }
 
 /**
- * `forced`: the leader itself asked for this election, so other nodes vote although they hear it.
+ * `forced` means that the leader requested this election, so other nodes vote even though they
+ * still hear from the leader.
  */
 export function startVote(core: Core, forced: boolean): void {
   core.becomeCandidate();

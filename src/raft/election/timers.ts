@@ -21,8 +21,9 @@ function tickOther(core: Core): void {
   if (core.role === "candidate" && core.durableTerm < core.term) core.electionElapsed = 0;
   if (isSoleVoter(core) && core.leader === null) {
     // A single voter needs no other node, only its own disk. If it has a leader, that leader is
-    // removing itself and will transfer its leadership; until then it can still respond to its
-    // callers. See test/raft/testdata/27-the-leader-of-two-removes-itself.txt.
+    // removing itself and will transfer its leadership. Waiting for the transfer lets the old
+    // leader respond to its callers. See
+    // test/raft/testdata/27-the-leader-of-two-removes-itself.txt.
     if (core.role !== "candidate") startPreVote(core);
   } else if (core.failoverTicks === 0 || core.electionElapsed >= core.timeoutTicks) {
     core.campaignCause = core.failoverTicks === 0 ? "connection" : "timeout";
@@ -52,7 +53,7 @@ function tickLeader(core: Core): void {
   if (core.electionElapsed >= core.options.electionTicksMin) {
     core.electionElapsed = 0;
     if (!checkQuorum(core)) return;
-    // The requesters have given up by now, and ask again.
+    // The requesters have timed out by now and will retry.
     if (!core.hasCommittedInTerm)
       for (const request of core.rounds.takeReads()) core.refuse(request);
   }
@@ -71,7 +72,7 @@ function tickLeader(core: Core): void {
   }
 }
 
-/** Steps down unless it has heard from a quorum since the last check. False if it did. */
+/** Steps down and returns false unless a quorum has responded since the last check. */
 function checkQuorum(core: Core): boolean {
   if (!core.holdsFor(core.tracker.heardOf)) {
     core.becomeFollower(core.term, null);
@@ -89,7 +90,7 @@ function tickTransfer(core: Core): void {
   if (core.transferElapsed >= core.options.electionTicksMin) core.transferee = null;
 }
 
-/** A snapshot was delivered, but the follower never acknowledged it: asks it again. */
+/** Probes a follower again if it has not acknowledged a snapshot that was delivered. */
 function tickSnapshots(core: Core): void {
   for (const progress of core.tracker.list) {
     if (progress.state !== "snapshot" || progress.snapshotTicks === 0) continue;
@@ -99,8 +100,8 @@ function tickSnapshots(core: Core): void {
 }
 
 /**
- * The established link to the present leader closed: forget that leader, and try to take its
- * place after a few random ticks, once per election timeout.
+ * Handles the close of an established link to the leader. The node forgets the leader and campaigns
+ * after a few random ticks, at most once per election timeout.
  */
 export function leaderLost(core: Core): void {
   core.follow(null);

@@ -31,13 +31,13 @@ export class MemoryLog {
   committed: LogIndex;
   /** The last committed entry given to the caller. */
   applying: LogIndex;
-  /** The last one that the caller has applied. */
+  /** The last entry that the caller has applied. */
   applied: LogIndex;
-  /** The last one passed to storage, durable or not. */
+  /** The last entry passed to storage, whether or not it is durable yet. */
   submittedToStorage: LogIndex;
 
   private entries: Entry[] = [];
-  /** ends[i]: bytes of all entries ever up to and including entries[i]. */
+  /** ends[i] is the total size of all entries up to and including entries[i]. */
   private ends: number[] = [];
   /** The index in the arrays of entry baseIndex + 1. */
   private head = 0;
@@ -66,9 +66,7 @@ export class MemoryLog {
     return last === undefined || this.entries.length === this.head ? this.baseTerm : last.term;
   }
 
-  /**
-   * The term of the entry at `index`; null if it is not in memory (dropped, or not written yet).
-   */
+  /** The term of the entry at `index`, or null if the entry was dropped or does not exist yet. */
   termAt(index: number): Term | null {
     if (index === this.baseIndex) return this.baseTerm;
     if (index < this.baseIndex) return null;
@@ -102,8 +100,8 @@ export class MemoryLog {
   }
 
   /**
-   * True if a log that ends with (index, at) holds every entry of this one that may be committed:
-   * Raft's comparison of two logs.
+   * True if a log that ends with (index, at) contains every entry of this log that may be
+   * committed. This is Raft's "at least as up to date" comparison.
    */
   isCoveredBy(index: LogIndex, at: Term): boolean {
     return at > this.lastTerm || (at === this.lastTerm && index >= this.lastIndex);
@@ -125,7 +123,8 @@ export class MemoryLog {
   }
 
   /**
-   * Entries from `from` to at most `to`, within `maxBytes` but at least one. Shared: do not change.
+   * Entries from `from` to at most `to`, limited to `maxBytes` but at least one. The array is
+   * shared and must not be modified.
    */
   slice(from: number, to: number, maxBytes: number): readonly Entry[] {
     assert(from > this.baseIndex, "a slice begins within memory");
@@ -136,7 +135,7 @@ export class MemoryLog {
     const limit = this.endOf(from - 1) + maxBytes;
     if ((this.ends[end] ?? 0) > limit) end = this.lastWithin(start, end, limit);
     const last = from + end - start;
-    // Storage, and followers that are equally far, get the same slice in one iteration.
+    // Storage and all followers at the same position request the same slice in one iteration.
     if (this.cachedFrom !== from || this.cachedTo !== last) {
       this.cached = this.entries.slice(start, end + 1);
       this.cachedFrom = from;
@@ -216,7 +215,7 @@ export class MemoryLog {
     this.baseIndex = logIndex(to);
     this.head = last + 1;
     this.entries.fill(DROPPED, last + 1 - dropped, last + 1);
-    // Moving the rest only when half is gone costs one move per entry on average.
+    // Compacting the array only when half of it is unused costs one move per entry on average.
     if (this.head * 2 >= this.entries.length) {
       this.entries = this.entries.slice(this.head);
       this.ends = this.ends.slice(this.head);

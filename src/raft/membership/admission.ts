@@ -1,5 +1,5 @@
 /**
- * Decides which changes of the members a leader accepts. change.ts computes the new configuration,
+ * Decides which membership changes a leader accepts. change.ts computes the new configuration, and
  * leaving.ts completes the change.
  */
 import type { LogIndex, NodeId } from "../../base/ids.js";
@@ -10,14 +10,14 @@ import { type ChangeFlaw, changed, type MembershipChange } from "./change.js";
 
 export type ChangeRefusal =
   | ChangeFlaw
-  /** Another configuration is not committed yet, or a joint one not left. */
+  /** Another configuration is uncommitted, or the cluster is still in a joint configuration. */
   | "change-pending"
   /** The member to promote has not caught up with the log. */
   | "learner-behind"
   /** Too few of the new voters are reachable and up to date. */
   | "would-lose-quorum";
 
-/** The configuration to append next, or why there is none. Changes nothing. */
+/** Returns the configuration to append, or the reason for rejecting the change. Has no effects. */
 export function admitted(core: Core, change: MembershipChange): Configuration | ChangeRefusal {
   if (isChanging(core)) return "change-pending";
   const next = changed(core.membership.current, change, (core.log.lastIndex + 1) as LogIndex);

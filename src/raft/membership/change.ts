@@ -1,8 +1,8 @@
 /**
- * Computes the configuration that a change of the members leads to, without side effects. Any
- * change of the voters goes through a joint configuration, in which both the old and the new voters
- * must agree (thesis section 4.3); {@link left} is the configuration after it. Whether the new
- * voters can be reached is not checked here but by the leader (`admission.ts`).
+ * Computes the configuration that results from a membership change, without side effects. Every
+ * change of voters goes through a joint configuration, in which both the old and the new voters
+ * must agree (thesis section 4.3). {@link left} computes the configuration that follows it.
+ * admission.ts checks whether the new voters are reachable.
  */
 import type { LogIndex, NodeId } from "../../base/ids.js";
 import {
@@ -18,29 +18,29 @@ export type NewMember = Omit<Member, "role" | "since">;
 
 /** Everything named in one change happens at once. */
 export interface MembershipChange {
-  /** Added as learners: they receive the log and do not count towards the quorum. */
+  /** New members. They start as learners, which receive the log but do not vote. */
   readonly add?: readonly NewMember[];
   /** Learners to become voters. */
   readonly promote?: readonly NodeId[];
   /** Voters to become learners. */
   readonly demote?: readonly NodeId[];
-  /** Members of either role. Their ids are never used again. */
+  /** Voters or learners to remove. Their IDs are never reused. */
   readonly remove?: readonly NodeId[];
 }
 
 export type ChangeFlaw =
-  /** It names no member. */
+  /** The change names no member. */
   | "nothing-to-change"
-  /** It adds an id that is or was a member. */
+  /** The change adds an ID that belongs to a current or former member. */
   | "known-member"
-  /** It promotes, demotes or removes an id that is no member. */
+  /** The change promotes, demotes or removes an ID that is not a member. */
   | "no-such-member"
-  /** It names one member twice, promotes a voter or demotes a learner. */
+  /** The change names a member twice, promotes a voter or demotes a learner. */
   | "contradiction"
   /** No voter would be left. */
   | "no-voters";
 
-/** The configuration with which `change` begins, at `index` of the log; or why it is invalid. */
+/** Returns the configuration that starts `change` at log index `index`, or why it is invalid. */
 export function changed(
   current: Configuration,
   change: MembershipChange,
@@ -69,7 +69,7 @@ export function changed(
   return { members, outgoingVoters: same ? [] : before, removed: newest(removed) };
 }
 
-/** The configuration after a joint one: the incoming voters decide alone. */
+/** The configuration that follows a joint one, in which only the incoming voters count. */
 export function left(joint: Configuration): Configuration {
   const isLeaving = ({ role }: Member): boolean => role === MEMBER_ROLE.leaving;
   const gone = joint.members.filter(isLeaving).map(({ id }) => id);

@@ -1,6 +1,6 @@
 /**
- * Completes a change of the members on the leader: leaves a joint configuration once that is
- * committed, and steps down if the leader is no voter any more. Called as each Ready is taken.
+ * Completes a membership change on the leader. The leader leaves a joint configuration once it is
+ * committed, and steps down if it is no longer a voter. Called whenever a Ready is taken.
  */
 import type { Core } from "../core.js";
 import { encodeConfiguration } from "../message/configuration.js";
@@ -9,7 +9,7 @@ import { settleRounds } from "../reads/read-requests.js";
 import { bestSuccessor } from "../replication/transfer.js";
 import { left } from "./change.js";
 
-/** The joint configuration in force is committed: the leader may append the next one. */
+/** True if the current joint configuration is committed, so the leader may append the final one. */
 export function mayLeaveJoint({ membership, log, transferee }: Core): boolean {
   return membership.isJoint && membership.currentIndex <= log.committed && transferee === null;
 }
@@ -17,7 +17,7 @@ export function mayLeaveJoint({ membership, log, transferee }: Core): boolean {
 export function leaveJoint(core: Core): void {
   if (!mayLeaveJoint(core)) return;
   core.appendOwn(ENTRY_KIND.configuration, encodeConfiguration(left(core.membership.current)));
-  // Read rounds may wait for the reply of a node that no longer votes: count again.
+  // A read round may be waiting for a node that no longer votes, so count the replies again.
   settleRounds(core);
 }
 
@@ -36,8 +36,8 @@ export function mustStepDown({ isVoter, membership, log, hasCommittedInTerm }: C
  */
 export function stepDown(core: Core): void {
   if (!mustStepDown(core)) return;
-  // While writes are in flight no node has acknowledged everything, so this does not wait for one
-  // that has. Everything sent before arrives first.
+  // While writes are in flight, no node has acknowledged every entry, so do not wait for that. All
+  // earlier messages reach the successor before this one.
   const to = bestSuccessor(core);
   if (to !== null) core.outbox.push({ type: "timeout-now", from: core.id, to, term: core.term });
   core.becomeFollower(core.term, null);

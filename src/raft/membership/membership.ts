@@ -1,7 +1,7 @@
 /**
- * The configuration in force, and those before it. A configuration takes effect when its entry is
- * in the log, committed or not (thesis section 4.1), so cutting the log restores the previous one.
- * Does not decide which change is allowed.
+ * The current configuration and its predecessors. A configuration takes effect when its entry is in
+ * the log, whether or not it is committed (thesis section 4.1), so truncating the log restores the
+ * previous one. This file does not decide which changes are allowed.
  */
 import { assert } from "../../base/assert.js";
 import type { LogIndex, NodeId } from "../../base/ids.js";
@@ -14,11 +14,11 @@ interface Step {
 }
 
 export class Membership {
-  /** Ascending in index, never empty. The last is in force. */
+  /** Ordered by index and never empty. The last element is the current configuration. */
   private steps: Step[];
-  /** Computed from the configuration in force. */
+  /** Computed from the current configuration. */
   voters: Voters = { incoming: [], outgoing: [] };
-  /** All nodes that receive the log: all members, in ascending order of id. */
+  /** The nodes that receive the log, which are all members, in ascending order of ID. */
   nodes: Configuration["members"] = [];
 
   constructor(index: LogIndex, configuration: Configuration) {
@@ -30,7 +30,7 @@ export class Membership {
     return this.last().configuration;
   }
 
-  /** The log index of the configuration in force, also if that entry was dropped for a snapshot. */
+  /** The log index of the current configuration, even if a snapshot has replaced that entry. */
   get currentIndex(): LogIndex {
     return this.last().index;
   }
@@ -44,9 +44,9 @@ export class Membership {
   }
 
   /**
-   * True if it is a voter in the committed configuration or a later one, all of which may still
-   * come into force. A voter of the configuration before the newest, uncommitted one may have the
-   * only copy of that (thesis section 4.2.2).
+   * True if `id` is a voter in the committed configuration or in a later one, any of which may
+   * still become current. A node that the newest, uncommitted configuration removes may have the
+   * only copy of that configuration (thesis section 4.2.2).
    */
   mayVoteAfter(committed: LogIndex, id: NodeId): boolean {
     for (let at = this.steps.length - 1; at >= 0; at--) {
@@ -60,7 +60,7 @@ export class Membership {
     return false;
   }
 
-  /** The configuration that was in force at `index`, as far back as the first one kept. */
+  /** The configuration that was current at `index`, or the oldest one that is still kept. */
   at(index: LogIndex): Configuration {
     let found = this.steps[0];
     for (const step of this.steps) if (step.index <= index) found = step;
@@ -74,7 +74,7 @@ export class Membership {
     this.derive();
   }
 
-  /** The log was cut from `index` on. True if that changes the configuration in force. */
+  /** Handles a truncation of the log from `index` on. Returns true if the configuration changes. */
   cutFrom(index: LogIndex): boolean {
     const before = this.steps.length;
     while (this.steps.length > 1 && this.last().index >= index) this.steps.pop();
@@ -83,14 +83,14 @@ export class Membership {
     return true;
   }
 
-  /** Nothing up to `index` will be cut any more: configurations before that can be dropped. */
+  /** Drops the configurations that were superseded by `index`, which can no longer be truncated. */
   settled(index: LogIndex): void {
     while (this.steps.length > 1 && (this.steps[1]?.index ?? index + 1) <= index) {
       this.steps.shift();
     }
   }
 
-  /** A snapshot has replaced the log: its configuration is the only one known. */
+  /** Forgets all configurations except that of a snapshot, which has replaced the log. */
   restore(index: LogIndex, configuration: Configuration): void {
     this.steps = [{ index, configuration }];
     this.derive();

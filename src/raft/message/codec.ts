@@ -25,7 +25,7 @@ const FORMAT_VERSION = 1;
 const HEAD_BYTES = 2 + 3 * COUNT_BYTES;
 const ENTRY_HEAD_BYTES = COUNT_BYTES + 1 + 4;
 
-/** The numbers in the protocol. Never reuse one. */
+/** The type numbers on the wire. Never reuse a number. */
 const TYPE_NUMBER: Readonly<Record<MessageType, number>> = {
   "pre-vote": 1,
   "pre-vote-reply": 2,
@@ -53,8 +53,8 @@ function head(message: Message, bodyBytes: number): WireWriter {
 }
 
 /**
- * The message as parts to be written one after the other. All but the first are the payloads of its
- * entries, not copies: they must not change before they are written.
+ * Encodes a message as parts that are written consecutively. All parts but the first are the
+ * entries' payloads themselves, not copies, so they must not change until they are written.
  */
 export function encodeMessage(message: Message): Uint8Array[] {
   if (message.type === "append") return encodeAppend(message);
@@ -161,10 +161,10 @@ function encodeAppend(message: Append): Uint8Array[] {
 }
 
 /**
- * Returns the message or throws DecodeError. Payloads are views of `bytes`, which the log keeps for
- * as long as it keeps the entries; so `bytes` should be memory of the message's own. This checks
- * what Raft relies on: ids, ranges, contiguous entries whose terms never decrease and never exceed
- * the message's own, readable configurations.
+ * Returns the message or throws DecodeError. Payloads are views of `bytes` that the log keeps as
+ * long as it keeps the entries, so `bytes` should not be part of a larger buffer. Validates
+ * everything that Raft relies on: IDs, ranges, readable configurations, and contiguous entries
+ * whose terms never decrease and never exceed the message's term.
  */
 export function decodeMessage(bytes: Uint8Array): Message {
   const reader = new WireReader(bytes);

@@ -1,6 +1,6 @@
 /**
- * Encodes a configuration: the payload of configuration entries, and part of a snapshot's metadata.
- * Canonical: equal configurations have equal bytes.
+ * Encodes a configuration, for configuration entries and for the metadata of snapshots. The
+ * encoding is canonical, so equal configurations have equal bytes.
  */
 import { assert } from "../../base/assert.js";
 import { type LogIndex, logIndex, type NodeId, nodeId } from "../../base/ids.js";
@@ -13,16 +13,16 @@ import {
 } from "./entry.js";
 import { COUNT_BYTES, textBytes, WireReader, WireWriter } from "./wire.js";
 
-/** For clusters whose members never changed: no `since`, no `removed`, only voters and learners. */
+/** For clusters whose membership has never changed. It lacks `since`, `removed` and `leaving`. */
 const FIRST_VERSION = 1;
 /** For clusters without members that need the newest format. */
 const SECOND_VERSION = 2;
-/** Adds learners that become voters by themselves, and members without a name. */
+/** Adds learners that are promoted automatically, and members without a name. */
 const VERSION = 3;
 const FIXED_BYTES = 1 + 2 + 2;
 /** The index of a role is its number in the format. */
 const ROLES: readonly MemberRole[] = [MEMBER_ROLE.learner, MEMBER_ROLE.voter, MEMBER_ROLE.leaving];
-/** In the place of a role, since {@link VERSION}: a learner with `becomesVoter`. */
+/** Stored in place of a role, from {@link VERSION} on, for a learner with `becomesVoter`. */
 const BECOMES_VOTER = 3;
 const MAX_URLS = 255;
 const MAX_MEMBERS = 0xffff;
@@ -48,7 +48,9 @@ export function configurationBytes(configuration: Configuration): number {
   return size + COUNT_BYTES * members.length + 2 + COUNT_BYTES * removed.length;
 }
 
-/** Asserts what {@link Configuration} promises: ascending ids, and sizes that the format holds. */
+/**
+ * Asserts the invariants of {@link Configuration}: ascending IDs, and sizes that fit the format.
+ */
 export function encodeConfiguration(configuration: Configuration): Uint8Array {
   const writer = new WireWriter(configurationBytes(configuration));
   writeConfiguration(writer, configuration);

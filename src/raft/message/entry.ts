@@ -1,6 +1,7 @@
 /**
- * The contents of the log: entries, the durable vote, the configuration, the metadata of a
- * snapshot. Shared with storage and peer; none of the three interprets or copies a payload.
+ * The contents of the log: entries, the durable vote, the configuration and snapshot metadata.
+ * These types are shared with storage and peer. None of the three modules interprets or copies a
+ * payload.
  */
 import type { LogIndex, NodeId, Term } from "../../base/ids.js";
 
@@ -9,7 +10,7 @@ export type EntryKind = (typeof ENTRY_KIND)[keyof typeof ENTRY_KIND];
 
 export interface Entry {
   readonly term: Term;
-  /** Contiguous: entry n+1 follows entry n. The first is 1. */
+  /** Indices are contiguous and start at 1. */
   readonly index: LogIndex;
   readonly kind: EntryKind;
   /** Empty (length 0) in the first entry of a new leader. Must never be changed. */
@@ -27,27 +28,31 @@ export const MEMBER_ROLE = {
   voter: "voter",
   /** Receives the log and does not vote. */
   learner: "learner",
-  /** In a joint configuration: a voter of the outgoing half only, removed at its end. */
+  /** A member that votes only in the outgoing half of a joint configuration and is then removed. */
   leaving: "leaving",
 } as const;
 export type MemberRole = (typeof MEMBER_ROLE)[keyof typeof MEMBER_ROLE];
 
 export interface Member {
   readonly id: NodeId;
-  /** "" if it was added without one and has not run yet: it brings the name of its process. */
+  /**
+   * Empty if the member was added without a name and has not started yet. It then adopts the name
+   * of its process.
+   */
   readonly name: string;
   readonly role: MemberRole;
   /** URLs as given by the operator, e.g. `http://127.0.0.1:2380`. */
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
-  /** 16 hex digits drawn when the data directory was created; "" while not known. */
+  /** 16 random hex digits that identify the member's data directory, or "" if not yet known. */
   readonly incarnation: string;
   /**
-   * The index of the configuration that added it; 0 for the initial members. Its log begins with a
-   * snapshot at or after this index: configurations in older ones may not contain it.
+   * The index of the configuration that added this member, or 0 for the initial members. The
+   * member's log starts with a snapshot at or after this index, because older configurations do not
+   * contain it.
    */
   readonly since: LogIndex;
-  /** For a learner: the leader promotes it once it has caught up. */
+  /** Set on a learner that the leader promotes once it has caught up. */
   readonly becomesVoter?: true;
 }
 
@@ -59,22 +64,22 @@ export interface Configuration {
    */
   readonly outgoingVoters: readonly NodeId[];
   /**
-   * Former members, oldest first, without duplicates. They are refused with this reason if they
-   * return.
+   * Former members, oldest first, without duplicates. If one reconnects, it is told that it was
+   * removed.
    */
   readonly removed: readonly NodeId[];
 }
 
-/** Beyond this number the oldest is forgotten. */
+/** The number of former members that a configuration remembers. */
 export const MAX_REMOVED = 256;
 
 export const isJoint = (configuration: Configuration): boolean =>
   configuration.outgoingVoters.length > 0;
 
-/** Identifies a state: it contains everything up to and including `index`. */
+/** Identifies a snapshot, which contains the effects of all entries up to and including `index`. */
 export interface SnapshotMetadata {
   readonly index: LogIndex;
   readonly term: Term;
-  /** The configuration in force at `index`. */
+  /** The configuration that was current at `index`. */
   readonly configuration: Configuration;
 }

@@ -1,6 +1,4 @@
-/**
- * The part of Raft that storage, peers and log use: the data to persist and send, and its encoding.
- */
+/** The data that Raft persists and sends, and its encoding. Used by storage, peer and log. */
 export { DecodeError } from "../../base/codec.js";
 export { decodeMessage, encodeMessage } from "./codec.js";
 export { decodeConfiguration, encodeConfiguration } from "./configuration.js";

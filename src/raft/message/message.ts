@@ -14,7 +14,7 @@ export interface PreVote {
   readonly type: "pre-vote";
   readonly from: NodeId;
   readonly to: NodeId;
-  /** The term the sender would campaign in: its own plus one. */
+  /** The term in which the sender would campaign, which is its current term plus one. */
   readonly term: Term;
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
@@ -24,7 +24,7 @@ export interface PreVoteReply {
   readonly type: "pre-vote-reply";
   readonly from: NodeId;
   readonly to: NodeId;
-  /** If granted the requested term, else the receiver's own. */
+  /** The requested term if the pre-vote is granted, and the receiver's own term otherwise. */
   readonly term: Term;
   readonly granted: boolean;
 }
@@ -67,12 +67,12 @@ export interface AppendReply {
   readonly to: NodeId;
   readonly term: Term;
   /**
-   * Accepted: everything up to `index` equals the leader's log and is durable here.
-   * Rejected: the `previousIndex` that did not fit.
+   * If accepted, the index up to which this log is durable and matches the leader's. If rejected,
+   * the `previousIndex` that did not match.
    */
   readonly index: LogIndex;
   readonly rejected: boolean;
-  /** Rejected: the greatest index up to which the logs may match, and the term there. */
+  /** If rejected, the highest index up to which the logs may match, and the term at that index. */
   readonly hintIndex: LogIndex;
   readonly hintTerm: Term;
 }
@@ -83,14 +83,14 @@ export interface Heartbeat {
   readonly to: NodeId;
   readonly term: Term;
   /**
-   * The leader's commit index and the term of the entry there: a follower that has this entry may
-   * commit it.
+   * The leader's commit index and the term of that entry. A follower that has this entry may commit
+   * it.
    */
   readonly commit: LogIndex;
   readonly commitTerm: Term;
   /** The newest read round; a reply confirms it and all before it. */
   readonly round: number;
-  /** How far the receiver has acknowledged the log in this term: its log cannot be shorter. */
+  /** The last index that the receiver has acknowledged in this term. Its log cannot be shorter. */
   readonly held: LogIndex;
 }
 
@@ -129,7 +129,9 @@ export interface ReadReply {
   readonly term: Term;
   readonly batch: number;
   readonly confirmed: boolean;
-  /** Confirmed: the reads may be served once this index is applied. Else 0. */
+  /**
+   * The index that must be applied before the reads are served, or 0 if they were not confirmed.
+   */
   readonly index: LogIndex;
 }
 

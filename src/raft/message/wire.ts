@@ -1,7 +1,7 @@
 /**
- * Reads and writes fixed-width fields, little-endian, for the codecs in this folder. Whatever the
- * bytes, reading returns a value or throws {@link DecodeError}. Unlike base's Writer it knows a
- * message's size beforehand: one allocation, no growth.
+ * Reads and writes fixed-width, little-endian fields for the codecs in this folder. For any input,
+ * a read either returns a value or throws {@link DecodeError}. Unlike the Writer in base, this
+ * writer knows the size of a message in advance, so it allocates only once.
  */
 import { assert } from "../../base/assert.js";
 import { DecodeError } from "../../base/codec.js";
@@ -49,7 +49,7 @@ export class WireWriter {
     this.offset += COUNT_BYTES;
   }
 
-  /** Text as its UTF-16 code units, 16 bits each, after their number. */
+  /** Writes the length of the text, followed by its UTF-16 code units. */
   text(value: string): void {
     assert(value.length <= 0xffff, "a text on the wire has at most 65,535 code units");
     this.u16(value.length);

@@ -16,29 +16,29 @@ export class Progress {
   match: LogIndex = logIndex(0);
   /** The next entry to send: match < next. In `probe` it is a guess. */
   next: LogIndex = logIndex(1);
-  /** In `probe`: one append was sent and has no reply yet. */
+  /** In `probe`, true while an append is awaiting its reply. */
   paused = false;
-  /** The greatest commit index sent to it. */
+  /** The highest commit index sent to the follower. */
   sentCommit: LogIndex = logIndex(0);
-  /** The newest read round that it has answered. */
+  /** The newest read round that the follower has answered. */
   answeredRound = 0;
-  /** It has responded since the last CheckQuorum. */
+  /** True if the follower has responded since the last CheckQuorum. */
   recentlyHeard = false;
-  /** Ticks since its last message or, if there was none, since the beginning of the term. */
+  /** Ticks since the follower's last message, or since the start of the term if there was none. */
   silentTicks = 0;
   /**
    * False if the connection to it is known to be down. Unlike the other fields, this outlives
    * terms.
    */
   reachable = true;
-  /** In `snapshot`: the lowest index that the snapshot must have. */
+  /** In `snapshot`, the lowest index that the snapshot must cover. */
   snapshotIndex: LogIndex = logIndex(0);
-  /** In `snapshot`, after its delivery: ticks left for the follower to acknowledge it. */
+  /** In `snapshot`, the ticks that the follower has left to acknowledge a delivered snapshot. */
   snapshotTicks = 0;
   /** `match` at the last heartbeat reply. If it has not changed since, something was lost. */
   matchAtHeartbeat: LogIndex = logIndex(0);
 
-  /** Its log begins with a snapshot at or after `since`; 0 for a log from the beginning. */
+  /** The follower's log starts with a snapshot at or after `since`, which is 0 for a full log. */
   constructor(
     readonly id: NodeId,
     readonly since: LogIndex,
@@ -63,8 +63,8 @@ export class Progress {
   }
 
   /**
-   * Starts after the last acknowledged entry. For a follower without a reply in this term that is a
-   * guess.
+   * Probes from the last acknowledged entry. If the follower has not replied in this term, that
+   * position is a guess.
    */
   becomeProbe(): void {
     const isUnheard = this.state === "probe" && this.match === 0;
@@ -80,7 +80,7 @@ export class Progress {
     this.snapshotTicks = 0;
   }
 
-  /** Its log matches up to `index`. True if that is new. */
+  /** Records that the follower's log matches up to `index`. Returns true if that is new. */
   accepted(index: LogIndex): boolean {
     const news = index > this.match;
     if (news) this.match = index;
@@ -94,8 +94,8 @@ export class Progress {
   }
 
   /**
-   * It refused an append that followed `index`; up to `agreeing` the logs may match. True if `next`
-   * moved back; false if the refusal is outdated.
+   * Records that the follower rejected an append after `index`, and that the logs may match up to
+   * `agreeing`. Returns true if `next` moved back, or false if the rejection is outdated.
    */
   refused(index: LogIndex, agreeing: LogIndex): boolean {
     if (this.state === "snapshot" || index <= this.match) return false;
@@ -110,7 +110,7 @@ export class Progress {
     return true;
   }
 
-  /** `count` entries were sent to it. */
+  /** Records that `count` entries were sent. */
   sent(count: number): void {
     if (this.state === "replicate") this.next = logIndex(this.next + count);
     else this.paused = true;

@@ -16,7 +16,7 @@ export class Tracker {
   private all: Progress[] = [];
   private byId = new Map<NodeId, Progress>();
 
-  /** Ascending in id. */
+  /** In ascending order of ID. */
   get list(): readonly Progress[] {
     return this.all;
   }
@@ -25,7 +25,7 @@ export class Tracker {
     return this.byId.get(id);
   }
 
-  /** The nodes have changed; those that stay keep their progress. `nodes` ascends in id. */
+  /** Replaces the set of nodes. Existing nodes keep their progress. `nodes` is ordered by ID. */
   setNodes(nodes: readonly Tracked[], lastIndex: LogIndex): void {
     const all: Progress[] = [];
     for (const { id, since } of nodes) {

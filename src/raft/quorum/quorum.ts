@@ -1,6 +1,7 @@
 /**
- * Majorities, of one set of voters or of two at once (joint consensus, thesis section 4.3). Knows
- * no roles, terms or messages: it gets a number or a vote for each node id.
+ * Computes majorities of one set of voters, or of two sets for joint consensus (thesis section
+ * 4.3). It works on a number or a vote for each node ID, and knows nothing about roles, terms or
+ * messages.
  */
 import type { NodeId } from "../../base/ids.js";
 
@@ -12,7 +13,7 @@ export interface Voters {
 
 export type Verdict = "won" | "lost" | "pending";
 export type NumberOf = (id: NodeId) => number;
-/** True and false are replies, null is none yet. */
+/** Returns a node's vote, or null if it has not replied yet. */
 export type AnswerOf = (id: NodeId) => boolean | null;
 
 /** The greatest number that a quorum has reached; infinity without voters. */
@@ -26,7 +27,8 @@ export function reachedByQuorum(voters: Voters, numberOf: NumberOf): number {
 function reachedByMajority(voters: readonly NodeId[], numberOf: NumberOf): number {
   const size = voters.length;
   if (size === 0) return Number.POSITIVE_INFINITY;
-  // Insertion into descending order: sets are small, and nothing is allocated but the array.
+  // Insertion sort in descending order, because the sets are small and this allocates only the
+  // array.
   const sorted: number[] = [];
   for (const id of voters) {
     const value = numberOf(id);
@@ -41,7 +43,7 @@ function reachedByMajority(voters: readonly NodeId[], numberOf: NumberOf): numbe
   return sorted[size >> 1] ?? 0;
 }
 
-/** The state of a vote: lost as soon as the outstanding replies cannot win it any more. */
+/** The state of a vote. It is lost as soon as the outstanding replies can no longer win it. */
 export function verdict(voters: Voters, answerOf: AnswerOf): Verdict {
   const incoming = majorityVerdict(voters.incoming, answerOf);
   const outgoing = majorityVerdict(voters.outgoing, answerOf);

@@ -1,7 +1,7 @@
 /**
- * Reads that a follower forwards to the leader. One batch is sent at a time; later reads collect
- * for the next. A batch is sent again at every heartbeat interval (which does no harm) and given up
- * after an election timeout.
+ * Reads that a follower forwards to the leader. One batch is in flight at a time, and later reads
+ * are collected for the next. A batch is resent at every heartbeat interval, which is harmless, and
+ * abandoned after an election timeout.
  */
 export class Forwarding {
   private waiting: number[] = [];
@@ -9,8 +9,8 @@ export class Forwarding {
   private ticksOut = 0;
 
   /**
-   * `batch` starts at a random number, so that a reply meant for an earlier process of this node
-   * matches none.
+   * `batch` starts at a random number, so that replies to an earlier process of this node do not
+   * match.
    */
   constructor(private batch: number) {}
 
@@ -32,7 +32,7 @@ export class Forwarding {
     return this.out.length === 0 && this.waiting.length > 0;
   }
 
-  /** The contexts of the batch that was answered; none if the reply is to an older batch. */
+  /** Returns the contexts of the answered batch, or nothing if the reply is to an older batch. */
   answered(batch: number): readonly number[] {
     if (batch !== this.batch) return NO_CONTEXTS;
     const contexts = this.out;

@@ -31,7 +31,7 @@ export function settleRounds(core: Core): void {
   }
 }
 
-/** A follower requests a read index for all reads that wait on it. */
+/** Handles a follower's request for a read index, which covers all of its pending reads. */
 export function onRead(core: Core, message: Read): void {
   if (core.isLeader) {
     core.rounds.add({ kind: "forwarded", context: message.batch, from: message.from });

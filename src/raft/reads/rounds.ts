@@ -1,8 +1,8 @@
 /**
- * The leader's read rounds (thesis section 6.4). A request waits until a round begins, belongs to
- * it with all others that wait, and is answered when a quorum has replied to the heartbeat of that
- * round or a later one. While a round is open, new requests collect for the next. But a heartbeat
- * that is due begins one anyway, so that a lost message does not delay anybody for long.
+ * The leader's read rounds (thesis section 6.4). A request joins the next round that begins, and is
+ * answered when a quorum has replied to the heartbeat of that round or a later one. While a round
+ * is open, new requests are collected for the next. A regular heartbeat always begins a new round,
+ * so that a lost message delays requests only briefly.
  */
 import type { LogIndex, NodeId } from "../../base/ids.js";
 
@@ -10,15 +10,18 @@ export type ReadRequestKind = "read" | "confirmation" | "forwarded";
 
 export interface ReadRequest {
   readonly kind: ReadRequestKind;
-  /** The caller's context; a follower's batch number when forwarded. */
+  /** The caller's context, or the follower's batch number if the request was forwarded. */
   readonly context: number;
-  /** The node that sent the request: this one unless forwarded. */
+  /** The node that sent the request, which is this node unless the request was forwarded. */
   readonly from: NodeId;
 }
 
 export interface Round {
   readonly number: number;
-  /** The commit index at its beginning: it covers all that was committed when the requests came. */
+  /**
+   * The commit index when the round began. It covers everything that was committed when the
+   * requests arrived.
+   */
   readonly index: LogIndex;
   readonly requests: readonly ReadRequest[];
 }
@@ -37,7 +40,7 @@ export class ReadRounds {
     else if (request.kind === "read" || !this.waits(request)) this.reads.push(request);
   }
 
-  /** A follower repeats its batch until it is answered. */
+  /** Detects duplicates, because a follower resends its batch until it is answered. */
   private waits({ context, from }: ReadRequest): boolean {
     return this.reads.some(one => one.from === from && one.context === context);
   }
@@ -72,14 +75,17 @@ export class ReadRounds {
     this.open.push({ number: this.newest, index: commit, requests });
   }
 
-  /** Removes and returns the rounds that a quorum has answered: those up to `reached`. */
+  /** Removes and returns the rounds up to `reached`, which a quorum has answered. */
   settle(reached: number): readonly Round[] {
     let count = 0;
     while (count < this.open.length && (this.open[count]?.number ?? 0) <= reached) count += 1;
     return count === 0 ? NO_ROUNDS : this.open.splice(0, count);
   }
 
-  /** Leadership has ended: returns all unanswered requests, in their order within each kind. */
+  /**
+   * Removes and returns all unanswered requests when the leadership ends, in order within each
+   * kind.
+   */
   abandon(): readonly ReadRequest[] {
     const lost: ReadRequest[] = [];
     for (const round of this.open) lost.push(...round.requests);

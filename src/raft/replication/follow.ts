@@ -1,7 +1,4 @@
-/**
- * A follower handles messages of the leader: entries, and snapshots that have been received
- * completely.
- */
+/** Handles the leader's entries and completely received snapshots on a follower. */
 import { type LogIndex, logIndex, type NodeId } from "../../base/ids.js";
 import type { Core } from "../core.js";
 import type { Append, AppendReply, Snapshot } from "../message/message.js";
@@ -11,7 +8,8 @@ export function onAppend(core: Core, message: Append): void {
   const { previousIndex, entries } = message;
   const last = logIndex(previousIndex + entries.length);
   if (last <= log.committed) {
-    // Nothing new. The entry before it may be gone from memory, but committed entries always match.
+    // The append contains nothing new. Its previous entry may no longer be in memory, but committed
+    // entries always match.
     acknowledge(core, log.committed);
     return;
   }
@@ -30,10 +28,7 @@ export function onAppend(core: Core, message: Append): void {
   acknowledge(core, last);
 }
 
-/**
- * One acknowledgement per event-loop iteration, for the last entry; sent when all of that is
- * durable.
- */
+/** Sends one acknowledgement per event-loop iteration, for the last entry, once it is durable. */
 function acknowledge(core: Core, index: LogIndex): void {
   if (core.acknowledge === null || index > core.acknowledge) core.acknowledge = index;
 }
@@ -54,8 +49,8 @@ function refuse(core: Core, message: Append): void {
 }
 
 /**
- * A snapshot that is durable here. Its content was committed, so it is accepted whatever the term
- * it was sent in. It does not identify the leader.
+ * Handles a snapshot that is already durable on this node. Its content was committed, so it is
+ * accepted regardless of the term in which it was sent. Its sender need not be the leader.
  */
 export function onSnapshot(core: Core, message: Snapshot): void {
   const { metadata } = message;
@@ -75,7 +70,7 @@ export function onSnapshot(core: Core, message: Snapshot): void {
       core.installed = metadata;
     }
   }
-  // The sender may still lead; this node may not have had a leader since it started.
+  // This node may not have had a leader since it started, and the sender may still be the leader.
   const to = core.leader ?? message.from;
   if (to !== core.id) core.deferred.push(accepts(core, to, core.log.committed));
 }

@@ -19,15 +19,15 @@ export function broadcastHeartbeat(core: Core): void {
       round: core.rounds.newest,
       held: progress.match,
     });
-    // It may overtake entries (src/peer/link.ts). A follower that has not received them yet gets
-    // the commit index again, after them.
+    // A heartbeat can overtake entries (src/peer/link.ts). A follower that may not have received
+    // them yet is therefore sent the commit index again, after the entries.
     if (progress.state === "replicate" && committed <= progress.match) {
       progress.sentCommit = committed;
     }
   }
 }
 
-/** Follower. */
+/** Handles a heartbeat on a follower. */
 export function onHeartbeat(core: Core, message: Heartbeat): void {
   commitAsLeader(core, message);
   core.outbox.push({
@@ -40,7 +40,8 @@ export function onHeartbeat(core: Core, message: Heartbeat): void {
 }
 
 /**
- * Follower: if its log has the entry that the leader names, it matches the leader's up to there.
+ * Advances a follower's commit index. If its log contains the entry that the leader names, the two
+ * logs match up to that entry.
  */
 export function commitAsLeader(core: Core, message: Heartbeat | Commit): void {
   const { commit, commitTerm } = message;

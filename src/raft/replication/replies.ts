@@ -1,4 +1,4 @@
-/** The leader handles replies: what each follower's log has, and which followers respond. */
+/** Handles the followers' replies on the leader, and tracks their logs and their liveness. */
 import { logIndex } from "../../base/ids.js";
 import type { Core } from "../core.js";
 import type { AppendReply, HeartbeatReply } from "../message/message.js";
@@ -25,8 +25,9 @@ export function onAppendReply(core: Core, message: AppendReply): void {
 }
 
 /**
- * Commits what is durable on a quorum, if the last entry of it has the leader's own term: an entry
- * of an earlier term can be on a majority and still be overwritten (thesis section 3.6.2).
+ * Commits the entries that are durable on a quorum, provided that the last of them is from the
+ * leader's own term. An entry from an earlier term can be on a majority and still be overwritten
+ * (thesis section 3.6.2).
  */
 export function advanceCommit(core: Core): void {
   const reached = reachedByQuorum(core.membership.voters, core.tracker.matchOf);

@@ -8,9 +8,8 @@ import type { Entry } from "../message/entry.js";
 import type { Progress } from "../progress/progress.js";
 
 /**
- * Sends each follower the entries that it lacks, as far as its window allows, but one message at a
- * time: the next one is sent with the next Ready, so that the caller can handle other input in
- * between.
+ * Sends each follower the entries that it lacks, as far as its window allows. Each Ready contains
+ * only one such message per follower, so that the caller can handle other input in between.
  */
 export function sendToFollowers(core: Core): void {
   for (const progress of core.tracker.list) {
@@ -55,9 +54,8 @@ function sendEntries(core: Core, progress: Progress): void {
 }
 
 /**
- * The next entry that it needs is not in memory any more, or is older than its membership
- * (`since`): a member does not receive those. See
- * docs/internals/adr/0004-new-members-start-from-a-snapshot.md.
+ * True if the follower's next entry is no longer in memory or predates its membership (`since`).
+ * See docs/internals/adr/0004-new-members-start-from-a-snapshot.md.
  */
 const needsSnapshot = (core: Core, { next, since }: Progress): boolean =>
   next <= Math.max(core.log.baseIndex, since);
@@ -81,9 +79,9 @@ function sendAppend(core: Core, progress: Progress, entries: readonly Entry[]): 
 }
 
 /**
- * Leader: the oldest entry that a follower still needs, 1 for one that is receiving a snapshot; the
- * index after the last entry if there is none. Followers that have not responded for `awayTicks`
- * are ignored: they get a snapshot when they return.
+ * The oldest entry that any follower still needs. This is 1 while a follower is receiving a
+ * snapshot, and the index after the last entry if nothing is needed. Followers that have not
+ * responded for `awayTicks` are ignored, and get a snapshot when they return.
  */
 export function wantedFrom(core: Core): LogIndex {
   let oldest = logIndex(core.log.lastIndex + 1);
@@ -128,16 +126,16 @@ function sendCommit(core: Core, progress: Progress): void {
 }
 
 /**
- * For a follower that replies to heartbeats but has acknowledged nothing since the last one,
- * although entries were sent: an empty append finds out whether it lost them or is merely slow.
- * Entries are not sent again before the reply. Example: a megabyte takes 0.8 s at 10 Mbit/s. In
- * that time 13 heartbeats are answered, and each would send another megabyte.
+ * Sends an empty append to a follower that answers heartbeats but has not acknowledged the entries
+ * in flight. The reply shows whether the follower lost them or is merely slow. The entries are not
+ * resent before that. For example, a megabyte takes 0.8 s at 10 Mbit/s, and each of the 13
+ * heartbeat replies in that time would otherwise trigger another megabyte.
  */
 export function nudge(core: Core, progress: Progress): void {
   const stuck = progress.match === progress.matchAtHeartbeat && progress.inFlight > 0;
   progress.matchAtHeartbeat = progress.match;
   if (progress.state === "probe" && progress.paused) {
-    // After a snapshot that failed nothing is in flight: request another one.
+    // Nothing is in flight after a failed snapshot, so request another one.
     if (needsSnapshot(core, progress)) progress.paused = false;
     else sendAppend(core, progress, NO_ENTRIES);
   } else if (stuck && progress.state === "replicate") {

@@ -2,10 +2,7 @@
 import type { NodeId } from "../../base/ids.js";
 import type { Core } from "../core.js";
 
-/**
- * The reachable voter with the longest log, and of several the one with the smallest id. Null:
- * none.
- */
+/** The reachable voter with the longest log, or null if there is none. The lowest ID wins a tie. */
 export function bestSuccessor(core: Core): NodeId | null {
   let best: NodeId | null = null;
   let bestMatch = -1;
