@@ -37,6 +37,7 @@ export class ApplyQueue {
   /** How many entries of the oldest slice in the queue have been passed on. */
   #position = 0;
   #restoring = false;
+  #isHeld = false;
   #index: LogIndex = logIndex(0);
   #term: Term = term(0);
   #configuration: Configuration;
@@ -69,7 +70,14 @@ export class ApplyQueue {
 
   /** True if the next slice has something to apply. */
   get ready(): boolean {
-    return this.#queue.length > 0 && !this.#restoring;
+    if (this.#queue.length === 0 || this.#restoring) return false;
+    this.#isHeld = this.#host.mayApply?.(logIndex(this.#index + 1)) === false;
+    return !this.#isHeld;
+  }
+
+  /** The host declined the next entry when it was last offered. */
+  get isHeld(): boolean {
+    return this.#isHeld;
   }
 
   get restoring(): boolean {
@@ -86,6 +94,7 @@ export class ApplyQueue {
     this.#queue.clear();
     this.#position = 0;
     this.#restoring = true;
+    this.#isHeld = false;
     this.#events.openSnapshot(metadata, source => {
       assert(source.index === metadata.index, "the snapshot opened is the one to be restored");
       this.#host.restore(source, () => this.#restored(source, metadata));

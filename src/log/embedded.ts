@@ -124,8 +124,14 @@ class EmbeddedLog implements ReplicatedLog {
     done: (answer: Uint8Array | null) => void,
     isUrgent = false,
   ): void {
-    if (this.#active === null) this.#later(() => done(null));
-    else this.#active.request(node, request, done, isUrgent);
+    const isReplaying = this.#phase === "starting" && this.#running?.isReplaying === true;
+    const running = isReplaying ? this.#running : this.#active;
+    if (running === null) this.#later(() => done(null));
+    else running.request(node, request, done, isUrgent);
+  }
+
+  resumeApplying(): void {
+    this.#running?.resumeApplying();
   }
 
   beginSnapshot(index: LogIndex): SnapshotSink | null {

@@ -11,6 +11,7 @@ import { ApplyQueue } from "./apply-queue.js";
 import { ClusterNotes } from "./cluster-notes.js";
 import { DiskLag } from "./disk-lag.js";
 import { fromStorage, memberReplaced } from "./failure.js";
+import { HeldLeader } from "./held-leader.js";
 import { LeadershipTransfer } from "./leadership-transfer.js";
 import type { Links, LinksEvents } from "./links.js";
 import { Loop } from "./loop.js";
@@ -56,6 +57,7 @@ export class RunningLog {
   readonly #changes: MemberChanges;
   readonly #transfer: LeadershipTransfer;
   readonly #diskLag: DiskLag;
+  readonly #heldLeader: HeldLeader;
   readonly #peerSet: PeerSet;
   readonly #notes: ClusterNotes;
   #halted = false;
@@ -113,6 +115,7 @@ export class RunningLog {
       openSnapshot: (_, opened) => readSnapshot(storage, this.#storageFailed, opened),
       resumed: () => this.#resumed(),
     });
+    this.#heldLeader = this.#makeHeldLeader();
     this.#peerSet = this.#makePeerSet();
     this.#notes = new ClusterNotes(identity.nodeId, this.#raft, links, options);
     this.#admission = this.#makeAdmission();
@@ -134,6 +137,15 @@ export class RunningLog {
       mayVote: () => this.#admission.mayVote,
       nameOf: node => nameOf(this.#peerSet.peers, node),
       failed: this.#storageFailed,
+    });
+  }
+
+  #makeHeldLeader(): HeldLeader {
+    return new HeldLeader({
+      raft: this.#raft,
+      applyQueue: this.#applyQueue,
+      transfer: this.#transfer,
+      patienceTicks: 3 * this.#options.limits.raft.electionTicksMax,
     });
   }
 
@@ -288,6 +300,15 @@ export class RunningLog {
     this.#loop.wake();
   }
 
+  resumeApplying(): void {
+    this.#loop.wake();
+  }
+
+  /** The links are open, and the log is applying what was committed before this start. */
+  get isReplaying(): boolean {
+    return this.#onCaughtUp !== null;
+  }
+
   leadership(): Leadership {
     return this.#loop.leadership();
   }
@@ -393,6 +414,7 @@ export class RunningLog {
     this.#changes.ticked(ticks);
     this.#transfer.ticked(ticks);
     this.#diskLag.ticked(ticks);
+    this.#heldLeader.ticked(ticks);
     this.#peerSet.ticked(ticks);
     this.#notes.ticked(ticks, this.#peerSet.peers);
     this.#snapshots.ticked(ticks);

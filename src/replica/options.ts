@@ -7,6 +7,7 @@ import type { Coordinator } from "./coordinator/index.js";
 import type { NodeHealth } from "./diagnosis/node-report.js";
 import type { LiveHeap } from "./fitting-state.js";
 import type { ReplicaLimits } from "./limits.js";
+import type { SkipRecords } from "./skipping/records.js";
 
 export interface ReplicaOptions {
   readonly log: ReplicatedLog;
@@ -27,8 +28,12 @@ export interface ReplicaOptions {
    */
   readonly onFatal: (failure: LogFailure) => void;
   readonly limits?: Partial<ReplicaLimits>;
-  /** Commands that are not applied: `src/state/skipping.ts`. Default: none. */
+  /** Commands to skip if the cluster agrees (`skipping/`). Default: none. */
   readonly skipCommands?: readonly string[];
+  /** Default: the records are lost with the process. */
+  readonly skipRecords?: SkipRecords;
+  /** Receives warnings for the operator. */
+  readonly onWarning?: (message: string) => void;
   /** What the diagnosis tells of this process and its disk; default: nothing. */
   readonly health?: () => NodeHealth;
   /** Belongs to `limits.heapBytes`; default: never measured. */

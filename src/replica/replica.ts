@@ -6,6 +6,7 @@ import type { PushedEvent } from "holdfast-protocol";
 import type { LogIndex, NodeId, Term } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
 import type { Leadership, LogFailure, LogHost, SnapshotSource } from "../log/port/index.js";
+import { CommandFailure, type StateStop } from "../state/index.js";
 import { UNKNOWN } from "./access/caller.js";
 import { refusalOfCaller } from "./access/judge.js";
 import { Applier } from "./applier.js";
@@ -43,7 +44,8 @@ import type { ForwardingServer } from "./proposals/forwarding-server.js";
 import { RequestNumbers } from "./request-numbers.js";
 import { readSnapshot, stopped } from "./restoring.js";
 import type { PeerRpc } from "./rpc/peer-rpc.js";
-import { SkippedCommands } from "./skipped-commands.js";
+import { recordsInMemory } from "./skipping/records.js";
+import { SkippedCommands } from "./skipping/skipped-commands.js";
 import { Snapshots } from "./snapshots.js";
 import { CopyState } from "./state-copy.js";
 import { StateLimits } from "./state-limits.js";
@@ -76,7 +78,6 @@ class Running implements Replica, Coordinator, LogHost {
   readonly #snapshots: Snapshots;
   readonly #applier: Applier;
   readonly #applyBudget: ApplyBudget;
-  readonly #skipCommands: readonly string[];
   readonly #skipped: SkippedCommands;
   readonly #stateLimits: StateLimits;
   #ticks = 0;
@@ -111,15 +112,17 @@ class Running implements Replica, Coordinator, LogHost {
     );
     this.#applier = new Applier(core, leader.leaseClock);
     this.#applyBudget = new ApplyBudget(time, limits.applyMs);
-    this.#skipCommands = options.skipCommands ?? [];
-    core.machine.skip(this.#skipCommands);
     this.#skipped = new SkippedCommands({
       log,
       rpc,
-      self: () => log.status().nodeId,
+      clock: options.clock,
       machine: () => core.machine,
-      differs: failure => this.fatal(failure),
+      requested: options.skipCommands ?? [],
+      records: options.skipRecords ?? recordsInMemory(),
+      warn: options.onWarning ?? (() => {}),
+      fatal: failure => this.fatal(failure),
     });
+    core.machine.skip(this.#skipped.ids);
     this.#stateLimits = new StateLimits(core, options.liveHeap ?? (() => NEVER_MEASURED));
     this.#defineTurn();
   }
@@ -196,13 +199,18 @@ class Running implements Replica, Coordinator, LogHost {
 
   start(done: (failure: LogFailure | null) => void): void {
     this.#parts.log.start(this, failure => {
-      if (failure === null) {
+      if (failure !== null) {
+        this.#skipped.stop();
+        done(failure);
+        return;
+      }
+      this.#skipped.started(() => {
         if (this.#life.phase === "starting") this.#life.phase = "running";
         this.#forwardingServer.leadershipChanged(this.#parts.log.leadership());
         this.#tickedMs = this.#clock.monotonicMs();
         this.#tickLater(this.#parts.limits.tickMs);
-      }
-      done(failure);
+        done(null);
+      });
     });
   }
 
@@ -248,7 +256,8 @@ class Running implements Replica, Coordinator, LogHost {
       () => isFirst || !this.#stateLimits.isCrowded,
       machine => {
         const before = this.#core.machine;
-        machine.skip(this.#skipCommands);
+        this.#skipped.restored();
+        machine.skip(this.#skipped.ids);
         this.#core.machine = machine;
         this.#stateLimits.loaded();
         this.#parts.clusterTime.applied(machine.clusterTimeMs);
@@ -270,6 +279,10 @@ class Running implements Replica, Coordinator, LogHost {
     );
   }
 
+  mayApply(index: LogIndex): boolean {
+    return this.#skipped.mayApply(index);
+  }
+
   committed(index: LogIndex, term: Term, payload: Uint8Array): void {
     if (this.#failed) return;
     this.#entries++;
@@ -278,10 +291,20 @@ class Running implements Replica, Coordinator, LogHost {
     this.#parts.proposals.entryOf(term);
     this.#applyBudget.begin();
     const { machine } = this.#core;
-    const stop = machine.apply(index, payload, this.#applier);
+    const stop = this.#apply(index, payload);
     if (stop !== null) this.fatal(stopped(stop));
     else this.#parts.clusterTime.applied(machine.clusterTimeMs);
     if (payload.length > 0) this.#applyBudget.spend(machine.workOfEntry);
+  }
+
+  #apply(index: LogIndex, payload: Uint8Array): StateStop | null {
+    this.#skipped.applying(index);
+    try {
+      return this.#core.machine.apply(index, payload, this.#applier);
+    } catch (error) {
+      if (error instanceof CommandFailure) this.#skipped.failed(error.id);
+      throw error;
+    }
   }
 
   isBusy(): boolean {
@@ -301,6 +324,7 @@ class Running implements Replica, Coordinator, LogHost {
   }
 
   leadershipChanged(now: Leadership): void {
+    this.#skipped.leadershipChanged();
     const begins = this.#leader.leadershipChanged(now);
     this.#batcher.leadershipChanged();
     this.#scheduler.schedule();
@@ -331,6 +355,7 @@ class Running implements Replica, Coordinator, LogHost {
 
   /** The log has ended, and with it the ticks that would fail late calls: fail them all now. */
   #endCalls(): void {
+    this.#skipped.stop();
     this.#parts.proposals.stopped();
     this.#parts.reads.stop();
     this.#parts.keepAlives.stop();
@@ -387,7 +412,6 @@ class Running implements Replica, Coordinator, LogHost {
     this.#core.pages.tick(nowMs);
     this.#leader.tick();
     this.#stateLimits.tick(this.#leader.servingTerm);
-    this.#skipped.tick();
     this.#ticks++;
     if (this.#ticks % SNAPSHOT_TICKS === 0) this.#snapshots.look(nowMs);
   }

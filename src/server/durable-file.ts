@@ -10,7 +10,12 @@ export function writeDurably(path: string, content: string): void {
   const part = `${path}.new`;
   writeFileSync(part, content, { mode: 0o600, flush: true });
   renameSync(part, path);
-  const directory = openSync(dirname(path), "r");
+  syncDirectory(dirname(path));
+}
+
+/** Makes the creation, renaming or removal of a file in that directory durable. */
+export function syncDirectory(path: string): void {
+  const directory = openSync(path, "r");
   try {
     fsyncSync(directory);
   } finally {

@@ -46,7 +46,7 @@ import {
   nodeRandom,
   nodeSecrets,
 } from "./ports/index.js";
-import { commandsToSkip, rememberSkipped } from "./skipped-commands.js";
+import { skipRecordsIn } from "./skipped-commands.js";
 import { socketThreads } from "./socket-threads.js";
 import { type Certificates, endOf } from "./tls/certificates.js";
 import { clientCertificates } from "./tls/client-port.js";
@@ -249,7 +249,7 @@ export async function startNode(
   const stopFollowing = (): void => {
     for (const one of [certificates, peers.certificates, heapMeter]) one?.stop();
   };
-  const { audit, skipCommands } = filesOf(configuration, logger, stopFollowing);
+  const { audit, skipping } = filesOf(configuration, logger, stopFollowing);
   const localAdminToken = drawLocalAdminToken();
   const freeDiskBytes = freeSpaceOf(configuration.dataDirectory);
   const certificateEnds = endsOf(certificates, peers.certificates);
@@ -263,7 +263,7 @@ export async function startNode(
     localAdminToken,
     onAudit: event => audit.write(event),
     version: VERSION,
-    skipCommands,
+    ...skipping,
     limits: { snapshotAfterBytes, historyBytes, historyRevisions, heapBytes: heap },
     health: healthOf(freeDiskBytes, certificateEnds),
     liveHeap: heapMeter.live,
@@ -302,7 +302,7 @@ export async function startNode(
   };
   try {
     await startReplica(replica, failed);
-    rememberFlags(configuration, log);
+    noteForced(configuration.dataDirectory, configuration.forceNewCluster);
     writeLocalAdminToken(configuration.dataDirectory, localAdminToken);
   } catch (error) {
     await stop();
@@ -318,8 +318,12 @@ export async function startNode(
 /** Calls `refused`, and throws the reason, if one of them cannot be opened. */
 function filesOf(configuration: Configuration, logger: NodeLogger, refused: () => void) {
   try {
-    const skipCommands = commandsToSkip(configuration);
-    return { skipCommands, audit: openAuditLog(configuration, logger) };
+    const skipping = {
+      skipCommands: configuration.skipCommands ?? [],
+      skipRecords: skipRecordsIn(configuration.dataDirectory),
+      onWarning: (message: string): void => logger.warn(message),
+    };
+    return { skipping, audit: openAuditLog(configuration, logger) };
   } catch (error) {
     refused();
     throw error;
@@ -346,12 +350,6 @@ const endsOf = (client: Certificates | null, peer: Certificates | null) => () =>
   ...(client && { client: endOf(client.current) }),
   ...(peer && { peer: endOf(peer.current) }),
 });
-
-/** Records in the data directory which flags for a single start were used. */
-function rememberFlags(configuration: Configuration, log: ReplicatedLog): void {
-  noteForced(configuration.dataDirectory, configuration.forceNewCluster);
-  rememberSkipped(configuration, log.status().snapshotIndex);
-}
 
 /** The addresses to listen on for each client URL, and then for each metrics URL. */
 async function listenersOf({ listenClient, listenMetrics = [] }: Configuration) {

@@ -26,7 +26,12 @@ import { dropEmpty } from "./variables.js";
 const EXIT = { stopped: 0, cannotGoOn: 1, refused: 4 } as const;
 
 /** Restarting it unchanged would fail again. */
-const REFUSED: readonly string[] = ["CONFIGURATION", "LISTEN_FAILED", "MEMBER_REMOVED"];
+const REFUSED: readonly string[] = [
+  "CONFIGURATION",
+  "LISTEN_FAILED",
+  "MEMBER_REMOVED",
+  "SKIP_REJECTED",
+];
 
 /**
  * Slow readers get the last lines; readers that have stopped reading must not keep the process

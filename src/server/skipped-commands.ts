@@ -1,26 +1,44 @@
 /**
- * `--skip-command`: commands of the log that this member skips, since applying them ended it
- * (`src/state/skipping.ts`). The data directory remembers them: until a snapshot has been made
- * after them, each start applies them anew.
+ * The files in the data directory that record crashed and skipped commands
+ * (`src/replica/skipping/records.ts`), and the last message of a member that a command crashes.
  */
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import type { RecordKind, SkipRecords } from "../replica/index.js";
 import { type CommandFailure, entryOfSkipped } from "../state/index.js";
-import type { Configuration } from "./configuration.js";
-import { writeDurably } from "./durable-file.js";
+import { syncDirectory, writeDurably } from "./durable-file.js";
 
-type Given = Pick<Configuration, "dataDirectory" | "skipCommands">;
+/** Each file lists one id per line. Release 0.3.0 reads and writes `skipped-commands` too. */
+const FILES: Readonly<Record<RecordKind, string>> = {
+  skipped: "skipped-commands",
+  failed: "failed-commands",
+  disputed: "disputed-commands",
+};
 
-const FILE = "skipped-commands";
-
-/** Those that were given to this start or an earlier one. */
-export function commandsToSkip({ dataDirectory, skipCommands = [] }: Given): readonly string[] {
-  return [...new Set([...remembered(dataDirectory), ...skipCommands])];
+/** Reads the files immediately, and throws if one of them cannot be read. */
+export function skipRecordsIn(dataDirectory: string): SkipRecords {
+  const pathOf = (kind: RecordKind): string => join(dataDirectory, FILES[kind]);
+  const lists: Record<RecordKind, readonly string[]> = {
+    skipped: readIds(pathOf("skipped")),
+    failed: readIds(pathOf("failed")),
+    disputed: readIds(pathOf("disputed")),
+  };
+  return {
+    read: kind => lists[kind],
+    write: (kind, ids) => {
+      if (ids.length > 0) writeDurably(pathOf(kind), `${ids.join("\n")}\n`);
+      else {
+        rmSync(pathOf(kind), { force: true });
+        syncDirectory(dataDirectory);
+      }
+      lists[kind] = ids;
+    },
+  };
 }
 
-function remembered(dataDirectory: string): readonly string[] {
+function readIds(path: string): readonly string[] {
   try {
-    const lines = readFileSync(join(dataDirectory, FILE), "latin1").split("\n");
+    const lines = readFileSync(path, "latin1").split(/\r?\n/);
     return lines.filter(line => entryOfSkipped(line) !== null);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];
@@ -29,21 +47,12 @@ function remembered(dataDirectory: string): readonly string[] {
 }
 
 /**
- * Call it when the directory is this node's. What a snapshot includes, up to the entry
- * `snapshotIndex`, need not be remembered.
+ * The member cannot know whether the others have crashed too, and members of 0.3.0 obey the flag
+ * unchecked. So the advice must never put the flag on a member that still runs.
  */
-export function rememberSkipped(given: Given, snapshotIndex: number): void {
-  const { dataDirectory } = given;
-  const ids = commandsToSkip(given);
-  const needed = ids.filter(id => (entryOfSkipped(id) ?? 0) > snapshotIndex);
-  if (needed.join() === remembered(dataDirectory).join()) return;
-  const path = join(dataDirectory, FILE);
-  if (needed.length === 0) rmSync(path, { force: true });
-  else writeDurably(path, `${needed.join("\n")}\n`);
-}
-
-/** The last words of a node that cannot apply a command. */
 export const failureText = (failure: CommandFailure): string =>
-  `COMMAND_FAILED: ${failure.message}. Nothing is lost. Start this member again. If it ends like ` +
-  "this once more, start every member, also those that still run, with " +
-  `--skip-command=${failure.id} added to its flags: this command alone then has no effect`;
+  `COMMAND_FAILED: ${failure.message}. Leave the members that still run as they are, and start ` +
+  "this member again. If it crashes again while a majority of the members is running, start it " +
+  "with the version that they run, or replace it (holdfast member remove, then add it again with " +
+  "an empty data directory). Only if this command has crashed a majority of the members, start " +
+  `each crashed member with --skip-command=${failure.id} in its flags`;

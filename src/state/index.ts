@@ -26,7 +26,7 @@ export { lockNameOf } from "./lock/grant-status.js";
 export type { QueuePosition } from "./lock/lock-queue.js";
 export { Machine } from "./machine.js";
 export * from "./output.js";
-export { CommandFailure, entryOfSkipped, MAX_SKIPPED } from "./skipping.js";
+export { CommandFailure, entryOfSkipped, MAX_SKIPPED, withoutSkipSuffix } from "./skipping.js";
 export { SnapshotLoader } from "./snapshot/loader.js";
 export { type Cause, Change } from "./watch/change.js";
 export { ENTRY_WORK } from "./work.js";

@@ -7,7 +7,7 @@
  *     each ends with "70.2.5f3a9c01": entry, position, checksum of the command
  *     started with that id, each refuses the second command, and applies the other two
  *
- * What was skipped is part of the state: members compare it (`src/replica/skipped-commands.ts`),
+ * What was skipped is part of the state: members compare it (`src/replica/skipping/`),
  * and a snapshot brings it to those that never saw the entry.
  */
 import type { Command } from "./command/command.js";
@@ -71,6 +71,10 @@ export function entryOfSkipped(id: string): number | null {
   const found = ID_FORM.exec(id);
   return found === null ? null : Number(found[1]);
 }
+
+/** Removes the suffix of a command that throws even when it is skipped. */
+export const withoutSkipSuffix = (id: string): string =>
+  id.endsWith(UNRECORDED) ? id.slice(0, -UNRECORDED.length) : id;
 
 /** The result of a command that is skipped. */
 export function skip(state: ReplicatedState, command: Command): Refusal {

@@ -1,6 +1,6 @@
 /**
- * A committed command that throws ends every member, at each start. Operators can have all skip it,
- * and members that disagree about it do not go on beside each other.
+ * A committed command that throws crashes a member at each start. Operators can skip it, but only
+ * if it has crashed a majority. test/replica/skipping.test.ts covers the other situations.
  */
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { Cluster, type Node } from "./harness/cluster.js";
@@ -73,11 +73,11 @@ test("a command that ends all members can be skipped, and nothing else is lost",
   expect(lastLine(n1)).toContain("kv.put cannot be applied: Error: cannot be digested");
   expect([idIn(lastLine(n2)), idIn(lastLine(n3))]).toEqual([id, id]);
 
-  // One that is not told ends with the same message again.
+  // A member without the flag crashes again, or learns in time that the others skip the command.
   skip(id, [n1, n2]);
   for (const node of cluster.nodes) start(node);
   expect(await n3.exit).toBe(1);
-  expect(idIn(lastLine(n3))).toBe(id);
+  expect(lastLine(n3)).toContain(`--skip-command=${id}`);
   skip(id, [n3]);
   await restart();
   expect(await has(n3, "before")).toBe(true);
@@ -94,29 +94,23 @@ test("a command that ends all members can be skipped, and nothing else is lost",
   expect(await has(n1, "after")).toBe(true);
 });
 
-test("a member that has applied what others skipped does not go on beside them", async () => {
-  const [n1, n2, n3] = await begin(["n1", "n2"]);
-  const ended = Promise.all([n1.exit, n2.exit]);
-  // Refused while there is no leader.
-  await until("the command", async () => {
-    const outcome = await put(n3, "poison").catch(() => null);
-    return outcome?.status !== 503 || !(n1.running && n2.running);
-  });
-  expect(await ended).toEqual([1, 1]);
-  const id = idIn(lastLine(n1));
-  skip(id, [n1, n2]);
-  start(n1);
-  start(n2);
-  await Promise.race(cluster.nodes.map(node => node.exit));
-  const last = cluster.nodes
-    .filter(node => !node.running)
-    .map(lastLine)
-    .join();
-  expect(last).toContain(`STATE_DIFFERS: this member has `);
-  expect(last).toContain(`--skip-command=${id}`);
+test("a command that a majority has applied is not skipped, even if all members get the flag", async () => {
+  const [n1, n2, n3] = await begin(["n1"]);
+  // The request fails if n1 leads.
+  await until("the command", async () => (await put(n2, "poison")).status === 200);
+  expect(await n1.exit).toBe(1);
+  await until("a later write", async () => (await put(n2, "after")).status === 200);
+  skip(idIn(lastLine(n1)), cluster.nodes);
+  await Promise.all([n2.stop(), n3.stop()]);
+  for (const node of cluster.nodes) start(node);
+  expect(await n1.exit).toBe(4);
+  expect(lastLine(n1)).toMatch(/^holdfast: SKIP_REJECTED: /);
 
-  await Promise.all(cluster.nodes.map(node => node.stop()));
-  skip(id, [n3]);
+  // The advice of that message: the version of the other members, without the flag.
+  failing = new Set();
+  skip("", [n1]);
   await restart();
-  for (const node of cluster.nodes) expect(await has(node, "poison")).toBe(false);
+  for (const node of cluster.nodes) expect(await has(node, "poison")).toBe(true);
+  expect(await has(n1, "after")).toBe(true);
+  expect(n2.log()).toMatch(/--skip-command=\S+ is rejected/);
 });

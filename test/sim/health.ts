@@ -220,7 +220,12 @@ export class Health {
     const { node } = patient;
     const { membership } = this.#cluster;
     const isMember = membership.isMember(node) && membership.voters.includes(node.name);
-    const isWell = node.isUp && !node.stopping && !node.process.isHalted && patient.harms === 0;
+    const isWell =
+      node.isUp &&
+      !node.stopping &&
+      !node.process.isHalted &&
+      !node.awaitsSkip &&
+      patient.harms === 0;
     const isAnew = node.starts !== patient.starts || isMember !== patient.isMember;
     if (!isWell || isAnew) patient.wellSinceMs = this.#cluster.nowMs;
     patient.isMember = isMember;

@@ -8,9 +8,9 @@ import type { Connection } from "../../src/base/network.js";
 import { randomStream } from "../../src/base/random.js";
 import { createEmbeddedLog } from "../../src/log/index.js";
 import type { LogFailure, LogHost, ReplicatedLog } from "../../src/log/port/index.js";
-import { createReplica, type Replica } from "../../src/replica/index.js";
+import { createReplica, type Replica, recordsInMemory } from "../../src/replica/index.js";
 import { nodeBytes, nodeChecksum } from "../../src/server/ports/index.js";
-import { CommandFailure, Machine } from "../../src/state/index.js";
+import { CommandFailure, entryOfSkipped, Machine } from "../../src/state/index.js";
 import { quickSecrets } from "../../src/testing/secrets.js";
 import {
   ADMIN_TOKEN,
@@ -67,7 +67,8 @@ export class SimNode {
   /** Present damage: a process that starts on it may stop with these codes. */
   readonly damages = new Set<string>();
   /** Commands that this process was started to skip. */
-  #skipped: ReadonlySet<string> = new Set();
+  #skipCommands: readonly string[] = [];
+  #skipRecords = recordsInMemory();
   /** The pending crash. */
   trap: Trap | null = null;
   /** The limits of the next process, if not the cluster's own. */
@@ -113,6 +114,7 @@ export class SimNode {
    */
   wipe(asks: readonly string[]): void {
     this.disk.wipe(this.#life);
+    this.#skipRecords = recordsInMemory();
     this.#formerId = this.#memberId ?? this.#formerId;
     this.#memberId = null;
     this.#initial = asks;
@@ -144,6 +146,12 @@ export class SimNode {
 
   get isUp(): boolean {
     return this.#process !== null;
+  }
+
+  /** A command has crashed a member, and this node has not passed that command yet. */
+  get awaitsSkip(): boolean {
+    const appliedIndex = this.#log?.status().appliedIndex ?? 0;
+    return [...this.#cluster.skipCommands].some(id => (entryOfSkipped(id) ?? 0) > appliedIndex);
   }
 
   /** How long it is still busy: what it does takes effect after that time. */
@@ -178,6 +186,7 @@ export class SimNode {
     const cluster = this.#cluster;
     this.#life += 1;
     this.starts += 1;
+    this.#skipCommands = [...cluster.skipCommands];
     this.stopping = false;
     this.#excused = new Set(this.damages);
     const { membership } = cluster;
@@ -237,9 +246,9 @@ export class SimNode {
       onFatal: failure => this.#failed(process, failure),
       limits: this.limits.replicaLimits,
       machine: new Machine(nodeBytes, cluster.settings.stateLimits),
-      skipCommands: [...cluster.skipCommands],
+      skipCommands: this.#skipCommands,
+      skipRecords: this.isForgetful ? recordsInMemory() : this.#skipRecords,
     });
-    this.#skipped = new Set(cluster.skipCommands);
     this.#replica = replica;
     replica.start(failure => {
       replay.end();
@@ -278,6 +287,8 @@ export class SimNode {
     // A lagging member may not know yet that the former one was removed: then it asks again later.
     const isAsking = this.#formerId !== null && this.#memberId === null;
     if (isAsking && failure.code === "MEMBER_REPLACED") this.excuse(failure.code);
+    // It was started before the operator knew the id, and has stopped before the command.
+    if (failure.message.includes("was about to apply")) this.excuse(failure.code);
     if (!this.#excused.has(failure.code))
       truth.fail(`${this.name} stops: ${failure.code} ${failure.message}`);
     this.#cluster.note(`${this.name} stops as it should: ${failure.code} ${failure.message}`);
@@ -294,7 +305,7 @@ export class SimNode {
       return true;
     } catch (error) {
       if (!(error instanceof CommandFailure)) throw error;
-      if (this.#skipped.has(error.id))
+      if (this.#skipRecords.read("skipped").includes(error.id))
         truth.fail(`${this.name} ends by ${error.id}, which it was to skip`);
       if (skipCommands.has(error.id)) sometimes("a command ended a second member");
       skipCommands.add(error.id);
@@ -368,6 +379,7 @@ export class SimNode {
         replay.applied();
         if (index % settings.hashEvery === 0) compare("applied");
       },
+      mayApply: index => !process.isAlive || host.mayApply?.(index) !== false,
       isBusy: () => host.isBusy?.() === true,
       turnEnded: () => {
         if (process.isAlive) host.turnEnded();

@@ -25,6 +25,7 @@ export function observed(log: ReplicatedLog, observer: Observer): ReplicatedLog 
     barrier: done => log.barrier(done),
     confirmLeadership: done => log.confirmLeadership(done),
     leadership: () => log.leadership(),
+    resumeApplying: () => log.resumeApplying?.(),
     request: (node, question, done) => log.request(node, question, done),
     beginSnapshot: index => {
       const sink = log.beginSnapshot(index);

@@ -71,6 +71,12 @@ export interface LogHost {
    */
   committed(index: LogIndex, term: Term, payload: Uint8Array): void;
   /**
+   * Called before each entry, possibly several times, including during the start. If it returns
+   * false, the entry and all later ones wait until the next tick or `resumeApplying`; replication
+   * and requests continue. A leader that waits for seconds transfers the leadership.
+   */
+  mayApply?(index: LogIndex): boolean;
+  /**
    * Called after each entry. True: the entries of this event-loop iteration took long to apply, so
    * the next ones wait for the next iteration, and requests and keep-alives are served in between.
    */
@@ -221,6 +227,8 @@ export interface ReplicatedLog {
    */
   confirmLeadership(done: (confirmedIn: Term | null) => void): void;
   leadership(): Leadership;
+  /** Offers the host an entry again that `mayApply` has declined. */
+  resumeApplying?(): void;
   /**
    * Sends a request to `node` (this node itself included). `done(answer)`, or `done(null)` if the
    * connection broke or is down, or if no response came within the log's time limit: then the

@@ -19,6 +19,8 @@ export const RPC = {
   /** Nodes of 0.2.0 and before do not answer these. */
   status: 11,
   fittingState: 12,
+  /** Nodes of 0.3.0 and before do not answer it. */
+  skipReport: 20,
 } as const;
 
 const VERSION = 1;

@@ -1,0 +1,31 @@
+/**
+ * A leader whose host does not let it apply entries (`LogHost.mayApply`) can never serve, and
+ * another member may be able to. This transfers the leadership. Called by running-log.ts at ticks.
+ */
+import type { Raft } from "../raft/index.js";
+import type { ApplyQueue } from "./apply-queue.js";
+import type { LeadershipTransfer } from "./leadership-transfer.js";
+
+export interface HeldLeaderParts {
+  readonly raft: Pick<Raft, "role">;
+  readonly applyQueue: Pick<ApplyQueue, "isHeld">;
+  readonly transfer: Pick<LeadershipTransfer, "begin">;
+  readonly patienceTicks: number;
+}
+
+export class HeldLeader {
+  readonly #parts: HeldLeaderParts;
+  #heldTicks = 0;
+
+  constructor(parts: HeldLeaderParts) {
+    this.#parts = parts;
+  }
+
+  ticked(ticks: number): void {
+    const { raft, applyQueue, transfer, patienceTicks } = this.#parts;
+    this.#heldTicks = raft.role === "leader" && applyQueue.isHeld ? this.#heldTicks + ticks : 0;
+    if (this.#heldTicks < patienceTicks) return;
+    this.#heldTicks = 0;
+    transfer.begin(null, () => {});
+  }
+}

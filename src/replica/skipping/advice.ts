@@ -1,0 +1,55 @@
+/**
+ * The last messages of a member that cannot continue beside the others. Operators follow them
+ * literally, so each must be safe in every situation that prints it. In particular, members of
+ * 0.3.0 obey `--skip-command` unchecked: no message may advise it for a member that still runs.
+ */
+import type { LogFailure } from "../../log/port/index.js";
+import type { Verdict } from "./verdicts.js";
+
+const REPLACE = "(holdfast member remove, then add it again with an empty data directory)";
+
+const namesOf = ({ by }: Verdict): string => by.join(", ");
+
+export const skipRejected = (id: string, verdict: Verdict): LogFailure => ({
+  code: "SKIP_REJECTED",
+  message:
+    `the command ${id} cannot be skipped: it was applied by ${namesOf(verdict)}, and ` +
+    "acknowledged writes may depend on it. Leave the other members running. Remove --skip-command, " +
+    `and start this member with the version that runs on ${namesOf(verdict)}. If a majority of ` +
+    `the members is running, you can instead replace this member ${REPLACE}`,
+});
+
+/** This member has reached a command that the cluster skips, and was not started with the flag. */
+export const mustSkip = (id: string): LogFailure => ({
+  code: "STATE_DIFFERS",
+  message:
+    `this member was about to apply the command ${id}, which the cluster skips. Leave the other ` +
+    `members running, and start this member with --skip-command=${id} added to its flags`,
+});
+
+/** `isInSnapshot`: a restart does not replay the command. */
+export function stateDiffers(id: string, verdict: Verdict, isInSnapshot: boolean): LogFailure {
+  const others = namesOf(verdict);
+  const isSkipped = verdict.outcome === "skipped";
+  const what = isSkipped
+    ? `this member has applied the command ${id}, which was skipped by ${others}`
+    : `this member has skipped the command ${id}, which was applied by ${others}`;
+  const remedy =
+    isSkipped && !isInSnapshot
+      ? `start this member with --skip-command=${id} added to its flags`
+      : `replace this member ${REPLACE}`;
+  const advice = verdict.isCertain
+    ? `Leave the other members running, and ${remedy}`
+    : `If the command crashed ${isSkipped ? "only a minority" : "a majority"} of the members, the ` +
+      `state of this member is correct: stop ${others}, start this member again unchanged, and ` +
+      `replace ${others} once a majority is running. Otherwise ${remedy}`;
+  return { code: "STATE_DIFFERS", message: `${what}. ${advice}` };
+}
+
+export const flagIgnored = (id: string): string =>
+  `--skip-command=${id} is rejected: the command is not known to have crashed a majority of the ` +
+  "members, so this member applies it";
+
+export const awaitsMembers = (id: string): string =>
+  `waiting for the other members: the command ${id} is skipped only if it has crashed a majority ` +
+  "of the members, and they are started with --skip-command";

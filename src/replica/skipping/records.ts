@@ -1,0 +1,24 @@
+/** What a member must remember about skipping across restarts. */
+
+/**
+ * - `failed`: the command crashed this member the last time that it tried to apply it.
+ * - `skipped`: this member skips the command, and must do so in every replay of its log.
+ * - `disputed`: this member has exited because it disagreed with the cluster about the command.
+ */
+export type RecordKind = "failed" | "skipped" | "disputed";
+
+/** Lists of command ids. */
+export interface SkipRecords {
+  read(kind: RecordKind): readonly string[];
+  /** The list is durable when this returns. Throws if it cannot be written. */
+  write(kind: RecordKind, ids: readonly string[]): void;
+}
+
+/** For replicas without a data directory. */
+export function recordsInMemory(): SkipRecords {
+  const lists = new Map<RecordKind, readonly string[]>();
+  return {
+    read: kind => lists.get(kind) ?? [],
+    write: (kind, ids) => void lists.set(kind, ids),
+  };
+}

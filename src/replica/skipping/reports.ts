@@ -1,0 +1,88 @@
+/** What members tell each other about skipped commands, and how it is encoded. */
+import type { Reader, Writer } from "../../base/codec.js";
+import { entryOfSkipped, MAX_SKIPPED, withoutSkipSuffix } from "../../state/index.js";
+import type { Method } from "../rpc/method.js";
+import { RPC } from "../rpc/wire.js";
+
+export interface SkipReport {
+  readonly appliedIndex: number;
+  /** Commands that the member has skipped, or will skip when it reaches them. */
+  readonly skipped: readonly string[];
+  /** Commands that have crashed the member, and that it was started to skip. */
+  readonly failed: readonly string[];
+  readonly isServingLeader: boolean;
+  /** The member runs 0.3.0, which skips whatever its flags name without consulting the others. */
+  readonly isLegacy: boolean;
+}
+
+/** `open`: the member has not reached the command, or no longer remembers what it did with it. */
+export type Stance = "skipped" | "applied" | "failed" | "open";
+
+export const entryOf = (id: string): number => entryOfSkipped(id) ?? 0;
+
+/** An id with a suffix supersedes the plain id of the same command. */
+export const covers = (ids: readonly string[], id: string): boolean =>
+  ids.some(one => one === id || withoutSkipSuffix(one) === id);
+
+export function stanceOf({ appliedIndex, skipped, failed }: SkipReport, id: string): Stance {
+  if (covers(skipped, id)) return "skipped";
+  if (entryOf(id) > appliedIndex) return failed.includes(id) ? "failed" : "open";
+  const isForgotten = skipped.length >= MAX_SKIPPED && entryOf(id) <= entryOf(skipped[0] ?? "");
+  return isForgotten ? "open" : "applied";
+}
+
+const MAX_ID_BYTES = 64;
+
+function writeIds(to: Writer, ids: readonly string[]): void {
+  const newest = ids.slice(-MAX_SKIPPED);
+  to.count(newest.length);
+  for (const id of newest) to.string(id);
+}
+
+function readIds(from: Reader): readonly string[] {
+  const length = from.items("skipped commands", MAX_SKIPPED, 1);
+  return Array.from({ length }, () => from.string("skipped command", MAX_ID_BYTES));
+}
+
+/** Every member answers this, even while it starts. */
+export const SKIP_REPORT: Method<"report", SkipReport> = {
+  code: RPC.skipReport,
+  // The member that asks applies nothing until it has the reply.
+  isUrgent: true,
+  writeRequest: () => {},
+  readRequest: () => "report",
+  writeReply: (to, report) => {
+    to.count(report.appliedIndex);
+    writeIds(to, report.skipped);
+    writeIds(to, report.failed);
+    to.u8(report.isServingLeader ? 1 : 0);
+  },
+  readReply: from => ({
+    appliedIndex: from.count("applied index"),
+    skipped: readIds(from),
+    failed: readIds(from),
+    isServingLeader: from.u8("is serving leader") === 1,
+    isLegacy: false,
+  }),
+};
+
+/** The request of 0.3.0, which only a serving leader answers. */
+export const LEGACY_REPORT: Method<"report", SkipReport> = {
+  code: RPC.skipped,
+  isUrgent: true,
+  writeRequest: () => {},
+  readRequest: () => "report",
+  writeReply: (to, report) => {
+    // An empty reply counts as lost. A leader that does not serve yet may still skip a command.
+    if (!report.isServingLeader) return;
+    to.count(report.appliedIndex);
+    writeIds(to, report.skipped);
+  },
+  readReply: from => ({
+    appliedIndex: from.count("applied index"),
+    skipped: readIds(from),
+    failed: [],
+    isServingLeader: true,
+    isLegacy: true,
+  }),
+};

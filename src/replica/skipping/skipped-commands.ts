@@ -1,0 +1,270 @@
+/**
+ * Keeps members from applying different histories when a command is skipped
+ * (`src/state/skipping.ts`). The log asks `mayApply` before each entry, and waits at two points:
+ *
+ * - Before a command that this member was started to skip, or that another member skips, until
+ *   the reports of the members decide it (verdicts.ts).
+ * - Under each new leader, until that leader or a majority confirms that they have skipped the same
+ *   commands as this member. Members must restart to skip a command, so a new decision always
+ *   comes with a new leader. The reports travel while the leader commits its first entry.
+ */
+import type { Cancel, Clock } from "../../base/ports.js";
+import type { Leadership, LogFailure, ReplicatedLog } from "../../log/port/index.js";
+import { type StateMachine, withoutSkipSuffix } from "../../state/index.js";
+import { awaitsMembers, flagIgnored, mustSkip, skipRejected, stateDiffers } from "./advice.js";
+import type { RecordKind, SkipRecords } from "./records.js";
+import { covers, entryOf, type SkipReport } from "./reports.js";
+import { Survey, type SurveyPorts } from "./survey.js";
+import { ABSENT_AFTER_MS, compare, decide, mentioned, type Verdict } from "./verdicts.js";
+
+/** From this entry format on, a serving leader answers. Before it, no entry waits for a report. */
+const LEADER_REPORTS_FORMAT = 4;
+/** From this entry format on, every member answers, so a leader can wait for a majority. */
+const ALL_REPORT_FORMAT = 5;
+/** The time between two requests while an entry is waiting for them, and while none is. */
+const URGENT_RETRY_MS = 50;
+const RETRY_MS = 1_000;
+
+export interface SkippedCommandsPorts {
+  readonly log: Pick<ReplicatedLog, "leadership" | "members" | "status" | "resumeApplying">;
+  readonly rpc: SurveyPorts["rpc"];
+  readonly clock: Clock;
+  readonly machine: () => Pick<StateMachine, "appliedIndex" | "entryFormat" | "skipped" | "skip">;
+  /** The ids given with `--skip-command`. */
+  readonly requested: readonly string[];
+  readonly records: SkipRecords;
+  readonly warn: (message: string) => void;
+  readonly fatal: (failure: LogFailure) => void;
+}
+
+/** The command before which the log is waiting. */
+interface Pending {
+  readonly id: string;
+  readonly sinceMs: number;
+  hasWarned: boolean;
+}
+
+export class SkippedCommands {
+  readonly #ports: SkippedCommandsPorts;
+  readonly #survey: Survey;
+  readonly #recorded: Record<RecordKind, readonly string[]>;
+  /** Commands that need a verdict before their entry is applied. */
+  readonly #undecided: Set<string>;
+  #pending: Pending | null = null;
+  #phase: "replaying" | "running" | "stopped" = "replaying";
+  /** The leader under which the reports were requested. */
+  #leadership: Leadership | null = null;
+  #agrees = false;
+  #isWaiting = false;
+  #cancelRetry: Cancel = () => {};
+  #onTrusted: (() => void) | null = null;
+
+  constructor(ports: SkippedCommandsPorts) {
+    this.#ports = ports;
+    const { log, rpc, records, requested } = ports;
+    this.#recorded = {
+      failed: records.read("failed"),
+      skipped: records.read("skipped"),
+      disputed: records.read("disputed"),
+    };
+    const { skipped, disputed } = this.#recorded;
+    this.#undecided = new Set([...requested, ...disputed].filter(id => !covers(skipped, id)));
+    const answered = (): void => this.#evaluate();
+    this.#survey = new Survey({ log, rpc, own: () => this.#report(), answered });
+  }
+
+  /** The commands that every state machine of this member must skip. */
+  get ids(): readonly string[] {
+    return this.#recorded.skipped;
+  }
+
+  /**
+   * The log has been replayed. Calls `trusted` when this member may serve: immediately, unless it
+   * disagreed with the cluster before its restart.
+   */
+  started(trusted: () => void): void {
+    if (this.#phase === "stopped") return;
+    this.#phase = "running";
+    const { log, machine, warn, requested } = this.#ports;
+    const { snapshotIndex } = log.status();
+    this.#record(
+      "skipped",
+      this.ids.filter(id => entryOf(id) > snapshotIndex),
+    );
+    for (const id of requested) {
+      const isApplied = entryOf(id) <= snapshotIndex && !covers(machine().skipped, id);
+      if (isApplied) warn(flagIgnored(id));
+    }
+    if (this.#recorded.disputed.length === 0) trusted();
+    else this.#onTrusted = trusted;
+    this.leadershipChanged();
+  }
+
+  stop(): void {
+    this.#phase = "stopped";
+    this.#cancelRetry();
+  }
+
+  leadershipChanged(): void {
+    if (this.#phase !== "running") return;
+    const now = this.#ports.log.leadership();
+    if (now.term === this.#leadership?.term && now.leader === this.#leadership.leader) return;
+    this.#leadership = now;
+    this.#agrees = false;
+    this.#survey.reset();
+    if (now.leader !== null) this.#ask();
+  }
+
+  /** A snapshot has replaced the state, and the entries before its index. */
+  restored(): void {
+    this.#isWaiting = false;
+    this.#pending = null;
+  }
+
+  mayApply(index: number): boolean {
+    // The log reports a change of leader only after it has offered that leader's entries.
+    this.leadershipChanged();
+    const mayApply = this.#isConfirmed() && this.#isDecided(index);
+    const beginsToWait = !mayApply && !this.#isWaiting;
+    this.#isWaiting = !mayApply;
+    if (beginsToWait) this.#ask();
+    return mayApply;
+  }
+
+  /** Call before an entry is applied. A crash is recorded again if it recurs. */
+  applying(index: number): void {
+    const { failed } = this.#recorded;
+    if (failed.length > 0)
+      this.#record(
+        "failed",
+        failed.filter(id => entryOf(id) > index),
+      );
+  }
+
+  /** Applying the command has thrown, and the process is about to exit. */
+  failed(id: string): void {
+    try {
+      this.#record("failed", [...this.#recorded.failed, id]);
+    } catch (error) {
+      this.#ports.warn(`the crash at the command ${id} cannot be recorded: ${String(error)}`);
+    }
+  }
+
+  #isConfirmed(): boolean {
+    if (this.#phase === "stopped") return false;
+    if (this.#agrees || this.#phase === "replaying") return true;
+    const { log, machine } = this.#ports;
+    const { entryFormat } = machine();
+    if (entryFormat >= ALL_REPORT_FORMAT) return false;
+    return entryFormat < LEADER_REPORTS_FORMAT || this.#leadership?.leader === log.status().nodeId;
+  }
+
+  #isDecided(index: number): boolean {
+    if (this.#undecided.size === 0) return true;
+    const { clock } = this.#ports;
+    for (const id of this.#undecided) {
+      if (entryOf(id) < index) this.#undecided.delete(id);
+      if (entryOf(id) !== index) continue;
+      const nowMs = clock.monotonicMs();
+      if (this.#pending?.id !== id) this.#pending = { id, sinceMs: nowMs, hasWarned: false };
+      if (!this.#settle(this.#pending, nowMs - this.#pending.sinceMs)) return false;
+      this.#undecided.delete(id);
+      this.#pending = null;
+    }
+    return true;
+  }
+
+  /** Returns whether the log may continue. */
+  #settle(pending: Pending, waitedMs: number): boolean {
+    const verdict = decide(this.#survey.evidence(), pending.id, waitedMs);
+    if (verdict !== null) return this.#follow(pending.id, verdict);
+    if (waitedMs >= ABSENT_AFTER_MS && !pending.hasWarned) {
+      pending.hasWarned = true;
+      this.#ports.warn(awaitsMembers(pending.id));
+    }
+    return false;
+  }
+
+  #follow(id: string, verdict: Verdict): boolean {
+    const { machine, requested, warn } = this.#ports;
+    const isRequested = covers(requested, id);
+    if (verdict.outcome === "skipped") {
+      if (!isRequested) return this.#exit(id, mustSkip(id));
+      this.#record("skipped", [...this.ids, id]);
+      machine().skip([id]);
+    } else if (isRequested) {
+      if (this.#recorded.failed.includes(id)) return this.#exit(null, skipRejected(id, verdict));
+      warn(flagIgnored(id));
+    }
+    return true;
+  }
+
+  #ask(): void {
+    this.#cancelRetry();
+    if (this.#phase === "stopped" || (this.#agrees && !this.#isWaiting)) return;
+    const { clock, machine } = this.#ports;
+    const isUrgent = this.#isWaiting || this.#onTrusted !== null;
+    this.#cancelRetry = clock.after(isUrgent ? URGENT_RETRY_MS : RETRY_MS, () => this.#ask());
+    this.#survey.ask(machine().entryFormat < ALL_REPORT_FORMAT);
+    this.#evaluate();
+  }
+
+  #evaluate(): void {
+    if (this.#phase === "stopped") return;
+    const { log, machine } = this.#ports;
+    const evidence = this.#survey.evidence();
+    const { own } = evidence;
+    for (const id of mentioned(evidence))
+      if (entryOf(id) > own.appliedIndex && !covers(own.skipped, id)) this.#undecided.add(id);
+    const comparison = compare(evidence);
+    if (comparison.kind === "differs") {
+      const { id } = comparison;
+      // A leader that serves in this format has had its history confirmed by a majority.
+      const isCertain = comparison.verdict.isCertain || machine().entryFormat >= ALL_REPORT_FORMAT;
+      const verdict = { ...comparison.verdict, isCertain };
+      this.#exit(id, stateDiffers(id, verdict, entryOf(id) <= log.status().snapshotIndex));
+      return;
+    }
+    if (comparison.kind === "agrees" && this.#leadership?.leader != null) this.#agree();
+    if (this.#isWaiting) log.resumeApplying?.();
+  }
+
+  #agree(): void {
+    this.#agrees = true;
+    this.#record("disputed", []);
+    const trusted = this.#onTrusted;
+    this.#onTrusted = null;
+    trusted?.();
+  }
+
+  #exit(disputed: string | null, failure: LogFailure): false {
+    this.stop();
+    try {
+      if (disputed !== null) this.#record("disputed", [disputed]);
+    } finally {
+      this.#ports.fatal(failure);
+    }
+    return false;
+  }
+
+  #report(): SkipReport {
+    const { log, machine, requested } = this.#ports;
+    const { appliedIndex, skipped } = machine();
+    const ahead = this.ids.filter(id => entryOf(id) > appliedIndex);
+    const isSuperseded = (id: string): boolean =>
+      ahead.some(other => other !== id && withoutSkipSuffix(other) === id);
+    return {
+      appliedIndex,
+      skipped: [...skipped, ...ahead.filter(id => !isSuperseded(id))],
+      failed: this.#recorded.failed.filter(id => requested.includes(id)),
+      isServingLeader: log.leadership().serving,
+      isLegacy: false,
+    };
+  }
+
+  #record(kind: RecordKind, ids: readonly string[]): void {
+    if (ids.join() === this.#recorded[kind].join()) return;
+    this.#ports.records.write(kind, ids);
+    this.#recorded[kind] = ids;
+  }
+}

@@ -1,0 +1,127 @@
+/**
+ * The rules by which a member decides, from the reports of all members, whether to skip a command
+ * and whether its state is the cluster's.
+ *
+ * Skipping a command that others have applied rewrites history: later revisions, conditions and
+ * lock tokens change. So a command is skipped only if it has crashed a majority of the voters, and
+ * no member that can be reached has applied it. Any majority then includes a member that knows of
+ * the decision, which is how a member that was absent learns of it before it applies the command.
+ */
+import { type SkipReport, type Stance, stanceOf } from "./reports.js";
+
+export interface Witness {
+  readonly name: string;
+  readonly isVoter: boolean;
+  readonly isConnected: boolean;
+  /** Null if the member has not answered. */
+  readonly report: SkipReport | null;
+}
+
+export interface Evidence {
+  readonly own: SkipReport;
+  /** All members, including this one. */
+  readonly members: readonly Witness[];
+}
+
+/** Members that are started together are connected within this time. */
+export const CONNECT_WITHIN_MS = 2_000;
+/** For this long a member waits for absent members, whose crashes could complete a majority. */
+export const ABSENT_AFTER_MS = 5_000;
+
+export interface Verdict {
+  readonly outcome: "skipped" | "applied";
+  /** The members that have done so. Empty if no member has passed the command yet. */
+  readonly by: readonly string[];
+  /** False if the evidence is the word of a minority, which may itself be wrong. */
+  readonly isCertain: boolean;
+}
+
+function isMajority({ members }: Evidence, some: readonly Witness[]): boolean {
+  const voters = (list: readonly Witness[]): number => list.filter(one => one.isVoter).length;
+  return 2 * voters(some) > voters(members);
+}
+
+const taking = ({ members }: Evidence, id: string, stance: Stance): readonly Witness[] =>
+  members.filter(({ report }) => report !== null && stanceOf(report, id) === stance);
+
+const isLeader = ({ report }: Witness): boolean => report?.isServingLeader === true;
+
+function verdictOf(evidence: Evidence, id: string, outcome: Verdict["outcome"]): Verdict {
+  const witnesses = taking(evidence, id, outcome);
+  return {
+    outcome,
+    by: witnesses.map(one => one.name),
+    isCertain: isMajority(evidence, witnesses),
+  };
+}
+
+/**
+ * Followers of 0.3.0 do not answer, but they exit within a second if they disagree with their
+ * leader. So those that stay connected share its report.
+ */
+function withLegacyFollowers(evidence: Evidence): Evidence {
+  const report = evidence.members.find(one => one.report?.isLegacy === true)?.report ?? null;
+  const members = evidence.members.map(one =>
+    one.report === null && one.isConnected ? { ...one, report } : one,
+  );
+  return { ...evidence, members };
+}
+
+/** What to do with a command that this member has reached. Returns null if it must wait. */
+export function decide(given: Evidence, id: string, waitedMs: number): Verdict | null {
+  const isOverdue = waitedMs >= CONNECT_WITHIN_MS;
+  const evidence = isOverdue ? withLegacyFollowers(given) : given;
+  const skip = { ...verdictOf(evidence, id, "skipped"), isCertain: true };
+  const apply = verdictOf(evidence, id, "applied");
+  const skipped = taking(evidence, id, "skipped");
+  const applied = taking(evidence, id, "applied");
+  // The skip of a 0.3.0 member proves no decision of a majority.
+  const decided = skipped.filter(({ report }) => report?.isLegacy === false);
+  if (isMajority(evidence, skipped)) return skip;
+  if (apply.isCertain || applied.some(isLeader)) return apply;
+  if (decided.some(isLeader)) return skip;
+
+  const answered = evidence.members.filter(({ report }) => report !== null);
+  const isComplete = answered.length === evidence.members.length;
+  if (!isComplete && !isOverdue) return null;
+  if (applied.length > 0 && skipped.length === 0) return apply;
+  if (isMajority(evidence, [...skipped, ...taking(evidence, id, "failed")])) return skip;
+  if (decided.length > 0 && applied.length === 0) return skip;
+
+  // Only an attempt shows whether the command crashes this member too.
+  if (stanceOf(evidence.own, id) === "failed") return null;
+  const present = evidence.members.filter(one => one.isConnected || one.report !== null);
+  const hasWaited = waitedMs >= ABSENT_AFTER_MS && isMajority(evidence, present);
+  return isComplete || hasWaited ? apply : null;
+}
+
+export type Comparison =
+  | { readonly kind: "agrees" | "unknown" }
+  /** `verdict` is what the cluster has done with the command. This member has done the opposite. */
+  | { readonly kind: "differs"; readonly id: string; readonly verdict: Verdict };
+
+/** Compares the commands that this member has passed with the serving leader or a majority. */
+export function compare(evidence: Evidence): Comparison {
+  const { own, members } = evidence;
+  const doubters = new Set<Witness>();
+  for (const id of mentioned(evidence)) {
+    const stance = stanceOf(own, id);
+    if (stance !== "applied" && stance !== "skipped") continue;
+    const outcome = stance === "applied" ? "skipped" : "applied";
+    const opposed = taking(evidence, id, outcome);
+    if (isMajority(evidence, opposed) || opposed.some(isLeader))
+      return { kind: "differs", id, verdict: verdictOf(evidence, id, outcome) };
+    // A member that is waiting to skip what this member has applied may still do so.
+    const waiting = stance === "applied" ? taking(evidence, id, "failed") : [];
+    for (const one of [...opposed, ...waiting]) doubters.add(one);
+  }
+  const agreeing = members.filter(one => one.report !== null && !doubters.has(one));
+  const hasLeader = agreeing.some(one => isLeader(one) && one.report !== own);
+  return { kind: hasLeader || isMajority(evidence, agreeing) ? "agrees" : "unknown" };
+}
+
+/** The commands that some member has skipped or is waiting to skip. */
+export function mentioned({ members }: Evidence): ReadonlySet<string> {
+  const idsOf = ({ report }: Witness) => (report ? [...report.skipped, ...report.failed] : []);
+  return new Set(members.flatMap(idsOf));
+}
