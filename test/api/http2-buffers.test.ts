@@ -1,4 +1,6 @@
-/** The streams of one HTTP/2 connection share its limits in bytes, and small calls still succeed. */
+/**
+ * The streams of one HTTP/2 connection share its limits in bytes, and small calls still succeed.
+ */
 import { once } from "node:events";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
 import { afterEach, beforeEach, expect, test } from "vitest";

@@ -75,7 +75,7 @@ describe.each([0, 1])("with %i socket threads", threads => {
   });
 
   test("pipelined requests are parsed no faster than they are served, and all are answered", async () => {
-    const count = 7_000;
+    const count = 1_000;
     let [handled, maxQueued] = [0, 0];
     parsed = 0;
     node.coordinator.scripts["kv.get"] = call => {
@@ -84,11 +84,10 @@ describe.each([0, 1])("with %i socket threads", threads => {
       call.succeed({ key: "a", value: "1" });
     };
     const client = dial();
-    client.socket.write(get("/v1/kv/a").repeat(count));
-    await expect.poll(() => handled, { timeout: 50_000 }).toBe(count);
+    client.socket.write(get("/v1/kv/a", `Padding: ${"x".repeat(600)}\r\n`).repeat(count));
     await expect.poll(() => client.count("HTTP/1.1 200")).toBe(count);
-    // One read of 64 KiB holds about 1,500 of them.
-    expect(maxQueued).toBeLessThan(4_000);
+    // One read of 64 KiB holds about 100 of them.
+    expect(maxQueued).toBeLessThan(500);
   });
 
   test("requests behind an unanswered one are limited in bytes", async () => {
@@ -111,11 +110,15 @@ describe.each([0, 1])("with %i socket threads", threads => {
   });
 
   test("invalid bytes behind unread responses close only their connection", async () => {
+    const value = "v".repeat(1_000_000);
+    node.coordinator.scripts["kv.get"] = call => call.succeed({ key: "a", value });
     const { socket } = dial();
-    socket.write(get("/version"));
-    await once(socket, "data");
+    // These responses wait behind the lock request, so Node pauses the socket at the next request.
+    socket.write(WAIT + get("/v1/kv/a"));
+    await expect.poll(() => node.coordinator.calls.length).toBe(2);
     const own = served;
-    socket.pause().write(`${get("/ui/page.js").repeat(3)}not HTTP\r\n${"x".repeat(200_000)}`);
+    await node.ask("GET", "/version");
+    socket.write(`${get("/version")}not HTTP\r\n${"x".repeat(200_000)}`);
     await expect.poll(() => own.writableEnded).toBe(true);
     expect((await node.ask("GET", "/version")).status).toBe(200);
   });

@@ -159,6 +159,23 @@ describe("unsent responses of a connection", () => {
     expect((await node.ask("GET", "/v1/kv/a")).status).toBe(200);
   });
 
+  test("close it as well if they belong to streams of etcd's JSON gateway", async () => {
+    const body = '{"create_request":{"key":"YQ=="}}';
+    const watch = `POST /v3/watch HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${body.length}\r\n\r\n${body}`;
+    const line = await behindWait(...Array.from({ length: 10 }, () => watch));
+    const change = {
+      kind: "put",
+      key: "a",
+      createRevision: 3,
+      modRevision: 13,
+      version: 1,
+    } as const;
+    const changes = [{ ...change, value }];
+    for (const { connection, context } of node.coordinator.calls)
+      connection.push({ event: "watch", id: context.id ?? 0, revision: 13, changes });
+    await expect.poll(() => line.ended).toBe(true);
+  });
+
   test("do not close it if a single one is large", async () => {
     node.coordinator.scripts["kv.get"] = call =>
       call.succeed({ key: "a", value: value.repeat(10) });

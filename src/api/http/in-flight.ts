@@ -103,7 +103,7 @@ export class InFlightRequests {
     return null;
   }
 
-  /** A response's body is complete, and will be sent in its turn. */
+  /** A response's body, or a part of it, is ready and will be sent in its turn. */
   given(response: ServerResponse, bytes: number): void {
     const pending = bytes < COUNTED_BYTES ? undefined : this.#pending.get(response);
     if (pending === undefined) return;

@@ -55,6 +55,7 @@ export class JsonCall implements RpcStream<unknown> {
   caller: Caller | null = null;
   readonly #reply: FastifyReply;
   readonly #responses: ResponseType<unknown>;
+  readonly #inFlight: InFlightRequests;
   #isOver = false;
   #hasBegun = false;
   #whenOver: (() => void)[] = [];
@@ -65,6 +66,7 @@ export class JsonCall implements RpcStream<unknown> {
     this.source = sourceOf(raw);
     this.#reply = reply;
     this.#responses = responses;
+    this.#inFlight = inFlight;
     inFlight.whenOver(reply.raw, () => this.#over());
   }
 
@@ -129,7 +131,12 @@ export class JsonCall implements RpcStream<unknown> {
   }
 
   #write(line: object): boolean {
-    return this.#reply.raw.write(`${JSON.stringify(line)}\n`);
+    const { raw } = this.#reply;
+    const text = `${JSON.stringify(line)}\n`;
+    const hasRoom = raw.write(text);
+    // Behind an unanswered request nothing can be sent, and there may be thousands of such streams.
+    if (raw.socket === null) this.#inFlight.given(raw, text.length);
+    return hasRoom;
   }
 
   #over(): void {

@@ -57,7 +57,8 @@ export function webSocketUpgrades(
 
 /**
  * The next owner of the socket knows nothing of the requests that are still queued or in flight,
- * so it has to wait for them. Meanwhile the socket has no reader, and data that flowed would be lost.
+ * so it has to wait for them. Meanwhile the socket has no reader, and data that flowed would be
+ * lost.
  */
 function afterEarlierRequests(
   request: IncomingMessage,

@@ -7,9 +7,9 @@ export interface Source {
 }
 
 /**
- * `input`: earlier input waits for its turn. `responses`: they are not read. `identity`: it is being
- * checked. `service`: enough requests are in progress. `upgrade`: a change of protocol waits for
- * earlier responses.
+ * `input`: earlier input waits for its turn. `responses`: they are not read. `identity`: it is
+ * being checked. `service`: enough requests are in progress. `upgrade`: a change of protocol waits
+ * for earlier responses.
  */
 export type PauseReason = "input" | "responses" | "identity" | "service" | "upgrade";
 

@@ -1,4 +1,6 @@
-/** A whole node that serves HTTP on two ports: from the main thread, and through a socket thread. */
+/**
+ * A whole node that serves HTTP on two ports: from the main thread, and through a socket thread.
+ */
 import { Worker } from "node:worker_threads";
 import { pino } from "pino";
 import type { ApiOptions } from "../../../src/api/index.js";
