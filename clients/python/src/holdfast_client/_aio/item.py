@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Generic, Union
+from typing import Any, Generic
 
 from .._core.call import SETTLE, Call
 from .._core.lease import Lease
@@ -15,8 +15,8 @@ from ..errors import HoldfastError, LockLost
 from .context import Context, nothing
 from .tenancy import Tenancy
 
-#: `Mapping` is invariant in its keys, so each key type is listed.
-Results = Union[Mapping[str, Text], Mapping[bytes, Text], Mapping[Text, Text]]
+#: Keys are text or bytes. `Mapping` is invariant in its keys, so a union would reject a dict.
+Results = Mapping[Any, Text]
 
 
 class Item(Tenancy, Generic[V]):
