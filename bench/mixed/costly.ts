@@ -153,34 +153,44 @@ const isRetryable = (result: unknown): boolean =>
 const puts = (prefix: string, length: number): object[] =>
   Array.from({ length }, (_, n) => ({ put: { key: `${prefix}${n}`, value: "" } }));
 
+interface PrefixWatches extends GrpcStream {
+  /** Resolves when a tenth of the watches have received an event, or the stream has ended. */
+  readonly served: Promise<void>;
+}
+
+/** Resolves when 100 watches of `cache/` exist on a new stream. */
+async function prefixWatches(): Promise<PrefixWatches> {
+  const range = Buffer.concat([field(1, Buffer.from("cache/")), field(2, Buffer.from("cache0"))]);
+  const waiting = new Map<number, () => void>();
+  let responses = 0;
+  const open = openStream(endpointOf(0), "Watch/Watch", () => {
+    responses += 1;
+    if (responses > 100) count("deletes delivered");
+    waiting.get(responses)?.();
+  });
+  const after = (response: number): Promise<void> =>
+    new Promise(resolve => {
+      waiting.set(response, resolve);
+      open.stream.once("close", resolve);
+    });
+  const [created, served] = [after(100), after(110)];
+  open.stream.write(Buffer.concat(Array.from({ length: 100 }, () => framed(field(1, range)))));
+  await created;
+  return { ...open, served };
+}
+
 /**
- * 1,000 watches of a prefix, whose 20,000 keys are then deleted at once. The watches end after some
- * seconds, so that the keys can be written again without 20 million events.
+ * 1,000 watches of a prefix, whose 20,000 keys are then deleted at once. The watches end before the
+ * keys are written again, since those writes would be another 20 million events.
  */
 async function watchedDeletes(): Promise<void> {
   const keys = puts("cache/", 20_000);
-  const range = Buffer.concat([field(1, Buffer.from("cache/")), field(2, Buffer.from("cache0"))]);
-  const watches = Buffer.concat(Array.from({ length: 100 }, () => framed(field(1, range))));
-  const watching = async (): Promise<GrpcStream> => {
-    let responses = 0;
-    let done = (): void => {};
-    const open = openStream(endpointOf(0), "Watch/Watch", () => {
-      responses += 1;
-      if (responses === 100) done();
-      if (responses > 100) count("deletes delivered");
-    });
-    await new Promise<void>(resolve => {
-      done = resolve;
-      open.stream.once("close", resolve).write(watches);
-    });
-    return open;
-  };
   await writeAll(keys);
   forever(1, async () => {
-    const streams = await Promise.all(Array.from({ length: 10 }, watching));
+    const streams = await Promise.all(Array.from({ length: 10 }, prefixWatches));
     try {
-      await post(0, "kv/delete", { prefix: "cache/" });
-      await pause(4_000);
+      const result = await post(0, "kv/delete", { prefix: "cache/" });
+      if (!isRetryable(result)) await Promise.all(streams.map(({ served }) => served));
     } finally {
       for (const { session } of streams) session.destroy();
     }
