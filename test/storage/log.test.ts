@@ -139,6 +139,16 @@ describe("the log", () => {
     expect(syncs).toBe(2);
   });
 
+  it("by default, not even a small append on an idle log makes its caller wait for the disk", () => {
+    const { synchronousBytes } = DEFAULT_STORAGE_LIMITS;
+    const world = new World(1, { ...SMALL, synchronousBytes });
+    const answered: string[] = [];
+    world.fresh().append({ entries: [entry(1, 1)] }, () => answered.push("first"));
+    expect(answered).toEqual([]);
+    world.settle();
+    expect(answered).toEqual(["first"]);
+  });
+
   it("a single small append can be written synchronously, and still in order", () => {
     const world = new World(1, { ...SMALL, synchronousBytes: 512 });
     const storage = world.fresh();
