@@ -69,6 +69,8 @@ export class SimNode {
   /** Commands that this process was started to skip. */
   #skipCommands: readonly string[] = [];
   #skipRecords = recordsInMemory();
+  /** A node may have to try a command once before it skips it, but never twice. */
+  readonly #crashedBy = new Set<string>();
   /** The pending crash. */
   trap: Trap | null = null;
   /** The limits of the next process, if not the cluster's own. */
@@ -115,6 +117,7 @@ export class SimNode {
   wipe(asks: readonly string[]): void {
     this.disk.wipe(this.#life);
     this.#skipRecords = recordsInMemory();
+    this.#crashedBy.clear();
     this.#formerId = this.#memberId ?? this.#formerId;
     this.#memberId = null;
     this.#initial = asks;
@@ -305,10 +308,11 @@ export class SimNode {
       return true;
     } catch (error) {
       if (!(error instanceof CommandFailure)) throw error;
-      if (this.#skipRecords.read("skipped").includes(error.id))
+      if (this.#crashedBy.has(error.id) || this.#skipRecords.read("skipped").includes(error.id))
         truth.fail(`${this.name} ends by ${error.id}, which it was to skip`);
       if (skipCommands.has(error.id)) sometimes("a command ended a second member");
       skipCommands.add(error.id);
+      if (!this.isForgetful) this.#crashedBy.add(error.id);
       this.#cluster.note(`${this.name} stops: ${error.message}`);
       this.kill();
       this.onFailed();
