@@ -16,6 +16,11 @@ export * from "./frames.js";
 export { LIMITS } from "./limits.js";
 export { msgpackProblem } from "./msgpack.js";
 export {
+  OPERATION_TABLE,
+  type OperationKind,
+  type OperationProperties,
+} from "./operation-table.js";
+export {
   BYTE_FIELDS,
   type ByteField,
   type Immutable,
@@ -24,7 +29,6 @@ export {
   isOperationName,
   OPERATION_KINDS,
   OPERATION_NAMES,
-  type OperationKind,
   type OperationName,
   type ParamsOf,
   type ResultOf,

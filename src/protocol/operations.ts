@@ -1,129 +1,36 @@
-/**
- * The names of the operations, without their schemas: all that a client needs at run time. The
- * types of parameters and results come from the schemas, which are declared in schemas/registry.ts.
- */
-import type { Registry } from "./schemas/registry.js";
+/** The names of the operations, and the types of their parameters and results. */
+import { OPERATION_TABLE } from "./operation-table.js";
 import type { TxnParams, TxnResult } from "./txn.js";
 import type { params, results } from "./written-out.js";
 
-/**
- * read: changes nothing. write: may change something, and is deduplicated by its request id.
- * stream: one response when it has begun, then events until it is cancelled or ends.
- */
-export type OperationKind = "read" | "write" | "stream";
+export type OperationName = keyof typeof OPERATION_TABLE;
 
-export const OPERATION_KINDS = {
-  "kv.put": "write",
-  "kv.append": "write",
-  "kv.get": "read",
-  "kv.range": "read",
-  "kv.delete": "write",
-  "kv.compact": "write",
-  "kv.txn": "write",
-  "watch.start": "stream",
-  "lease.grant": "write",
-  "lease.keepalive": "write",
-  "lease.revoke": "write",
-  "lease.get": "read",
-  "lease.list": "read",
-  "lock.acquire": "write",
-  "lock.wait": "write",
-  "lock.release": "write",
-  "lock.check": "read",
-  "lock.inspect": "read",
-  "lock.list": "read",
-  "lock.annotate": "write",
-  "lock.yield": "write",
-  "lock.break": "write",
-  "lock.configure": "write",
-  "slot.claim": "write",
-  "slot.finish": "write",
-  "slot.list": "read",
-  "slot.jobs": "read",
-  "slot.forget": "write",
-  "election.campaign": "write",
-  "election.proclaim": "write",
-  "election.resign": "write",
-  "election.leader": "read",
-  "election.observe": "stream",
-  "queue.push": "write",
-  "queue.claim": "write",
-  "queue.extend": "write",
-  "queue.ack": "write",
-  "queue.nack": "write",
-  "queue.inspect": "read",
-  "queue.list": "read",
-  "queue.items": "read",
-  "queue.requeue": "write",
-  "queue.purge": "write",
-  "queue.configure": "write",
-  "sequence.next": "write",
-  "sequence.get": "read",
-  "sequence.list": "read",
-  "sequence.set": "write",
-  "sequence.drop": "write",
-  "diagnosis.list": "read",
-  "diagnosis.explain": "read",
-  "diagnosis.find": "read",
-  "election.list": "read",
-  "client.list": "read",
-  "live.next": "read",
-  "cluster.status": "read",
-  "cluster.members": "read",
-  "cluster.add": "write",
-  "cluster.promote": "write",
-  "cluster.remove": "write",
-  "cluster.update": "write",
-  "cluster.transfer": "write",
-  "auth.status": "read",
-  "auth.whoami": "read",
-  "auth.login": "write",
-  "auth.configure": "write",
-  "user.add": "write",
-  "user.remove": "write",
-  "user.password": "write",
-  "user.grant": "write",
-  "user.revoke": "write",
-  "user.get": "read",
-  "user.list": "read",
-  "role.add": "write",
-  "role.remove": "write",
-  "role.grant": "write",
-  "role.revoke": "write",
-  "role.get": "read",
-  "role.list": "read",
-  "token.create": "write",
-  "token.revoke": "write",
-  "token.list": "read",
-} as const satisfies Record<keyof Registry, OperationKind>;
+export const OPERATION_NAMES = Object.keys(OPERATION_TABLE) as readonly OperationName[];
 
-export type OperationName = keyof typeof OPERATION_KINDS;
-
-export const OPERATION_NAMES = Object.keys(OPERATION_KINDS) as readonly OperationName[];
+export const OPERATION_KINDS = Object.fromEntries(
+  OPERATION_NAMES.map(name => [name, OPERATION_TABLE[name].kind]),
+) as { readonly [Name in OperationName]: (typeof OPERATION_TABLE)[Name]["kind"] };
 
 /** True for the name of an operation. */
 export function isOperationName(name: string): name is OperationName {
-  return Object.hasOwn(OPERATION_KINDS, name);
+  return Object.hasOwn(OPERATION_TABLE, name);
 }
 
-const DONE_ANEW = /^(?:cluster|auth|user|role|token)\./;
+const NOT_DEDUPLICATED = new Set(OPERATION_NAMES.filter(n => OPERATION_TABLE[n].retry === "once"));
+const LOCAL = new Set(OPERATION_NAMES.filter(name => OPERATION_TABLE[name].needs !== "quorum"));
 
 /**
- * True for writes whose responses are not stored, since they change the cluster or who may use it,
- * and not its keyspace. Repeating one executes it again, or is refused with a reason. A client that
- * lost the response checks first what is there; a request id or Idempotency-Key has no effect.
+ * True for writes whose responses are not stored, because they change the cluster or its access
+ * control and not its keyspace. A retry executes such a write again or fails, even with a request
+ * id or Idempotency-Key, so a client that lost the response must check the current state first.
  */
-export function isDoneAnew(name: OperationName): boolean {
-  return OPERATION_KINDS[name] === "write" && DONE_ANEW.test(name);
-}
-
-const OF_NODE = /^(?:(?:cluster|diagnosis|client|live)\.|election\.list$)/;
+export const isDoneAnew = (name: OperationName): boolean => NOT_DEDUPLICATED.has(name);
 
 /**
- * True for operations that are answered from what the node itself knows, also without a leader: so
- * a response does not show that the cluster can serve.
+ * True for operations that a node may answer without a leader. A response to such an operation does
+ * not prove that the cluster has a quorum.
  */
-export const isOfNode = (name: OperationName): boolean => OF_NODE.test(name);
+export const isOfNode = (name: OperationName): boolean => LOCAL.has(name);
 
 /** A type with everything in it read-only. */
 export type Immutable<T> = T extends string | number | boolean | null | undefined

@@ -2,7 +2,12 @@
  * One client connection: counts its calls in progress, ends its streams and waits when it closes,
  * and passes events on. Does not know what the operations mean.
  */
-import type { OperationName, ParamsOf, PushedEvent } from "holdfast-protocol";
+import {
+  OPERATION_TABLE,
+  type OperationName,
+  type ParamsOf,
+  type PushedEvent,
+} from "holdfast-protocol";
 import type { Mutable } from "../base/mutable.js";
 import { type ConnectionResource, ConnectionResources } from "./connection-resources.js";
 import type { ReplicaContext } from "./context.js";
@@ -19,17 +24,6 @@ import { tooMany, tooManyLeases } from "./failure.js";
 import type { Listener } from "./leases/lease-subscriptions.js";
 import type { OutboxItem } from "./outbox.js";
 import type { RequestNumbers } from "./request-numbers.js";
-
-/** Writes that take effect once per request identity, and have plain results. */
-const NUMBERED: ReadonlySet<OperationName> = new Set([
-  "kv.put",
-  "kv.append",
-  "kv.delete",
-  "kv.compact",
-  "kv.txn",
-  "lease.grant",
-  "lease.revoke",
-]);
 
 /** One call, as received. */
 export interface CallRequest<Name extends OperationName> {
@@ -127,7 +121,10 @@ export class ClientConnection implements Connection, Listener {
     if (this.closed) return IGNORED;
     const numbers = this.#numbers;
     const hasIdentity = context.request !== undefined || context.idempotencyKey !== undefined;
-    const identity = hasIdentity || !NUMBERED.has(operation) ? null : (numbers?.next() ?? null);
+    const identity =
+      hasIdentity || OPERATION_TABLE[operation].retry !== "numbered"
+        ? null
+        : (numbers?.next() ?? null);
     if (numbers === null || identity === null) return this.#serve(operation, params, context, done);
     const numbered: Mutable<CallContext> = { request: identity };
     if (context.caller !== undefined) numbered.caller = context.caller;

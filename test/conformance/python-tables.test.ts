@@ -1,6 +1,12 @@
 /** What the client for Python knows of the protocol by tables of its own. */
 import { readFileSync } from "node:fs";
-import { ERRORS, isDoneAnew, isTransient, OPERATION_KINDS } from "holdfast-protocol";
+import {
+  ERRORS,
+  isTransient,
+  OPERATION_NAMES,
+  OPERATION_TABLE,
+  type OperationProperties,
+} from "holdfast-protocol";
 import { expect, test } from "vitest";
 
 const source = (file: string): string =>
@@ -16,18 +22,33 @@ function tableOf(file: string, name: string): readonly string[] {
   return [...inside.matchAll(/"([^"]+)"/g)].map(([, text = ""]) => text).sort();
 }
 
-const operations = Object.entries(OPERATION_KINDS) as [keyof typeof OPERATION_KINDS, string][];
+const namesWhere = (holds: (properties: OperationProperties) => boolean): readonly string[] =>
+  OPERATION_NAMES.filter(name => holds(OPERATION_TABLE[name])).sort();
 
 test("operations that change nothing", () => {
-  const reads = operations.filter(([, kind]) => kind !== "write").map(([name]) => name);
-  expect(tableOf("_core/call.py", "_READS")).toEqual(reads.sort());
+  expect(tableOf("_core/call.py", "_READS")).toEqual(namesWhere(({ kind }) => kind !== "write"));
 });
 
 test("writes of which no node stores a response", () => {
-  const prefixes = tableOf("_core/call.py", "_ONCE");
-  const writes = operations.filter(([, kind]) => kind === "write").map(([name]) => name);
-  expect(writes.filter(name => prefixes.some(prefix => name.startsWith(prefix)))).toEqual(
-    writes.filter(isDoneAnew),
+  expect(tableOf("_core/call.py", "_ONCE")).toEqual(namesWhere(({ retry }) => retry === "once"));
+});
+
+test("operations that hash a password", () => {
+  expect(tableOf("_aio/context.py", "_HASHING")).toEqual(namesWhere(({ cost }) => cost === "hash"));
+});
+
+test("operations whose responses do not prove a quorum", () => {
+  // Unlike the TypeScript client, the Python client does not treat these reads as local.
+  const others = [
+    "client.list",
+    "election.list",
+    "live.next",
+    "diagnosis.explain",
+    "diagnosis.find",
+    "diagnosis.list",
+  ];
+  expect([...tableOf("_core/call.py", "_LOCAL"), ...others].sort()).toEqual(
+    namesWhere(({ needs }) => needs !== "quorum"),
   );
 });
 

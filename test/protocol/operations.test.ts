@@ -92,7 +92,16 @@ test("the clients' limits are those of the state that are raised by an entry's f
 });
 
 test("the package's main entry point loads no library", () => {
-  for (const file of ["index", "errors", "operations", "frames", "limits", "shapes", "txn"]) {
+  for (const file of [
+    "index",
+    "errors",
+    "operations",
+    "operation-table",
+    "frames",
+    "limits",
+    "shapes",
+    "txn",
+  ]) {
     const source = readFileSync(new URL(`../../src/protocol/${file}.ts`, import.meta.url), "utf8");
     const loads = [...source.matchAll(/^(?:import|export) (?!type )[^;]*? from "([^"]+)"/gm)]
       .map(match => match[1] ?? "")

@@ -1,5 +1,5 @@
 /** Shared by all parts of one client. */
-import type { OperationName } from "holdfast-protocol";
+import { OPERATION_TABLE, type OperationName, type OperationProperties } from "holdfast-protocol";
 import { invalid, isSignal } from "./arguments.js";
 import type { HoldfastError } from "./errors.js";
 import type { Platform } from "./platform.js";
@@ -8,13 +8,9 @@ import type { Requests } from "./request/requests.js";
 import type { LeaseKeepAlive } from "./session/keepalive.js";
 import type { CallOptions } from "./types.js";
 
-/**
- * The node hashes a password for them, one at a time and slowly on purpose. On a busy machine that
- * takes longer than any other response.
- */
-const HASHING: ReadonlySet<OperationName> = new Set(["user.add", "user.password", "auth.login"]);
+/** A node hashes passwords one at a time and slowly on purpose, so these responses take longest. */
 const HASHED_WITHIN_MS = 30_000;
-/** Answered after five seconds if nothing changes. */
+/** A long poll is answered after 2.5 seconds if nothing changes. */
 const CHANGED_WITHIN_MS = 9_000;
 
 export class ClientContext {
@@ -66,8 +62,10 @@ export class ClientContext {
     decode: (ok: Fields, call: Call) => T,
   ): Promise<T> {
     const call = new Call(op, params, decode);
-    if (HASHING.has(op)) call.answerWithinMs = HASHED_WITHIN_MS;
-    if (op === "live.next") call.answerWithinMs = CHANGED_WITHIN_MS;
+    // A caller without types may name an operation that only a newer node knows.
+    const properties: OperationProperties | undefined = OPERATION_TABLE[op];
+    if (properties?.cost === "hash") call.answerWithinMs = HASHED_WITHIN_MS;
+    if (properties?.wait === "longPoll") call.answerWithinMs = CHANGED_WITHIN_MS;
     return this.run(call, options) as Promise<T>;
   }
 

@@ -2,25 +2,12 @@
  * Events for the audit log: changes of rights, members and settings, broken locks, and requests
  * that were refused because a right was missing.
  */
-import { OPERATION_NAMES, type OperationName } from "holdfast-protocol";
+import { OPERATION_TABLE, type OperationName } from "holdfast-protocol";
 import type { RequestEnd } from "../../state/index.js";
 import type { AuditEvent, Caller, Failure } from "../coordinator/index.js";
 import { OF_CLUSTER } from "./caller.js";
 
 export type AuditSink = (event: AuditEvent) => void;
-
-const MATTERS = [
-  /^(?:user|role|token)\.(?!get|list)/,
-  /^auth\.(?:login|configure)/,
-  /^cluster\.(?!status|members)/,
-  /^(?:lock|queue)\.(?:break|configure|purge)/,
-  /^(?:lease\.revoke|kv\.compact)$/,
-];
-
-/** Operations whose calls are all logged. Of the others only refusals are. */
-const TOLD: ReadonlySet<OperationName> = new Set(
-  OPERATION_NAMES.filter(name => MATTERS.some(form => form.test(name))),
-);
 
 const SHOWN_TEXTS: ReadonlySet<string> = new Set([
   "name",
@@ -86,7 +73,7 @@ export class Audit {
     const isDenied = failure !== null && DENIED.has(failure.code);
     if (isDenied) this.refused++;
     if (isDenied) this.#tellRefusal(operation, params, caller, failure.code, failure);
-    else if (TOLD.has(operation))
+    else if (OPERATION_TABLE[operation].audit === "audit")
       this.#sink({
         operation,
         caller,

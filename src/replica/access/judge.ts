@@ -3,12 +3,12 @@
  * same step. A call that this node would refuse is judged again once it has all that was committed:
  * the right may have been given a moment ago, on another node.
  */
-import type { OperationName } from "holdfast-protocol";
+import { OPERATION_TABLE, type OperationName } from "holdfast-protocol";
 import { type Command, HELD_FOR_MS, NOBODY, type Refusal } from "../../state/index.js";
 import type { ReplicaContext } from "../context.js";
 import type { Caller, Failure } from "../coordinator/index.js";
 import { failureOf } from "../refusals.js";
-import { leasesOf, OPEN, type Right } from "./operation-rights.js";
+import { leasesOf, type Right } from "./operation-rights.js";
 
 /** A call, as far as it matters here. */
 export interface Judged {
@@ -25,7 +25,7 @@ export interface Judged {
 export function refusalOfCall(call: Judged): Failure | null {
   const { core, caller, operation, params } = call;
   const { machine } = core;
-  if (machine.access.mode === "off" || OPEN.has(operation)) return null;
+  if (machine.access.mode === "off" || OPERATION_TABLE[operation].access === "open") return null;
   if (keepsFromBefore(call)) return null;
   const rights = machine.rights(caller);
   const refused = "kind" in rights ? rights : call.right(params as never, rights);

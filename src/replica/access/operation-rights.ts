@@ -2,7 +2,7 @@
  * Rights that several operations need which are no commands of the log: reads, streams, keep-
  * alives, and changes of members. Those of commands are declared in src/state/command.
  */
-import type { OperationName, ParamsOf } from "holdfast-protocol";
+import { OPERATION_TABLE, type OperationName, type ParamsOf } from "holdfast-protocol";
 import {
   type GrantRef,
   type KeySpan,
@@ -58,9 +58,6 @@ export const eachLease = (params: object, rights: Rights): Refusal | null => {
   return null;
 };
 
-/** These need no user: to log in, and to learn why a login is missing. */
-export const OPEN: ReadonlySet<OperationName> = new Set(["auth.login", "auth.whoami"]);
-
 /**
  * Nothing judges these again after this, so what is committed anywhere must be known first: changes
  * of members, and keep-alives of leases that are not known here yet.
@@ -70,7 +67,7 @@ export function isJudgedOnce(
   params: object,
   machine: Pick<StateMachine, "lease">,
 ): boolean {
-  if (operation !== "lease.keepalive") return operation.startsWith("cluster.");
+  if (operation !== "lease.keepalive") return OPERATION_TABLE[operation].access === "synced";
   return leasesOf(params).some(id => machine.lease(id) === undefined);
 }
 

@@ -1,6 +1,6 @@
 /** Finds the function that serves the operation of a received call. */
 
-import type { OperationName } from "holdfast-protocol";
+import { OPERATION_TABLE, type OperationName } from "holdfast-protocol";
 import { refusalOfCall } from "../access/judge.js";
 import { isJudgedOnce } from "../access/operation-rights.js";
 import type { Dispatcher } from "../connection.js";
@@ -8,7 +8,7 @@ import type { ReplicaContext } from "../context.js";
 import { starting } from "../failure.js";
 import { reportLeaseStatus } from "../leases/lease-status.js";
 import { linearizable, PendingCall } from "./call.js";
-import { OPERATIONS, SERVED_WHILE_STARTING } from "./table.js";
+import { OPERATIONS } from "./table.js";
 
 /**
  * Runs a call that its caller may make, as far as this node knows. If it may not, that is said only
@@ -46,7 +46,7 @@ export const dispatcher = (core: ReplicaContext): Dispatcher => ({
     reads.callArrived();
     if (refusal !== null) call.fail(refusal);
     // A node may need hours to start (it waits for other members): refuse instead of keeping calls.
-    else if (core.starting && !SERVED_WHILE_STARTING.has(operation)) call.fail(starting());
+    else if (core.starting && OPERATION_TABLE[operation].needs !== "startup") call.fail(starting());
     else admit(call, () => run(call, params));
     if (proposals.nextNumber > nextNumber) connection.lastProposal = proposals.nextNumber - 1;
     return call;

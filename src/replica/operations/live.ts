@@ -8,7 +8,7 @@
  *     next call, with their versions    a third of a second later at the earliest
  */
 
-import type { OperationName, ParamsOf, ResultOf } from "holdfast-protocol";
+import { isOfNode, type OperationName, type ParamsOf, type ResultOf } from "holdfast-protocol";
 import { anyUser } from "../access/operation-rights.js";
 import type { ConnectionResource } from "../connection-resources.js";
 import type { Outcome } from "../coordinator/index.js";
@@ -80,7 +80,7 @@ class Live implements ConnectionResource {
   /** On this node's own state: a page shows what is known, also without a leader. */
   #read({ operation, params }: Read, done: (outcome: Outcome) => void): void {
     const { connection, caller } = this.#call;
-    const own = ALWAYS_OWN.has(operation) ? params : { consistency: "serializable", ...params };
+    const own = isOfNode(operation) ? params : { consistency: "serializable", ...params };
     connection.call(operation, own as ParamsOf<OperationName>, { caller }, done);
   }
 
@@ -97,15 +97,6 @@ class Live implements ConnectionResource {
     this.#call.connection.leave(this);
   }
 }
-
-/** These take no `consistency`. */
-const ALWAYS_OWN: ReadonlySet<OperationName> = new Set<OperationName>([
-  "diagnosis.list",
-  "diagnosis.explain",
-  "election.list",
-  "client.list",
-  "cluster.status",
-]);
 
 function answerOf({ operation }: Read, at: number, outcome: Outcome): Answer {
   if (outcome.ok) {

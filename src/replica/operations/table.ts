@@ -14,12 +14,6 @@ import { QUEUE_OPERATIONS } from "./queue.js";
 import { SLOT_OPERATIONS } from "./slot.js";
 import { txn } from "./txn.js";
 
-/** Answered from the node's memory, also before it has recovered its data. */
-export const SERVED_WHILE_STARTING: ReadonlySet<OperationName> = new Set([
-  "cluster.status",
-  "cluster.members",
-]);
-
 export const OPERATIONS: { readonly [Name in OperationName]: Operation<Name> } = {
   ...KV_OPERATIONS,
   // One that only reads is no command, and is checked as one all the same.

@@ -48,7 +48,40 @@ _READS = frozenset(
     ]
 )
 #: A node stores no response to these, so they are never sent twice.
-_ONCE = ("cluster.", "auth.", "user.", "role.", "token.")
+_ONCE = frozenset(
+    [
+        "cluster.add",
+        "cluster.promote",
+        "cluster.remove",
+        "cluster.update",
+        "cluster.transfer",
+        "auth.login",
+        "auth.configure",
+        "user.add",
+        "user.remove",
+        "user.password",
+        "user.grant",
+        "user.revoke",
+        "role.add",
+        "role.remove",
+        "role.grant",
+        "role.revoke",
+        "token.create",
+        "token.revoke",
+    ]
+)
+#: A response to these does not prove that the cluster has a quorum.
+_LOCAL = frozenset(
+    [
+        "cluster.status",
+        "cluster.members",
+        "cluster.add",
+        "cluster.promote",
+        "cluster.remove",
+        "cluster.update",
+        "cluster.transfer",
+    ]
+)
 
 
 @dataclass(frozen=True, eq=False)
@@ -165,7 +198,7 @@ class Call:
 
     @property
     def goes_once(self) -> bool:
-        return self.is_write and self.op.startswith(_ONCE)
+        return self.op in _ONCE
 
     @property
     def may_have_effect(self) -> bool:
@@ -173,7 +206,7 @@ class Call:
 
     @property
     def needs_quorum(self) -> bool:
-        is_local = self.op.startswith("cluster.") or "consistency" in self.params
+        is_local = self.op in _LOCAL or "consistency" in self.params
         return not is_local and not self.policy.per_connection
 
     def settle(self, ok: Fields | None, error: HoldfastError | None) -> None:

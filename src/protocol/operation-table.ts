@@ -1,0 +1,167 @@
+/**
+ * Every operation with the properties that decide how nodes and clients treat it. Every column is
+ * required, and no code may infer a property from an operation's name. The table is separate from
+ * the schemas (schemas/registry.ts) because clients need it at run time and must not load TypeBox.
+ */
+import type { Registry } from "./schemas/registry.js";
+
+/**
+ * A read changes nothing. A write may change something. A stream responds once when it has started,
+ * and then sends events until it is cancelled or finishes.
+ */
+export type OperationKind = "read" | "write" | "stream";
+
+export interface OperationProperties {
+  readonly kind: OperationKind;
+  /**
+   * The effect of a retry. Reads and streams are always `safe`.
+   * - `safe`: executing the request twice is harmless, so it is not ordered with other writes.
+   * - `dedup`: the response is stored under the request id or Idempotency-Key and returned again.
+   * - `numbered`: like `dedup`, and the node supplies a request id for clients that have none.
+   * - `once`: no response is stored, so clients never send the request twice.
+   */
+  readonly retry: "safe" | "dedup" | "numbered" | "once";
+  /** `get` adds an HTTP GET route to the POST route. Writes are always `post`. */
+  readonly route: "get" | "post";
+  /**
+   * Whether the response may be delayed.
+   * - `prompt`: it arrives within the node's usual timeouts.
+   * - `queued`: the request waits in a queue. A retry with the same identity keeps its position.
+   * - `pollable`: like `queued`, and `pollMs` divides the wait into several HTTP requests.
+   * - `blocking`: the request may wait as long as a lease lives, but holds no position.
+   * - `longPoll`: the request waits a few seconds for a change.
+   */
+  readonly wait: "prompt" | "queued" | "pollable" | "blocking" | "longPoll";
+  /**
+   * What a node needs in order to respond.
+   * - `quorum`: a leader and a majority, unless the caller asks for a serializable read.
+   * - `local`: the node may respond without a leader, so a response does not prove a quorum.
+   * - `startup`: like `local`, and the node responds even before it has recovered its data.
+   */
+  readonly needs: "quorum" | "local" | "startup";
+  /**
+   * When a call is expensive. Clients take turns with expensive calls (`costOf` in src/api).
+   * - `cheap`: never.
+   * - `search`: always, because it examines all names.
+   * - `listing`: with a large or absent `limit`, or with a filter that examines every entry.
+   * - `value`, `span`, `history`: with a large `value`, a range of keys, or a past `revision`.
+   * - `successor`, `items`: with `toKey`, or without `ids`, because many entries change.
+   * - `range`, `push`, `txn`: depending on the size of the range, the items or the transaction.
+   * - `hash`: it hashes a password. The node limits hashing separately, and clients wait longer.
+   */
+  readonly cost:
+    | ("cheap" | "search" | "listing" | "value" | "span" | "history")
+    | ("successor" | "items" | "range" | "push" | "txn" | "hash");
+  /**
+   * How access control admits a call. The handler or the command names the required permission.
+   * - `open`: the caller need not be authenticated.
+   * - `user`: the caller must be authenticated.
+   * - `synced`: like `user`, and the node first applies everything that is committed, because
+   *   nothing checks the permission again later.
+   */
+  readonly access: "open" | "user" | "synced";
+  /** `audit` writes every call to the audit log, `quiet` only the calls that are denied. */
+  readonly audit: "audit" | "quiet";
+}
+
+type Column<Name extends keyof OperationProperties> = OperationProperties[Name];
+type Columns = [Column<"wait">, Column<"needs">, Column<"cost">, Column<"access">, Column<"audit">];
+
+const row = <Kind extends OperationKind>(
+  kind: Kind,
+  retry: Column<"retry">,
+  route: Column<"route">,
+  [wait, needs, cost, access, audit]: Columns,
+) => ({ kind, retry, route, wait, needs, cost, access, audit }) as Row<Kind>;
+type Row<Kind> = OperationProperties & { readonly kind: Kind };
+
+const write = (retry: Column<"retry">, ...rest: Columns) => row("write", retry, "post", rest);
+const read = (route: Column<"route">, ...rest: Columns) => row("read", "safe", route, rest);
+const stream = (route: Column<"route">, ...rest: Columns) => row("stream", "safe", route, rest);
+
+// biome-ignore format: the columns are aligned.
+export const OPERATION_TABLE = {
+  //                    kind  retry/route wait        needs      cost         access    audit
+  "kv.put":             write("numbered", "prompt",   "quorum",  "value",     "user",   "quiet"),
+  "kv.append":          write("numbered", "prompt",   "quorum",  "value",     "user",   "quiet"),
+  "kv.get":              read("post",     "prompt",   "quorum",  "history",   "user",   "quiet"),
+  "kv.range":            read("post",     "prompt",   "quorum",  "range",     "user",   "quiet"),
+  "kv.delete":          write("numbered", "prompt",   "quorum",  "span",      "user",   "quiet"),
+  "kv.compact":         write("numbered", "prompt",   "quorum",  "cheap",     "user",   "audit"),
+  "kv.txn":             write("numbered", "prompt",   "quorum",  "txn",       "user",   "quiet"),
+  "watch.start":       stream("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "lease.grant":        write("numbered", "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "lease.keepalive":    write("safe",     "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "lease.revoke":       write("numbered", "prompt",   "quorum",  "cheap",     "user",   "audit"),
+  "lease.get":           read("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "lease.list":          read("get",      "prompt",   "quorum",  "listing",   "user",   "quiet"),
+  "lock.acquire":       write("dedup",    "pollable", "quorum",  "cheap",     "user",   "quiet"),
+  "lock.wait":          write("dedup",    "queued",   "quorum",  "cheap",     "user",   "quiet"),
+  "lock.release":       write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "lock.check":          read("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "lock.inspect":        read("get",      "prompt",   "quorum",  "listing",   "user",   "quiet"),
+  "lock.list":           read("get",      "prompt",   "quorum",  "listing",   "user",   "quiet"),
+  "lock.annotate":      write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "lock.yield":         write("dedup",    "prompt",   "quorum",  "successor", "user",   "quiet"),
+  "lock.break":         write("dedup",    "blocking", "quorum",  "cheap",     "user",   "audit"),
+  "lock.configure":     write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "audit"),
+  "slot.claim":         write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "slot.finish":        write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "slot.list":           read("get",      "prompt",   "quorum",  "listing",   "user",   "quiet"),
+  "slot.jobs":           read("get",      "prompt",   "quorum",  "listing",   "user",   "quiet"),
+  "slot.forget":        write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "election.campaign":  write("dedup",    "pollable", "quorum",  "cheap",     "user",   "quiet"),
+  "election.proclaim":  write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "election.resign":    write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "election.leader":     read("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "election.observe":  stream("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "queue.push":         write("dedup",    "prompt",   "quorum",  "push",      "user",   "quiet"),
+  "queue.claim":        write("dedup",    "queued",   "quorum",  "cheap",     "user",   "quiet"),
+  "queue.extend":       write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "queue.ack":          write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "queue.nack":         write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "queue.inspect":       read("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "queue.list":          read("get",      "prompt",   "quorum",  "listing",   "user",   "quiet"),
+  "queue.items":         read("get",      "prompt",   "quorum",  "listing",   "user",   "quiet"),
+  "queue.requeue":      write("dedup",    "prompt",   "quorum",  "items",     "user",   "quiet"),
+  "queue.purge":        write("dedup",    "prompt",   "quorum",  "items",     "user",   "audit"),
+  "queue.configure":    write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "audit"),
+  "sequence.next":      write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "sequence.get":        read("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "sequence.list":       read("get",      "prompt",   "quorum",  "listing",   "user",   "quiet"),
+  "sequence.set":       write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "sequence.drop":      write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "diagnosis.list":      read("get",      "prompt",   "local",   "cheap",     "user",   "quiet"),
+  "diagnosis.explain":   read("get",      "prompt",   "local",   "search",    "user",   "quiet"),
+  "diagnosis.find":      read("get",      "prompt",   "local",   "search",    "user",   "quiet"),
+  "election.list":       read("get",      "prompt",   "local",   "listing",   "user",   "quiet"),
+  "client.list":         read("get",      "prompt",   "local",   "listing",   "user",   "quiet"),
+  "live.next":           read("get",      "longPoll", "local",   "cheap",     "user",   "quiet"),
+  "cluster.status":      read("get",      "prompt",   "startup", "cheap",     "synced", "quiet"),
+  "cluster.members":     read("get",      "prompt",   "startup", "cheap",     "synced", "quiet"),
+  "cluster.add":        write("once",     "prompt",   "local",   "cheap",     "synced", "audit"),
+  "cluster.promote":    write("once",     "prompt",   "local",   "cheap",     "synced", "audit"),
+  "cluster.remove":     write("once",     "prompt",   "local",   "cheap",     "synced", "audit"),
+  "cluster.update":     write("once",     "prompt",   "local",   "cheap",     "synced", "audit"),
+  "cluster.transfer":   write("once",     "prompt",   "local",   "cheap",     "synced", "audit"),
+  "auth.status":         read("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "auth.whoami":         read("get",      "prompt",   "quorum",  "cheap",     "open",   "quiet"),
+  "auth.login":         write("once",     "prompt",   "quorum",  "hash",      "open",   "audit"),
+  "auth.configure":     write("once",     "prompt",   "quorum",  "cheap",     "user",   "audit"),
+  "user.add":           write("once",     "prompt",   "quorum",  "hash",      "user",   "audit"),
+  "user.remove":        write("once",     "prompt",   "quorum",  "cheap",     "user",   "audit"),
+  "user.password":      write("once",     "prompt",   "quorum",  "hash",      "user",   "audit"),
+  "user.grant":         write("once",     "prompt",   "quorum",  "cheap",     "user",   "audit"),
+  "user.revoke":        write("once",     "prompt",   "quorum",  "cheap",     "user",   "audit"),
+  "user.get":            read("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "user.list":           read("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "role.add":           write("once",     "prompt",   "quorum",  "cheap",     "user",   "audit"),
+  "role.remove":        write("once",     "prompt",   "quorum",  "cheap",     "user",   "audit"),
+  "role.grant":         write("once",     "prompt",   "quorum",  "cheap",     "user",   "audit"),
+  "role.revoke":        write("once",     "prompt",   "quorum",  "cheap",     "user",   "audit"),
+  "role.get":            read("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "role.list":           read("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+  "token.create":       write("once",     "prompt",   "quorum",  "cheap",     "user",   "audit"),
+  "token.revoke":       write("once",     "prompt",   "quorum",  "cheap",     "user",   "audit"),
+  "token.list":          read("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet"),
+} as const satisfies Record<keyof Registry, OperationProperties>;
