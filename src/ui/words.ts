@@ -1,21 +1,8 @@
 /** How durations, counts and names are written. */
+import { formatDuration } from "holdfast-protocol";
 
-const SECOND = 1_000;
-
-/** `12 s`, `5 min`, `3 h 20 min`, `2 d 4 h`: as `holdfast why` writes them. */
-export function durationText(ms: number): string {
-  const seconds = Math.max(0, Math.floor(ms / SECOND));
-  if (seconds < 120) return `${seconds} s`;
-  const minutes = Math.floor(seconds / 60);
-  if (minutes < 120) return `${minutes} min`;
-  const hours = Math.floor(minutes / 60);
-  if (hours < 48) return minutes % 60 === 0 ? `${hours} h` : `${hours} h ${minutes % 60} min`;
-  return `${Math.floor(hours / 24)} d ${hours % 24} h`;
-}
-
-/** Of something that is over, and may have been short. */
-export const tookText = (ms: number): string =>
-  ms < SECOND ? `${Math.round(ms)} ms` : durationText(ms);
+/** Formats a duration that is still growing, for which milliseconds would only flicker. */
+export const durationText = (ms: number): string => (ms < 1_000 ? "0 s" : formatDuration(ms));
 
 const NUMBERS = new Intl.NumberFormat("en");
 export const numberText = (count: number): string => NUMBERS.format(count);

@@ -1,7 +1,6 @@
-import { parseDuration } from "holdfast-protocol";
+import { formatDuration, parseDuration } from "holdfast-protocol";
 import { describe, expect, test } from "vitest";
 import { lostDeadlines, provenDeadlines } from "../../src/cli/held/watchdog-protocol.js";
-import { formatDuration } from "../../src/cli/output/duration.js";
 import { bytesField, printableJson, withBytes } from "../../src/cli/output/json.js";
 import { printable, table } from "../../src/cli/output/table.js";
 import { columnsOf, hasColours, wrap } from "../../src/cli/output/terminal.js";

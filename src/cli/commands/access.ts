@@ -1,9 +1,8 @@
 /** `auth`, `user`, `role`, `token`: who may do what. */
 import type { Command } from "commander";
 import { HoldfastError } from "holdfast-client";
-import type { WireParamsOf, WireResultOf } from "holdfast-protocol";
+import { formatDuration, type WireParamsOf, type WireResultOf } from "holdfast-protocol";
 import { type CommonOptions, type Context, withContext } from "../context.js";
-import { formatDuration } from "../output/duration.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable, table } from "../output/table.js";
 import { newPassword } from "../password.js";

@@ -1,9 +1,10 @@
 /** `yield` and `break`: ask the holder to release a lock, or end its grant. */
+
 import { type Command, Option } from "commander";
 import { type Holder, HoldfastError, type LockInfo, type Transition } from "holdfast-client";
+import { formatDuration } from "holdfast-protocol";
 import { type CommonOptions, type Context, withContext } from "../context.js";
 import { defaultAsker } from "../held/owner.js";
-import { formatDuration } from "../output/duration.js";
 import { EXIT } from "../output/exit-codes.js";
 import { holderName, isInLockDelay } from "../output/holders.js";
 import { printable } from "../output/table.js";

@@ -1,6 +1,7 @@
 /** The runs of a job in progress. `who` shows them if there is no lock of that name. */
+
 import type { Client, LockInfo, LockSummary } from "holdfast-client";
-import { formatDuration } from "../output/duration.js";
+import { formatDuration } from "holdfast-protocol";
 import { table } from "../output/table.js";
 import { runOf, runPrefix, tickText } from "../output/ticks.js";
 

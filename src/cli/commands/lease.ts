@@ -1,8 +1,9 @@
 /** `lease grant|keepalive|revoke|get|list`. */
+
 import type { Command } from "commander";
 import type { LeaseDetails, ListedLease } from "holdfast-client";
+import { formatDuration } from "holdfast-protocol";
 import { type CommonOptions, withContext } from "../context.js";
-import { formatDuration } from "../output/duration.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable, table } from "../output/table.js";
 import { action, clusterCommand, durationMs, familyCommand } from "../program.js";

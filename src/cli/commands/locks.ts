@@ -1,9 +1,10 @@
 /** `locks`: lists locks and their holders. */
+
 import { type Command, Option } from "commander";
 import type { LockSummary } from "holdfast-client";
+import { formatDuration } from "holdfast-protocol";
 import { type CommonOptions, complain, withContext } from "../context.js";
 import { LAST_KNOWN, listLocks } from "../last-known.js";
-import { formatDuration } from "../output/duration.js";
 import { EXIT } from "../output/exit-codes.js";
 import { isInLockDelay } from "../output/holders.js";
 import { table } from "../output/table.js";

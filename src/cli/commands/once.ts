@@ -2,6 +2,7 @@
  * `once`: runs CMD for the present tick of a job, unless another host has. Every host may have the
  * same line in its crontab; one of them runs the job.
  */
+
 import { setTimeout as pause } from "node:timers/promises";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import {
@@ -14,9 +15,9 @@ import {
   tickAt,
   zoneNamed,
 } from "holdfast-client";
+import { formatDuration } from "holdfast-protocol";
 import type { Announce } from "../held/messages.js";
 import type { GiveBack } from "../held/run.js";
-import { formatDuration } from "../output/duration.js";
 import { HELD_EXIT } from "../output/exit-codes.js";
 import { describeQuiet, holderName } from "../output/holders.js";
 import { runName, tickText, willBeMissed } from "../output/ticks.js";

@@ -1,11 +1,10 @@
 /** `queue push|work|list|items|requeue|purge|configure`, and `seq`. */
 import { type Command, Option } from "commander";
 import { type Client, HoldfastError, type QueueSettings, type StoredItem } from "holdfast-client";
-import type { WireResultOf } from "holdfast-protocol";
+import { formatDuration, type WireResultOf } from "holdfast-protocol";
 import { type CommonOptions, type Context, complain, withContext } from "../context.js";
 import { defaultAsker } from "../held/owner.js";
 import { consistencyOf, LAST_KNOWN } from "../last-known.js";
-import { formatDuration } from "../output/duration.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable, table, tableRows, terminalColumns, textOf } from "../output/table.js";
 import { painted, wrap } from "../output/terminal.js";

@@ -1,9 +1,8 @@
 /** `runs`: lists jobs, or the runs of one and their outcomes, the last tick first. */
 import type { Command } from "commander";
 import { type Client, HoldfastError } from "holdfast-client";
-import type { WireResultOf } from "holdfast-protocol";
+import { formatDuration, type WireResultOf } from "holdfast-protocol";
 import { type CommonOptions, type Context, complain, withContext } from "../context.js";
-import { formatDuration } from "../output/duration.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable, table, textOf } from "../output/table.js";
 import { tickText } from "../output/ticks.js";

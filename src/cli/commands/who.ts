@@ -10,10 +10,9 @@ import {
   type LockInfo,
   type Transition,
 } from "holdfast-client";
-import type { WireResultOf } from "holdfast-protocol";
+import { formatDuration, type WireResultOf } from "holdfast-protocol";
 import { type CommonOptions, type Context, withContext } from "../context.js";
 import { inspectLock, LAST_KNOWN } from "../last-known.js";
-import { formatDuration } from "../output/duration.js";
 import { EXIT } from "../output/exit-codes.js";
 import { describeQuiet, holderName, isInLockDelay, ordinal } from "../output/holders.js";
 import { describeLookalike } from "../output/lookalikes.js";

@@ -1,6 +1,7 @@
 /** Describes holders, waiters and requests to release, in the same words for all commands. */
+
 import type { Holder, YieldAsked } from "holdfast-client";
-import { formatDuration } from "./duration.js";
+import { formatDuration } from "holdfast-protocol";
 import { printable } from "./table.js";
 
 /** A grant whose lease has expired has no lease any more. */

@@ -2,7 +2,7 @@
  * Answers why something of this name does not go on: what it is, its state in a sentence, what is
  * wrong with it, and what to type next.
  */
-import type { ResultOf } from "holdfast-protocol";
+import { formatDuration, type ResultOf } from "holdfast-protocol";
 import type { StateMachine } from "../../state/index.js";
 import type { SignOfLife } from "../leases/lease-clock.js";
 import { byUrgency, command, type Finding, type Moment, needsPerson } from "./finding.js";
@@ -11,7 +11,7 @@ import { similarNames } from "./names.js";
 import { runOfLock } from "./runs.js";
 import { findingsOfJob, findingsOfQueue, lockFinding, type Survey } from "./survey.js";
 import { jobUse, lockUse, queueUse } from "./uses.js";
-import { durationText, shownText } from "./words.js";
+import { shownText } from "./words.js";
 
 type Explained = ResultOf<"diagnosis.explain">;
 export type Use = Explained["uses"][number];
@@ -48,7 +48,7 @@ export function explain(core: ExplainContext, question: Question): Explained {
   const said = [
     quietForMs === 0
       ? ""
-      : `The cluster was restored from a backup, and grants nothing for ${durationText(quietForMs)}.`,
+      : `The cluster was restored from a backup, and grants nothing for ${formatDuration(quietForMs)}.`,
     worst === undefined ? usesText(uses) : `${worst.cause} ${worst.advice}`,
     // The last known state stands below what is wrong with the cluster.
     lost === undefined ? "" : usesText(uses),
@@ -129,7 +129,7 @@ function waitsItself(
   if (waits === undefined)
     return { cause: "Its holder itself waits for a lock that you have no permission to see." };
   const { bytes } = moment;
-  const cause = `Its holder itself waits for ${shownText(bytes, waits.name)}, for ${durationText(moment.nowMs - waits.sinceMs)}.`;
+  const cause = `Its holder itself waits for ${shownText(bytes, waits.name)}, for ${formatDuration(moment.nowMs - waits.sinceMs)}.`;
   return { cause, ...command(moment, "why", waits.name) };
 }
 

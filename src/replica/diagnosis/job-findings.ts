@@ -2,10 +2,11 @@
  * Findings about scheduled runs. The cluster does not know a job's schedule: the times between its
  * last runs show it.
  */
+import { formatDuration } from "holdfast-protocol";
 import type { SlotRun } from "../../state/index.js";
 import { command, type Finding, type Moment } from "./finding.js";
 import { isTime, timeText } from "./runs.js";
-import { durationText, shownText } from "./words.js";
+import { shownText } from "./words.js";
 
 /** From so many runs on one can say when the next is due. */
 const FEWEST_RUNS = 4;
@@ -65,7 +66,7 @@ function lateRun(moment: Moment, name: string, runs: readonly SlotRun[]): Findin
     name,
     code: "run-late",
     severity: missed >= GIVEN_UP ? "notice" : "warning",
-    cause: `The run that was due at ${timeText(dueMs)}, ${durationText(lateMs)} ago, has not begun${times}.`,
+    cause: `The run that was due at ${timeText(dueMs)}, ${formatDuration(lateMs)} ago, has not begun${times}.`,
     sinceMs: lateMs,
     waitingCount: missed + 1,
     advice:

@@ -1,8 +1,9 @@
 /** Findings about locks and elections. */
+import { formatDuration } from "holdfast-protocol";
 import type { LockFacts } from "../../state/index.js";
 import type { SignOfLife } from "../leases/lease-clock.js";
 import { command, type Finding, type Moment } from "./finding.js";
-import { durationText, othersWait, ownerText, shownText } from "./words.js";
+import { othersWait, ownerText, shownText } from "./words.js";
 
 const MINUTE = 60_000;
 /** A shorter wait is nothing unusual, whatever the lock's past. */
@@ -38,7 +39,7 @@ function subject({ bytes, nowMs }: Moment, facts: Held) {
     ...(owner === "" ? {} : { waiters: [shownText(bytes, owner)] }),
     key: holder.key,
     token: holder.createRevision,
-    waits: waiterCount === 0 ? "" : ` ${othersWait(waiterCount)}, for ${durationText(waitedMs)}.`,
+    waits: waiterCount === 0 ? "" : ` ${othersWait(waiterCount)}, for ${formatDuration(waitedMs)}.`,
     who: ownerText(bytes, holder.request?.owner ?? "", holder.lease),
   } as const;
 }
@@ -54,8 +55,8 @@ export function silentHolder(moment: Moment, facts: LockFacts, sign: SignOfLife)
   if (!isHeld(facts)) return null;
   const { waits, who, ...about } = subject(moment, facts);
   const atLeast = sign.isKnown ? "" : "at least ";
-  const silence = `no sign of life for ${atLeast}${durationText(sign.silentMs)}`;
-  const end = `its lease ends in ${durationText(sign.remainingMs)}`;
+  const silence = `no sign of life for ${atLeast}${formatDuration(sign.silentMs)}`;
+  const end = `its lease ends in ${formatDuration(sign.remainingMs)}`;
   return {
     ...about,
     code: "holder-silent",
@@ -81,7 +82,7 @@ export function stuckProgress(moment: Moment, facts: LockFacts): Finding | null 
     ...about,
     code: "progress-stuck",
     severity: about.waitingCount > 0 ? "warning" : "notice",
-    cause: `${who} lives, but its progress "${said}" has not changed for ${durationText(sinceMs)}.${waits}`,
+    cause: `${who} lives, but its progress "${said}" has not changed for ${formatDuration(sinceMs)}.${waits}`,
     sinceMs,
     advice: "Look at what its process does, or ask it to release the lock.",
     action: "yield",
@@ -97,12 +98,12 @@ export function longWait(moment: Moment, facts: LockFacts, usualMs: number | nul
   if (waitedMs < Math.max(SHORTEST_LONG_WAIT_MS, USUAL_FACTOR * usualMs)) return null;
   const { waits, who, ...about } = subject(moment, facts as Held);
   const heldMs = Math.max(0, moment.nowMs - (facts.holder.request?.grantedMs ?? 0));
-  const usual = `the last holders took ${durationText(usualMs)} at most`;
+  const usual = `the last holders took ${formatDuration(usualMs)} at most`;
   return {
     ...about,
     code: "wait-long",
     severity: "warning",
-    cause: `${who} has held it for ${durationText(heldMs)}; ${usual}.${waits}`,
+    cause: `${who} has held it for ${formatDuration(heldMs)}; ${usual}.${waits}`,
     sinceMs: waitedMs,
     advice: "Look at what its process does, or ask it to release the lock.",
     action: "yield",

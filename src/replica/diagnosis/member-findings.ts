@@ -1,9 +1,10 @@
 /** Findings about the cluster and its members. */
+import { formatDuration } from "holdfast-protocol";
 import { formatNodeId, type NodeId } from "../../base/ids.js";
 import type { LogMember } from "../../log/port/index.js";
 import { command, type Finding, type FindingCode, type Moment, type Severity } from "./finding.js";
 import type { NodeReport } from "./node-report.js";
-import { durationText, shownText } from "./words.js";
+import { shownText } from "./words.js";
 
 const DAY = 86_400_000;
 const GIB = 1024 ** 3;
@@ -129,7 +130,7 @@ function away(moment: Moment, cluster: ClusterView, member: MemberView): Finding
     ...about(moment, member, "member-away", "warning"),
     cause: isNew
       ? `It has not been started yet. ${follows}`
-      : `This node has not reached it for ${durationText(awayMs)}. ${follows}`,
+      : `This node has not reached it for ${formatDuration(awayMs)}. ${follows}`,
     sinceMs: awayMs,
     advice: isNew
       ? "Start it, or remove it from the cluster."
@@ -143,7 +144,7 @@ function behind(moment: Moment, member: MemberView): Finding | null {
   if (lagMs < BEHIND_MS) return null;
   return {
     ...about(moment, member, "member-behind", "warning"),
-    cause: `It is ${durationText(lagMs)} behind. Until it has caught up, it cannot replace another member.`,
+    cause: `It is ${formatDuration(lagMs)} behind. Until it has caught up, it cannot replace another member.`,
     sinceMs: lagMs,
     advice: "Look at its disk, its processor and its network, and at its log.",
     ...command(moment, "status"),
@@ -155,7 +156,7 @@ function blocked(moment: Moment, member: MemberView): Finding | null {
   if (blockedMs === 0) return null;
   return {
     ...about(moment, member, "member-blocked", "critical"),
-    cause: `The leader has not accepted its commands for ${durationText(blockedMs)}, so writes through this member fail.`,
+    cause: `The leader has not accepted its commands for ${formatDuration(blockedMs)}, so writes through this member fail.`,
     sinceMs: blockedMs,
     advice:
       "Send clients to another member. Check the leader's load and log, and the network between the two members.",
@@ -185,7 +186,7 @@ function certificate(
   if (leftMs > CERTIFICATE_SOON_MS) return null;
   const isNow = leftMs < CERTIFICATE_NOW_MS;
   const when =
-    leftMs > 0 ? `ends in ${durationText(leftMs)}` : `ended ${durationText(-leftMs)} ago`;
+    leftMs > 0 ? `ends in ${formatDuration(leftMs)}` : `ended ${formatDuration(-leftMs)} ago`;
   const whom = purpose === "peer" ? "other members" : "clients";
   return {
     ...about(moment, member, "certificate-ends", isNow ? "critical" : "warning"),

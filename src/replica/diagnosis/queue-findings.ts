@@ -1,7 +1,8 @@
 /** Findings about work queues. */
+import { formatDuration } from "holdfast-protocol";
 import type { QueueItem, WorkQueueView } from "../../state/index.js";
 import { command, type Finding, type Moment } from "./finding.js";
-import { durationText, plural, shownText, waiting } from "./words.js";
+import { plural, shownText, waiting } from "./words.js";
 
 /** A worker that waits gets an item at once, so after this time there is none. */
 const NO_WORKER_MS = 10_000;
@@ -29,11 +30,11 @@ function pausedQueue(moment: Moment, queue: WorkQueueView): Finding {
   const sinceMs = atMs > 0 ? Math.max(0, moment.nowMs - atMs) : null;
   const items = counts.ready + counts.blocked;
   const who = by === "" ? "" : ` by ${shownText(moment.bytes, by)}`;
-  const since = sinceMs === null ? "" : ` for ${durationText(sinceMs)}`;
+  const since = sinceMs === null ? "" : ` for ${formatDuration(sinceMs)}`;
   const reason = why === "" ? "" : `: "${shownText(moment.bytes, why)}"`;
   const oldestMs = readySinceMs === null ? 0 : moment.nowMs - readySinceMs;
   const oldest =
-    items === 0 ? "No item waits." : `${waiting(items, "item")}, for ${durationText(oldestMs)}.`;
+    items === 0 ? "No item waits." : `${waiting(items, "item")}, for ${formatDuration(oldestMs)}.`;
   return {
     ...subject(queue),
     code: "queue-paused",
@@ -57,7 +58,7 @@ function withoutWorker(moment: Moment, queue: WorkQueueView): Finding | null {
     ...subject(queue),
     code: "no-worker",
     severity: "warning",
-    cause: `No worker takes its items. ${waiting(counts.ready, "item")}, for ${durationText(sinceMs)}.`,
+    cause: `No worker takes its items. ${waiting(counts.ready, "item")}, for ${formatDuration(sinceMs)}.`,
     sinceMs,
     waitingCount: counts.ready,
     advice: "Start a worker, or look why it does not run.",

@@ -1,7 +1,8 @@
 /** A worker that has items of a queue and shows no sign of life. */
+import { formatDuration } from "holdfast-protocol";
 import type { SignOfLife } from "../leases/lease-clock.js";
 import { command, type Finding, type Moment } from "./finding.js";
-import { durationText, ownerText, plural } from "./words.js";
+import { ownerText, plural } from "./words.js";
 
 const SOON_MS = 30_000;
 
@@ -11,7 +12,7 @@ export function silentWorker(
 ): Finding {
   const { silentMs, remainingMs, isKnown } = sign;
   const who = owner === "" ? "A worker" : ownerText(moment.bytes, owner, "");
-  const silence = `${isKnown ? "" : "at least "}${durationText(silentMs)}`;
+  const silence = `${isKnown ? "" : "at least "}${formatDuration(silentMs)}`;
   return {
     kind: "queue",
     name: queue,
@@ -19,7 +20,7 @@ export function silentWorker(
     severity: remainingMs > SOON_MS ? "warning" : "notice",
     cause:
       `${who} has ${plural(items, "item")} and is probably dead: no sign of life for ${silence}. ` +
-      `Others get them when its lease ends, in ${durationText(remainingMs)}.`,
+      `Others get them when its lease ends, in ${formatDuration(remainingMs)}.`,
     sinceMs: silentMs,
     waitingCount: items,
     advice: "Wait, or have the items tried again by another worker.",

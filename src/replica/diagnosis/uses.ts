@@ -1,12 +1,12 @@
 /** What a name stands for, and its state in a sentence. */
-import type { ResultOf } from "holdfast-protocol";
+import { formatDuration, type ResultOf } from "holdfast-protocol";
 import type { SlotRun, StateMachine, WorkQueueView } from "../../state/index.js";
 import type { SignOfLife } from "../leases/lease-clock.js";
 import type { Moment } from "./finding.js";
 import { isElection, waitOf } from "./lock-findings.js";
 import { isTime, timeText } from "./runs.js";
 import type { Workers } from "./survey.js";
-import { durationText, othersWait, ownerText, plural, shownText } from "./words.js";
+import { othersWait, ownerText, plural, shownText } from "./words.js";
 
 type Use = ResultOf<"diagnosis.explain">["uses"][number];
 
@@ -23,10 +23,10 @@ export function lockUse(
   const waits =
     waiterCount === 0
       ? ""
-      : ` ${othersWait(waiterCount)}, for ${durationText(waitOf(moment, facts))}.`;
+      : ` ${othersWait(waiterCount)}, for ${formatDuration(waitOf(moment, facts))}.`;
   if (holderCount > 0 && holder?.request != null) {
     const who = ownerText(moment.bytes, holder.request.owner, holder.lease);
-    const heldFor = durationText(moment.nowMs - holder.request.grantedMs);
+    const heldFor = formatDuration(moment.nowMs - holder.request.grantedMs);
     const more = holderCount > 1 ? ` and ${holderCount - 1} more` : "";
     const life = signText(signs.get(holder.lease));
     return { kind, state: `It is ${verb} by ${who}${more} for ${heldFor}${life}.${waits}` };
@@ -38,16 +38,16 @@ export function lockUse(
   const before =
     last === undefined
       ? ""
-      : `; ${ownerText(moment.bytes, last.owner, last.lease)} had it until ${durationText(moment.nowMs - last.endedMs)} ago (${last.reason})`;
+      : `; ${ownerText(moment.bytes, last.owner, last.lease)} had it until ${formatDuration(moment.nowMs - last.endedMs)} ago (${last.reason})`;
   return { kind, state: `It is free${before}.${waits}` };
 }
 
 /** `, last sign of life 3 s ago`; "" if nothing is known. */
 function signText(sign: SignOfLife | undefined): string {
   if (sign === undefined) return "";
-  const ends = `its lease has ${durationText(sign.remainingMs)} left`;
+  const ends = `its lease has ${formatDuration(sign.remainingMs)} left`;
   return sign.isKnown
-    ? `, last sign of life ${durationText(sign.silentMs)} ago, ${ends}`
+    ? `, last sign of life ${formatDuration(sign.silentMs)} ago, ${ends}`
     : `, ${ends}`;
 }
 
@@ -62,7 +62,7 @@ export function queueUse(moment: Moment, queue: WorkQueueView, workers?: Workers
   const oldest =
     readySinceMs === null
       ? ""
-      : `; the next has waited for ${durationText(moment.nowMs - readySinceMs)}`;
+      : `; the next has waited for ${formatDuration(moment.nowMs - readySinceMs)}`;
   const who = plural(workers?.size ?? 0, "worker");
   return { kind: "queue", state: `The queue has ${who} and ${items}${oldest}.` };
 }
@@ -78,10 +78,10 @@ export function jobUse(
   if (last.state === "running")
     return {
       kind: "job",
-      state: `The run ${run} is in progress${host} for ${durationText(last.heldMs ?? 0)}.`,
+      state: `The run ${run} is in progress${host} for ${formatDuration(last.heldMs ?? 0)}.`,
     };
   const { endedWallMs = wallMs } = last;
-  const ago = durationText(wallMs - endedWallMs);
+  const ago = formatDuration(wallMs - endedWallMs);
   const how =
     last.state === "done" ? "ended well" : last.state === "failed" ? "failed" : "was abandoned";
   return { kind: "job", state: `The last run, ${run}, ${how}${host} ${ago} ago.` };

@@ -1,19 +1,5 @@
-/** How findings are put into words: durations, counts, names, and commands for a shell. */
+/** How findings are put into words: counts, names, and commands for a shell. */
 import type { Bytes } from "../../base/ports.js";
-
-const SECOND = 1_000;
-
-/** `840 ms`, `12 s`, `5 min`, `3 h 20 min`, `2 d 4 h`. */
-export function durationText(ms: number): string {
-  if (ms < SECOND) return `${Math.max(0, Math.round(ms))} ms`;
-  const seconds = Math.floor(ms / SECOND);
-  if (seconds < 120) return `${seconds} s`;
-  const minutes = Math.floor(seconds / 60);
-  if (minutes < 120) return `${minutes} min`;
-  const hours = Math.floor(minutes / 60);
-  if (hours < 48) return minutes % 60 === 0 ? `${hours} h` : `${hours} h ${minutes % 60} min`;
-  return `${Math.floor(hours / 24)} d ${hours % 24} h`;
-}
 
 /** `1 item waits`, `2 items wait`: the verb without its ending. */
 export const waiting = (count: number, one: string): string =>

@@ -1,7 +1,8 @@
 /** One scheduled job: its runs, the last first. */
+import { formatDuration } from "holdfast-protocol";
 import { useRead } from "../live.js";
 import { Card, Command, Empty, Owner, Shown, UserText } from "../parts.js";
-import { commandText, slotText, type Text, tookText } from "../words.js";
+import { commandText, slotText, type Text } from "../words.js";
 import { STATES } from "./jobs.js";
 import { Explained, Title } from "./title.js";
 
@@ -42,7 +43,7 @@ export function JobView({ name }: { readonly name: Text }) {
                         <Owner owner={owner} />
                       </td>
                       <td class="n" data-label="Took">
-                        {heldMs === undefined ? "–" : tookText(heldMs)}
+                        {heldMs === undefined ? "–" : formatDuration(heldMs)}
                       </td>
                     </tr>
                   ))}

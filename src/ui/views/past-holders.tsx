@@ -1,8 +1,8 @@
 /** Who had the lock, on a time line, with how each grant ended. */
-import type { WireResultOf } from "holdfast-protocol";
+import { formatDuration, type WireResultOf } from "holdfast-protocol";
 import type { ComponentChildren } from "preact";
 import { Age, Card, Owner, useElapsedMs } from "../parts.js";
-import { durationText, shown, tookText } from "../words.js";
+import { durationText, shown } from "../words.js";
 
 type Lock = WireResultOf<"lock.inspect">;
 type Past = Lock["recent"][number];
@@ -61,7 +61,7 @@ function turnsOf({ holders, recent }: Lock, elapsedMs: number): Turn[] {
               <bdi>{who + because}</bdi>
             </span>{" "}
             <span class="soft">
-              after {tookText(heldMs)}, <Age ms={sinceMs} /> ago
+              after {formatDuration(heldMs)}, <Age ms={sinceMs} /> ago
             </span>
           </>
         ),
