@@ -10,9 +10,9 @@ import { nodeBytes } from "#src/server/ports/index.js";
 import {
   type Command,
   EntryBuilder,
-  Machine,
   type RequestIdentity,
   SILENT,
+  StateMachine,
 } from "#src/state/index.js";
 
 const PER_ENTRY = 64;
@@ -28,7 +28,7 @@ const leaseOf = (client: number): string => hex(0x5e55_0000 + client);
 const digits = (revision: number): string => String(revision).padStart(20, "0");
 
 class Stream {
-  readonly machine = new Machine(nodeBytes);
+  readonly machine = new StateMachine(nodeBytes);
   readonly #builder = new EntryBuilder(nodeBytes);
   readonly #numbers = new Array<number>(CLIENTS).fill(0);
   #timeMs = 1_700_000_000_000;

@@ -12,11 +12,13 @@
  *
  * npm run bench -- lock-queues --quick small, prints only
  */
+
 import { mkdirSync, writeFileSync } from "node:fs";
 import { cpus } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Command } from "#src/state/index.js";
+import { inspectLock, requestPosition } from "#src/state/index.js";
 import { median } from "../load/report.js";
 import { LINES_COMMAND, writePerformancePage } from "../performance-page.js";
 import { heapBytes, type Kind, keyOf, LongQueues, micros, session } from "./long-queues.js";
@@ -126,8 +128,12 @@ function inspects(queues: LongQueues, operations: number): Readonly<Record<strin
   const { name, keys } = queues.queue;
   const middle = (i: number): string => keys[(keys.length >> 2) + (i % (keys.length >> 1))] ?? "";
   return {
-    "inspect, with 16 waiting requests": times(operations, () => machine.inspect(name, 16)),
-    "position of a waiting request": times(operations, i => machine.position(middle(i))),
+    "inspect, with 16 waiting requests": times(operations, () =>
+      inspectLock(machine.state, name, 16),
+    ),
+    "position of a waiting request": times(operations, i =>
+      requestPosition(machine.state, middle(i)),
+    ),
   };
 }
 

@@ -8,10 +8,10 @@ import { nodeBytes } from "#src/server/ports/index.js";
 import {
   type Command,
   EntryBuilder,
-  Machine,
   type MachineOutput,
   SILENT,
   STATE_LIMITS,
+  StateMachine,
 } from "#src/state/index.js";
 import { median } from "../load/report.js";
 
@@ -34,7 +34,7 @@ export const session = (number: number): string => (0x5e550000 + number).toStrin
 
 export class LongQueues {
   /** A short history, so that forgetting old changes is not part of the measurement. */
-  readonly machine = new Machine(nodeBytes, { ...STATE_LIMITS, historyRevisions: 1_000 });
+  readonly machine = new StateMachine(nodeBytes, { ...STATE_LIMITS, historyRevisions: 1_000 });
   readonly queues: readonly LongQueue[];
   readonly sessions: number;
   readonly #kind: Kind;

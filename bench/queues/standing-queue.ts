@@ -4,10 +4,10 @@ import {
   type Command,
   type CommandResult,
   EntryBuilder,
-  Machine,
   type MachineOutput,
   SILENT,
   STATE_LIMITS,
+  StateMachine,
 } from "#src/state/index.js";
 import { median } from "../load/report.js";
 
@@ -20,7 +20,7 @@ const PER_ENTRY = 64;
 const ENTRIES = 4;
 
 export class StandingQueue {
-  readonly #machine = new Machine(nodeBytes, { ...STATE_LIMITS, maxStateBytes: 2 ** 34 });
+  readonly #machine = new StateMachine(nodeBytes, { ...STATE_LIMITS, maxStateBytes: 2 ** 34 });
   readonly #builder = new EntryBuilder(nodeBytes);
   readonly #results: CommandResult[] = [];
   readonly #out: MachineOutput = {

@@ -54,7 +54,7 @@ export class Applier implements MachineOutput {
 
   granted(grant: Grant): void {
     this.#core.justGranted = grant.lease;
-    const lease = this.#core.machine.lease(grant.lease);
+    const lease = this.#core.machine.state.leases.get(grant.lease);
     // A private lease has its full time from the grant on.
     if (lease?.belongsTo === grant.key) this.#leaseClock.restarted(lease);
     this.#core.waits.requestGranted(grant);
@@ -83,8 +83,8 @@ export class Applier implements MachineOutput {
     this.#core.waits.moved(move);
   }
 
-  rightsTaken(from: readonly number[] | null): void {
-    this.#core.parts.rechecks.rightsTaken(from);
+  permissionsRevoked(from: readonly number[] | null): void {
+    this.#core.parts.rechecks.permissionsRevoked(from);
   }
 
   itemsClaimable(queue: string): void {

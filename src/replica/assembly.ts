@@ -5,7 +5,7 @@
 import { Writer } from "../base/codec.js";
 import type { NodeId, Term } from "../base/ids.js";
 import type { ReplicatedLog } from "../log/port/index.js";
-import { EntryBuilder, Machine } from "../state/index.js";
+import { EntryBuilder, StateMachine } from "../state/index.js";
 import { Audit } from "./access/audit.js";
 import { Identification } from "./access/identification.js";
 import { Rechecks } from "./access/rechecks.js";
@@ -47,7 +47,7 @@ export interface Assembly {
 }
 
 export function assemble(options: ReplicaOptions, life: Life): Assembly {
-  const { log, clock, random, bytes } = options;
+  const { log, clock, random, bytes, machine = new StateMachine(bytes) } = options;
   const limits = { ...REPLICA_LIMITS, ...options.limits };
   const time = new NodeTime(clock);
   const clusterTime = new ClusterTime(time);
@@ -87,7 +87,7 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
   });
   const local: LocalLeases = {
     barrier: done => log.barrier(done),
-    lives: lease => core.machine.lease(lease) !== undefined,
+    lives: lease => core.machine.state.leases.has(lease),
   };
   const toLeader = { rpc, limits, time, scheduler, local };
   const parts = {
@@ -114,7 +114,7 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
     rechecks: new Rechecks(() => scheduler.schedule()),
     life,
   };
-  const core: ReplicaContext = new ReplicaContext(parts, options.machine ?? new Machine(bytes), {
+  const core: ReplicaContext = new ReplicaContext(parts, machine, {
     waits: context => new PendingWaits(context),
     itemWaits: context => new ItemWaits(context, () => scheduler.schedule()),
     watches: context => new WatchHub(context, () => scheduler.schedule()),

@@ -158,7 +158,7 @@ export class ClientConnection implements Connection, Listener {
   /** A lease of another user: only its owner is notified of its end. */
   #isForeign(id: string): boolean {
     const { machine } = this.#core;
-    const user = machine.access.mode === "on" ? (machine.lease(id)?.user ?? 0) : 0;
+    const user = machine.access.mode === "on" ? (machine.state.leases.get(id)?.user ?? 0) : 0;
     return user !== 0 && user !== this.caller?.user;
   }
 
@@ -197,7 +197,7 @@ export class ClientConnection implements Connection, Listener {
 
   /** As far as this node knows: the state treats any other lease as absent. */
   #lives(lease: string): boolean {
-    return this.#core.machine.lease(lease) !== undefined;
+    return this.#core.machine.state.leases.get(lease) !== undefined;
   }
 
   leaseStatuses(

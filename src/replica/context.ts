@@ -13,7 +13,9 @@ import type { Bytes, Random, Secrets } from "../base/ports.js";
 import type { ReplicatedLog } from "../log/port/index.js";
 import {
   type Command,
+  checkPermission,
   encodeCommand,
+  estimateWork,
   newerOption,
   type RequestIdentity,
   type StateMachine,
@@ -160,7 +162,7 @@ export class ReplicaContext {
     const origin = caller.user === 0 ? { boot, number } : { boot, number, caller };
     let encoded: Uint8Array;
     try {
-      const work = this.machine.estimateWork(command);
+      const work = estimateWork(this.machine.state, command);
       encoded = encodeCommand(scratch, command, origin, identity, work);
     } catch (error) {
       // Nothing has changed yet. A client would repeat its request at the other nodes, and so one
@@ -182,7 +184,7 @@ export class ReplicaContext {
 
   /** Whether the command would be refused if rights were enforced. */
   #report(command: Command, caller: Caller): void {
-    const refused = this.machine.refusalOf(caller, command);
+    const refused = checkPermission(this.machine.state, caller, command);
     if (refused === null) return;
     const failure = failureOf(refused, this.clusterNowMs());
     this.parts.audit.reported(command.kind, command, caller, failure);
@@ -198,7 +200,7 @@ export class ReplicaContext {
     const { random } = this.parts;
     for (;;) {
       const id = (random.below(2 ** 21) * 2 ** 32 + random.below(2 ** 32)).toString(16);
-      if (id !== "0" && this.machine.lease(id) === undefined) return id;
+      if (id !== "0" && this.machine.state.leases.get(id) === undefined) return id;
     }
   }
 }

@@ -2,9 +2,11 @@
  * What only the serving leader does: it measures leases and cluster time, answers keep-alives, ends
  * leases that were not renewed, and begins the newest log entry format. Called by replica.ts.
  */
+
 import type { Term } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
 import type { Leadership, ReplicatedLog } from "../log/port/index.js";
+import { leaseEndReason, nextDeadlineMs } from "../state/index.js";
 import type { ReplicaContext } from "./context.js";
 import type { FlushScheduler } from "./flush-scheduler.js";
 import { proposeExpiry } from "./leases/expiry.js";
@@ -46,7 +48,7 @@ export class LeaderDuties {
     const { core, limits, log, rpc, scheduler, time } = parts;
     const isPostponed = (lease: string): boolean => core().machine.isExpiryPostponed(lease);
     this.leaseClock = new LeaseClock(time, limits, proposeExpiry(core), isPostponed);
-    const endOf = (lease: string) => core().machine.endedLease(lease) ?? "forgotten";
+    const endOf = (lease: string) => leaseEndReason(core().machine.state, lease) ?? "forgotten";
     const service = new KeepAliveService(log, this.leaseClock, limits, scheduler, endOf);
     this.keepAlives = service;
     rpc.serve(KEEP_ALIVE, (leases, respond) => service.keepAlive(leases, respond));
@@ -70,7 +72,7 @@ export class LeaderDuties {
     if (!serving || this.#servingTerm !== null) return false;
     this.#servingTerm = term;
     clusterTime.begin();
-    this.leaseClock.begin(term, core().machine);
+    this.leaseClock.begin(term, core().machine.state.leases);
     return true;
   }
 
@@ -110,7 +112,7 @@ export class LeaderDuties {
     const { batcher, clusterTime, core } = this.#parts;
     if (term === null) return;
     const { machine } = core();
-    const nextMs = machine.nextDeadlineMs();
+    const nextMs = nextDeadlineMs(machine.state);
     if (nextMs === Number.POSITIVE_INFINITY) return;
     const nowMs = clusterTime.stampMs();
     const isOld = machine.clusterTimeMs + TIME_EVERY_MS <= nowMs;

@@ -266,7 +266,7 @@ class Running implements Replica, Coordinator, LogHost {
         this.#batcher.appendNow();
         this.#parts.proposals.restored();
         // Before anything is sent: the entries that took rights were skipped.
-        this.#parts.rechecks.rightsTaken(null);
+        this.#parts.rechecks.permissionsRevoked(null);
         this.#core.waits.restored();
         this.#core.itemWaits.restored();
         this.#core.grantEnds.restored();

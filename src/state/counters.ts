@@ -1,9 +1,29 @@
 /** Sizes of the state, for metrics. */
-import type { StateCounters } from "./interface.js";
 import { totalBytes } from "./kv/check.js";
-import type { ReplicatedState } from "./replicated-state.js";
+import type { ReadonlyState } from "./replicated-state.js";
 
-export function countersOf(state: ReplicatedState): StateCounters {
+export interface StateCounters {
+  readonly keys: number;
+  readonly leases: number;
+  /** Lock queues that are not empty; named as the released metric `holdfast_state_lines`. */
+  readonly lines: number;
+  readonly entries: number;
+  readonly stateBytes: number;
+  readonly maxStateBytes: number;
+  readonly historyChanges: number;
+  readonly historyBytes: number;
+  readonly requestClients: number;
+  readonly idempotencyKeys: number;
+  readonly workQueues: number;
+  readonly queueItems: number;
+  readonly deadItems: number;
+  readonly jobs: number;
+  readonly sequences: number;
+  /** Locks with settings of their own. */
+  readonly configuredLocks: number;
+}
+
+export function stateCounters(state: ReadonlyState): StateCounters {
   return {
     keys: state.kv.size,
     leases: state.leases.size,

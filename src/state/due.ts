@@ -7,7 +7,7 @@ import { endRevocations } from "./access/end-revocations.js";
 import { clearSome } from "./kv/remove.js";
 import { endOverdue } from "./lock/deadlines.js";
 import { endQuietTime } from "./quiet-time.js";
-import type { ReplicatedState } from "./replicated-state.js";
+import type { ReadonlyState, ReplicatedState } from "./replicated-state.js";
 import { settle } from "./settle.js";
 import { fireDueItems } from "./work-queue/due.js";
 
@@ -28,7 +28,7 @@ function settled(state: ReplicatedState, change: (state: ReplicatedState) => voi
 }
 
 /** The next one; Infinity: there is none. */
-export function nextDeadlineMs(state: ReplicatedState): number {
+export function nextDeadlineMs(state: ReadonlyState): number {
   const { access, clearings, clusterTimeMs, deadlines, postponed, quietTime, workQueues } = state;
   const clearing = clearings.size > 0 ? clusterTimeMs : Number.POSITIVE_INFINITY;
   const next = Math.min(

@@ -1,23 +1,23 @@
 /** What several commands have in common in their cost: see work.ts and the declarations. */
 import type { GrantRef, KeySpan, RangeQuery, Txn, TxnStep } from "./command/command.js";
-import { keysGoingWith } from "./kv/foreseen.js";
+import { countEndingWithRecord } from "./kv/foreseen.js";
 import { pageSize, unboundedWork } from "./kv/range.js";
 import type { KvRecord } from "./kv/record.js";
 import { boundsOf } from "./kv/scan.js";
 import { findRequest } from "./lock/grant-status.js";
-import type { ReplicatedState } from "./replicated-state.js";
+import type { ReadonlyState } from "./replicated-state.js";
 import { ENTRY_WORK, WORK } from "./work.js";
 import { MOST_CHANGES } from "./work-queue/due.js";
 
 type OfGrant = { readonly grant: GrantRef };
 
 /** The end of one grant. */
-export const grantWork = ({ grant }: OfGrant, state: ReplicatedState): number =>
+export const grantWork = ({ grant }: OfGrant, state: ReadonlyState): number =>
   endWork(state, findRequest(state, grant));
 
 export function handOverWork(
   command: OfGrant & { readonly to: string },
-  state: ReplicatedState,
+  state: ReadonlyState,
 ): number {
   const name = state.kv.get(state.movedKey(command.to))?.request?.name ?? "";
   const queue = state.queues.get(name);
@@ -27,20 +27,20 @@ export function handOverWork(
 }
 
 /** The end of a lock: mostly its own key alone, which is not counted. */
-export function endWork(state: ReplicatedState, record: KvRecord | undefined): number {
-  const keys = keysGoingWith(state, record);
+export function endWork(state: ReadonlyState, record: KvRecord | undefined): number {
+  const keys = countEndingWithRecord(state, record);
   return keys > 1 ? keys * WORK.endedKey : 0;
 }
 
 export function itemWork(
   { name, ids }: { readonly name: string; readonly ids: readonly number[] },
-  state: ReplicatedState,
+  state: ReadonlyState,
 ): number {
   const items = ids.length > 0 ? ids.length : (state.workQueues.get(name)?.size ?? 0);
   return Math.min(items, MOST_CHANGES) * WORK.change;
 }
 
-export function deleteWork(state: ReplicatedState, span: KeySpan): number {
+export function deleteWork(state: ReadonlyState, span: KeySpan): number {
   if ("key" in span) return endWork(state, state.kv.get(span.key));
   const { from, to } = boundsOf(span);
   const count = state.kv.count(from, to);
@@ -65,13 +65,13 @@ interface Examined {
   work: number;
 }
 
-export function txnWork(state: ReplicatedState, txn: Txn): number {
+export function txnWork(state: ReadonlyState, txn: Txn): number {
   const examined = { work: 0 };
   const work = branchesWork(state, txn, examined);
   return examined.work < MAX_EXAMINED_WORK ? work : Math.max(work, ENTRY_WORK);
 }
 
-function branchesWork(state: ReplicatedState, txn: Txn, examined: Examined): number {
+function branchesWork(state: ReadonlyState, txn: Txn, examined: Examined): number {
   let work = 0;
   for (const compare of txn.compare) {
     if (compare.target === "heldBy" || "key" in compare.span) continue;
@@ -81,7 +81,7 @@ function branchesWork(state: ReplicatedState, txn: Txn, examined: Examined): num
   return work + Math.max(success, stepsWork(state, txn.failure, examined));
 }
 
-function stepsWork(state: ReplicatedState, steps: readonly TxnStep[], examined: Examined): number {
+function stepsWork(state: ReadonlyState, steps: readonly TxnStep[], examined: Examined): number {
   let work = 0;
   for (const step of steps) {
     if (step.op === "txn") work += branchesWork(state, step.txn, examined);
@@ -93,14 +93,14 @@ function stepsWork(state: ReplicatedState, steps: readonly TxnStep[], examined: 
   return work;
 }
 
-function deleteStepWork(state: ReplicatedState, span: KeySpan, examined: Examined): number {
+function deleteStepWork(state: ReadonlyState, span: KeySpan, examined: Examined): number {
   if (examined.work >= MAX_EXAMINED_WORK) return 0;
   const work = deleteWork(state, span);
   examined.work += work;
   return work;
 }
 
-function rangeWork(state: ReplicatedState, query: RangeQuery): number {
+function rangeWork(state: ReadonlyState, query: RangeQuery): number {
   const { history, kv } = state;
   const changes = query.revision === undefined ? 0 : history.walkFrom(query.revision + 1).left;
   return (changes + unboundedWork(kv, query) + pageSize(state, query)) * WORK.record;

@@ -3,102 +3,46 @@
  * commands. This one defines their order and what surrounds each: deduplication before, grants
  * after.
  */
+
 import { assert } from "../base/assert.js";
 import type { Bytes } from "../base/ports.js";
 import type { Access } from "./access/access.js";
 import { keysOf } from "./access/request-keys.js";
-import { type Rights, rightsOf } from "./access/rights.js";
 import { withoutHiddenLocks } from "./access/shown-deadlock.js";
-import type {
-  Caller,
-  Command,
-  CommandOf,
-  GrantRef,
-  RangeQuery,
-  TxnCommand,
-} from "./command/command.js";
+import type { Command, CommandOf, RangeQuery, TxnCommand } from "./command/command.js";
 import { EntryReader } from "./command/entry.js";
 import { ENTRY_FORMAT } from "./command/number.js";
 import {
   type ClaimedResult,
   type CommandResult,
-  type EndReason,
-  type EntryEndedResult,
-  type GrantedResult,
-  type LockRequestView,
   type RangeResult,
   type Refusal,
   refuse,
   requestKeyOf,
   type TxnResult,
-  type WaitingResult,
 } from "./command/result.js";
-import { estimateWork, execute, refusalOf } from "./command/table.js";
-import { countersOf } from "./counters.js";
-import { doWhatIsDue, nextDeadlineMs } from "./due.js";
-import type {
-  GetResult,
-  GrantStatus,
-  HistoryCursor,
-  Holding,
-  JobList,
-  KeyspaceView,
-  LeaseKeyList,
-  LeaseList,
-  LockFacts,
-  LockQueueList,
-  LockQueueView,
-  SlotRunList,
-  StateCounters,
-  StateMachine,
-  StateStop,
-  StateView,
-} from "./interface.js";
+import { checkPermission, execute } from "./command/table.js";
+import { type StateCounters, stateCounters } from "./counters.js";
+import { doWhatIsDue } from "./due.js";
+import type { KeyspaceView } from "./kv/keyspace-stream.js";
 import { KeyspaceStream } from "./kv/keyspace-stream.js";
 import { checkPast, readRange } from "./kv/range.js";
-import { isActiveRequest, viewOf } from "./kv/record.js";
-import { recordOfPast } from "./kv/scan.js";
+import { isActiveRequest } from "./kv/record.js";
 import { readTxn } from "./kv/txn.js";
-import { holdingsOf } from "./lease/holdings.js";
-import { listLeaseKeys, listLeases } from "./lease/read.js";
 import { STATE_LIMITS, type StateLimits } from "./limits.js";
-import {
-  currentKey,
-  deepestPosition,
-  headRecord,
-  positionOf,
-  requestStatus,
-  requestViewOf,
-} from "./lock/grant-status.js";
-import { checkGrant, inspectLock, leasesInQueue, listLocks } from "./lock/inspect.js";
-import type { QueuePosition } from "./lock/lock-queue.js";
-import { lockFacts, scanLocks, usualHoldMs } from "./lock/overview.js";
-import type { LeaseView, MachineOutput } from "./output.js";
-import { ReplicatedState } from "./replicated-state.js";
+import { requestStatus } from "./lock/grant-status.js";
+import type { MachineOutput, StateStop } from "./output.js";
+import { type ReadonlyState, ReplicatedState } from "./replicated-state.js";
 import { settle } from "./settle.js";
 import { Skipping, skip } from "./skipping.js";
-import { listJobs, listSlotRuns } from "./slot/list.js";
 import { StateDigest } from "./snapshot/digest.js";
+import type { StateView } from "./snapshot/stream.js";
 import { SnapshotStream } from "./snapshot/stream.js";
-import { WindowCursor } from "./watch/cursor.js";
-import type { QueueItem } from "./work-queue/item.js";
-import {
-  type ClaimView,
-  claimedItems,
-  claimsOf,
-  listQueueItems,
-  listSequences,
-  listWorkQueues,
-  type QueueItemList,
-  type SequenceList,
-  viewWorkQueue,
-  type WorkQueueList,
-  type WorkQueueView,
-} from "./work-queue/read.js";
+import { claimedItems } from "./work-queue/read.js";
 
 const MAX_CLUSTER_TIME_MS = 2 ** 52;
 
-export class Machine implements StateMachine {
+export class StateMachine {
   readonly #bytes: Bytes;
   readonly #state: ReplicatedState;
   readonly #entry: EntryReader;
@@ -121,9 +65,14 @@ export class Machine implements StateMachine {
     };
   }
 
+  /** The argument of every read function. Reads see exactly the entries applied so far. */
+  get state(): ReadonlyState {
+    return this.#state;
+  }
   get appliedIndex(): number {
     return this.#state.appliedIndex;
   }
+  /** Is 1 if nothing was ever written. */
   get revision(): number {
     return this.#state.revision;
   }
@@ -133,9 +82,11 @@ export class Machine implements StateMachine {
   get wallTimeMs(): number {
     return this.#state.wallTimeMs;
   }
+  /** The first revision whose changes are all still in the history. */
   get oldestRevision(): number {
     return this.#state.history.oldestRevision;
   }
+  /** The newest log entry format applied so far. Every member can read it. */
   get entryFormat(): number {
     return this.#state.entryFormat;
   }
@@ -143,6 +94,12 @@ export class Machine implements StateMachine {
     return this.#state.limits;
   }
 
+  /**
+   * Applies one committed entry. An empty payload only advances the index. A stop is returned before
+   * anything has changed, and every later call returns it again.
+   *
+   * @throws CommandFailure if a bug is hit
+   */
   apply(index: number, payload: Uint8Array, out: MachineOutput): StateStop | null {
     if (this.#stop !== null) return this.#stop;
     const state = this.#state;
@@ -278,222 +235,73 @@ export class Machine implements StateMachine {
     const before = state.revision;
     state.applying.beginCommand(this.#entry.callerUser);
     const caller = state.access.mode === "on" ? this.#entry.caller : null;
-    const refused = caller === null ? null : refusalOf(state, caller, command);
+    const refused = caller === null ? null : checkPermission(state, caller, command);
     if (refused !== null) return refused;
     const result = execute(state, command);
     settle(state, before);
     return caller === null ? result : withoutHiddenLocks(state, caller, result);
   }
 
+  /** Makes `apply` skip these commands from now on. The ids come from `CommandFailure`. */
   skip(ids: readonly string[]): void {
     this.#skipping.add(ids);
   }
 
+  /** The last `MAX_SKIPPED` commands that were skipped, in log order. */
   get skipped(): readonly string[] {
     return this.#state.skipped;
   }
 
+  /** Whether the leader must not expire this lease yet, because its expiry was skipped. */
   isExpiryPostponed(lease: string): boolean {
     const { clusterTimeMs, postponed } = this.#state;
     return clusterTimeMs < postponed.expiryMs && postponed.leases.has(lease);
   }
 
+  /** Whether the leader must not change the replicated limits yet, because a change was skipped. */
   get areLimitsPostponed(): boolean {
     const { clusterTimeMs, postponed } = this.#state;
     return clusterTimeMs < postponed.limitsMs;
   }
 
+  /** The work of the last entry (see `work.ts`). It is 0 for ordinary writes and lock commands. */
   get workOfEntry(): number {
     return this.#state.applying.work;
   }
 
-  estimateWork(command: Command): number {
-    return estimateWork(this.#state, command);
-  }
-
+  /** Users, roles and tokens. Callers must not modify them. */
   get access(): Access {
     return this.#state.access;
   }
 
-  rights(caller: Caller): Rights | Refusal {
-    return rightsOf(this.#state, caller);
-  }
-
-  refusalOf(caller: Caller, command: Command): Refusal | null {
-    return refusalOf(this.#state, caller, command);
-  }
-
-  get(key: string, atRevision?: number): GetResult | Refusal {
-    const state = this.#state;
-    const { revision } = state;
-    const gone = checkPast(state, atRevision);
-    if (gone !== null) return gone;
-    const record =
-      atRevision === undefined || atRevision === revision
-        ? (state.kv.get(key) ?? null)
-        : recordOfPast(state, key, atRevision);
-    return { kind: "record", record: record === null ? null : viewOf(record), revision };
-  }
-
+  /** This read and `readTxn` are methods so that the simulator can charge for their CPU time. */
   range(query: RangeQuery): RangeResult | Refusal {
     return readRange(this.#state, query);
   }
 
+  /** Evaluates a transaction that has no writes in any branch, as if it were applied. */
   readTxn(command: TxnCommand): TxnResult | Refusal {
     return readTxn(this.#state, command);
   }
 
-  history(fromRevision: number, from: string, to: string | null): HistoryCursor | Refusal {
-    const { history, revision } = this.#state;
-    const { oldestRevision } = history;
-    // The first write has revision 2, so an earlier one means the beginning.
-    const first = Math.max(fromRevision, 2);
-    if (first < oldestRevision) return refuse("HISTORY_GONE", { oldestRevision, revision });
-    return new WindowCursor(this.#state, first, from, to);
-  }
-
-  lease(id: string): LeaseView | undefined {
-    return this.#state.leases.get(id);
-  }
-
-  endedLease(id: string): EndReason | undefined {
-    return this.#state.leases.has(id) ? undefined : this.#state.endedLeases.get(id)?.reason;
-  }
-
-  leaseKeys(id: string, limit: number): readonly string[] {
-    return this.#state.leaseKeys.sorted(id).slice(0, limit);
-  }
-
-  listLeaseKeys(id: string): LeaseKeyList {
-    return listLeaseKeys(this.#state, id);
-  }
-
-  leases(after: string, limit: number): LeaseList {
-    return listLeases(this.#state, after, limit);
-  }
-
-  scanLeases(from: string, visit: (lease: LeaseView) => boolean): void {
-    this.#state.leases.scan(from, null, (_id, lease) => visit(lease));
-  }
-
-  requestStatus(key: string): GrantedResult | WaitingResult | EntryEndedResult {
-    return requestStatus(this.#state, key);
-  }
-
-  position(key: string): number | undefined {
-    const state = this.#state;
-    const record = state.kv.get(state.movedKey(key));
-    if (!isActiveRequest(record)) return undefined;
-    return record.request.granted ? 0 : positionOf(state, record, record.request);
-  }
-
-  nextDeadlineMs(): number {
-    return nextDeadlineMs(this.#state);
-  }
-
-  claimableItems(name: string): number {
-    const { isQuiet, workQueues } = this.#state;
-    return isQuiet ? 0 : (workQueues.get(name)?.claimable ?? 0);
-  }
-
-  claimsOn(lease: string): readonly ClaimView[] {
-    return claimsOf(this.#state, lease);
-  }
-
-  claimedItems(claim: ClaimedResult): readonly QueueItem[] {
-    return claimedItems(this.#state, claim);
-  }
-
-  workQueue(name: string): WorkQueueView {
-    return viewWorkQueue(this.#state, name);
-  }
-
-  workQueues(prefix: string, after: string, limit: number): WorkQueueList {
-    return listWorkQueues(this.#state, prefix, after, limit);
-  }
-
-  sequences(prefix: string, after: string, limit: number): SequenceList {
-    return listSequences(this.#state, prefix, after, limit);
-  }
-
-  nextNumber(sequence: string): number {
-    return this.#state.workQueues.sequences.get(sequence)?.next ?? 1;
-  }
-
-  queueItems(name: string, after: number, limit: number, onlyDead: boolean): QueueItemList {
-    return listQueueItems(this.#state, name, { after, limit, onlyDead });
-  }
-
+  /** The remaining quiet time after a restore, during which nothing is granted. */
   get quietForMs(): number {
     const { quietTime, clusterTimeMs } = this.#state;
     return Math.max(0, quietTime.untilMs - clusterTimeMs);
   }
 
-  check(grant: GrantRef): GrantStatus {
-    return checkGrant(this.#state, grant);
-  }
-
-  inspect(name: string, maxWaiters: number): LockQueueView {
-    return inspectLock(this.#state, name, maxWaiters);
-  }
-
-  leasesInQueue(name: string, most: number): ReadonlyMap<string, QueuePosition> {
-    return leasesInQueue(this.#state, name, most);
-  }
-
-  scanLocks(after: string, most: number, visit: (facts: LockFacts) => void): string | null {
-    return scanLocks(this.#state, after, most, visit);
-  }
-
-  lockFacts(name: string): LockFacts {
-    return lockFacts(this.#state, name);
-  }
-
-  usualHoldMs(name: string): number | null {
-    return usualHoldMs(this.#state, name);
-  }
-
-  holdingsOf(lease: string, limit: number): readonly Holding[] {
-    return holdingsOf(this.#state, lease, limit);
-  }
-
-  claims(): Generator<readonly [queue: string, lease: string], void, undefined> {
-    return this.#state.workQueues.claims();
-  }
-
-  slotRuns(job: string, before: number | null, limit: number): SlotRunList {
-    return listSlotRuns(this.#state, job, before, limit);
-  }
-
-  jobs(prefix: string, after: string, limit: number): JobList {
-    return listJobs(this.#state, prefix, after, limit);
-  }
-
-  queues(prefix: string, after: string, limit: number, owner: string | null = null): LockQueueList {
-    return listLocks(this.#state, prefix, after, limit, owner);
-  }
-
-  headBefore(key: string): LockRequestView | undefined {
-    const record = this.#state.kv.get(currentKey(this.#state, key));
-    if (!isActiveRequest(record)) return undefined;
-    return this.head(deepestPosition(this.#state, record, record.request).name);
-  }
-
-  head(name: string): LockRequestView | undefined {
-    const record = headRecord(this.#state, name);
-    // The first in the queue may still wait for its other names.
-    return record?.request.granted === true ? requestViewOf(record, record.request) : undefined;
-  }
-
+  /** Takes O(1) time. The snapshot can be streamed while further entries are applied. */
   snapshot(): StateView {
     return new SnapshotStream(this.#bytes, this.#state);
   }
 
+  /** Like `snapshot`, but contains only the keys, as of a revision that is still readable. */
   keyspace(revision: number): KeyspaceView | Refusal {
     const gone = checkPast(this.#state, revision);
     return gone ?? new KeyspaceStream(this.#bytes, this.#state, revision);
   }
 
+  /** Returns 16 hex digits over the snapshot bytes. Takes time proportional to the state size. */
   hash(): string {
     const digest = new StateDigest();
     const view = this.snapshot();
@@ -502,7 +310,7 @@ export class Machine implements StateMachine {
   }
 
   counters(): StateCounters {
-    return countersOf(this.#state);
+    return stateCounters(this.#state);
   }
 }
 

@@ -86,7 +86,7 @@ export interface MachineOutput {
    * These may do less than before, so what they have open is to be checked again. `from`: numbers
    * of users and tokens; null: perhaps everybody.
    */
-  rightsTaken(from: readonly number[] | null): void;
+  permissionsRevoked(from: readonly number[] | null): void;
 }
 
 /** Ignores all events. */
@@ -102,5 +102,11 @@ export const SILENT: MachineOutput = {
   moved() {},
   itemsClaimable() {},
   claimEnded() {},
-  rightsTaken() {},
+  permissionsRevoked() {},
 };
+
+/** This program cannot apply further entries: the process must log why and stop. */
+export interface StateStop {
+  readonly code: "STATE_FORMAT_TOO_NEW";
+  readonly message: string;
+}

@@ -142,3 +142,38 @@ export class ReplicatedState {
     this.applying.touched.push(queue);
   }
 }
+
+/** The members through which the state and its tables are modified. */
+type Mutator =
+  | "add"
+  | "applying"
+  | "beginWrite"
+  | "compact"
+  | "delete"
+  | "enter"
+  | "forget"
+  | "getOrMake"
+  | "leave"
+  | "push"
+  | "put"
+  | "remember"
+  | "set"
+  | "shift"
+  | "touch"
+  | "upgrade";
+type Table =
+  | "endedLeases"
+  | "endedRequests"
+  | "history"
+  | "leaseKeys"
+  | "leases"
+  | "lockSettings"
+  | "queues"
+  | "slots"
+  | "workQueues";
+type View<T> = Readonly<Omit<T, Mutator>>;
+
+/** The state as reads see it. The compiler rejects assignments and the usual modifying methods. */
+export type ReadonlyState = View<Omit<ReplicatedState, Table>> & {
+  readonly [Name in Table]: View<ReplicatedState[Name]>;
+};

@@ -18,7 +18,12 @@ import {
   type ReplicaLimits,
 } from "../../src/replica/index.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
-import { decodeEntry, Machine, STATE_LIMITS, type StateLimits } from "../../src/state/index.js";
+import {
+  decodeEntry,
+  STATE_LIMITS,
+  type StateLimits,
+  StateMachine,
+} from "../../src/state/index.js";
 import { quickSecrets } from "../../src/testing/secrets.js";
 import { VirtualEventLoop } from "../../src/testing/virtual-loop.js";
 import { FakeCluster, type FakeLog } from "./fake-log.js";
@@ -94,7 +99,7 @@ export class Cluster {
         limits,
         health,
         liveHeap: () => this.live[i] ?? { bytes: 0, collections: 0 },
-        machine: new Machine(nodeBytes, { ...STATE_LIMITS, ...stateLimits }),
+        machine: new StateMachine(nodeBytes, { ...STATE_LIMITS, ...stateLimits }),
       }),
     );
     for (const replica of this.replicas) replica.start(() => {});

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import type { ParamsOf } from "holdfast-protocol";
 import { expect, it, vi } from "vitest";
-import { Rights } from "../../src/state/access/rights.js";
+import { Permissions } from "../../src/state/access/permissions.js";
 import { type Client, Cluster } from "./cluster.js";
 
 const ROOT = { user: "root", password: "secret of root" };
@@ -61,7 +61,7 @@ it("a list jumps over hidden names, and never returns one as its cursor", () => 
   const hidden = Array.from({ length: 5_100 }, (_, n) => `secret/${n}`);
   createQueues(s, ["open/1", ...hidden, "team", "team/1"]);
   const ana = restricted(s, { prefix: "open/" }, { prefix: "team/" });
-  const checked = vi.spyOn(Rights.prototype, "name");
+  const checked = vi.spyOn(Permissions.prototype, "name");
   expect(list(s, ana, { limit: 2 })).toMatchObject({
     queues: [{ name: "open/1" }, { name: "team" }],
     more: true,

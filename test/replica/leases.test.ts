@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from "vitest";
 import type { LeaseStatus } from "../../src/replica/coordinator/index.js";
 import { RPC } from "../../src/replica/rpc/wire.js";
-import { Machine } from "../../src/state/index.js";
+import { StateMachine } from "../../src/state/index.js";
 import { type Asked, type Client, Cluster } from "./cluster.js";
 
 const TTL = 1_000;
@@ -202,7 +202,7 @@ describe("lease timers", () => {
     const s = new Cluster(1);
     const client = s.client();
     const [lease, other] = [granted(s, client), granted(s, client)];
-    const isPostponed = vi.spyOn(Machine.prototype, "isExpiryPostponed");
+    const isPostponed = vi.spyOn(StateMachine.prototype, "isExpiryPostponed");
     isPostponed.mockImplementation(id => id === lease);
     s.loop.advance(5 * TTL);
     expect(client.of("leaseEnded")).toEqual([

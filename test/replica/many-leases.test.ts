@@ -12,12 +12,12 @@ test("the timers of many leases are made in steps, and those that are asked for 
   const views = new Map(ids.map(id => [id, { id, ttlMs: TTL_MS }]));
   let visited = 0;
   const leases = {
-    lease: (id: string) => views.get(id),
-    scanLeases(from: string, visit: (lease: { id: string; ttlMs: number }) => boolean) {
+    get: (id: string) => views.get(id),
+    scan(from: string, _to: null, visit: (id: string, lease: object) => boolean) {
       for (let at = from === "" ? 0 : Number.parseInt(from, 16); at < COUNT; at += 1) {
         const view = views.get(ids[at] ?? "");
         visited += 1;
-        if (view !== undefined && !visit(view)) return;
+        if (view !== undefined && !visit(view.id, view)) return;
       }
     },
   };

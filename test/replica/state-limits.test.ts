@@ -1,7 +1,7 @@
 import { describe, expect, it, test, vi } from "vitest";
 import { stateWithin } from "../../src/replica/fitting-state.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
-import { decodeEntry, Machine } from "../../src/state/index.js";
+import { decodeEntry, StateMachine } from "../../src/state/index.js";
 import { Cluster } from "./cluster.js";
 
 const MIB = 1024 * 1024;
@@ -40,7 +40,7 @@ describe("the limit on the state", () => {
   });
 
   it("stays while the state says that its change was skipped", () => {
-    const arePostponed = vi.spyOn(Machine.prototype, "areLimitsPostponed", "get");
+    const arePostponed = vi.spyOn(StateMachine.prototype, "areLimitsPostponed", "get");
     arePostponed.mockReturnValue(true);
     const s = new Cluster(1, { heapBytes: HEAP });
     const changes = () =>

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { InterestIndex } from "../../src/replica/watch/index-of-interests.js";
-import { WindowCursor } from "../../src/state/watch/cursor.js";
+import { HistoryCursor } from "../../src/state/watch/cursor.js";
 import { type Client, Cluster } from "./cluster.js";
 
 afterEach(() => vi.restoreAllMocks());
@@ -104,7 +104,7 @@ describe("a delete of many keys", () => {
     watching(s, 50, { prefix: "cache/" });
     const client = s.client();
     s.result(client.call("watch.start", { key: keys.at(-1) ?? "" }, { id: 1 }));
-    const searched = vi.spyOn(WindowCursor.prototype, "next");
+    const searched = vi.spyOn(HistoryCursor.prototype, "next");
     s.result(s.client().call("kv.delete", { prefix: "cache/" }));
     expect(seen(client, 1)).toHaveLength(1);
     expect(searched).not.toHaveBeenCalled();

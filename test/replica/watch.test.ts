@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
-import { WindowCursor } from "../../src/state/watch/cursor.js";
+import { HistoryCursor } from "../../src/state/watch/cursor.js";
 import { type Client, Cluster } from "./cluster.js";
 
 const put = (s: Cluster, key: string, value = "v") =>
@@ -425,8 +425,11 @@ describe("a reconnect storm", () => {
     }
     s.loop.settle();
     let looks = 0;
-    const original = WindowCursor.prototype.next;
-    vi.spyOn(WindowCursor.prototype, "next").mockImplementation(function (this: WindowCursor, max) {
+    const original = HistoryCursor.prototype.next;
+    vi.spyOn(HistoryCursor.prototype, "next").mockImplementation(function (
+      this: HistoryCursor,
+      max,
+    ) {
       const from = this.position;
       const found = original.call(this, max);
       looks += this.position - from;

@@ -3,7 +3,7 @@
  * examines, and the bytes and frames that it receives and sends. Costs only count where the node's
  * process is slow (`process.ts`).
  */
-import { Machine } from "../../src/state/index.js";
+import { StateMachine } from "../../src/state/index.js";
 import { spend } from "./process.js";
 
 /** One unit of the state's own work count: a record examined. */
@@ -21,9 +21,9 @@ export const transferMs = (bytes: number): number => PIECE_MS + bytes * BYTE_MS;
  * Reads have no effect outside of the machine, so they are charged here, to the process that runs
  * them. The simulator itself calls none of these.
  */
-const { range, readTxn } = Machine.prototype;
+const { range, readTxn } = StateMachine.prototype;
 
-Machine.prototype.range = function (query) {
+StateMachine.prototype.range = function (query) {
   const result = range.call(this, query);
   if (result.kind === "range") {
     const looksAtAll = query.sortBy !== undefined && query.sortBy !== "key";
@@ -32,7 +32,7 @@ Machine.prototype.range = function (query) {
   return result;
 };
 
-Machine.prototype.readTxn = function (command) {
+StateMachine.prototype.readTxn = function (command) {
   const result = readTxn.call(this, command);
   spend(this.workOfEntry * WORK_MS);
   return result;

@@ -3,16 +3,17 @@
  * at a time for an item and for its group, groups in the order of their pushes, and no item lost.
  * Numbers of sequences have no gap, and an item always has the same.
  */
-import type {
-  ClaimRef,
-  Command,
-  CommandResult,
-  Machine,
-  PushedItem,
-  PushedResult,
-  QueueItem,
-  TxnCommand,
-  TxnResult,
+import {
+  type ClaimRef,
+  type Command,
+  type CommandResult,
+  claimedItems,
+  type PushedItem,
+  type PushedResult,
+  type QueueItem,
+  type StateMachine,
+  type TxnCommand,
+  type TxnResult,
 } from "../../src/state/index.js";
 import { sometimes } from "./coverage.js";
 
@@ -59,7 +60,12 @@ export class Items {
     return left;
   }
 
-  answered(machine: Machine, command: Command | null, result: CommandResult, again: boolean): void {
+  answered(
+    machine: StateMachine,
+    command: Command | null,
+    result: CommandResult,
+    again: boolean,
+  ): void {
     if (command?.kind === "queue.push" && result.kind === "pushed") {
       this.#allPushed(command.items, result);
     } else if (command?.kind === "sequence.next" && result.kind === "sequence") {
@@ -67,7 +73,7 @@ export class Items {
     } else if (command?.kind === "kv.txn") {
       this.#transacted(command, result, again);
     } else if (result.kind === "claimed") {
-      for (const item of machine.claimedItems(result)) this.#claimed(item);
+      for (const item of claimedItems(machine.state, result)) this.#claimed(item);
     } else if (command?.kind === "queue.ack" || command?.kind === "queue.nack") {
       this.#settled(command, result, again);
     }

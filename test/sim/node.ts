@@ -10,7 +10,7 @@ import { createEmbeddedLog } from "../../src/log/index.js";
 import type { LogFailure, LogHost, ReplicatedLog } from "../../src/log/port/index.js";
 import { createReplica, type Replica, recordsInMemory } from "../../src/replica/index.js";
 import { nodeBytes, nodeChecksum } from "../../src/server/ports/index.js";
-import { CommandFailure, entryOfSkipped, Machine } from "../../src/state/index.js";
+import { CommandFailure, entryOfSkipped, StateMachine } from "../../src/state/index.js";
 import { quickSecrets } from "../../src/testing/secrets.js";
 import {
   ADMIN_TOKEN,
@@ -248,7 +248,7 @@ export class SimNode {
       version: "sim",
       onFatal: failure => this.#failed(process, failure),
       limits: this.limits.replicaLimits,
-      machine: new Machine(nodeBytes, cluster.settings.stateLimits),
+      machine: new StateMachine(nodeBytes, cluster.settings.stateLimits),
       skipCommands: this.#skipCommands,
       skipRecords: this.isForgetful ? recordsInMemory() : this.#skipRecords,
     });

@@ -4,7 +4,9 @@
  * while the client watches it all. One lock is released in between. Then the lease is revoked or
  * left to expire: all that was on it must go, and nothing else.
  */
+
 import type { ErrorCode } from "holdfast-protocol";
+import { viewWorkQueue } from "../../src/state/index.js";
 import type { SimClient } from "./client.js";
 import { tolerateLockErrors } from "./lock-kinds.js";
 import { watchPrefix } from "./watchers.js";
@@ -134,7 +136,7 @@ function mustHaveEnded({ me, lease, ending, staying }: Use): void {
 async function drain(me: SimClient, work: Work): Promise<void> {
   const { machine } = me.cluster.truth;
   const left = (): boolean => {
-    const { ready, delayed, claimed, blocked } = machine.workQueue(QUEUE).counts;
+    const { ready, delayed, claimed, blocked } = viewWorkQueue(machine.state, QUEUE).counts;
     return ready + delayed + claimed + blocked > 0;
   };
   for (let tries = 0; left() && tries < 100; tries++) {

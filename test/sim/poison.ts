@@ -5,7 +5,12 @@
  */
 
 import { nodeBytes } from "../../src/server/ports/index.js";
-import { CommandFailure, type Machine, SILENT, SnapshotLoader } from "../../src/state/index.js";
+import {
+  CommandFailure,
+  SILENT,
+  SnapshotLoader,
+  type StateMachine,
+} from "../../src/state/index.js";
 import { History } from "../../src/state/watch/history.js";
 
 export const PREFIX = "poison/";
@@ -18,7 +23,11 @@ History.prototype.push = function (change) {
 };
 
 /** What the members will have to skip of this entry. `machine` has not applied it yet. */
-export function toSkip(machine: Machine, index: number, payload: Uint8Array): readonly string[] {
+export function toSkip(
+  machine: StateMachine,
+  index: number,
+  payload: Uint8Array,
+): readonly string[] {
   const ids: string[] = [];
   while (Buffer.from(payload).includes(PREFIX)) {
     const copy = copyOf(machine);
@@ -34,7 +43,7 @@ export function toSkip(machine: Machine, index: number, payload: Uint8Array): re
   return ids;
 }
 
-function copyOf(machine: Machine): Machine {
+function copyOf(machine: StateMachine): StateMachine {
   const view = machine.snapshot();
   const loader = new SnapshotLoader(nodeBytes);
   for (let slice = view.next(SLICE_BYTES); slice !== null; slice = view.next(SLICE_BYTES))

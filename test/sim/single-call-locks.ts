@@ -2,6 +2,7 @@
  * A workload: locks with private leases, in single calls as over HTTP; repeats a request with or
  * without its key.
  */
+import { inspectLock } from "../../src/state/index.js";
 import type { SimClient } from "./client.js";
 import type { PlainGrant } from "./history.js";
 import { LOCKS } from "./holders.js";
@@ -82,7 +83,7 @@ async function lateWrite(me: SimClient, work: Work, name: string, grant: string)
 
 /** After a response that the wait ended without a grant, no client would ever release one. */
 function mustNotHold({ cluster: { truth } }: SimClient, name: string, owner: string): void {
-  const { holders } = truth.machine.inspect(name, 0);
+  const { holders } = inspectLock(truth.machine.state, name, 0);
   if (holders.some(holder => holder.owner === owner))
     truth.fail(`${owner} got the response that its wait for ${name} is over, but holds it`);
   truth.gaveUp.add(owner);

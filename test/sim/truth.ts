@@ -4,18 +4,21 @@
  * watches are compared with it.
  */
 import { nodeBytes } from "../../src/server/ports/index.js";
-import type {
-  Change,
-  CommandResult,
-  EndReason,
-  Grant,
-  LeaseView,
-  MachineOutput,
-  Move,
-  RequestEnd,
-  StateLimits,
+import {
+  type Change,
+  type CommandResult,
+  type EndReason,
+  type Grant,
+  inspectLock,
+  type LeaseView,
+  listLocks,
+  type MachineOutput,
+  type Move,
+  NEED,
+  type RequestEnd,
+  type StateLimits,
+  StateMachine,
 } from "../../src/state/index.js";
-import { Machine, NEED } from "../../src/state/index.js";
 import { Audit } from "./audit.js";
 import { sometimes } from "./coverage.js";
 import { Items } from "./items.js";
@@ -48,7 +51,7 @@ export interface Believer {
 }
 
 export class Truth implements MachineOutput, Conditions {
-  readonly machine: Machine;
+  readonly machine: StateMachine;
   readonly believers = new Set<Believer>();
   readonly #entries: Committed[] = [];
   readonly #hashes = new Map<number, string>();
@@ -83,7 +86,7 @@ export class Truth implements MachineOutput, Conditions {
   onNote: (what: string) => void = () => {};
 
   constructor(limits: StateLimits, nowMs: () => number) {
-    this.machine = new Machine(nodeBytes, limits);
+    this.machine = new StateMachine(nodeBytes, limits);
     this.#audit = new Audit({
       nowMs: () => (this.clocksLie ? Number.POSITIVE_INFINITY : nowMs()),
       fail: what => this.fail(what),
@@ -243,7 +246,7 @@ export class Truth implements MachineOutput, Conditions {
   granted(grant: Grant): void {
     this.locks.granted(grant);
     this.leases.locked(grant.lease, grant.key);
-    const owner = this.machine.lease(grant.lease)?.owner ?? "";
+    const owner = this.machine.state.leases.get(grant.lease)?.owner ?? "";
     if (this.gaveUp.has(owner))
       this.fail(`${grant.key} granted to ${owner}, whose wait was reported as over`);
     if (grant.waitedMs > 0) this.count("handOvers");
@@ -285,7 +288,7 @@ export class Truth implements MachineOutput, Conditions {
   itemsClaimable(): void {}
   claimEnded(): void {}
 
-  rightsTaken(): void {
+  permissionsRevoked(): void {
     this.#entriesUntilJudged = 2;
   }
 
@@ -294,9 +297,9 @@ export class Truth implements MachineOutput, Conditions {
     const { access } = this.machine;
     if (this.#entriesUntilJudged === 0 || --this.#entriesUntilJudged > 0) return;
     if (access.mode !== "on") return;
-    for (const { name } of this.machine.queues("of/", "", 1_000).queues)
-      for (const { key, lease } of this.machine.inspect(name, 100).waiters) {
-        const user = access.user(this.machine.lease(lease)?.user ?? 0);
+    for (const { name } of listLocks(this.machine.state, "of/", "", 1_000).queues)
+      for (const { key, lease } of inspectLock(this.machine.state, name, 100).waiters) {
+        const user = access.user(this.machine.state.leases.get(lease)?.user ?? 0);
         if (user !== undefined && !access.allows(user, NEED.lock, `${name}/`, `${name}0`))
           this.fail(`${key} waits, and ${user.name} has no right to it`);
       }

@@ -3,8 +3,15 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Access } from "../../src/state/access/access.js";
 import { Role } from "../../src/state/access/role.js";
-import type { AccessChange, Caller, CommandResult } from "../../src/state/index.js";
-import { NEED, NOBODY } from "../../src/state/index.js";
+import {
+  type AccessChange,
+  type Caller,
+  type CommandResult,
+  inspectLock,
+  NEED,
+  NOBODY,
+  nextDeadlineMs,
+} from "../../src/state/index.js";
 import { Driver, restored } from "./driver.js";
 
 const ROUNDS = { numRuns: Number(process.env.STATE_RUNS ?? 250) };
@@ -137,7 +144,7 @@ describe("rights", () => {
     });
     expect(told).toContain("granted on 3");
     expect(told.filter(one => one.endsWith("cancelled")).length).toBeGreaterThan(0);
-    expect(world.machine.inspect("b", 10)).toMatchObject({ holders: [], waiters: [] });
+    expect(inspectLock(world.machine.state, "b", 10)).toMatchObject({ holders: [], waiters: [] });
   });
 
   test("to what another user holds are not had by who may take locks", () => {
@@ -243,7 +250,7 @@ describe("who somebody is", () => {
     expect(world.code(world.change(another, byToken))).toBe("PERMISSION_DENIED");
     world.nowMs = 59_999;
     expect(world.answer({ caller: byToken, command: acquire("a", "1") }).kind).toBe("granted");
-    expect(world.machine.nextDeadlineMs()).toBeLessThanOrEqual(60_000);
+    expect(nextDeadlineMs(world.machine.state)).toBeLessThanOrEqual(60_000);
     world.nowMs = 60_000;
     expect(world.code(world.answer({ caller: byToken, command: acquire("a", "2") }))).toBe(
       "NOT_AUTHENTICATED",

@@ -2,7 +2,7 @@
 import "../seed.js";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { Command } from "../../src/state/index.js";
+import { type Command, claimedItems, listQueueItems } from "../../src/state/index.js";
 import { Driver, restored } from "./driver.js";
 
 const Q = "q";
@@ -18,7 +18,7 @@ const claim = (lease: string, limit: number): Command => ({
   limit,
   asksAgain: false,
 });
-const kept = (driver: Driver) => driver.machine.queueItems(Q, 0, 1_000, false).items;
+const kept = (driver: Driver) => listQueueItems(driver.machine.state, Q, 0, 1_000, false).items;
 
 /** A process that is started again each time that it dies, with room for five items. */
 function crashing(driver: Driver, deadly: string): void {
@@ -27,7 +27,7 @@ function crashing(driver: Driver, deadly: string): void {
     driver.do({ kind: "lease.grant", lease, ttlMs: 5_000 });
     const found = driver.do(claim(lease, 5));
     if (found.kind !== "claimed") throw new Error(found.kind);
-    const items = driver.machine.claimedItems(found);
+    const items = claimedItems(driver.machine.state, found);
     if (items.some(({ value }) => value === deadly)) driver.do({ kind: "lease.revoke", lease });
     else for (const { token } of items) driver.do({ kind: "queue.ack", name: Q, token, puts: [] });
     driver.nowMs += 700_000;
@@ -58,7 +58,7 @@ test("items that are tried apart do not keep others waiting, and an ended one fr
   driver.do({ kind: "lease.grant", lease: "6", ttlMs: 5_000 });
   const taken = () => {
     const found = driver.do(claim("6", 5));
-    return found.kind === "claimed" ? driver.machine.claimedItems(found) : [];
+    return found.kind === "claimed" ? claimedItems(driver.machine.state, found) : [];
   };
   const [first, other] = taken();
   expect([first?.value, other?.value]).toEqual(["0", "new"]);
@@ -83,7 +83,7 @@ test.each([
   const taken = (lease: string) => {
     driver.do({ kind: "lease.grant", lease, ttlMs: 5_000 });
     const found = driver.do(claim(lease, 5));
-    return found.kind === "claimed" ? driver.machine.claimedItems(found) : [];
+    return found.kind === "claimed" ? claimedItems(driver.machine.state, found) : [];
   };
   configure(0);
   driver.do(push(["deadly", "harmless"]));

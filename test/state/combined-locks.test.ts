@@ -1,6 +1,13 @@
 /** Combinations of lock features: several names, shared mode, settings, elections and job runs. */
 import { expect, test } from "vitest";
-import type { Command, CommandResult, RequestIdentity } from "../../src/state/index.js";
+import {
+  type Command,
+  type CommandResult,
+  checkGrant,
+  firstHolder,
+  inspectLock,
+  type RequestIdentity,
+} from "../../src/state/index.js";
 import { Driver, restored } from "./driver.js";
 
 const code = (result: CommandResult) => (result.kind === "refused" ? result.code : result.kind);
@@ -38,9 +45,12 @@ test("a candidate that is first and waits for its other names does not lead", ()
   acquire(driver, "x", "a");
   const both = acquire(driver, "elect", "b", { names: ["elect", "x"] });
   expect(both.kind).toBe("waiting");
-  expect(driver.machine.head("elect")).toBeUndefined();
+  expect(firstHolder(driver.machine.state, "elect")).toBeUndefined();
   driver.do({ kind: "lock.release", grant: { name: "x", token: 2 } });
-  expect(driver.machine.head("elect")).toMatchObject({ key: keyOf(both), lease: "b" });
+  expect(firstHolder(driver.machine.state, "elect")).toMatchObject({
+    key: keyOf(both),
+    lease: "b",
+  });
 });
 
 // If each request stored all keys, 64 long names would push everything else out of the history.
@@ -60,7 +70,7 @@ test("the cost of many names grows with their number, and not with its square", 
     copy.machine = restored(driver.machine, 10_000);
     expect(copy.machine.hash()).toBe(driver.machine.hash());
     // All of them are released, whichever is named.
-    const last = copy.machine.inspect(names[63] ?? "", 1).holders[0]?.key ?? "";
+    const last = inspectLock(copy.machine.state, names[63] ?? "", 1).holders[0]?.key ?? "";
     expect(code(copy.do({ kind: "lock.release", grant: { key: last } }))).toBe("released");
     expect(copy.machine.counters().entries).toBe(0);
   }
@@ -116,11 +126,11 @@ test("a reader's token identifies no single reader, also during another one's lo
   const token = first.kind === "granted" ? first.grant.token : 0;
   const breaks: Command = { kind: "lock.break", grant: { name: "r", token } };
   expect(code(driver.do(breaks))).toBe("AMBIGUOUS_GRANT");
-  expect(driver.machine.check({ key: keyOf(second) })).toMatchObject({ held: true });
+  expect(checkGrant(driver.machine.state, { key: keyOf(second) })).toMatchObject({ held: true });
   // Without another holder the request is unambiguous.
   driver.do({ kind: "lock.release", grant: { key: keyOf(second) } });
   expect(driver.do(breaks)).toMatchObject({ kind: "broken", broken: true });
-  expect(driver.machine.inspect("r", 1).holderCount).toBe(0);
+  expect(inspectLock(driver.machine.state, "r", 1).holderCount).toBe(0);
 });
 
 // Otherwise a run could be claimed although the settings of its lock forbid it.
@@ -140,7 +150,9 @@ test("a run is claimed by the settings of its lock", () => {
   const held = driver.do(claim(6));
   driver.nowMs += 1_000;
   driver.do({ kind: "kv.put", key: "k", value: "" });
-  expect(driver.machine.check({ key: keyOf(held) })).toMatchObject({ reason: "overdue" });
+  expect(checkGrant(driver.machine.state, { key: keyOf(held) })).toMatchObject({
+    reason: "overdue",
+  });
 });
 
 test("finishing a shared grant is refused with the error that all operations have for it", () => {
@@ -158,8 +170,8 @@ test("a request that only waited is not shown among a lock's recent grants", () 
   for (let i = 0; i < 20; i++)
     driver.do({ kind: "lock.cancel", key: keyOf(acquire(driver, "m", "b")) });
   driver.do({ kind: "lock.release", grant: { key: held } });
-  expect(driver.machine.inspect("m", 1).recent.map(({ key }) => key)).toEqual([held]);
-  expect(restored(driver.machine, 1_000).inspect("m", 1).recent).toHaveLength(1);
+  expect(inspectLock(driver.machine.state, "m", 1).recent.map(({ key }) => key)).toEqual([held]);
+  expect(inspectLock(restored(driver.machine, 1_000).state, "m", 1).recent).toHaveLength(1);
 });
 
 test("no leader's clock can create a deadline beyond the greatest integer", () => {

@@ -3,7 +3,14 @@
  */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { Command, CommandResult, TxnStep } from "../../src/state/index.js";
+import {
+  type Command,
+  type CommandResult,
+  leaseEndReason,
+  listLeases,
+  readHistory,
+  type TxnStep,
+} from "../../src/state/index.js";
 import { Driver, restored } from "./driver.js";
 
 const code = (result: CommandResult) => (result.kind === "refused" ? result.code : result.kind);
@@ -39,12 +46,14 @@ test("a transaction makes leases for its keys, and they end together", () => {
     lease: lease("a2"),
   });
   expect(driver.do(both)).toMatchObject({ results: [{ lease: "a1" }, { kind: "append" }] });
-  expect(driver.machine.lease("a2")).toMatchObject({ belongsTo: "q/00000000000000000002" });
+  expect(driver.machine.state.leases.get("a2")).toMatchObject({
+    belongsTo: "q/00000000000000000002",
+  });
   // The appended key is no lock request.
   expect(driver.machine.counters().lines).toBe(0);
   expect(restored(driver.machine, 100).hash()).toBe(driver.machine.hash());
   driver.do({ kind: "kv.delete", span: { key: "a" } });
-  expect(driver.machine.endedLease("a1")).toBe("deleted");
+  expect(leaseEndReason(driver.machine.state, "a1")).toBe("deleted");
   driver.do(expire("a2"));
   expect(counts(driver)).toEqual({ keys: 0, leases: 0, stateBytes: 0 });
 });
@@ -56,7 +65,7 @@ test("a refused transaction makes no lease, and two steps cannot make the same o
   driver.do({ kind: "lock.acquire", name: "m", lease: lease("b1"), wait: true });
   const overLock = txn(put("m/00000000000000000002", { lease: lease("a1") }));
   expect(code(driver.do(overLock))).toBe("ENTRY_PROTECTED");
-  expect(driver.machine.lease("a1")).toBeUndefined();
+  expect(driver.machine.state.leases.get("a1")).toBeUndefined();
 });
 
 test("when a directory's lease ends, all below it goes in the same write, and no more", () => {
@@ -81,7 +90,7 @@ test("a directory stays one when its time is renewed, and what is below survives
   driver.do(txn(put("d/", { isDirectory: true, lease: lease("d1") }), put("d/a")));
   const renewal = { keepValue: true, value: "", isDirectory: true, cause: "refresh" } as const;
   driver.do(txn(put("d/", { ...renewal, lease: lease("d2") })));
-  expect(driver.machine.endedLease("d1")).toBe("deleted");
+  expect(leaseEndReason(driver.machine.state, "d1")).toBe("deleted");
   expect(counts(driver)).toMatchObject({ keys: 2, leases: 1 });
   driver.do(expire("d2"));
   expect(counts(driver)).toEqual({ keys: 0, leases: 0, stateBytes: 0 });
@@ -92,7 +101,7 @@ test("the history says what a client did, after a restart from a snapshot as wel
   driver.do(txn(put("a", { cause: "create" })));
   driver.do(txn(put("a", { cause: "compareAndSwap" }), put("b")));
   const causes = (machine: Driver["machine"]) => {
-    const cursor = machine.history(2, "a", null);
+    const cursor = readHistory(machine.state, 2, "a", null);
     const changes = "kind" in cursor ? [] : cursor.next(100);
     return "kind" in changes ? [] : changes.map(({ cause }) => cause);
   };
@@ -131,7 +140,7 @@ test("whatever transactions do: no lease is left without its key, and a snapshot
       if (dice[at] === 0) driver.do(expire(Math.ceil(made / 2).toString(16), made.toString(16)));
     }
     const { machine } = driver;
-    const { leases } = machine.leases("", 1_000);
+    const { leases } = listLeases(machine.state, "", 1_000);
     expect(leases.filter(({ keyCount }) => keyCount !== 1)).toEqual([]);
     expect(restored(machine, 100).hash()).toBe(machine.hash());
     driver.do({ kind: "kv.delete", span: { from: "", to: null } });

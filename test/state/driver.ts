@@ -12,7 +12,6 @@ import {
   encodeCommand,
   type Grant,
   type LeaseView,
-  Machine,
   type MachineOutput,
   type Move,
   type RequestEnd,
@@ -20,6 +19,7 @@ import {
   SnapshotLoader,
   STATE_LIMITS,
   type StateLimits,
+  StateMachine,
   type YieldAsk,
 } from "../../src/state/index.js";
 
@@ -72,7 +72,7 @@ class Recorder implements MachineOutput {
 
   itemsClaimable(): void {}
   claimEnded(): void {}
-  rightsTaken(): void {
+  permissionsRevoked(): void {
     this.rightsWereTaken = true;
   }
 
@@ -93,7 +93,7 @@ export interface Step {
 const scratch = new Writer(bytes);
 
 export class Driver {
-  machine: Machine;
+  machine: StateMachine;
   nowMs = 0;
   /** The format in which entries are written. */
   format = ENTRY_FORMAT;
@@ -103,7 +103,7 @@ export class Driver {
   readonly recorder = new Recorder();
 
   constructor(limits: Partial<StateLimits> = {}) {
-    this.machine = new Machine(bytes, { ...STATE_LIMITS, ...limits });
+    this.machine = new StateMachine(bytes, { ...STATE_LIMITS, ...limits });
   }
 
   /** One entry with these commands, as bytes. */
@@ -144,7 +144,7 @@ export class Driver {
 }
 
 /** The machine restored from its own snapshot, which arrives in slices of `sliceBytes`. */
-export function restored(machine: Machine, sliceBytes: number): Machine {
+export function restored(machine: StateMachine, sliceBytes: number): StateMachine {
   const view = machine.snapshot();
   const loader = new SnapshotLoader(bytes);
   for (let slice = view.next(sliceBytes); slice !== null; slice = view.next(sliceBytes)) {

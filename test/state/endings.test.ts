@@ -3,7 +3,13 @@
  * leases. Clients shape these, so no order of requests may stop a node or make two differ.
  */
 import { expect, test } from "vitest";
-import type { Command, CommandResult, TxnStep } from "../../src/state/index.js";
+import {
+  type Command,
+  type CommandResult,
+  inspectLock,
+  nextDeadlineMs,
+  type TxnStep,
+} from "../../src/state/index.js";
 import { Driver, type Event, restored } from "./driver.js";
 
 const txn = (...success: TxnStep[]): Command => ({
@@ -89,7 +95,7 @@ test("a chain of four thousand locks and directories ends, in several entries", 
     driver.do(txn(directory(`c${i + 1}/`, id)));
   }
   driver.do({ kind: "lease.revoke", lease: "1" });
-  while (driver.machine.nextDeadlineMs() <= driver.nowMs) driver.apply();
+  while (nextDeadlineMs(driver.machine.state) <= driver.nowMs) driver.apply();
   expect(counts(driver)).toEqual(EMPTY);
 });
 
@@ -102,12 +108,12 @@ test("a lease deletes a limited number of keys in one entry, and the rest in lat
   driver.do(lock("e/lock", "2"));
   const first = driver.apply({ command: expire("1") });
   expect(changesOf(first)).toHaveLength(20);
-  expect(driver.machine.lease("1")).toBeUndefined();
+  expect(driver.machine.state.leases.get("1")).toBeUndefined();
   // Written since the lease ended: these are no part of what it takes along.
   driver.do(txn(put("f/new"), put("f/9", "again")));
   driver.machine = restored(driver.machine, 100);
   let entries = 0;
-  for (; driver.machine.nextDeadlineMs() <= driver.nowMs; entries++) {
+  for (; nextDeadlineMs(driver.machine.state) <= driver.nowMs; entries++) {
     const changes = changesOf(driver.apply());
     expect(changes.length).toBeLessThanOrEqual(10);
     for (const { cause } of changes) expect(cause).toBe("expired");
@@ -156,7 +162,7 @@ test.each([
   expect(driver.do(lock("d/x", "4")).kind).toBe("waiting");
   driver.nowMs += 1_000;
   driver.apply();
-  expect(driver.machine.inspect("d/x", 1).holders).toMatchObject([{ lease: "4" }]);
+  expect(inspectLock(driver.machine.state, "d/x", 1).holders).toMatchObject([{ lease: "4" }]);
 });
 
 test("a key that a transaction puts and deletes is deleted, or never there", () => {

@@ -7,6 +7,7 @@ import {
   type CommandResult,
   EntryBuilder,
   encodeCommand,
+  estimateWork,
   type TxnStep,
 } from "../../src/state/index.js";
 import { Driver, type Step } from "./driver.js";
@@ -66,7 +67,7 @@ test("the leader gives commands that read many keys entries of their own", () =>
       command,
       { boot: 1, number: 1 },
       null,
-      driver.machine.estimateWork(command),
+      estimateWork(driver.machine.state, command),
     );
   const builder = new EntryBuilder(bytes);
   builder.begin(1, 1);
@@ -133,7 +134,7 @@ test("what ends with a lock is counted, whichever command ends it", () => {
     driver.do({ kind: "kv.txn", compare: [], success: all, failure: [] });
     return { id, key: held.kind === "granted" ? held.grant.key : "" };
   });
-  const work = (command: Command) => driver.machine.estimateWork(command);
+  const work = (command: Command) => estimateWork(driver.machine.state, command);
   for (const { id, key } of locks) {
     expect(work({ kind: "lock.release", grant: { key } })).toBeGreaterThan(4_000);
     expect(work({ kind: "lock.break", grant: { key } })).toBeGreaterThan(4_000);

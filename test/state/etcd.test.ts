@@ -9,6 +9,9 @@ import {
   type CommandResult,
   EntryBuilder,
   encodeCommand,
+  leaseKeysOf,
+  readHistory,
+  readKey,
   type TxnStep,
 } from "../../src/state/index.js";
 import { Driver, restored } from "./driver.js";
@@ -40,22 +43,22 @@ test("compaction drops the history before a revision, which itself can still be 
   expect(driver.do(compact(4))).toEqual({ kind: "compacted", revision: 5 });
   const { machine } = driver;
   const all = { from: "", to: null };
-  expect(machine.get("k", 4)).toMatchObject({ record: { value: "3" } });
-  expect(machine.get("k", 3)).toMatchObject({ code: "HISTORY_GONE" });
+  expect(readKey(machine.state, "k", 4)).toMatchObject({ record: { value: "3" } });
+  expect(readKey(machine.state, "k", 3)).toMatchObject({ code: "HISTORY_GONE" });
   expect(machine.range({ span: all, revision: 3 })).toMatchObject({ code: "HISTORY_GONE" });
-  expect(machine.history(3, "", null)).toMatchObject({
+  expect(readHistory(machine.state, 3, "", null)).toMatchObject({
     code: "HISTORY_GONE",
     details: { oldestRevision: 4 },
   });
-  const cursor = machine.history(4, "", null);
+  const cursor = readHistory(machine.state, 4, "", null);
   const changes = "kind" in cursor ? cursor : cursor.next(9);
   expect(Array.isArray(changes) && changes.map(({ revision }) => revision)).toEqual([4, 5]);
   expect(code(driver.do(compact(4)))).toBe("HISTORY_GONE");
   expect(code(driver.do(compact(6)))).toBe("REVISION_IN_FUTURE");
   expect(code(driver.do(compact(5)))).toBe("compacted");
   const other = restored(machine, 100);
-  expect(other.get("k", 4)).toMatchObject({ code: "HISTORY_GONE" });
-  expect(other.get("k", 5)).toMatchObject({ record: { value: "4" } });
+  expect(readKey(other.state, "k", 4)).toMatchObject({ code: "HISTORY_GONE" });
+  expect(readKey(other.state, "k", 5)).toMatchObject({ record: { value: "4" } });
 });
 
 test("a compaction to the present revision keeps its changes, and fails only the second time", () => {
@@ -64,7 +67,7 @@ test("a compaction to the present revision keeps its changes, and fails only the
   driver.do(put("k"));
   expect(code(driver.do(compact(2)))).toBe("compacted");
   expect(code(driver.do(compact(2)))).toBe("HISTORY_GONE");
-  expect("kind" in driver.machine.history(2, "", null)).toBe(false);
+  expect("kind" in readHistory(driver.machine.state, 2, "", null)).toBe(false);
 });
 
 test("a put may keep the value or the lease that the key has", () => {
@@ -77,7 +80,7 @@ test("a put may keep the value or the lease that the key has", () => {
     missing,
   );
   driver.do({ ...put("k", "1"), lease: "a" } as Command);
-  const now = () => driver.machine.get("k");
+  const now = () => readKey(driver.machine.state, "k");
   driver.do({ kind: "kv.put", key: "k", value: "2", keepLease: true });
   expect(now()).toMatchObject({ record: { value: "2", lease: "a", version: 2 } });
   driver.do({ ...keep, keepValue: true, lease: "b" });
@@ -86,7 +89,7 @@ test("a put may keep the value or the lease that the key has", () => {
   expect(now()).toMatchObject({ record: { value: "2", lease: "b", version: 4 } });
   driver.do({ ...keep, keepValue: true });
   expect(now()).toMatchObject({ record: { value: "2", version: 5 } });
-  expect(driver.machine.leaseKeys("b", 9)).toEqual([]);
+  expect(leaseKeysOf(driver.machine.state, "b", 9)).toEqual([]);
 });
 
 test("a key with a private lease keeps it, and ends with it", () => {
@@ -94,7 +97,7 @@ test("a key with a private lease keeps it, and ends with it", () => {
   const lease = { id: "a", ttlMs: 5_000 };
   driver.do({ kind: "kv.put", key: "k", value: "1", lease });
   driver.do({ kind: "kv.put", key: "k", value: "2", keepLease: true });
-  expect(driver.machine.lease("a")).toBeDefined();
+  expect(driver.machine.state.leases.get("a")).toBeDefined();
   driver.do({
     kind: "kv.put",
     key: "k",
@@ -102,9 +105,9 @@ test("a key with a private lease keeps it, and ends with it", () => {
     keepValue: true,
     lease: { ...lease, id: "b" },
   });
-  expect(driver.machine.lease("a")).toBeUndefined();
+  expect(driver.machine.state.leases.get("a")).toBeUndefined();
   driver.do({ kind: "lease.expire", leases: ["b"], asOfIndex: 99 });
-  expect(driver.machine.get("k")).toMatchObject({ record: null });
+  expect(readKey(driver.machine.state, "k")).toMatchObject({ record: null });
 });
 
 test("each branch of a transaction has 128 steps, less those of the branches around it", () => {

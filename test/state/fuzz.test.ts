@@ -6,7 +6,13 @@ import { expect, test } from "vitest";
 import { AssertionError } from "../../src/base/assert.js";
 import { DecodeError, Writer } from "../../src/base/codec.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
-import { type Command, decodeEntry, ENTRY_FORMAT, SnapshotLoader } from "../../src/state/index.js";
+import {
+  type Command,
+  decodeEntry,
+  ENTRY_FORMAT,
+  inspectLock,
+  SnapshotLoader,
+} from "../../src/state/index.js";
 import { Driver, restored } from "./driver.js";
 import { absurdList } from "./random/absurd.js";
 import { anyCommand } from "./random/arbitrary.js";
@@ -23,7 +29,7 @@ test("commands with absurd values are answered, each exactly once", () => {
       for (const each of commands) {
         const answers = driver.apply({ command: each }).filter(e => e.event === "answer");
         expect(answers.length).toBe(1);
-        JSON.stringify(driver.machine.inspect("name" in each ? each.name : "", 5));
+        JSON.stringify(inspectLock(driver.machine.state, "name" in each ? each.name : "", 5));
       }
       expect(restored(driver.machine, 100).hash()).toBe(driver.machine.hash());
     }),

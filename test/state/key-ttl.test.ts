@@ -1,6 +1,6 @@
 /** A key with a TTL of its own: its private lease is created with it, and ends with it. */
 import { expect, test } from "vitest";
-import type { Command, CommandResult } from "../../src/state/index.js";
+import { type Command, type CommandResult, leaseEndReason } from "../../src/state/index.js";
 import { Driver, restored } from "./driver.js";
 
 const code = (result: CommandResult) => (result.kind === "refused" ? result.code : result.kind);
@@ -18,7 +18,7 @@ const counts = (driver: Driver) => {
 test("the key ends with its lease, and the lease with its key", () => {
   const driver = new Driver();
   expect(driver.do(put("a1"))).toMatchObject({ kind: "put", created: true, lease: "a1" });
-  expect(driver.machine.lease("a1")).toMatchObject({ ttlMs: 5_000, belongsTo: "k" });
+  expect(driver.machine.state.leases.get("a1")).toMatchObject({ ttlMs: 5_000, belongsTo: "k" });
   driver.do({ kind: "lease.expire", leases: ["a1"], asOfIndex: 1 });
   expect(counts(driver)).toEqual({ keys: 0, leases: 0, stateBytes: 0 });
 
@@ -33,7 +33,7 @@ test("a later put gives the key a new TTL, or none", () => {
   const driver = new Driver();
   driver.do(put("a1"));
   expect(driver.do(put("a2", "w"))).toMatchObject({ created: false, lease: "a2" });
-  expect(driver.machine.endedLease("a1")).toBe("deleted");
+  expect(leaseEndReason(driver.machine.state, "a1")).toBe("deleted");
   expect(code(driver.do(put("a2")))).toBe("LEASE_EXISTS");
   driver.do({ kind: "kv.put", key: "k", value: "for ever" });
   expect(counts(driver)).toMatchObject({ keys: 1, leases: 0 });

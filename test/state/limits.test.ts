@@ -4,6 +4,11 @@ import { expect, test } from "vitest";
 import {
   type Command,
   type CommandResult,
+  checkGrant,
+  inspectLock,
+  leaseEndReason,
+  leaseKeysOf,
+  listLocks,
   STATE_LIMITS,
   type TxnStep,
 } from "../../src/state/index.js";
@@ -149,14 +154,14 @@ test("a request without labels shows those of its lease, and counts them", () =>
   driver.do({ ...acquire, name: "own", owner: "you", labels: { version: "3" } });
   driver.do({ kind: "slot.claim", job: "j", slot: 5, lease: "a1", onAbandon: "reclaim" });
   driver.do(put("etcd/a1", "", "a1"));
-  const shown = (name: string) => driver.machine.inspect(name, 10).holders[0];
+  const shown = (name: string) => inspectLock(driver.machine.state, name, 10).holders[0];
   const slot = `j/${"5".padStart(20, "0")}`;
   for (const name of ["m", slot, "etcd"])
     expect(shown(name)).toMatchObject({ owner: "me", labels });
   expect(shown("own")).toMatchObject({ owner: "you", labels: { version: "3" } });
   const again = restored(driver.machine, 1_000);
   expect(again.counters()).toEqual(driver.machine.counters());
-  expect(again.inspect("m", 10).holders[0]).toMatchObject({ owner: "me", labels });
+  expect(inspectLock(again.state, "m", 10).holders[0]).toMatchObject({ owner: "me", labels });
 });
 
 test("the number of keys changed by a command and attached to a lease is limited", () => {
@@ -194,7 +199,7 @@ test("a transaction may put a key on a full lease in place of one that it remove
   expect(txn(gone("l0"), more("n0"))).toBe("txn");
   expect(txn(off("l1"), more("n1"))).toBe("txn");
   expect(txn(gone("l2"), more("n2"), more("n3"))).toBe("LEASE_FULL");
-  expect(driver.machine.leaseKeys("a", 10)).toEqual(["l2", "n0", "n1"]);
+  expect(leaseKeysOf(driver.machine.state, "a", 10)).toEqual(["l2", "n0", "n1"]);
 });
 
 test("lock queues are counted while they have requests, not while they are remembered", () => {
@@ -206,7 +211,7 @@ test("lock queues are counted while they have requests, not while they are remem
   driver.do({ kind: "lease.expire", leases: ["b1", "b3"], asOfIndex: 100 });
   for (const machine of [driver.machine, restored(driver.machine, 100)]) {
     expect(machine.counters()).toMatchObject({ lines: 1, entries: 1 });
-    expect(machine.queues("", "", 10).queues).toMatchObject([{ name: "m" }]);
+    expect(listLocks(machine.state, "", "", 10).queues).toMatchObject([{ name: "m" }]);
   }
 });
 
@@ -304,8 +309,8 @@ test("forgotten requests are reported as forgotten, those that never existed as 
   expect(driver.do(release(2))).toMatchObject({ released: false, ended: { reason: "forgotten" } });
   expect(driver.do(release(10))).toMatchObject({ released: false, ended: { reason: "released" } });
   expect(code(driver.do(release(11)))).toBe("NO_SUCH_GRANT");
-  expect(driver.machine.endedLease("b0")).toBe(undefined);
-  expect(driver.machine.endedLease("b4")).toBe("released");
+  expect(leaseEndReason(driver.machine.state, "b0")).toBe(undefined);
+  expect(leaseEndReason(driver.machine.state, "b4")).toBe("released");
 });
 
 // Otherwise the release of an invalid key would report "forgotten", and a key without a slash would
@@ -329,7 +334,7 @@ test("a key that no request can have is reported as unknown, not as forgotten or
     "jobs/x",
     `jobs/${zeros}`,
   ]) {
-    const standing = driver.machine.check({ key });
+    const standing = checkGrant(driver.machine.state, { key });
     expect([key, standing]).toMatchObject([key, { held: false, reason: "never" }]);
     expect(code(driver.do({ kind: "lock.release", grant: { key } }))).toBe("NO_SUCH_GRANT");
     expect(code(driver.do({ kind: "lock.cancel", key }))).toBe("NO_SUCH_GRANT");
@@ -340,7 +345,10 @@ test("a key that no request can have is reported as unknown, not as forgotten or
     ]);
   }
   for (const key of ["jobs/c0de", `jobs/${"2".padStart(20, "0")}`]) {
-    expect(driver.machine.check({ key })).toMatchObject({ held: false, reason: "forgotten" });
+    expect(checkGrant(driver.machine.state, { key })).toMatchObject({
+      held: false,
+      reason: "forgotten",
+    });
   }
 });
 

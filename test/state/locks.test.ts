@@ -2,7 +2,13 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { nodeBytes } from "../../src/server/ports/index.js";
-import { type Command, type CommandResult, Machine, STATE_LIMITS } from "../../src/state/index.js";
+import {
+  type Command,
+  type CommandResult,
+  inspectLock,
+  STATE_LIMITS,
+  StateMachine,
+} from "../../src/state/index.js";
 import { ReplicatedState } from "../../src/state/replicated-state.js";
 import { Driver, restored } from "./driver.js";
 import { LockModel, type ModelRequest } from "./lock-model.js";
@@ -125,7 +131,7 @@ class Both {
     this.driver = new Driver(limits);
     this.steady = new Driver(limits);
     this.world = new ReplicatedState(nodeBytes, limits);
-    this.steady.machine = new Machine(nodeBytes, limits, this.world);
+    this.steady.machine = new StateMachine(nodeBytes, limits, this.world);
     this.model = new LockModel(maxEntangledEntries);
     for (const lease of LEASES) this.#grant(lease);
   }
@@ -226,7 +232,7 @@ class Both {
     expect(machine.revision).toBe(this.model.revision);
     for (const of of [...NAMES, POOL]) {
       const queue = this.model.queue(of);
-      const seen = machine.inspect(of, 100);
+      const seen = inspectLock(machine.state, of, 100);
       expect([...seen.holders, ...seen.waiters].map(e => e.key)).toEqual(queue.map(e => e.key));
       const holders = queue.filter(e => e.granted);
       expect(seen.holders.map(e => [e.key, e.token])).toEqual(holders.map(e => [e.key, e.token]));

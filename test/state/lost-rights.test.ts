@@ -7,8 +7,14 @@ import {
   type Caller,
   type Command,
   type CommandResult,
+  claimableItems,
+  claimedItems,
+  inspectLock,
+  listLocks,
   NEED,
   type Need,
+  nextDeadlineMs,
+  viewWorkQueue,
 } from "../../src/state/index.js";
 import { Driver, type Event, restored } from "./driver.js";
 
@@ -39,7 +45,7 @@ class World extends Driver {
   pass(ms: number): Event[] {
     const before = this.all.length;
     const endMs = this.nowMs + ms;
-    for (let due = 0; due <= endMs; due = this.machine.nextDeadlineMs()) {
+    for (let due = 0; due <= endMs; due = nextDeadlineMs(this.machine.state)) {
       this.nowMs = Math.max(this.nowMs, due);
       this.all.push(...this.apply());
     }
@@ -49,7 +55,7 @@ class World extends Driver {
   }
 
   held(name: string): readonly string[] {
-    return this.machine.inspect(name, 10).holders.map(({ lease }) => lease);
+    return inspectLock(this.machine.state, name, 10).holders.map(({ lease }) => lease);
   }
 }
 
@@ -96,7 +102,7 @@ describe("a lock whose holder loses", () => {
     const asked = world.pass(1).find(({ event }) => event === "yieldAsked");
     expect(asked).toMatchObject({ ask: { lease: "1", graceMs: MINUTE } });
     expect(JSON.stringify(asked)).toContain(why.replaceAll('"', '\\"'));
-    expect(world.machine.inspect("a/1", 1).holders[0]?.asked?.why).toContain(why);
+    expect(inspectLock(world.machine.state, "a/1", 1).holders[0]?.asked?.why).toContain(why);
     world.pass(MINUTE - 2);
     expect(world.held("a/1")).toEqual(["1"]);
     const events = world.pass(1);
@@ -106,19 +112,19 @@ describe("a lock whose holder loses", () => {
     const granted = events.find(({ event }) => event === "granted");
     if (held.kind !== "granted" || granted?.event !== "granted") throw new Error("no grant");
     expect(granted.grant.token).toBeGreaterThan(held.grant.token);
-    expect(world.machine.nextDeadlineMs()).toBe(Number.POSITIVE_INFINITY);
+    expect(nextDeadlineMs(world.machine.state)).toBe(Number.POSITIVE_INFINITY);
   });
 
   test("the right for a moment stays", () => {
     const world = enforced();
     world.as(world.user("ana"), acquire("a/1", "1"));
-    const before = world.machine.inspect("a/1", 1).holders;
+    const before = inspectLock(world.machine.state, "a/1", 1).holders;
     world.change(permit("a/", "read"));
     world.pass(MINUTE / 2);
     world.change(permit("a/", "lock"));
     world.pass(2 * MINUTE);
     // Nor is it asked for any more.
-    expect(world.machine.inspect("a/1", 1).holders).toEqual(before);
+    expect(inspectLock(world.machine.state, "a/1", 1).holders).toEqual(before);
   });
 
   test("one right ends it after a minute, whatever its roles are given meanwhile", () => {
@@ -144,7 +150,7 @@ describe("a lock whose holder loses", () => {
     world.change(permit("a/", "read"));
     world.pass(MINUTE);
     expect([world.held("a/1"), world.held("b/1")]).toEqual([[], ["1"]]);
-    expect(world.machine.lease("1")).toBeDefined();
+    expect(world.machine.state.leases.get("1")).toBeDefined();
   });
 
   test("one of several locks that were taken at once loses them all, and is asked once", () => {
@@ -213,13 +219,13 @@ test("a claimed item returns to its queue, and that is no failed attempt", () =>
   expect(world.as(world.user("ana"), claim("1"))).toMatchObject({ count: 1 });
   world.change(permit("q/", "read"));
   world.pass(MINUTE - 1);
-  expect(world.machine.claimableItems("q")).toBe(0);
+  expect(claimableItems(world.machine.state, "q")).toBe(0);
   expect(world.as(world.user("ana"), claim("3"))).toMatchObject({ code: "PERMISSION_DENIED" });
   world.pass(1);
-  expect(world.machine.lease("1")).toBeUndefined();
+  expect(world.machine.state.leases.get("1")).toBeUndefined();
   const claimed = world.as(ROOT, claim("2"));
   if (claimed.kind !== "claimed") throw new Error("no claim");
-  expect(world.machine.claimedItems(claimed)).toMatchObject([{ attempt: 1 }]);
+  expect(claimedItems(world.machine.state, claimed)).toMatchObject([{ attempt: 1 }]);
 });
 
 test("a claimed item can still be finished", () => {
@@ -246,12 +252,12 @@ test("more than one entry may do is done by the next ones", () => {
   world.pass(MINUTE - 1);
   world.nowMs += 1;
   world.apply();
-  expect(world.machine.queues("a/", "", 2_000).queues.length).toBeGreaterThan(500);
+  expect(listLocks(world.machine.state, "a/", "", 2_000).queues.length).toBeGreaterThan(500);
   const again = new World();
   again.machine = restored(world.machine, 1_000);
   again.nowMs = world.nowMs;
   for (const one of [world, again]) one.pass(0);
-  expect(world.machine.queues("a/", "", 2_000).queues).toEqual([]);
+  expect(listLocks(world.machine.state, "a/", "", 2_000).queues).toEqual([]);
   expect(again.machine.hash()).toBe(world.machine.hash());
 });
 
@@ -266,7 +272,7 @@ test("a lease with more locks than one entry may end is ended by several", () =>
   const works: number[] = [];
   for (const ms of [0, MINUTE]) {
     world.nowMs += ms;
-    while (world.machine.nextDeadlineMs() <= world.nowMs) {
+    while (nextDeadlineMs(world.machine.state) <= world.nowMs) {
       world.all.push(...world.apply());
       works.push(world.machine.workOfEntry);
       world.machine = restored(world.machine, 1_000);
@@ -275,20 +281,20 @@ test("a lease with more locks than one entry may end is ended by several", () =>
   expect(Math.max(...works)).toBeLessThan(21_000);
   // Each was asked once, and has ended.
   expect(world.all.filter(({ event }) => event === "yieldAsked")).toHaveLength(names.length);
-  expect(world.machine.queues("a/", "", 2_000).queues).toEqual([]);
+  expect(listLocks(world.machine.state, "a/", "", 2_000).queues).toEqual([]);
 });
 
 /** Who lacks the right to something that is on its lease, by what can be read of the state. */
 function withoutRight({ machine }: World): readonly string[] {
   const { access } = machine;
   const lacks = (lease: string, need: Need, name: string): boolean => {
-    const id = machine.lease(lease)?.user ?? 0;
+    const id = machine.state.leases.get(lease)?.user ?? 0;
     const user = access.user(id);
     return id >= 16 && (user === undefined || !access.allows(user, need, `${name}/`, `${name}0`));
   };
   const found: string[] = [];
-  for (const { name } of machine.queues("", "", 1_000).queues) {
-    const { holders, waiters } = machine.inspect(name, 1_000);
+  for (const { name } of listLocks(machine.state, "", "", 1_000).queues) {
+    const { holders, waiters } = inspectLock(machine.state, name, 1_000);
     for (const { key, lease } of [...holders, ...waiters])
       if (lacks(lease, NEED.lock, name)) found.push(key);
   }
@@ -350,6 +356,6 @@ test("leases and claims that are examined and kept count against the work of the
   world.pass(1);
   world.nowMs += MINUTE;
   world.apply();
-  expect(world.machine.workQueue("q").counts.claimed).toBe(100);
+  expect(viewWorkQueue(world.machine.state, "q").counts.claimed).toBe(100);
   expect(world.machine.workOfEntry).toBeGreaterThan(100);
 });

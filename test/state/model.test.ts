@@ -1,7 +1,14 @@
 /** The machine compared with its reference model, and with itself after a restore. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { Command, CommandResult } from "../../src/state/index.js";
+import {
+  type Command,
+  type CommandResult,
+  inspectLock,
+  leaseKeysOf,
+  listLeases,
+  requestPosition,
+} from "../../src/state/index.js";
 import { Driver, type Event, restored } from "./driver.js";
 import { Model, type Said } from "./model.js";
 import { commandList } from "./random/arbitrary.js";
@@ -69,19 +76,19 @@ function compareStates(driver: Driver, model: Model): void {
   expect(mine).toEqual(
     model.sorted().map(r => [r.key, r.value, r.create, r.mod, r.version, r.lease]),
   );
-  const leases = machine.leases("", 100).leases.map(l => l.lease.id);
+  const leases = listLeases(machine.state, "", 100).leases.map(l => l.lease.id);
   expect(leases).toEqual([...model.leases].sort());
   for (const lease of leases) {
     const keys = model.sorted().filter(r => r.lease === lease);
-    expect(machine.leaseKeys(lease, 1_000)).toEqual(keys.map(r => r.key));
+    expect(leaseKeysOf(machine.state, lease, 1_000)).toEqual(keys.map(r => r.key));
   }
   for (const name of ["a", "b", "n/m", "n"]) {
     const line = model.line(name);
-    const seen = machine.inspect(name, 100);
+    const seen = inspectLock(machine.state, name, 100);
     expect([...seen.holders, ...seen.waiters].map(e => e.key)).toEqual(line.map(r => r.key));
     expect(seen.holders.length).toBe(Math.min(line.length, 1));
     line.forEach((r, i) => {
-      expect(machine.position(r.key)).toBe(i);
+      expect(requestPosition(machine.state, r.key)).toBe(i);
     });
   }
 }

@@ -3,7 +3,7 @@
  * number of keys plus the number of levels, not with their product.
  */
 import { describe, expect, test } from "vitest";
-import type { Command, TxnStep } from "../../src/state/index.js";
+import { type Command, estimateWork, nextDeadlineMs, type TxnStep } from "../../src/state/index.js";
 import { Driver } from "./driver.js";
 import { visits } from "./visits.js";
 
@@ -68,7 +68,7 @@ describe.each([4, 5])("in log entry format %i", format => {
     test("a release visits each key only a few times", () => {
       const { driver, key } = built();
       const release: Command = { kind: "lock.release", grant: { key } };
-      expect(visits(() => driver.machine.estimateWork(release))).toBeLessThan(FEW);
+      expect(visits(() => estimateWork(driver.machine.state, release))).toBeLessThan(FEW);
       expect(visits(() => driver.do(release))).toBeLessThan(FEW);
       expect(driver.machine.counters().keys).toBe(0);
     });
@@ -93,7 +93,7 @@ test("keys that stay below a directory count against the limit of one entry", ()
   const key = onOneLease(driver);
   fill(driver, [`${level(0)}last`]);
   expect(visits(() => driver.do({ kind: "lock.release", grant: { key } }))).toBeLessThan(200);
-  while (driver.machine.nextDeadlineMs() <= driver.nowMs)
+  while (nextDeadlineMs(driver.machine.state) <= driver.nowMs)
     expect(visits(() => driver.apply())).toBeLessThan(200);
   expect(driver.machine.counters().keys).toBe(delayed.length);
 });
@@ -112,6 +112,6 @@ test("many releases in one entry leave their directories to later entries", () =
   });
   driver.apply(...releases);
   expect(driver.machine.counters()).toMatchObject({ lines: 0, leases: 0, keys: 19 * 18 });
-  while (driver.machine.nextDeadlineMs() <= driver.nowMs) driver.apply();
+  while (nextDeadlineMs(driver.machine.state) <= driver.nowMs) driver.apply();
   expect(driver.machine.counters().keys).toBe(0);
 });

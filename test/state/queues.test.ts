@@ -4,7 +4,21 @@
  */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import type { Command, CommandResult, QueueSettings, TxnStep } from "../../src/state/index.js";
+import {
+  type Command,
+  type CommandResult,
+  claimedItems,
+  leaseKeysOf,
+  listQueueItems,
+  listWorkQueues,
+  nextDeadlineMs,
+  nextInSequence,
+  type QueueSettings,
+  readKey,
+  readSequences,
+  type TxnStep,
+  viewWorkQueue,
+} from "../../src/state/index.js";
 import { ReadyItems } from "../../src/state/work-queue/work-queue.js";
 import { Driver, restored } from "./driver.js";
 import { QueueModel } from "./queue-model.js";
@@ -84,7 +98,7 @@ const act: fc.Arbitrary<Act> = fc.oneof(
   { weight: 2, arbitrary: fc.record({ act: one("restore") }) },
 );
 
-const kept = (driver: Driver) => driver.machine.queueItems(Q, 0, 1_000, false).items;
+const kept = (driver: Driver) => listQueueItems(driver.machine.state, Q, 0, 1_000, false).items;
 
 /** The machine and the model side by side; every result must be the same. */
 class Pair {
@@ -119,7 +133,7 @@ class Pair {
         const command = { kind: "queue.claim", name: Q, lease, limit, asksAgain: false } as const;
         const result = this.#do(command);
         if (result.kind !== "claimed") throw new Error(result.kind);
-        const items = driver.machine.claimedItems(result);
+        const items = claimedItems(driver.machine.state, result);
         const got = items.map(({ id, token, attempt }) => ({ id, token, attempt }));
         expect(got).toEqual(model.claim(lease, limit));
         for (const { token } of got) this.tokens.push(token);
@@ -245,15 +259,15 @@ describe("a lease created for a claim", () => {
     if (result.kind !== "claimed") throw new Error(result.kind);
     expect(result).toMatchObject({ count: 2, lease: "c", ttlMs: 5_000 });
     driver.do({ kind: "queue.ack", name: Q, token: result.token, puts: [] });
-    expect(driver.machine.lease("c")).toBeDefined();
+    expect(driver.machine.state.leases.get("c")).toBeDefined();
     driver.do({ kind: "queue.nack", name: Q, token: result.token + 1, outcome: "retry" });
-    expect(driver.machine.lease("c")).toBeUndefined();
+    expect(driver.machine.state.leases.get("c")).toBeUndefined();
   });
 
   test("is not created if there is no item", () => {
     const driver = new Driver();
     expect(driver.do(claim({ id: "c", ttlMs: 5_000 }))).toMatchObject({ count: 0, lease: "" });
-    expect(driver.machine.lease("c")).toBeUndefined();
+    expect(driver.machine.state.leases.get("c")).toBeUndefined();
   });
 });
 
@@ -269,8 +283,8 @@ describe("a claim repeated under its identity", () => {
     driver.do({ kind: "queue.ack", name: Q, token: first.token, puts: [] });
     const again = driver.do(claim("a", 1), request);
     expect(again).toEqual(first);
-    expect(driver.machine.claimedItems(first).map(({ value }) => value)).toEqual(["2"]);
-    expect(driver.machine.workQueue(Q).counts).toMatchObject({ claimed: 1, ready: 1 });
+    expect(claimedItems(driver.machine.state, first).map(({ value }) => value)).toEqual(["2"]);
+    expect(viewWorkQueue(driver.machine.state, Q).counts).toMatchObject({ claimed: 1, ready: 1 });
   });
 
   test.each([
@@ -333,13 +347,13 @@ test.each(["", "g"])(
         { group },
       ),
     );
-    const ids = driver.machine.queueItems(Q, 0, 500, false).items.map(({ id }) => id);
+    const ids = listQueueItems(driver.machine.state, Q, 0, 500, false).items.map(({ id }) => id);
     for (const id of ids.slice(1, -1))
       driver.do({ kind: "queue.purge", name: Q, ids: [id], onlyDead: false });
     for (const value of ["0", "499"]) {
       const found = driver.do(claim("a"));
       if (found.kind !== "claimed") throw new Error(found.kind);
-      expect(driver.machine.claimedItems(found)).toMatchObject([{ value }]);
+      expect(claimedItems(driver.machine.state, found)).toMatchObject([{ value }]);
       driver.do({ kind: "queue.ack", name: Q, token: found.token, puts: [] });
     }
     expect(driver.do(claim("a"))).toMatchObject({ count: 0 });
@@ -361,17 +375,17 @@ test("results are written with the acknowledgement, or neither happens", () => {
   };
   expect(ack(claimed.token + 1, "k")).toMatchObject({ code: "NOT_CLAIMED" });
   expect(ack(claimed.token, "k".repeat(5_000))).toMatchObject({ code: "KEY_TOO_LARGE" });
-  expect(driver.machine.get("result/1")).toMatchObject({ record: null });
-  expect(driver.machine.workQueue(Q).counts).toMatchObject({ claimed: 1 });
+  expect(readKey(driver.machine.state, "result/1")).toMatchObject({ record: null });
+  expect(viewWorkQueue(driver.machine.state, Q).counts).toMatchObject({ claimed: 1 });
   expect(ack(claimed.token, "k")).toEqual({ kind: "itemAcked" });
-  expect(driver.machine.get("result/1")).toMatchObject({ record: { value: "ok" } });
-  expect(driver.machine.workQueue(Q).counts).toMatchObject({ claimed: 0 });
+  expect(readKey(driver.machine.state, "result/1")).toMatchObject({ record: { value: "ok" } });
+  expect(viewWorkQueue(driver.machine.state, Q).counts).toMatchObject({ claimed: 0 });
 });
 
 test("the oldest living item is found behind any number of dead ones", () => {
   const driver = new Driver();
   driver.do({ kind: "lease.grant", lease: "a", ttlMs: 5_000 });
-  const oldest = () => driver.machine.workQueue(Q).oldestMs;
+  const oldest = () => viewWorkQueue(driver.machine.state, Q).oldestMs;
   driver.do(push(Array.from({ length: 70 }, () => "v")));
   const pushedMs = driver.machine.clusterTimeMs;
   for (let left = 70; left > 0; left--) {
@@ -389,7 +403,7 @@ test("the oldest living item is found behind any number of dead ones", () => {
 test("an item has waited for a worker since it could be claimed", () => {
   const driver = new Driver();
   driver.do({ kind: "lease.grant", lease: "a", ttlMs: 50_000 });
-  const since = () => driver.machine.workQueue(Q).readySinceMs;
+  const since = () => viewWorkQueue(driver.machine.state, Q).readySinceMs;
   driver.do(push(["1", "2"], { group: "g" }));
   driver.do(push(["3"], { delayMs: 2_000 }));
   expect(since()).toBe(0);
@@ -431,12 +445,18 @@ describe("limits", () => {
     for (let i = 0; i < 3; i++) driver.do(push(new Array(700).fill("v"), { delayMs: 1_000 }));
     driver.nowMs = 1_000;
     driver.apply();
-    expect(driver.machine.workQueue(Q).counts).toMatchObject({ ready: 1_000, delayed: 1_100 });
-    expect(driver.machine.nextDeadlineMs()).toBe(1_000);
+    expect(viewWorkQueue(driver.machine.state, Q).counts).toMatchObject({
+      ready: 1_000,
+      delayed: 1_100,
+    });
+    expect(nextDeadlineMs(driver.machine.state)).toBe(1_000);
     driver.apply();
     driver.apply();
-    expect(driver.machine.workQueue(Q).counts).toMatchObject({ ready: 2_100, delayed: 0 });
-    expect(driver.machine.nextDeadlineMs()).toBe(Number.POSITIVE_INFINITY);
+    expect(viewWorkQueue(driver.machine.state, Q).counts).toMatchObject({
+      ready: 2_100,
+      delayed: 0,
+    });
+    expect(nextDeadlineMs(driver.machine.state)).toBe(Number.POSITIVE_INFINITY);
   });
 });
 
@@ -446,7 +466,7 @@ test("nothing is left of an empty queue, and no byte is counted", () => {
   driver.do(push(["1", "2"], { group: "g" }));
   driver.do({ kind: "queue.purge", name: Q, ids: [], onlyDead: false });
   expect(driver.machine.counters()).toEqual(before);
-  expect(driver.machine.workQueues("", "", 10)).toEqual({ queues: [], more: false });
+  expect(listWorkQueues(driver.machine.state, "", "", 10)).toEqual({ queues: [], more: false });
 });
 
 test("a sequence returns each number once, and continues after a restore", () => {
@@ -515,9 +535,9 @@ test("a sequence is set forward only, and dropped where it stands", () => {
   });
   expect(driver.do({ kind: "sequence.next", name: "s", count: 1 })).toMatchObject({ first: 100 });
   expect(act("sequence.drop", 100)).toMatchObject({ details: { nextNumber: 101 } });
-  expect(driver.machine.nextNumber("s")).toBe(101);
+  expect(nextInSequence(driver.machine.state, "s")).toBe(101);
   expect(act("sequence.drop", 101)).toEqual({ kind: "sequenceChanged" });
-  expect(driver.machine.nextNumber("s")).toBe(1);
+  expect(nextInSequence(driver.machine.state, "s")).toBe(1);
   expect(driver.machine.counters()).toEqual(before);
 });
 
@@ -559,10 +579,13 @@ test("sequences are listed by name, page by page", () => {
     driver.do({ kind: "sequence.next", name, count: name.length });
   const { machine } = driver;
   const first = { name: "a/1", next: 4 };
-  expect(machine.sequences("a/", "", 1)).toEqual({ sequences: [first], more: true });
+  expect(readSequences(machine.state, "a/", "", 1)).toEqual({ sequences: [first], more: true });
   const second = { name: "a/2", next: 4 };
-  expect(machine.sequences("a/", "a/1", 5)).toEqual({ sequences: [second], more: false });
-  expect(machine.sequences("", "", 5).sequences).toHaveLength(3);
+  expect(readSequences(machine.state, "a/", "a/1", 5)).toEqual({
+    sequences: [second],
+    more: false,
+  });
+  expect(readSequences(machine.state, "", "", 5).sequences).toHaveLength(3);
 });
 
 describe("a transaction", () => {
@@ -597,7 +620,7 @@ describe("a transaction", () => {
       code: "NOT_CLAIMED",
     });
     expect(driver.machine.counters().queueItems).toBe(1);
-    expect(driver.machine.nextNumber("s")).toBe(1);
+    expect(nextInSequence(driver.machine.state, "s")).toBe(1);
     const done = driver.do(txn(steps("k")));
     expect(done).toMatchObject({
       succeeded: true,
@@ -609,9 +632,11 @@ describe("a transaction", () => {
         { kind: "put", key: "k" },
       ],
     });
-    const ids = driver.machine.queueItems("next", 0, 10, false).items.map(({ id }) => id);
+    const ids = listQueueItems(driver.machine.state, "next", 0, 10, false).items.map(
+      ({ id }) => id,
+    );
     expect(done).toMatchObject({ results: [{}, { ids }, {}, {}, {}] });
-    expect(driver.machine.workQueue(Q).counts).toMatchObject({ claimed: 0 });
+    expect(viewWorkQueue(driver.machine.state, Q).counts).toMatchObject({ claimed: 0 });
   });
 
   test("of items alone takes no revision", () => {
@@ -640,20 +665,24 @@ describe("a transaction", () => {
         { op: "put", key: "k", value: "", lease: "c" },
       ]),
     );
-    expect(driver.machine.lease("c")).toBeDefined();
+    expect(driver.machine.state.leases.get("c")).toBeDefined();
     driver.do({ kind: "lock.acquire", name: "l", lease: { id: "d", ttlMs: 5_000 }, wait: false });
     driver.do(push(["2"]));
     const result = driver.do(claim("d"));
     if (result.kind !== "claimed") throw new Error(result.kind);
-    const [lock = ""] = driver.machine.leaseKeys("d", 1);
+    const [lock = ""] = leaseKeysOf(driver.machine.state, "d", 1);
     driver.do(
       txn([
         { op: "delete", span: { key: lock } },
         { op: "ack", name: Q, token: result.token },
       ]),
     );
-    expect(driver.machine.lease("d")).toBeUndefined();
-    expect(driver.machine.workQueue(Q).counts).toMatchObject({ claimed: 0, delayed: 0, ready: 0 });
+    expect(driver.machine.state.leases.get("d")).toBeUndefined();
+    expect(viewWorkQueue(driver.machine.state, Q).counts).toMatchObject({
+      claimed: 0,
+      delayed: 0,
+      ready: 0,
+    });
   });
 
   test("passes an item on where its queues are full", () => {

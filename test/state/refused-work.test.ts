@@ -3,7 +3,13 @@
  * work of refusing them must count against the entry's budget like any other work.
  */
 import { describe, expect, test } from "vitest";
-import type { Command, Compare, TxnStep } from "../../src/state/index.js";
+import {
+  type Command,
+  type Compare,
+  estimateWork,
+  type TxnStep,
+  viewWorkQueue,
+} from "../../src/state/index.js";
 import { ENTRY_WORK, MAX_WORK } from "../../src/state/work.js";
 import { Driver } from "./driver.js";
 import { visits } from "./visits.js";
@@ -76,7 +82,7 @@ test("purges beyond the budget of their entry are refused without listing the it
   const purge = { command: { kind: "queue.purge", name: "q", ids: [], onlyDead: false } as const };
   const steps = [wasteful, wasteful, ...Array.from({ length: COPIES }, () => purge)];
   expect(visits(() => driver.apply(...steps))).toBeLessThan(MAX_WORK);
-  expect(driver.machine.workQueue("q").counts.ready).toBe(500);
+  expect(viewWorkQueue(driver.machine.state, "q").counts.ready).toBe(500);
 });
 
 test("invalid requests to all holders of a semaphore count against the budget", () => {
@@ -98,13 +104,13 @@ test("invalid requests to all holders of a semaphore count against the budget", 
 describe("the estimate of a transaction", () => {
   test("includes the records that its ranges return", () => {
     const { machine } = filled();
-    expect(machine.estimateWork(txn([{ op: "range", query: { span } }]))).toBe(KEYS);
+    expect(estimateWork(machine.state, txn([{ op: "range", query: { span } }]))).toBe(KEYS);
   });
 
   test("stops examining deletes once the transaction needs an entry of its own", () => {
     const { machine } = filled();
     const deletes = Array<TxnStep>(128).fill({ op: "delete", span: { key: LOCK_KEY } });
-    expect(visits(() => machine.estimateWork(txn(deletes)))).toBeLessThan(10_000);
-    expect(machine.estimateWork(txn(deletes))).toBeGreaterThanOrEqual(ENTRY_WORK);
+    expect(visits(() => estimateWork(machine.state, txn(deletes)))).toBeLessThan(10_000);
+    expect(estimateWork(machine.state, txn(deletes))).toBeGreaterThanOrEqual(ENTRY_WORK);
   });
 });

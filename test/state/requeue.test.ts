@@ -1,5 +1,7 @@
 /** Requests that were overtaken in a hand-over: they are requeued under a new key. */
+
 import { expect, test } from "vitest";
+import { requestStatus } from "../../src/state/index.js";
 import { Driver, restored } from "./driver.js";
 
 /** Requests lock "L"; returns the key of the request. */
@@ -39,10 +41,10 @@ test("a request that was requeued 12,000 times is found by any of its keys, and 
   const [first = "", second = ""] = keys;
   const last = keys.at(-1) ?? "";
   for (const key of [first, second, last])
-    expect(driver.machine.requestStatus(key)).toMatchObject({ kind: "waiting", key: last });
+    expect(requestStatus(driver.machine.state, key)).toMatchObject({ kind: "waiting", key: last });
   expect(driver.do({ kind: "lock.cancel", key: second })).toMatchObject({ kind: "cancelled" });
   for (const key of [first, second, last])
-    expect(driver.machine.requestStatus(key)).toMatchObject({
+    expect(requestStatus(driver.machine.state, key)).toMatchObject({
       kind: "entryEnded",
       reason: "cancelled",
     });
@@ -54,7 +56,7 @@ test("a restored node reports a requeued request in its lock delay as the others
   const [first = "", ...later] = pass(driver, 1);
   const [held = ""] = later;
   driver.do({ kind: "lease.revoke", lease: "b" });
-  expect(driver.machine.requestStatus(first)).toMatchObject({
+  expect(requestStatus(driver.machine.state, first)).toMatchObject({
     kind: "granted",
     grant: { key: held },
   });

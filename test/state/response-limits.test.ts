@@ -1,6 +1,8 @@
 /** Responses that contain long texts of clients are limited in bytes, and marked as truncated. */
+
 import { describe, expect, test } from "vitest";
 import type { AcquireCommand, Labels } from "../../src/state/command/command.js";
+import { inspectLock, listLeaseKeys, listLeases, listLocks } from "../../src/state/index.js";
 import { Driver } from "./driver.js";
 
 const SHORT = { maxRangeBytes: 5_000 };
@@ -32,7 +34,11 @@ describe("a lock queue", () => {
   test("shows its holders first, then the waiters, up to the size limit of a response", () => {
     const driver = new Driver(SHORT);
     crowd(driver, "pool", 8, 2);
-    const { holders, holderCount, waiters, waiterCount } = driver.machine.inspect("pool", 100);
+    const { holders, holderCount, waiters, waiterCount } = inspectLock(
+      driver.machine.state,
+      "pool",
+      100,
+    );
     expect([holders.length, holderCount]).toEqual([2, 2]);
     expect([waiters.length, waiterCount]).toEqual([2, 6]);
   });
@@ -40,7 +46,11 @@ describe("a lock queue", () => {
   test("whose holders alone exceed the limit shows the first of them, and nothing else", () => {
     const driver = new Driver(SHORT);
     crowd(driver, "pool", 8, 6);
-    const { holders, holderCount, waiters, waiterCount } = driver.machine.inspect("pool", 100);
+    const { holders, holderCount, waiters, waiterCount } = inspectLock(
+      driver.machine.state,
+      "pool",
+      100,
+    );
     expect([holders.length, holderCount]).toEqual([4, 6]);
     expect([waiters.length, waiterCount]).toEqual([0, 2]);
     expect(holders[0]?.token).toBe(2);
@@ -49,7 +59,7 @@ describe("a lock queue", () => {
   test("shows one of its holders, whatever its size", () => {
     const driver = new Driver({ maxRangeBytes: 10 });
     crowd(driver, "pool", 3, 2);
-    const { holders, waiters } = driver.machine.inspect("pool", 100);
+    const { holders, waiters } = inspectLock(driver.machine.state, "pool", 100);
     expect([holders.length, waiters.length]).toEqual([1, 0]);
   });
 
@@ -62,7 +72,7 @@ describe("a lock queue", () => {
       driver.do({ kind: "lease.revoke", lease });
     }
     const shown = () => {
-      const { holders, waiters, recent, ignored } = driver.machine.inspect("pool", 100);
+      const { holders, waiters, recent, ignored } = inspectLock(driver.machine.state, "pool", 100);
       return [holders, waiters, recent, ignored].map(list => list.length);
     };
     expect(shown()).toEqual([0, 0, 3, 9]);
@@ -79,7 +89,7 @@ describe("lists end at the size limit of a response, report that, and continue f
     for (const name of ["a", "b", "c", "d", "e"]) crowd(driver, name, 2, 2);
     const pages: string[] = [];
     for (let after: string | undefined = ""; after !== undefined; ) {
-      const { queues, more, next } = driver.machine.queues("", after, 100);
+      const { queues, more, next } = listLocks(driver.machine.state, "", after, 100);
       expect(more).toBe(next !== undefined);
       pages.push(queues.map(({ name }) => name).join(""));
       after = next;
@@ -93,9 +103,9 @@ describe("lists end at the size limit of a response, report that, and continue f
       const lease = { id: `a${i}`, ttlMs: 5_000 };
       driver.do({ kind: "lock.acquire", name: `l${i}`, lease, owner, wait: false });
     }
-    const first = driver.machine.queues("", "", 100, "me");
+    const first = listLocks(driver.machine.state, "", "", 100, "me");
     expect(first).toMatchObject({ queues: [{ name: "l0" }], more: true, next: "l1" });
-    const second = driver.machine.queues("", "l1", 100, "me");
+    const second = listLocks(driver.machine.state, "", "l1", 100, "me");
     expect(second).toMatchObject({ queues: [{ name: "l2" }], more: false });
   });
 
@@ -104,7 +114,7 @@ describe("lists end at the size limit of a response, report that, and continue f
     for (const lease of ["a", "b", "c", "d", "e", "f"])
       driver.do({ kind: "lease.grant", lease, ttlMs: 5_000, labels: LONG });
     const shown = (after: string) => {
-      const { leases, more } = driver.machine.leases(after, 100);
+      const { leases, more } = listLeases(driver.machine.state, after, 100);
       return [leases.map(({ lease }) => lease.id).join(""), more];
     };
     expect([shown(""), shown("d")]).toEqual([
@@ -113,7 +123,7 @@ describe("lists end at the size limit of a response, report that, and continue f
     ]);
     const narrow = new Driver({ maxRangeBytes: 10 });
     for (const lease of ["a", "b"]) narrow.do({ kind: "lease.grant", lease, ttlMs: 5_000 });
-    expect(narrow.machine.leases("", 100)).toMatchObject({ leases: [{}], more: true });
+    expect(listLeases(narrow.machine.state, "", 100)).toMatchObject({ leases: [{}], more: true });
   });
 });
 
@@ -122,7 +132,7 @@ test("a lease with many long keys shows the first of them, and their total numbe
   driver.do({ kind: "lease.grant", lease: "a", ttlMs: 5_000 });
   for (let i = 0; i < 9; i++)
     driver.do({ kind: "kv.put", key: `${i}${"k".repeat(1_000)}`, value: "", lease: "a" });
-  const { keys, keyCount } = driver.machine.listLeaseKeys("a");
+  const { keys, keyCount } = listLeaseKeys(driver.machine.state, "a");
   expect([keys.map(key => key[0]).join(""), keyCount]).toEqual(["0123", 9]);
 });
 
@@ -146,7 +156,7 @@ describe("a refused request gets at most 32 KiB of holders", () => {
   test("or at the end of its wait", () => {
     const driver = new Driver();
     driver.do({ ...holdAll(driver), wait: true });
-    const key = driver.machine.inspect("pool", 1).waiters[0]?.key ?? "";
+    const key = inspectLock(driver.machine.state, "pool", 1).waiters[0]?.key ?? "";
     const holders = Array(5).fill(owned);
     expect(driver.do({ kind: "lock.cancel", key })).toMatchObject({ kind: "cancelled", holders });
   });

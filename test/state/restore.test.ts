@@ -1,6 +1,15 @@
 /** `system.restore`: what a copy of the state must not give out again, and its quiet time. */
 import { describe, expect, test } from "vitest";
-import type { Command, CommandResult } from "../../src/state/index.js";
+import {
+  type Command,
+  type CommandResult,
+  checkGrant,
+  claimableItems,
+  firstHolder,
+  nextDeadlineMs,
+  readHistory,
+  readKey,
+} from "../../src/state/index.js";
 import { REVISIONS_SKIPPED } from "../../src/state/restore.js";
 import { Driver, restored } from "./driver.js";
 
@@ -54,18 +63,22 @@ describe("after a restore", () => {
     driver.do({ kind: "kv.put", key: "k", value: "2" });
     const { revision } = driver.machine;
     driver.do(restore());
-    expect(driver.machine.get("k")).toMatchObject({
+    expect(readKey(driver.machine.state, "k")).toMatchObject({
       record: { value: "2", modRevision: revision },
     });
-    expect(driver.machine.get("k", driver.machine.revision)).toMatchObject({ kind: "record" });
+    expect(readKey(driver.machine.state, "k", driver.machine.revision)).toMatchObject({
+      kind: "record",
+    });
     // Of the old cluster, a moment before and a moment after the copy.
     for (const past of [revision, revision + 1]) {
-      expect(driver.machine.get("k", past)).toMatchObject({ code: "HISTORY_GONE" });
-      expect(driver.machine.history(past, "", null)).toMatchObject({ code: "HISTORY_GONE" });
+      expect(readKey(driver.machine.state, "k", past)).toMatchObject({ code: "HISTORY_GONE" });
+      expect(readHistory(driver.machine.state, past, "", null)).toMatchObject({
+        code: "HISTORY_GONE",
+      });
     }
     const next = driver.machine.revision + 1;
     driver.do({ kind: "kv.put", key: "k", value: "3" });
-    const history = driver.machine.history(next, "", null);
+    const history = readHistory(driver.machine.state, next, "", null);
     expect("next" in history && history.next(10)).toMatchObject([{ revision: next, key: "k" }]);
   });
 
@@ -73,9 +86,12 @@ describe("after a restore", () => {
     const driver = withLeases("1");
     driver.do(acquire("a", "1"));
     const lost = { name: "a", token: driver.machine.revision + 10 };
-    expect(driver.machine.check(lost)).toMatchObject({ held: false, reason: "never" });
+    expect(checkGrant(driver.machine.state, lost)).toMatchObject({ held: false, reason: "never" });
     driver.do(restore());
-    expect(driver.machine.check(lost)).toMatchObject({ held: false, reason: "forgotten" });
+    expect(checkGrant(driver.machine.state, lost)).toMatchObject({
+      held: false,
+      reason: "forgotten",
+    });
   });
 });
 
@@ -94,8 +110,8 @@ describe("in the quiet time", () => {
     });
     // The holder of the copy ends: who holds it by the old cluster is not known.
     driver.do({ kind: "lease.expire", leases: ["1"], asOfIndex: driver.machine.appliedIndex });
-    expect(driver.machine.head("held")).toBeUndefined();
-    expect(driver.machine.nextDeadlineMs()).toBe(QUIET_MS);
+    expect(firstHolder(driver.machine.state, "held")).toBeUndefined();
+    expect(nextDeadlineMs(driver.machine.state)).toBe(QUIET_MS);
 
     const copy = restored(driver.machine, 100);
     expect(copy.hash()).toBe(driver.machine.hash());
@@ -104,7 +120,7 @@ describe("in the quiet time", () => {
     driver.nowMs = QUIET_MS;
     const granted = driver.apply().map(one => one.event === "granted" && one.grant.name);
     expect(granted).toEqual(["free", "held"]);
-    expect(driver.machine.nextDeadlineMs()).toBe(Number.POSITIVE_INFINITY);
+    expect(nextDeadlineMs(driver.machine.state)).toBe(Number.POSITIVE_INFINITY);
     expect(driver.machine.quietForMs).toBe(0);
   });
 
@@ -113,10 +129,10 @@ describe("in the quiet time", () => {
     driver.do({ kind: "queue.push", name: "q", items: [{ value: "v" }] });
     driver.do(restore(QUIET_MS));
     expect(driver.do(claim)).toMatchObject({ count: 0 });
-    expect(driver.machine.claimableItems("q")).toBe(0);
+    expect(claimableItems(driver.machine.state, "q")).toBe(0);
     driver.nowMs = QUIET_MS;
     driver.apply();
-    expect(driver.machine.claimableItems("q")).toBe(1);
+    expect(claimableItems(driver.machine.state, "q")).toBe(1);
     expect(driver.do(claim)).toMatchObject({ count: 1 });
   });
 
@@ -130,7 +146,7 @@ describe("in the quiet time", () => {
     expect(granted).toBeGreaterThan(0);
     expect(granted).toBeLessThan(LOCKS);
     driver.machine = restored(driver.machine, 10_000);
-    while (driver.machine.nextDeadlineMs() <= driver.nowMs) granted += driver.apply().length;
+    while (nextDeadlineMs(driver.machine.state) <= driver.nowMs) granted += driver.apply().length;
     expect(granted).toBe(LOCKS);
   });
 });

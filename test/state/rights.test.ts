@@ -1,7 +1,14 @@
 /** Which verb each command needs: all of them, one verb at a time, on the machine that judges. */
 import { describe, expect, test } from "vitest";
 import { VERB_BIT, VERBS, type Verb } from "../../src/state/access/verbs.js";
-import type { Caller, Command, CommandKind, Refusal, TxnStep } from "../../src/state/index.js";
+import {
+  type Caller,
+  type Command,
+  type CommandKind,
+  checkPermission,
+  type Refusal,
+  type TxnStep,
+} from "../../src/state/index.js";
 import { Driver } from "./driver.js";
 
 type Of<Kind extends CommandKind> = Extract<Command, { readonly kind: Kind }>;
@@ -160,7 +167,7 @@ function verdicts(command: Command): { readonly may: readonly Verb[]; readonly m
   let missing: unknown;
   for (const verb of VERBS) {
     permit(VERB_BIT[verb]);
-    const refused = driver.machine.refusalOf(ANA, command);
+    const refused = checkPermission(driver.machine.state, ANA, command);
     if (refused === null) may.push(verb);
     else missing = refused.details["verb"];
   }
@@ -181,7 +188,7 @@ describe("rights", () => {
     const none = { key: bo.key.replace(/.$/, last => (last === "0" ? "1" : "0")) };
     for (const kind of ["lock.release", "lock.annotate", "lock.break"] as const) {
       const refused = [bo, none].map(grant =>
-        driver.machine.refusalOf(ANA, { kind, grant, progress: "" } as Command),
+        checkPermission(driver.machine.state, ANA, { kind, grant, progress: "" } as Command),
       );
       expect(refused[0]).not.toBeNull();
       expect(refused[0]).toEqual(refused[1]);
@@ -202,18 +209,23 @@ describe("rights", () => {
       steps({ op: "delete", span: { key: "a" }, prev: true }),
     ];
     for (const command of asking)
-      expect(driver.machine.refusalOf(ANA, command)).toMatchObject({ details: { verb: "read" } });
+      expect(checkPermission(driver.machine.state, ANA, command)).toMatchObject({
+        details: { verb: "read" },
+      });
     permit(VERB_BIT.write | VERB_BIT.read);
-    for (const command of asking) expect(driver.machine.refusalOf(ANA, command)).toBeNull();
+    for (const command of asking)
+      expect(checkPermission(driver.machine.state, ANA, command)).toBeNull();
   });
 
   test("to draw a number for an item is to work on it, too", () => {
     const item = { queue: "q", token: 1 };
     const draw = { kind: "sequence.next", name: "s", count: 1, item } as const;
     permit(VERB_BIT.append);
-    expect(driver.machine.refusalOf(ANA, draw)).toMatchObject({ details: { verb: "work" } });
+    expect(checkPermission(driver.machine.state, ANA, draw)).toMatchObject({
+      details: { verb: "work" },
+    });
     permit(VERB_BIT.append | VERB_BIT.work);
-    expect(driver.machine.refusalOf(ANA, draw)).toBeNull();
+    expect(checkPermission(driver.machine.state, ANA, draw)).toBeNull();
   });
 
   test("are asked for every name and both branches, and name the first that is missing", () => {
@@ -228,7 +240,7 @@ describe("rights", () => {
       lease: LEASE,
       wait: true,
     };
-    const { details } = driver.machine.refusalOf(ANA, both) as Refusal;
+    const { details } = checkPermission(driver.machine.state, ANA, both) as Refusal;
     expect(details).toEqual({ user: "ana", verb: "lock", name: "b" });
     const put = (key: string): TxnStep => ({ op: "put", key, value: "" });
     const txn: Command = {
@@ -237,6 +249,9 @@ describe("rights", () => {
       success: [put("a/1")],
       failure: [put("b")],
     };
-    expect(driver.machine.refusalOf(ANA, txn)?.details).toMatchObject({ verb: "write", key: "b" });
+    expect(checkPermission(driver.machine.state, ANA, txn)?.details).toMatchObject({
+      verb: "write",
+      key: "b",
+    });
   });
 });

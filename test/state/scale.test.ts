@@ -1,5 +1,7 @@
 /** Long queues: each step costs about the same, however long the queue is. */
+
 import { expect, test } from "vitest";
+import { inspectLock, readHistory } from "../../src/state/index.js";
 import { Driver, restored } from "./driver.js";
 
 test("10,000 requests for one lock are granted in order of arrival, except cancelled ones", () => {
@@ -21,7 +23,9 @@ test("10,000 requests for one lock are granted in order of arrival, except cance
     expect(driver.do({ kind: "lock.cancel", key }).kind).toBe("cancelled");
     cancelled.add(key);
   }
-  expect(driver.machine.inspect("hot", 3).waiterCount).toBe(waiters - 1 - cancelled.size);
+  expect(inspectLock(driver.machine.state, "hot", 3).waiterCount).toBe(
+    waiters - 1 - cancelled.size,
+  );
   driver.machine = restored(driver.machine, 100_000);
   const order: string[] = [keys[0] ?? ""];
   for (let key = keys[0]; key !== undefined; ) {
@@ -38,7 +42,7 @@ test("a watcher of a quiet key far behind goes through the history in slices, mi
   const driver = new Driver();
   for (let i = 0; i < 25_000; i++)
     driver.do({ kind: "kv.put", key: i % 5_000 === 0 ? "rare" : `k${i % 10}`, value: String(i) });
-  const cursor = driver.machine.history(2, "rare", "rare\0");
+  const cursor = readHistory(driver.machine.state, 2, "rare", "rare\0");
   if ("kind" in cursor) throw new Error("the window must reach back");
   const seen: (string | undefined)[] = [];
   let calls = 0;

@@ -13,7 +13,19 @@
  *
  * A command may carry `req=client:number:low`, `session=lease` or `idem=key:fingerprint`.
  */
-import type { Command, RequestEnd, RequestIdentity } from "../../src/state/index.js";
+import {
+  type Command,
+  checkGrant,
+  inspectLock,
+  leaseEndReason,
+  leaseKeysOf,
+  listLocks,
+  type RequestEnd,
+  type RequestIdentity,
+  readHistory,
+  readKey,
+  requestStatus,
+} from "../../src/state/index.js";
 import { Driver, type Event, restored, type Step } from "./driver.js";
 
 const NUMBERS = new Set([
@@ -212,7 +224,7 @@ function read(driver: Driver, line: string): string | null {
       driver.nowMs = Number(words[0]);
       return driver.apply().map(tell).join("\n");
     case "get":
-      return plain(machine.get(String(args.key), args.at as number | undefined));
+      return plain(readKey(machine.state, String(args.key), args.at as number | undefined));
     case "range": {
       const { at, ...rest } = args;
       const span = spanOf(rest);
@@ -221,23 +233,23 @@ function read(driver: Driver, line: string): string | null {
       );
     }
     case "inspect":
-      return plain(machine.inspect(String(args.name), 10));
+      return plain(inspectLock(machine.state, String(args.name), 10));
     case "check":
-      return plain(machine.check(args as never));
+      return plain(checkGrant(machine.state, args as never));
     case "entry":
-      return plain(machine.requestStatus(String(args.key)));
+      return plain(requestStatus(machine.state, String(args.key)));
     case "lines":
-      return plain(machine.queues(String(args.prefix ?? ""), "", 10));
+      return plain(listLocks(machine.state, String(args.prefix ?? ""), "", 10));
     case "lease":
       return plain({
-        lease: machine.lease(String(args.lease)) ?? null,
-        ended: machine.endedLease(String(args.lease)) ?? null,
-        keys: machine.leaseKeys(String(args.lease), 10),
+        lease: machine.state.leases.get(String(args.lease)) ?? null,
+        ended: leaseEndReason(machine.state, String(args.lease)) ?? null,
+        keys: leaseKeysOf(machine.state, String(args.lease), 10),
       });
     case "oldest":
       return String(machine.oldestRevision);
     case "history": {
-      const cursor = machine.history(Number(args.from), "", null);
+      const cursor = readHistory(machine.state, Number(args.from), "", null);
       if ("kind" in cursor) return plain(cursor);
       const changes = cursor.next(1_000);
       if ("kind" in changes) return plain(changes);

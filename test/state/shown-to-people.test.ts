@@ -4,7 +4,13 @@ import { expect, test } from "vitest";
 import { Writer } from "../../src/base/codec.js";
 import { nodeBytes as bytes } from "../../src/server/ports/index.js";
 import { COMMAND_CODEC } from "../../src/state/command/table.js";
-import { type Command, EntryBuilder, encodeCommand } from "../../src/state/index.js";
+import {
+  type Command,
+  EntryBuilder,
+  encodeCommand,
+  inspectLock,
+  viewWorkQueue,
+} from "../../src/state/index.js";
 import { Driver, restored } from "./driver.js";
 
 const PAUSE: Command = {
@@ -30,15 +36,15 @@ test("who paused a queue, when and why, until it is resumed", () => {
   driver.nowMs = 9_000;
   driver.do({ kind: "queue.configure", name: "q", settings: { paused: true, maxAttempts: 3 } });
   const pause = { atMs: 5_000, by: "ana", why: "deploy" };
-  expect(driver.machine.workQueue("q").pause).toEqual(pause);
+  expect(viewWorkQueue(driver.machine.state, "q").pause).toEqual(pause);
   const copy = restored(driver.machine, 100);
-  expect(copy.workQueue("q").pause).toEqual(pause);
+  expect(viewWorkQueue(copy.state, "q").pause).toEqual(pause);
   expect([copy.hash(), copy.counters()]).toEqual([
     driver.machine.hash(),
     driver.machine.counters(),
   ]);
   driver.do({ kind: "queue.configure", name: "q", settings: { paused: false } });
-  expect(driver.machine.workQueue("q").pause).toBeNull();
+  expect(viewWorkQueue(driver.machine.state, "q").pause).toBeNull();
 });
 
 test("progress changes when its text does", () => {
@@ -55,20 +61,25 @@ test("progress changes when its text does", () => {
   const seen = progress.map(([ms, text]) => {
     driver.nowMs = ms;
     driver.do({ kind: "lock.annotate", grant: { key }, progress: text });
-    return driver.machine.inspect("l", 1).holders[0]?.progressMs;
+    return inspectLock(driver.machine.state, "l", 1).holders[0]?.progressMs;
   });
   expect(seen).toEqual([1_000, 1_000, 3_000]);
-  expect(restored(driver.machine, 100).inspect("l", 1).holders[0]?.progressMs).toBe(3_000);
+  expect(inspectLock(restored(driver.machine, 100).state, "l", 1).holders[0]?.progressMs).toBe(
+    3_000,
+  );
 });
 
 test("entries of the release before have none of it, and its nodes can read the snapshot", () => {
   const driver = new Driver();
   expect(COMMAND_CODEC.newer(PAUSE, 3)).toBe("why");
   inFormat3(driver, { kind: "queue.configure", name: "q", settings: { paused: true } });
-  expect(driver.machine.workQueue("q")).toMatchObject({ settings: { paused: true }, pause: null });
+  expect(viewWorkQueue(driver.machine.state, "q")).toMatchObject({
+    settings: { paused: true },
+    pause: null,
+  });
   expect(driver.machine.entryFormat).toBe(3);
   inFormat3(driver, PAUSE);
-  expect(driver.machine.workQueue("q").pause).toBeNull();
+  expect(viewWorkQueue(driver.machine.state, "q").pause).toBeNull();
 });
 
 test("who had a lock is known for a day, and for ten minutes until all members are upgraded", () => {
@@ -80,7 +91,7 @@ test("who had a lock is known for a day, and for ten minutes until all members a
     driver.do({ kind: "lease.revoke", lease: "a" });
     driver.nowMs += laterMs;
     driver.do({ kind: "lease.grant", lease: "b", ttlMs: 60_000 });
-    return driver.machine.inspect("l", 1).recent.length;
+    return inspectLock(driver.machine.state, "l", 1).recent.length;
   });
   expect(remembered).toEqual([1, 0]);
   const old = new Driver();

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { inspectLock } from "../../src/state/index.js";
 import { Driver } from "./driver.js";
 
 test("data below a prefix is deleted, and the locks below it stay held", () => {
@@ -10,7 +11,7 @@ test("data below a prefix is deleted, and the locks below it stay held", () => {
   const events = driver.apply({ command: { kind: "kv.delete", span, skipsLocks: true } });
   expect(events.map(({ event }) => event)).toEqual(["wrote", "wrote", "answer"]);
   expect(events.at(-1)).toMatchObject({ result: { deleted: 2, locksSkipped: 2 } });
-  const held = driver.machine.inspect("jobs/42", 10);
+  const held = inspectLock(driver.machine.state, "jobs/42", 10);
   expect([held.holderCount, held.waiterCount]).toEqual([1, 1]);
 
   const key = held.holders[0]?.key ?? "";

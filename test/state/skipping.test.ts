@@ -2,7 +2,15 @@
 import { expect, test, vi } from "vitest";
 import { DeadlineHeap } from "../../src/base/deadline-heap.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
-import { type Change, CommandFailure, Machine } from "../../src/state/index.js";
+import {
+  type Change,
+  CommandFailure,
+  inspectLock,
+  leaseEndReason,
+  nextDeadlineMs,
+  readKey,
+  StateMachine,
+} from "../../src/state/index.js";
 import { Driver, restored, type Step } from "./driver.js";
 
 const put = (key: string): Step => ({ command: { kind: "kv.put", key, value: "1" } });
@@ -24,7 +32,7 @@ function faulty(driver: Driver, isHit: (what: Change | number) => boolean): void
 
 /** Applies the entries to a new machine, as a node does that is started again. */
 function replay(driver: Driver, entries: readonly Uint8Array[], skipped: readonly string[]) {
-  driver.machine = new Machine(nodeBytes);
+  driver.machine = new StateMachine(nodeBytes);
   driver.machine.skip(skipped);
   driver.recorder.take();
   for (const entry of entries) driver.applyBytes(entry);
@@ -43,7 +51,7 @@ function failureOf(apply: () => unknown): CommandFailure {
 
 const keys = ({ machine }: Driver) =>
   ["a", "b", "c", "d"].filter(key => {
-    const found = machine.get(key);
+    const found = readKey(machine.state, key);
     return found.kind === "record" && found.record !== null;
   });
 
@@ -96,7 +104,7 @@ test("deadlines that throw are postponed by an hour", () => {
     ]),
   ];
   replay(driver, entries, []);
-  expect(driver.machine.inspect("l", 1).holderCount).toBe(1);
+  expect(inspectLock(driver.machine.state, "l", 1).holderCount).toBe(1);
   faulty(driver, what => typeof what === "object" && what.cause === "overdue");
   driver.nowMs = 5_000;
   entries.push(driver.entry([put("a")]));
@@ -105,8 +113,8 @@ test("deadlines that throw are postponed by an hour", () => {
 
   replay(driver, entries, [failure.id]);
   expect(keys(driver)).toEqual(["a"]);
-  expect(driver.machine.nextDeadlineMs()).toBe(5_000 + 3_600_000);
-  expect(restored(driver.machine, 100).nextDeadlineMs()).toBe(5_000 + 3_600_000);
+  expect(nextDeadlineMs(driver.machine.state)).toBe(5_000 + 3_600_000);
+  expect(nextDeadlineMs(restored(driver.machine, 100).state)).toBe(5_000 + 3_600_000);
 });
 
 test("what is kept for a time is forgotten while deadlines are postponed", () => {
@@ -123,15 +131,15 @@ test("what is kept for a time is forgotten while deadlines are postponed", () =>
   const { id } = failureOf(() => replay(driver, entries, []));
   throwing.mockRestore();
   replay(driver, entries, [id]);
-  expect(driver.machine.endedLease("a1")).toBe("revoked");
+  expect(leaseEndReason(driver.machine.state, "a1")).toBe("revoked");
   driver.nowMs = 1_200_000;
   driver.apply(put("a"));
-  expect(driver.machine.endedLease("a1")).toBeUndefined();
+  expect(leaseEndReason(driver.machine.state, "a1")).toBeUndefined();
 
   // Unless that throws as well.
   replay(driver, entries, [`${id}.unrecorded`]);
   driver.apply(put("a"));
-  expect(driver.machine.endedLease("a1")).toBe("revoked");
+  expect(leaseEndReason(driver.machine.state, "a1")).toBe("revoked");
 });
 
 test("leases whose expiry was skipped are not to expire for an hour", () => {

@@ -1,7 +1,7 @@
 /** Runs of jobs compared with their reference model, and with themselves after a restore. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import type { CommandResult } from "../../src/state/index.js";
+import { type CommandResult, checkGrant, listJobs, listSlotRuns } from "../../src/state/index.js";
 import { Driver, restored } from "./driver.js";
 import { type ModelClaim, SlotModel } from "./slot-model.js";
 
@@ -172,7 +172,7 @@ class Both {
   /** The holders must be those of the model. */
   compare(): void {
     const { machine } = this.driver;
-    const held = this.#granted.filter(({ key }) => machine.check({ key }).held);
+    const held = this.#granted.filter(({ key }) => checkGrant(machine.state, { key }).held);
     expect(held.map(({ key }) => key)).toEqual(this.model.claims.map(({ key }) => key));
   }
 
@@ -227,7 +227,7 @@ test("a failed run can be claimed again on request, a done one never", () => {
     driver.nowMs += 2_000;
     driver.do({ kind: "slot.finish", grant: { key: result.grant.key }, outcome, note: outcome });
   };
-  const runs = () => driver.machine.slotRuns("report", null, 10).runs;
+  const runs = () => listSlotRuns(driver.machine.state, "report", null, 10).runs;
 
   finish(claim("a1"), "failed");
   expect(said(claim("a2"))).toBe("SLOT_CLOSED failed");
@@ -242,7 +242,7 @@ test("a failed run can be claimed again on request, a done one never", () => {
 
   const copy = restored(driver.machine, 50);
   expect(copy.hash()).toBe(driver.machine.hash());
-  expect(copy.slotRuns("report", null, 10).runs).toEqual(runs());
+  expect(listSlotRuns(copy.state, "report", null, 10).runs).toEqual(runs());
 });
 
 test("a job is listed until it is forgotten, and takes no space then", () => {
@@ -260,7 +260,7 @@ test("a job is listed until it is forgotten, and takes no space then", () => {
   run("j/k", 5);
   run("other", 7);
   const jobs = (prefix: string, after = "", limit = 10) => {
-    const found = driver.machine.jobs(prefix, after, limit);
+    const found = listJobs(driver.machine.state, prefix, after, limit);
     return { ...found, jobs: found.jobs.map(one => [one.name, one.runs, one.last?.slot]) };
   };
   expect(jobs("", "", 1)).toEqual({ jobs: [["j", 3, 30]], more: true });

@@ -4,6 +4,7 @@ import { nodeBytes } from "../../src/server/ports/index.js";
 import {
   type Command,
   type CommandResult,
+  inspectLock,
   type RequestIdentity,
   SnapshotLoader,
 } from "../../src/state/index.js";
@@ -142,7 +143,7 @@ test("the stored result of a cancelled wait names the holder's progress, and a r
   const driver = new Driver();
   driver.do(own("m", "a"));
   const waiting = driver.do(own("m", "b"));
-  const [holder] = driver.machine.inspect("m", 1).holders;
+  const [holder] = inspectLock(driver.machine.state, "m", 1).holders;
   if (waiting.kind !== "waiting" || holder === undefined) throw new Error("it must wait");
   driver.nowMs = 5;
   driver.do({ kind: "lock.annotate", grant: { key: holder.key }, progress: "half" });

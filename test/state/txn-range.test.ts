@@ -1,6 +1,6 @@
 /** Ranges within transactions: the same results as `kv.range`, and none that was not requested. */
 import { expect, test } from "vitest";
-import type { Command, RangeQuery, TxnStep } from "../../src/state/index.js";
+import { type Command, type RangeQuery, readKey, type TxnStep } from "../../src/state/index.js";
 import { Driver } from "./driver.js";
 
 const price = { span: { key: "price" } };
@@ -45,7 +45,7 @@ test("a revision that is compacted, or in the future, refuses the whole transact
   expect(driver.do(txn(write, range({ ...price, revision: old })))).toMatchObject({
     code: "HISTORY_GONE",
   });
-  expect(driver.machine.get("other")).toMatchObject({ record: null });
+  expect(readKey(driver.machine.state, "other")).toMatchObject({ record: null });
 });
 
 test("a count ignores a given order", () => {

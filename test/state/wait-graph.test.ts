@@ -2,7 +2,9 @@
  * The limit of the wait-for graph: only actors and multi-lock requests with a waiting request
  * count.
  */
+
 import { expect, test } from "vitest";
+import { inspectLock } from "../../src/state/index.js";
 import { Driver, restored } from "./driver.js";
 
 const LEASES = ["a", "b", "c", "d"];
@@ -34,7 +36,7 @@ const takeFree = (driver: Driver, lease: string, count: number): string[] =>
   Array.from({ length: count }, (_, i) => ask(driver, lease, `own/${lease}/${i}`));
 
 function end(driver: Driver, kind: "lock.release" | "lock.cancel", name: string, lease: string) {
-  const { holders, waiters } = driver.machine.inspect(name, 100);
+  const { holders, waiters } = inspectLock(driver.machine.state, name, 100);
   const key = [...holders, ...waiters].find(e => e.lease === lease)?.key ?? "";
   const by = kind === "lock.release" ? { kind, grant: { key } } : { kind, key };
   expect(driver.do(by)).toMatchObject({ kind: kind === "lock.release" ? "released" : "cancelled" });

@@ -3,7 +3,13 @@
  * machine that runs the test.
  */
 import { afterEach, expect, test, vi } from "vitest";
-import type { Command, CommandResult, TxnStep } from "../../src/state/index.js";
+import {
+  type Command,
+  type CommandResult,
+  listLocks,
+  readKey,
+  type TxnStep,
+} from "../../src/state/index.js";
 import { KeyMap } from "../../src/state/kv/key-map.js";
 import { Driver } from "./driver.js";
 import { visits } from "./visits.js";
@@ -93,9 +99,13 @@ test("a read of one key in the past examines only the changes since, a range onl
   driver.do(put("a/000001", "new"));
   const sets = vi.spyOn(KeyMap.prototype, "set");
   const had = vi.spyOn(Map.prototype, "set");
-  expect(driver.machine.get("a/000001", revision)).toMatchObject({ record: { value: "" } });
-  expect(driver.machine.get("b/1", revision)).toMatchObject({ record: null });
-  expect(driver.machine.get("a/000002", revision)).toMatchObject({ record: { value: "" } });
+  expect(readKey(driver.machine.state, "a/000001", revision)).toMatchObject({
+    record: { value: "" },
+  });
+  expect(readKey(driver.machine.state, "b/1", revision)).toMatchObject({ record: null });
+  expect(readKey(driver.machine.state, "a/000002", revision)).toMatchObject({
+    record: { value: "" },
+  });
   const one = { ...within("a/000001"), revision };
   const span = { key: "a/000001" };
   expect(driver.machine.range({ ...one, span })).toMatchObject({ count: 1 });
@@ -169,7 +179,7 @@ test("locks of one owner are searched among a limited number of holders at a tim
   let reads = 0;
   for (let after: string | undefined = ""; after !== undefined; reads++) {
     const get = vi.spyOn(KeyMap.prototype, "get");
-    const page = driver.machine.queues("s/", after, 100, "me");
+    const page = listLocks(driver.machine.state, "s/", after, 100, "me");
     expect(get.mock.calls.length).toBeLessThan(20_000);
     vi.restoreAllMocks();
     found.push(...page.queues.map(({ name }) => name));

@@ -9,8 +9,8 @@ import type { ReplicatedLog } from "../../log/port/index.js";
 import {
   type AccessChange,
   type ApiToken,
+  bypassesPermissions,
   type Command,
-  isAboveRights,
   type StateMachine,
   type User,
 } from "../../state/index.js";
@@ -97,7 +97,7 @@ export class Identification {
   isOutdated(caller: Caller): boolean {
     const { access } = this.#core.machine;
     if (caller.failure !== undefined && ERRORS[caller.failure.code].retryable) return true;
-    if (caller.revision === access.revision || isAboveRights(caller)) return false;
+    if (caller.revision === access.revision || bypassesPermissions(caller)) return false;
     return access.userOf(caller) === undefined;
   }
 

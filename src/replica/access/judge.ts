@@ -4,7 +4,14 @@
  * the right may have been given a moment ago, on another node.
  */
 import { OPERATION_TABLE, type OperationName } from "holdfast-protocol";
-import { type Command, HELD_FOR_MS, NOBODY, type Refusal } from "../../state/index.js";
+import {
+  type Command,
+  checkPermission,
+  HELD_FOR_MS,
+  NOBODY,
+  permissionsOf,
+  type Refusal,
+} from "../../state/index.js";
 import type { ReplicaContext } from "../context.js";
 import type { Caller, Failure } from "../coordinator/index.js";
 import { failureOf } from "../refusals.js";
@@ -27,7 +34,7 @@ export function refusalOfCall(call: Judged): Failure | null {
   const { machine } = core;
   if (machine.access.mode === "off" || OPERATION_TABLE[operation].access === "open") return null;
   if (keepsFromBefore(call)) return null;
-  const rights = machine.rights(caller);
+  const rights = permissionsOf(machine.state, caller);
   const refused = "kind" in rights ? rights : call.right(params as never, rights);
   return judged(call, refused);
 }
@@ -41,14 +48,14 @@ function keepsFromBefore({ core, caller, operation, params }: Judged): boolean {
   if (operation !== "lease.keepalive" || caller.user !== NOBODY.user) return false;
   if (machine.access.mode !== "on") return false;
   if (core.clusterNowMs() - machine.access.enforcedMs >= HELD_FOR_MS) return false;
-  return leasesOf(params).every(id => machine.lease(id)?.user === NOBODY.user);
+  return leasesOf(params).every(id => machine.state.leases.get(id)?.user === NOBODY.user);
 }
 
 /** The same of a command that is answered without the log. */
 export function refusalOfCommand(call: Judged, command: Command): Failure | null {
   const { machine } = call.core;
   if (machine.access.mode === "off") return null;
-  return judged(call, machine.refusalOf(call.caller, command));
+  return judged(call, checkPermission(machine.state, call.caller, command));
 }
 
 /** Of a client that asks for something which is no operation, and which every user may. */
@@ -59,7 +66,7 @@ export function refusalOfCaller(
 ): Failure | null {
   const { machine } = core;
   if (machine.access.mode !== "on") return null;
-  const rights = machine.rights(caller);
+  const rights = permissionsOf(machine.state, caller);
   const refused = "kind" in rights ? rights : isForAdmins ? rights.admin() : null;
   return refused === null ? null : failureFor(core, caller, refused);
 }

@@ -7,8 +7,8 @@ import {
   type GrantRef,
   type KeySpan,
   NEED,
+  type Permissions,
   type Refusal,
-  type Rights,
   type StateMachine,
 } from "../../state/index.js";
 import { isFailure } from "../failure.js";
@@ -16,24 +16,24 @@ import { type SpanFields, spanOf } from "../operations/spans.js";
 
 export type Right<Name extends OperationName> = (
   params: ParamsOf<Name>,
-  rights: Rights,
+  rights: Permissions,
 ) => Refusal | null;
 
 /** What every user may. */
 export const anyUser = (): null => null;
-export const admin = (_params: unknown, rights: Rights): Refusal | null => rights.admin();
+export const admin = (_params: unknown, rights: Permissions): Refusal | null => rights.admin();
 
 /** Params that name no range are refused as such by the operation itself. */
-export const readingRange = (fields: SpanFields, rights: Rights): Refusal | null => {
+export const readingRange = (fields: SpanFields, rights: Permissions): Refusal | null => {
   const span = spanOf(fields);
   return isFailure(span) ? null : rights.read(span);
 };
 
-export const seeing = ({ name }: { readonly name: string }, rights: Rights): Refusal | null =>
+export const seeing = ({ name }: { readonly name: string }, rights: Permissions): Refusal | null =>
   rights.name(NEED.see, name);
 
 /** A list is shown whole or not at all. */
-export const seeingAll = ({ prefix = "" }: { readonly prefix?: string }, rights: Rights) =>
+export const seeingAll = ({ prefix = "" }: { readonly prefix?: string }, rights: Permissions) =>
   rights.span(NEED.see, spanOf({ prefix }) as KeySpan);
 
 interface Listing {
@@ -43,14 +43,14 @@ interface Listing {
 }
 
 /** A list that leaves out what the caller may not see is for every user. */
-export const seeingList = (list: Listing, rights: Rights): Refusal | null =>
+export const seeingList = (list: Listing, rights: Permissions): Refusal | null =>
   list.onlyVisible === true || list.orderBy === "wait" ? null : seeingAll(list, rights);
 
-export const seeingGrant = (grant: GrantRef, rights: Rights): Refusal | null =>
+export const seeingGrant = (grant: GrantRef, rights: Permissions): Refusal | null =>
   rights.grant(NEED.see, grant);
 
 /** Of a keep-alive. */
-export const eachLease = (params: object, rights: Rights): Refusal | null => {
+export const eachLease = (params: object, rights: Permissions): Refusal | null => {
   for (const lease of leasesOf(params)) {
     const refused = rights.lease(lease);
     if (refused !== null) return refused;
@@ -65,10 +65,10 @@ export const eachLease = (params: object, rights: Rights): Refusal | null => {
 export function isJudgedOnce(
   operation: OperationName,
   params: object,
-  machine: Pick<StateMachine, "lease">,
+  machine: StateMachine,
 ): boolean {
   if (operation !== "lease.keepalive") return OPERATION_TABLE[operation].access === "synced";
-  return leasesOf(params).some(id => machine.lease(id) === undefined);
+  return leasesOf(params).some(id => machine.state.leases.get(id) === undefined);
 }
 
 /** Of a keep-alive. */

@@ -57,7 +57,7 @@ export class Rechecks {
   }
 
   /** These users and tokens may do less than before; null: perhaps all. */
-  rightsTaken(from: readonly number[] | null): void {
+  permissionsRevoked(from: readonly number[] | null): void {
     for (const number of from ?? this.#open.keys()) {
       const open = this.#open.get(number);
       if (open === undefined) continue;

@@ -3,7 +3,14 @@
  * wrong with it, and what to type next.
  */
 import { formatDuration, type ResultOf } from "holdfast-protocol";
-import type { StateMachine } from "../../state/index.js";
+import {
+  holdingsOf,
+  listSlotRuns,
+  lockFacts,
+  type StateMachine,
+  scanLocks,
+  viewWorkQueue,
+} from "../../state/index.js";
 import type { SignOfLife } from "../leases/lease-clock.js";
 import { byUrgency, command, type Finding, type Moment, needsPerson } from "./finding.js";
 import { silentHolder } from "./lock-findings.js";
@@ -74,8 +81,8 @@ function usesOf(machine: StateMachine, moment: Moment, { name, diagnosed, signs 
   const workers = diagnosed.workers.get(name);
   const uses = [
     lockUse(machine, moment, name, signs),
-    queueUse(moment, machine.workQueue(name), workers),
-    jobUse(moment, machine.slotRuns(name, null, 2).runs) ?? returnedRun(machine, name),
+    queueUse(moment, viewWorkQueue(machine.state, name), workers),
+    jobUse(moment, listSlotRuns(machine.state, name, null, 2).runs) ?? returnedRun(machine, name),
   ];
   return uses.filter(use => use !== null);
 }
@@ -83,7 +90,7 @@ function usesOf(machine: StateMachine, moment: Moment, { name, diagnosed, signs 
 /** Its claims ended without an outcome, so no run is remembered: only their locks are. */
 function returnedRun(machine: StateMachine, name: string): Use | null {
   let isJob = false;
-  machine.scanLocks(`${name}/`, 1, facts => {
+  scanLocks(machine.state, `${name}/`, 1, facts => {
     isJob = runOfLock(facts.name) === name;
   });
   return isJob
@@ -97,7 +104,7 @@ function ownFindings(
   moment: Moment,
   { name, diagnosed, signs }: Question,
 ): Finding[] {
-  const facts = machine.lockFacts(name);
+  const facts = lockFacts(machine.state, name);
   const sign = signs.get(facts.holder?.lease ?? "");
   const isSilent = sign !== undefined && sign.silentMs >= sign.ttlMs / 2;
   const ofLock = isSilent ? silentHolder(moment, facts, sign) : lockFinding(machine, moment, facts);
@@ -107,7 +114,7 @@ function ownFindings(
   return [
     ...(ofLock === null ? [] : [ofLock]),
     ...surveyed,
-    ...findingsOfQueue(machine, moment, machine.workQueue(name)),
+    ...findingsOfQueue(machine, moment, viewWorkQueue(machine.state, name)),
     ...findingsOfJob(machine, moment, name),
   ];
 }
@@ -118,12 +125,12 @@ function waitsItself(
   moment: Moment,
   { name, sees }: Question,
 ): Pick<Finding, "cause" | "command"> | null {
-  const { holder, waiterCount } = machine.lockFacts(name);
+  const { holder, waiterCount } = lockFacts(machine.state, name);
   if (holder === undefined || waiterCount === 0) return null;
   const actor = holder.request?.actor;
-  const awaited = machine
-    .holdingsOf(holder.lease, 100)
-    .filter(({ isHeld, request }) => !isHeld && request?.request.actor === actor);
+  const awaited = holdingsOf(machine.state, holder.lease, 100).filter(
+    ({ isHeld, request }) => !isHeld && request?.request.actor === actor,
+  );
   if (awaited.length === 0) return null;
   const waits = awaited.find(one => sees({ kind: "lock", name: one.name }));
   if (waits === undefined)

@@ -3,7 +3,19 @@
  * milliseconds of work, spread over many event-loop iterations. The result is for lists, findings
  * and searches, and is shared by all who ask within a second.
  */
-import type { LockFacts, StateMachine, WorkQueueView } from "../../state/index.js";
+import {
+  holdingsOf,
+  type LockFacts,
+  listJobs,
+  listQueueItems,
+  listSlotRuns,
+  listWorkQueues,
+  lockFacts,
+  type StateMachine,
+  scanLocks,
+  usualHoldMs,
+  type WorkQueueView,
+} from "../../state/index.js";
 import type { SilentLease } from "../leases/signs-of-life.js";
 import { byUrgency, type Finding, type Moment } from "./finding.js";
 import { jobFindings, RUNS_LOOKED_AT } from "./job-findings.js";
@@ -115,17 +127,17 @@ export function* takeSurvey(input: SurveyInput): Generator<void, Survey, undefin
 function* silentLeases({ machine, moment, silent }: SurveyInput, all: Collected) {
   for (const sign of silent) {
     const queues = new Map<string, number>();
-    for (const { request, name, isHeld } of machine().holdingsOf(sign.lease, MOST_HELD)) {
+    for (const { request, name, isHeld } of holdingsOf(machine().state, sign.lease, MOST_HELD)) {
       if (!isHeld) continue;
       if (request === null) queues.set(name, (queues.get(name) ?? 0) + 1);
       else {
         const lock = request.request.name;
         all.explained.add(lock);
-        const facts = { ...machine().lockFacts(lock), holder: request };
+        const facts = { ...lockFacts(machine().state, lock), holder: request };
         all.add(silentHolder(moment, facts, sign));
       }
     }
-    const owner = machine().lease(sign.lease)?.owner ?? "";
+    const owner = machine().state.leases.get(sign.lease)?.owner ?? "";
     for (const [queue, items] of queues)
       all.add(silentWorker(moment, { queue, items, owner, sign }));
     yield;
@@ -135,7 +147,9 @@ function* silentLeases({ machine, moment, silent }: SurveyInput, all: Collected)
 function* locks({ machine, moment }: SurveyInput, all: Collected) {
   let after: string | null = "";
   for (let seen = 0; after !== null && seen < MOST_LOCKS; seen += LOCKS_A_STEP) {
-    after = machine().scanLocks(after, LOCKS_A_STEP, facts => lock(machine(), moment, facts, all));
+    after = scanLocks(machine().state, after, LOCKS_A_STEP, facts =>
+      lock(machine(), moment, facts, all),
+    );
     yield;
   }
   if (after !== null) all.isPartial = true;
@@ -169,7 +183,7 @@ export function lockFinding(
 ): Finding | null {
   const stuck = stuckProgress(moment, facts);
   if (stuck !== null || !mayWaitLong(moment, facts)) return stuck;
-  return longWait(moment, facts, machine.usualHoldMs(facts.name));
+  return longWait(moment, facts, usualHoldMs(machine.state, facts.name));
 }
 
 function* workers({ machine, waiting }: SurveyInput, all: Collected) {
@@ -177,9 +191,9 @@ function* workers({ machine, waiting }: SurveyInput, all: Collected) {
     all.worker(queue, lease === "" ? `waits ${at}` : lease, owner);
   });
   let seen = 0;
-  for (const [queue, lease] of machine().claims()) {
+  for (const [queue, lease] of machine().state.workQueues.claims()) {
     if (!(all.workers.get(queue)?.has(lease) ?? false))
-      all.worker(queue, lease, machine().lease(lease)?.owner ?? "");
+      all.worker(queue, lease, machine().state.leases.get(lease)?.owner ?? "");
     if (++seen % LOCKS_A_STEP === 0) yield;
     if (seen >= MOST_LOCKS) break;
   }
@@ -188,7 +202,7 @@ function* workers({ machine, waiting }: SurveyInput, all: Collected) {
 function* queues({ machine, moment }: SurveyInput, all: Collected) {
   let after = "";
   for (let seen = 0; seen < MOST_OTHERS; seen += OTHERS_A_STEP) {
-    const { queues: found, more } = machine().workQueues("", after, OTHERS_A_STEP);
+    const { queues: found, more } = listWorkQueues(machine().state, "", after, OTHERS_A_STEP);
     for (const queue of found) {
       all.others.push({ kind: "queue", name: queue.name });
       for (const one of findingsOfQueue(machine(), moment, queue)) all.add(one);
@@ -207,7 +221,7 @@ export function findingsOfQueue(
 ): Finding[] {
   const { name, counts, settings } = queue;
   const mayBlock = counts.dead > 0 && settings.blockOnDead;
-  const dead = mayBlock ? machine.queueItems(name, 0, MOST_DEAD, true).items : [];
+  const dead = mayBlock ? listQueueItems(machine.state, name, 0, MOST_DEAD, true).items : [];
   return queueFindings(
     moment,
     queue,
@@ -218,7 +232,7 @@ export function findingsOfQueue(
 function* jobs({ machine, moment }: SurveyInput, all: Collected) {
   let after = "";
   for (let seen = 0; seen < MOST_OTHERS; seen += OTHERS_A_STEP) {
-    const { jobs: found, more } = machine().jobs("", after, OTHERS_A_STEP);
+    const { jobs: found, more } = listJobs(machine().state, "", after, OTHERS_A_STEP);
     for (const { name } of found) {
       all.others.push({ kind: "job", name });
       for (const one of findingsOfJob(machine(), moment, name)) all.add(one);
@@ -231,4 +245,4 @@ function* jobs({ machine, moment }: SurveyInput, all: Collected) {
 }
 
 export const findingsOfJob = (machine: StateMachine, moment: Moment, name: string): Finding[] =>
-  jobFindings(moment, name, machine.slotRuns(name, null, RUNS_LOOKED_AT).runs);
+  jobFindings(moment, name, listSlotRuns(machine.state, name, null, RUNS_LOOKED_AT).runs);

@@ -1,6 +1,12 @@
 /** What a name stands for, and its state in a sentence. */
 import { formatDuration, type ResultOf } from "holdfast-protocol";
-import type { SlotRun, StateMachine, WorkQueueView } from "../../state/index.js";
+import {
+  inspectLock,
+  lockFacts,
+  type SlotRun,
+  type StateMachine,
+  type WorkQueueView,
+} from "../../state/index.js";
 import type { SignOfLife } from "../leases/lease-clock.js";
 import type { Moment } from "./finding.js";
 import { isElection, waitOf } from "./lock-findings.js";
@@ -16,7 +22,7 @@ export function lockUse(
   name: string,
   signs: ReadonlyMap<string, SignOfLife>,
 ): Use | null {
-  const facts = machine.lockFacts(name);
+  const facts = lockFacts(machine.state, name);
   const { holder, holderCount, waiterCount } = facts;
   const kind = isElection(facts) ? "election" : "lock";
   const verb = kind === "election" ? "led" : "held";
@@ -33,7 +39,7 @@ export function lockUse(
   }
   if (holderCount > 0)
     return { kind, state: `It is in lock-delay, since its holder's lease expired.${waits}` };
-  const [last] = machine.inspect(name, 1).recent;
+  const [last] = inspectLock(machine.state, name, 1).recent;
   if (last === undefined && waiterCount === 0) return null;
   const before =
     last === undefined

@@ -6,7 +6,7 @@
 import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import type { Term } from "../../base/ids.js";
-import type { LeaseView, StateMachine } from "../../state/index.js";
+import type { LeaseView, ReadonlyState } from "../../state/index.js";
 import type { ReplicaLimits } from "../limits.js";
 import type { NodeTime } from "../time.js";
 import { FASTEST, type Pace, PacedClocks, paceOf } from "./paces.js";
@@ -69,7 +69,7 @@ export type ProposeExpiry = (
   done: (fate: "applied" | "not-applied" | "unknown") => void,
 ) => void;
 
-type Leases = Pick<StateMachine, "lease" | "scanLeases">;
+type Leases = Pick<ReadonlyState["leases"], "get" | "scan">;
 
 export class LeaseClock {
   readonly #time: NodeTime;
@@ -129,7 +129,7 @@ export class LeaseClock {
     if (unbegun === null) return;
     let left = BEGUN_PER_TICK;
     this.#unbegun = null;
-    unbegun.leases.scanLeases(unbegun.from, lease => {
+    unbegun.leases.scan(unbegun.from, null, (_id, lease) => {
       if (left === 0) {
         unbegun.from = lease.id;
         this.#unbegun = unbegun;
@@ -145,7 +145,7 @@ export class LeaseClock {
   #timerOf(id: string): LeaseTimer | undefined {
     const timer = this.#timers.get(id);
     if (timer !== undefined || this.#unbegun === null) return timer;
-    const lease = this.#unbegun.leases.lease(id);
+    const lease = this.#unbegun.leases.get(id);
     if (lease === undefined) return undefined;
     this.#begin(lease, this.nowMs, false);
     return this.#timers.get(id);

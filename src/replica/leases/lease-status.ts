@@ -3,6 +3,7 @@
  * leader for all.
  */
 
+import { leaseEndReason } from "../../state/index.js";
 import type { ReplicaContext } from "../context.js";
 import type { LeaseStatus } from "../coordinator/index.js";
 import { linearizable } from "../operations/call.js";
@@ -35,8 +36,11 @@ export function reportLeaseStatus(
 }
 
 function standingOf({ machine }: ReplicaContext, lease: string): LeaseStatus {
-  if (machine.lease(lease) !== undefined) return { lease };
-  return { lease, ended: { reason: endReason(machine.endedLease(lease) ?? "forgotten") } };
+  if (machine.state.leases.get(lease) !== undefined) return { lease };
+  return {
+    lease,
+    ended: { reason: endReason(leaseEndReason(machine.state, lease) ?? "forgotten") },
+  };
 }
 
 const left = (remainingMs: number | undefined) =>

@@ -4,14 +4,15 @@
  * itself.
  */
 import type { PushedEvent } from "holdfast-protocol";
-import type {
-  Blame,
-  ClaimEnd,
-  EndReason,
-  LeaseView,
-  RequestEnd,
-  StateMachine,
-  YieldAsk,
+import {
+  type Blame,
+  type ClaimEnd,
+  type EndReason,
+  type LeaseView,
+  leaseEndReason,
+  type RequestEnd,
+  type StateMachine,
+  type YieldAsk,
 } from "../../state/index.js";
 import { endReason } from "../views.js";
 import { type Loss, lostClaims, lostGrants, newYields } from "./skipped.js";
@@ -122,10 +123,10 @@ export class LeaseSubscriptions {
    */
   restored(before: StateMachine, machine: StateMachine): void {
     for (const lease of [...this.#byLease.keys()].sort()) {
-      if (before.lease(lease) === undefined) continue;
+      if (before.state.leases.get(lease) === undefined) continue;
       this.#reportSkipped(lease, before, machine);
-      if (machine.lease(lease) !== undefined) continue;
-      this.#end(lease, machine.endedLease(lease) ?? "forgotten", false);
+      if (machine.state.leases.get(lease) !== undefined) continue;
+      this.#end(lease, leaseEndReason(machine.state, lease) ?? "forgotten", false);
     }
   }
 

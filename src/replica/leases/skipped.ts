@@ -5,9 +5,14 @@
  */
 import {
   type ClaimEnd,
+  checkGrant,
+  claimsOf,
   type EndReason,
   type LockRequestView,
+  leaseKeysOf,
+  listQueueItems,
   type RequestEnd,
+  requestStatus,
   STATE_LIMITS,
   type StateMachine,
   type YieldAsk,
@@ -24,12 +29,12 @@ export function* lostGrants(
   before: StateMachine,
   now: StateMachine,
 ): Iterable<Loss> {
-  for (const key of before.leaseKeys(lease, STATE_LIMITS.maxKeysPerLease)) {
-    const was = before.requestStatus(key);
+  for (const key of leaseKeysOf(before.state, lease, STATE_LIMITS.maxKeysPerLease)) {
+    const was = requestStatus(before.state, key);
     if (was.kind !== "granted") continue;
     // A key that ends in its lease's id may later belong to another grant, with another token.
     const { token } = was.grant;
-    const standing = now.check({ key });
+    const standing = checkGrant(now.state, { key });
     if (standing.held) {
       if (standing.request.token !== token) yield { ...was.grant, reason: "forgotten" };
       continue;
@@ -45,12 +50,12 @@ export function* newYields(
   before: StateMachine,
   now: StateMachine,
 ): Iterable<YieldAsk> {
-  for (const key of now.leaseKeys(lease, STATE_LIMITS.maxKeysPerLease)) {
-    const standing = now.check({ key });
+  for (const key of leaseKeysOf(now.state, lease, STATE_LIMITS.maxKeysPerLease)) {
+    const standing = checkGrant(now.state, { key });
     if (!standing.held || standing.request.asked === undefined) continue;
     const { name, request } = standing;
     const { by, why, untilMs } = standing.request.asked;
-    const known = before.check({ key });
+    const known = checkGrant(before.state, { key });
     if (known.held && isAsked(known.request, request)) continue;
     const endsMs = Math.min(untilMs, request.endsMs ?? untilMs);
     yield { name, key, lease, by, why, graceMs: Math.max(0, endsMs - now.clusterTimeMs) };
@@ -69,10 +74,10 @@ export function* lostClaims(
   before: StateMachine,
   now: StateMachine,
 ): Iterable<ClaimEnd> {
-  const kept = new Set(now.claimsOn(lease).map(({ token }) => token));
-  for (const { queue, id, token } of before.claimsOn(lease)) {
+  const kept = new Set(claimsOf(now.state, lease).map(({ token }) => token));
+  for (const { queue, id, token } of claimsOf(before.state, lease)) {
     if (kept.has(token)) continue;
-    const isThere = now.queueItems(queue, id - 1, 1, false).items[0]?.id === id;
+    const isThere = listQueueItems(now.state, queue, id - 1, 1, false).items[0]?.id === id;
     yield { queue, token, lease, reason: isThere ? "overdue" : "deleted" };
   }
 }

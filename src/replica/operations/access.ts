@@ -7,8 +7,8 @@ import {
   type AccessChange,
   type AccessChangedResult,
   bitsOf,
+  bypassesPermissions,
   type CommandResult,
-  isAboveRights,
   type Permission,
   type Role,
   type User,
@@ -211,7 +211,7 @@ export const whoami = reading<"auth.whoami">(({ core, caller }) => {
   const { access } = core.machine;
   const user = access.userOf(caller);
   if (user === undefined) {
-    if (isAboveRights(caller)) return { roles: ["root"], reason: caller.name };
+    if (bypassesPermissions(caller)) return { roles: ["root"], reason: caller.name };
     return { roles: [], reason: caller.failure?.message ?? "nothing was shown" };
   }
   const isToken = access.token(caller.credential) !== undefined;

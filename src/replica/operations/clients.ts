@@ -1,7 +1,16 @@
 /** Lists for people: clients with what each holds and waits for, elections with their leaders. */
 
 import type { ParamsOf, ResultOf } from "holdfast-protocol";
-import type { Holding, LeaseView, QueuePosition } from "../../state/index.js";
+import {
+  firstHolder,
+  type Holding,
+  holdingsOf,
+  type LeaseView,
+  leasesInQueue,
+  listLeases,
+  lockFacts,
+  type QueuePosition,
+} from "../../state/index.js";
 import { anyUser } from "../access/operation-rights.js";
 import { invalid } from "../failure.js";
 import type { SignOfLife } from "../leases/lease-clock.js";
@@ -61,7 +70,7 @@ class Ties {
   of(lease: LeaseView): Found {
     const { core } = this.#call;
     const nowMs = core.clusterNowMs();
-    const all = core.machine.holdingsOf(lease.id, MOST_TIES);
+    const all = holdingsOf(core.machine.state, lease.id, MOST_TIES);
     const tieOf = (one: Holding): Tie => ({
       kind: kindOf(one),
       name: one.name,
@@ -129,7 +138,7 @@ function pageOfAll(call: PendingCall<"client.list">, params: Params, ties: Ties)
   let next = after;
   let keys = 0;
   for (let looked = 0; looked < MOST_LOOKED_AT; looked += STEP) {
-    const { leases, more } = machine.leases(next, STEP);
+    const { leases, more } = listLeases(machine.state, next, STEP);
     for (const { lease, keyCount } of leases) {
       if (clients.length >= limit || keys > MOST_KEYS) return { clients, more: true, next };
       keys += keyCount;
@@ -151,13 +160,13 @@ function pageOfLock(call: PendingCall<"client.list">, params: Params, ties: Ties
   const { name = "", after = "", limit = DEFAULT_SHOWN } = params;
   if (!seenBy(call)({ kind: "lock", name })) return { clients: [], more: false };
   const { machine } = call.core;
-  const places = machine.leasesInQueue(name, MOST_LOOKED_AT);
+  const places = leasesInQueue(machine.state, name, MOST_LOOKED_AT);
   const from = after === "" ? FIRST : (placeOf(after) ?? places.get(after));
   if (from === undefined) return null;
   const clients: Found[] = [];
   let next = "";
   for (const [id, place] of places) {
-    const lease = isBehind(place, from) ? machine.lease(id) : undefined;
+    const lease = isBehind(place, from) ? machine.state.leases.get(id) : undefined;
     if (lease === undefined) continue;
     if (clients.length === limit) return { clients, more: true, next };
     clients.push(ties.of(lease));
@@ -196,7 +205,7 @@ export const listElections: Handler<"election.list"> = (call, params) =>
       .sort();
     const shown = found.slice(0, limit);
     const answer = (): void => {
-      const leases = shown.map(name => core.machine.head(name)?.lease ?? "");
+      const leases = shown.map(name => firstHolder(core.machine.state, name)?.lease ?? "");
       core.parts.signs.of(leases, signs =>
         call.succeed({
           elections: shown.map(name => electionOf(call, name, signs)),
@@ -213,8 +222,8 @@ function electionOf(
   name: string,
   signs: ReadonlyMap<string, SignOfLife>,
 ): ResultOf<"election.list">["elections"][number] {
-  const head = core.machine.head(name);
-  const candidateCount = core.machine.lockFacts(name).waiterCount;
+  const head = firstHolder(core.machine.state, name);
+  const candidateCount = lockFacts(core.machine.state, name).waiterCount;
   if (head === undefined) return { name, candidateCount };
   const { owner, value, sinceMs, lease } = head;
   const sign = signs.get(lease);

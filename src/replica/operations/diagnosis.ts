@@ -1,6 +1,12 @@
 /** Operations about what needs a person. They read this node's own state, also without a leader. */
 
-import { NEED, type Refusal, type Rights } from "../../state/index.js";
+import {
+  lockFacts,
+  NEED,
+  type Permissions,
+  permissionsOf,
+  type Refusal,
+} from "../../state/index.js";
 import { anyUser, seeing } from "../access/operation-rights.js";
 import type { Diagnosed } from "../diagnosis/diagnosis.js";
 import { explain } from "../diagnosis/explain.js";
@@ -21,10 +27,13 @@ type AnyCall = Pick<PendingCall<"diagnosis.list">, "core" | "caller" | "fail">;
 export type Sees = (subject: { readonly kind: string; readonly name: string }) => boolean;
 
 /** The rights that limit what the caller sees. Returns null if it sees everything. */
-function limitsOf({ core, caller }: Pick<AnyCall, "core" | "caller">): Rights | Refusal | null {
+function limitsOf({
+  core,
+  caller,
+}: Pick<AnyCall, "core" | "caller">): Permissions | Refusal | null {
   const { machine } = core;
   if (machine.access.mode !== "on") return null;
-  const rights = machine.rights(caller);
+  const rights = permissionsOf(machine.state, caller);
   return isRefusal(rights) || !rights.hasAll ? rights : null;
 }
 
@@ -91,7 +100,7 @@ export const explainName: Handler<"diagnosis.explain"> = (call, { name }) =>
   });
 
 function leasesOf({ core }: AnyCall, name: string): string[] {
-  const { holder } = core.machine.lockFacts(name);
+  const { holder } = lockFacts(core.machine.state, name);
   return holder === undefined ? [] : [holder.lease];
 }
 

@@ -1,4 +1,5 @@
 /** Elections: locks whose holder publishes a value. Campaigns wait as in waits/acquire.ts. */
+import { firstHolder } from "../../state/index.js";
 import { anyUser, seeing } from "../access/operation-rights.js";
 import { leaderOf } from "../views.js";
 import { campaign } from "../waits/acquire-operations.js";
@@ -19,7 +20,7 @@ export const resign = writing<"election.resign">(releaseCommand, result =>
 
 export const leader = reading<"election.leader">(({ core }, { name }) => {
   const { machine } = core;
-  const head = machine.head(name);
+  const head = firstHolder(machine.state, name);
   if (head === undefined) return { revision: machine.revision };
   return { leader: leaderOf(name, head, core.clusterNowMs()), revision: machine.revision };
 });

@@ -2,16 +2,17 @@
 
 import type { ParamsOf, ResultOf } from "holdfast-protocol";
 import type { Mutable } from "../../base/mutable.js";
-import type {
-  CommandOf,
-  Conditions,
-  DeleteResult,
-  Keeping,
-  PutCommand,
-  PutResult,
-  RangeQuery,
-  RangeResult,
-  StateMachine,
+import {
+  type CommandOf,
+  type Conditions,
+  type DeleteResult,
+  type Keeping,
+  type PutCommand,
+  type PutResult,
+  type RangeQuery,
+  type RangeResult,
+  readKey,
+  type StateMachine,
 } from "../../state/index.js";
 import { readingRange } from "../access/operation-rights.js";
 import type { Failure } from "../coordinator/index.js";
@@ -89,7 +90,7 @@ export const remove = writing<"kv.delete">(
 );
 
 export const get = reading<"kv.get">(({ core }, { key, revision }) => {
-  const found = core.machine.get(key, revision);
+  const found = readKey(core.machine.state, key, revision);
   if (isRefusal(found)) return found;
   if (found.record !== null) return recordOf(found.record);
   return {

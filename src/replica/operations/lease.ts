@@ -3,7 +3,14 @@
  */
 
 import type { ParamsOf, ResultOf } from "holdfast-protocol";
-import type { Command, CommandResult, LeaseDetails } from "../../state/index.js";
+import {
+  type Command,
+  type CommandResult,
+  type LeaseDetails,
+  leaseEndReason,
+  listLeaseKeys,
+  listLeases,
+} from "../../state/index.js";
 import { admin, eachLease } from "../access/operation-rights.js";
 import type { ReplicaContext } from "../context.js";
 import type { Caller, Failure } from "../coordinator/index.js";
@@ -72,7 +79,7 @@ class LeaseGrant implements Proposer {
     }
     const { lease, ttlMs } = result;
     // The request was repeated and the lease has ended since: no event would report that.
-    if (call.core.machine.lease(lease) !== undefined) call.connection.attach(lease);
+    if (call.core.machine.state.leases.get(lease) !== undefined) call.connection.attach(lease);
     if (call.core.justGranted === lease) {
       call.core.parts.subscriptions.extended(lease, this.#arrivedMs);
       this.#answer(lease, ttlMs, ttlMs);
@@ -242,14 +249,14 @@ export function withTimeLeft(
 export const get: Handler<"lease.get"> = (call, { lease }) => {
   linearizable(call, () => {
     const { machine } = call.core;
-    const found = machine.lease(lease);
+    const found = machine.state.leases.get(lease);
     if (found === undefined) {
-      const reason = machine.endedLease(lease);
+      const reason = leaseEndReason(machine.state, lease);
       if (reason === undefined) call.fail(leaseEnded(lease, "forgotten"));
       else call.succeed({ lease, ended: { reason: endReason(reason) } });
       return;
     }
-    const { keys, keyCount } = machine.listLeaseKeys(lease);
+    const { keys, keyCount } = listLeaseKeys(machine.state, lease);
     const { ttlMs, owner, labels } = found;
     withRemaining(call, [lease], ([remainingMs = 0]) =>
       call.succeed({ lease, ttlMs, remainingMs, owner, labels, keys, keyCount }),
@@ -262,7 +269,7 @@ const DEFAULT_LISTED = 1000;
 export const list: Handler<"lease.list"> = (call, params) => {
   const { after = "", limit = DEFAULT_LISTED } = params;
   const answer = (): void => {
-    const { leases, more } = call.core.machine.leases(after, limit);
+    const { leases, more } = listLeases(call.core.machine.state, after, limit);
     const ids = leases.map(({ lease }) => lease.id);
     if (ids.length === 0) {
       call.succeed({ leases: [], more });

@@ -1,16 +1,20 @@
 /** The lock operations, except `acquire` and `break`, which wait (`waits/`). */
 
 import type { Holder, ParamsOf, ResultOf } from "holdfast-protocol";
-import type {
-  Command,
-  GrantRef,
-  GrantStatus,
-  LockQueueList,
-  LockRequestView,
-  PastEntry,
-  ReleasedResult,
+import {
+  type Command,
+  checkGrant,
+  type GrantRef,
+  type GrantStatus,
+  inspectLock,
+  type LockQueueList,
+  type LockRequestView,
+  listLocks,
+  lockFacts,
+  NEED,
+  type PastEntry,
+  type ReleasedResult,
 } from "../../state/index.js";
-import { NEED } from "../../state/index.js";
 import { seeing, seeingGrant, seeingList } from "../access/operation-rights.js";
 import type { ReplicaContext } from "../context.js";
 import type { Failure } from "../coordinator/index.js";
@@ -56,7 +60,7 @@ export const check: Handler<"lock.check"> = (call, grant) => {
 };
 
 function checkNow(call: PendingCall<"lock.check">, grant: GrantRef): void {
-  const standing = call.core.machine.check(grant);
+  const standing = checkGrant(call.core.machine.state, grant);
   if (!standing.held) {
     call.fail(notHeld(grant, standing));
     return;
@@ -122,7 +126,7 @@ export const inspect: Handler<"lock.inspect"> = (call, params) => {
   const { core } = call;
   const { name, limit = DEFAULT_SHOWN } = params;
   const read = (): void => {
-    const queue = core.machine.inspect(name, limit);
+    const queue = inspectLock(core.machine.state, name, limit);
     const { revision } = core.machine;
     const now = core.clusterNowMs();
     const quietForMs = core.quietForMs();
@@ -169,7 +173,7 @@ export const list: Handler<"lock.list"> = (call, params) => {
     return;
   }
   const read = (): void => {
-    const { queues, more, next } = core.machine.queues(prefix, after, limit, owner);
+    const { queues, more, next } = listLocks(core.machine.state, prefix, after, limit, owner);
     const place = next === undefined ? {} : { next };
     answerList(call, queues, { more, ...place });
   };
@@ -202,7 +206,7 @@ function answerList(
 
 function waitingOf(core: ReplicaContext, { name, waiterCount }: ListedQueue) {
   const enteredMs =
-    waiterCount === 0 ? null : core.machine.lockFacts(name).waiter?.request?.enteredMs;
+    waiterCount === 0 ? null : lockFacts(core.machine.state, name).waiter?.request?.enteredMs;
   return enteredMs == null ? {} : { waitingMs: Math.max(0, core.clusterNowMs() - enteredMs) };
 }
 
@@ -220,7 +224,7 @@ function listByWait(call: PendingCall<"lock.list">, params: ParamsOf<"lock.list"
     const shown = found.slice(skip, skip + Math.min(limit, DEFAULT_SHOWN));
     // The name itself is the first with this prefix, if it is still there.
     const queues = shown.flatMap(({ name }) =>
-      machine.queues(name, "", 1).queues.filter(queue => queue.name === name),
+      listLocks(machine.state, name, "", 1).queues.filter(queue => queue.name === name),
     );
     const more = found.length > skip + shown.length;
     answerList(call, queues, { more, total: found.length });

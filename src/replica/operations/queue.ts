@@ -4,10 +4,15 @@ import type { ParamsOf, ResultOf } from "holdfast-protocol";
 import {
   type CommandResult,
   type ItemNumbers,
+  listQueueItems,
+  listWorkQueues,
   NEED,
+  nextInSequence,
   type PushedResult,
   type QueueItem,
+  readSequences,
   stateOf,
+  viewWorkQueue,
   type WorkQueueView,
 } from "../../state/index.js";
 import { seeing, seeingAll, seeingList } from "../access/operation-rights.js";
@@ -158,12 +163,12 @@ export const drawOf = ({ name, count = 1, item }: ParamsOf<"sequence.next">) =>
   item === undefined ? { name, count } : { name, count, item };
 
 export const getSequence = reading<"sequence.get">(({ core }, { name }) => ({
-  nextNumber: core.machine.nextNumber(name),
+  nextNumber: nextInSequence(core.machine.state, name),
 }));
 
 export const listSequences = reading<"sequence.list">(
   ({ core }, { prefix = "", after = "", limit = DEFAULT_SHOWN }) => {
-    const { sequences, more } = core.machine.sequences(prefix, after, limit);
+    const { sequences, more } = readSequences(core.machine.state, prefix, after, limit);
     return { sequences: sequences.map(({ name, next }) => ({ name, nextNumber: next })), more };
   },
   isLongList,
@@ -195,7 +200,7 @@ export const inspect: Handler<"queue.inspect"> = (call, params) =>
   withWorkers(call, params, workers => {
     const { core } = call;
     const read = (): void => {
-      const queue = viewOf(core, core.machine.workQueue(params.name), workers);
+      const queue = viewOf(core, viewWorkQueue(core.machine.state, params.name), workers);
       call.succeed({ ...queue, ...core.diagnosis.lastKnown() });
     };
     withState(call, params, read);
@@ -207,7 +212,12 @@ export const list: Handler<"queue.list"> = (call, params) =>
     const { prefix = "", after = "", limit = DEFAULT_SHOWN } = params;
     const read = (): void => {
       const page = pageFor(call, { after, limit, onlyVisible: params.onlyVisible }, place => {
-        const { queues, more } = core.machine.workQueues(prefix, place.after, place.limit);
+        const { queues, more } = listWorkQueues(
+          core.machine.state,
+          prefix,
+          place.after,
+          place.limit,
+        );
         return { items: queues, more };
       });
       const { items: queues, ...place } = page;
@@ -219,7 +229,7 @@ export const list: Handler<"queue.list"> = (call, params) =>
 
 export const items = reading<"queue.items">(
   ({ core }, { name, afterId = 0, limit = DEFAULT_SHOWN, state }) => {
-    const found = core.machine.queueItems(name, afterId, limit, state === "dead");
+    const found = listQueueItems(core.machine.state, name, afterId, limit, state === "dead");
     return { items: found.items.map(item => itemView(core, item)), more: found.more };
   },
   isLongList,
@@ -254,14 +264,16 @@ function workersView(workers: Workers = new Map()) {
 const MEASURED_QUEUES = 100;
 
 export const queueMetrics = (core: ReplicaContext): readonly ResultOf<"queue.inspect">[] =>
-  core.machine.workQueues("", "", MEASURED_QUEUES).queues.map(queue => viewOf(core, queue));
+  listWorkQueues(core.machine.state, "", "", MEASURED_QUEUES).queues.map(queue =>
+    viewOf(core, queue),
+  );
 
 const numbersView = ({ sequence, first, last }: ItemNumbers) => ({ name: sequence, first, last });
 
 function itemView(core: ReplicaContext, item: QueueItem): ResultOf<"queue.items">["items"][number] {
   const nowMs = core.clusterNowMs();
   const { id, value, group, attempt, error, lease, dueMs, numbers } = item;
-  const owner = lease === "" ? "" : (core.machine.lease(lease)?.owner ?? "");
+  const owner = lease === "" ? "" : (core.machine.state.leases.get(lease)?.owner ?? "");
   return {
     id,
     state: stateOf(item),

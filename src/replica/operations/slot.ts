@@ -1,8 +1,14 @@
 /** Runs of jobs. A claim is a grant like any other; it never waits. */
 
 import type { ParamsOf, ResultOf } from "holdfast-protocol";
-import type { CommandResult, Grant, SlotRun } from "../../state/index.js";
-import { NEED } from "../../state/index.js";
+import {
+  type CommandResult,
+  type Grant,
+  listJobs,
+  listSlotRuns,
+  NEED,
+  type SlotRun,
+} from "../../state/index.js";
 import { seeingList } from "../access/operation-rights.js";
 import type { ClientConnection } from "../connection.js";
 import type { Caller, Failure } from "../coordinator/index.js";
@@ -117,7 +123,7 @@ const DEFAULT_SHOWN = 1000;
 
 export const list = reading<"slot.list">(
   ({ core }, { job, before = null, limit = DEFAULT_SHOWN }) => {
-    const { runs, more, floor } = core.machine.slotRuns(job, before, limit);
+    const { runs, more, floor } = listSlotRuns(core.machine.state, job, before, limit);
     return {
       runs: runs.map(runOf),
       more,
@@ -133,7 +139,7 @@ export const jobs = reading<"slot.jobs">(
   (call, { prefix = "", after = "", limit = DEFAULT_SHOWN, runs: shown = 0, onlyVisible }) => {
     const { machine, diagnosis } = call.core;
     const found = pageFor(call, { after, limit, onlyVisible }, place => {
-      const { jobs: items, more } = machine.jobs(prefix, place.after, place.limit);
+      const { jobs: items, more } = listJobs(machine.state, prefix, place.after, place.limit);
       return { items, more };
     });
     const { items, ...place } = found;
@@ -142,7 +148,9 @@ export const jobs = reading<"slot.jobs">(
         job: name,
         runs,
         ...(last === null ? {} : { lastSlot: last.slot, lastState: last.outcome }),
-        ...(shown === 0 ? {} : { lastRuns: machine.slotRuns(name, null, shown).runs.map(runOf) }),
+        ...(shown === 0
+          ? {}
+          : { lastRuns: listSlotRuns(machine.state, name, null, shown).runs.map(runOf) }),
       })),
       ...place,
       ...diagnosis.lastKnown(),

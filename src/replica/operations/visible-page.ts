@@ -3,7 +3,7 @@
  * names to the caller's next permission. So a page never ends among hidden names: its cursor is a
  * visible name, `more` is true only if another one follows, and hidden names cost little.
  */
-import { NEED, type Rights } from "../../state/index.js";
+import { NEED, type Permissions } from "../../state/index.js";
 
 export interface Place {
   readonly after: string;
@@ -22,7 +22,7 @@ const STEP = 100;
 /** `rights` is null if the caller may see everything. */
 export function visiblePage<Item extends { readonly name: string }>(
   { after, limit }: Place,
-  rights: Rights | null,
+  rights: Permissions | null,
   read: (place: Place) => Page<Item>,
 ): Page<Item> {
   const items: Item[] = [];

@@ -2,7 +2,7 @@
  * `lock.acquire` and `election.campaign` propose a lock request. `lock.wait` is for one that is in
  * the log already, and begins by reading its status.
  */
-import { lockNameOf } from "../../state/index.js";
+import { checkGrant, lockNameOf, requestPosition, requestStatus } from "../../state/index.js";
 import type { ReplicaContext } from "../context.js";
 import { identityOf } from "../identity.js";
 import { type Handler, linearizable } from "../operations/call.js";
@@ -34,18 +34,18 @@ function propose(call: AcquireCall, params: AcquireParams, proposer: Proposer): 
 /** A request that this node knows needs no read: it may have been made here a moment ago. */
 function find(core: ReplicaContext, key: string, proposer: Proposer): void {
   const { machine } = core;
-  if (machine.position(key) !== undefined) {
-    proposer.applied(machine.requestStatus(key));
+  if (requestPosition(machine.state, key) !== undefined) {
+    proposer.applied(requestStatus(machine.state, key));
     return;
   }
   linearizable({ core, fail: failure => proposer.failed(failure) }, () => {
     // A snapshot may have replaced the machine since.
     const { machine } = core;
-    const standing = machine.check({ key });
+    const standing = checkGrant(machine.state, { key });
     if (!standing.held && standing.reason === "never") {
       proposer.applied({ kind: "refused", code: "NO_SUCH_GRANT", details: { key } });
     } else {
-      proposer.applied(machine.requestStatus(key));
+      proposer.applied(requestStatus(machine.state, key));
     }
   });
 }

@@ -30,13 +30,17 @@
  */
 
 import type { OperationName, ResultOf } from "holdfast-protocol";
-import type {
-  CommandResult,
-  EndReason,
-  Grant,
-  LockRequestView,
-  Refusal,
-  WaitingResult,
+import {
+  type CommandResult,
+  checkPermission,
+  type EndReason,
+  type Grant,
+  holderBefore,
+  type LockRequestView,
+  type Refusal,
+  requestPosition,
+  requestStatus,
+  type WaitingResult,
 } from "../../state/index.js";
 import type { ConnectionResource } from "../connection-resources.js";
 import type { Caller, Failure } from "../coordinator/index.js";
@@ -208,7 +212,7 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
   #refusal(): Refusal | null {
     const { core } = this.#call;
     if (core.machine.access.mode !== "on") return null;
-    return core.machine.refusalOf(this.caller, acquireCommand(core, this.#params));
+    return checkPermission(core.machine.state, this.caller, acquireCommand(core, this.#params));
   }
 
   /** The log ends requests whose user has lost the right: see src/state/access/end-revocations.ts. */
@@ -235,7 +239,7 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
     if (position === this.#reportedPosition || position === 0) return;
     this.#reportedPosition = position;
     const now = core.clusterNowMs();
-    const head = core.machine.headBefore("key" in this.#phase ? this.#phase.key : "");
+    const head = holderBefore(core.machine.state, "key" in this.#phase ? this.#phase.key : "");
     connection.push({
       event: "position",
       id: context.id ?? 0,
@@ -331,7 +335,7 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
     const phase = this.#phase;
     if (phase.at !== "queued") return;
     const { core } = this.#call;
-    const position = Math.max(1, core.machine.position(phase.key) ?? 1);
+    const position = Math.max(1, requestPosition(core.machine.state, phase.key) ?? 1);
     core.waits.leave(phase.key, this);
     this.#finish();
     this.#call.succeed({ waiting: true, position, lease: phase.lease });
@@ -342,7 +346,7 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
       if (this.#phase.at !== "granted") return;
       // Asking for the remaining time takes a while. If the grant has ended meanwhile, its loss was
       // reported: do not return it.
-      const status = this.#call.core.machine.requestStatus(grant.key);
+      const status = requestStatus(this.#call.core.machine.state, grant.key);
       if (status.kind === "entryEnded") this.ended(status.reason, true);
       else if (remainingMs >= this.#enoughMs) this.#answer(grant, remainingMs);
       else this.#releaseUnused(grant, remainingMs);

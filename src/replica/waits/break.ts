@@ -6,7 +6,12 @@
  */
 
 import type { ParamsOf } from "holdfast-protocol";
-import type { CommandResult, EndReason, GrantRef } from "../../state/index.js";
+import {
+  type CommandResult,
+  checkGrant,
+  type EndReason,
+  type GrantRef,
+} from "../../state/index.js";
 import type { Rechecked } from "../access/rechecks.js";
 import type { ConnectionResource } from "../connection-resources.js";
 import type { Caller, Failure } from "../coordinator/index.js";
@@ -61,7 +66,7 @@ class Break implements Proposer, GrantEndWaiter, ConnectionResource, Rechecked {
 
   /** If the grant is not held, the break is proposed all the same: its response may be stored. */
   #measure(grant: GrantRef): void {
-    const standing = this.#call.core.machine.check(grant);
+    const standing = checkGrant(this.#call.core.machine.state, grant);
     if (!standing.held) {
       this.#propose(UNSEEN_MS);
       return;

@@ -24,7 +24,9 @@ import type { ParamsOf, ResultOf } from "holdfast-protocol";
 import {
   type ClaimedResult,
   type CommandResult,
+  claimedItems,
   NEED,
+  permissionsOf,
   type QueueItem,
   type Refusal,
 } from "../../state/index.js";
@@ -137,7 +139,7 @@ class Claim implements Proposer, ItemWaiter, ConnectionResource {
   }
 
   get owner(): string {
-    return this.#params.owner ?? this.#call.core.machine.lease(this.lease)?.owner ?? "";
+    return this.#params.owner ?? this.#call.core.machine.state.leases.get(this.lease)?.owner ?? "";
   }
 
   get #limit(): number {
@@ -152,7 +154,7 @@ class Claim implements Proposer, ItemWaiter, ConnectionResource {
   recheck(): void {
     const { itemWaits, machine } = this.#call.core;
     if (this.#phase !== "waiting" || machine.access.mode !== "on") return;
-    const rights = machine.rights(this.caller);
+    const rights = permissionsOf(machine.state, this.caller);
     const refusal = "kind" in rights ? rights : rights.name(NEED.work, this.queue);
     if (refusal === null) return;
     itemWaits.leave(this);
@@ -224,7 +226,7 @@ class Claim implements Proposer, ItemWaiter, ConnectionResource {
 
   #claimed(claim: ClaimedResult): void {
     const { core, connection } = this.#call;
-    const items = core.machine.claimedItems(claim);
+    const items = claimedItems(core.machine.state, claim);
     if (connection.closed) {
       this.#finish();
       if (this.#isAbandoned) this.#giveBack(items);

@@ -3,7 +3,7 @@
  * these calls. If a key ends in a lease's id, it may later name another grant, which does not
  * concern them.
  */
-import type { EndReason, StateMachine } from "../../state/index.js";
+import { checkGrant, type EndReason, requestStatus, type StateMachine } from "../../state/index.js";
 
 export interface GrantEndWaiter {
   /** Called once, after the waiter was removed. */
@@ -37,7 +37,7 @@ export class GrantEndWaiters {
    */
   wait(key: string, endsMs: number, waiter: GrantEndWaiter): void {
     const { machine } = this.#core;
-    const truth = machine.requestStatus(key);
+    const truth = requestStatus(machine.state, key);
     if (truth.kind !== "granted" || !isBreaking(machine, key, endsMs)) {
       waiter.grantEnded(truth.kind === "entryEnded" ? truth.reason : "forgotten");
       return;
@@ -81,7 +81,7 @@ const byKey = ([a]: readonly [string, Ending], [b]: readonly [string, Ending]): 
  * ends later.
  */
 function isBreaking(machine: StateMachine, key: string, endsMs: number): boolean {
-  const standing = machine.check({ key });
+  const standing = checkGrant(machine.state, { key });
   if (!standing.held) return false;
   const { asked, endsMs: standsUntilMs = Number.POSITIVE_INFINITY } = standing.request;
   return asked?.breaks === true && standsUntilMs <= endsMs;
@@ -92,9 +92,9 @@ function isBreaking(machine: StateMachine, key: string, endsMs: number): boolean
  * by key.
  */
 function endOf(machine: StateMachine, key: string, name: string, token: number): EndReason | null {
-  const truth = machine.requestStatus(key);
+  const truth = requestStatus(machine.state, key);
   if (truth.kind === "granted" && truth.grant.token === token) return null;
-  const standing = machine.check({ name, token });
+  const standing = checkGrant(machine.state, { name, token });
   if (!standing.held && isEnd(standing.reason)) return standing.reason;
   return truth.kind === "entryEnded" ? truth.reason : "forgotten";
 }

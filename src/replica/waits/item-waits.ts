@@ -5,7 +5,7 @@
  * If workers of several nodes do so, some find nothing and continue to wait.
  */
 import { DeadlineHeap } from "../../base/deadline-heap.js";
-import type { StateMachine } from "../../state/index.js";
+import { claimableItems, type StateMachine } from "../../state/index.js";
 import type { Rechecked, Rechecks } from "../access/rechecks.js";
 
 export interface ItemWaiter extends Rechecked {
@@ -115,7 +115,7 @@ export class ItemWaits {
   }
 
   #wake(queue: string, { waiters, claiming }: Waiting): void {
-    const items = this.#core.machine.claimableItems(queue) - claiming;
+    const items = claimableItems(this.#core.machine.state, queue) - claiming;
     const share = Math.ceil(items / waiters.size);
     for (let woken = 0; woken < items; woken++) {
       const waiter = this.#waiters.get(waiters.nextId() ?? 0);

@@ -32,6 +32,8 @@ import {
   type Move,
   type RequestEnd,
   requestKeyOf,
+  requestPosition,
+  requestStatus,
   type StateMachine,
   type WaitingResult,
 } from "../../state/index.js";
@@ -311,7 +313,7 @@ export class PendingWaits {
   #reportPositions(): void {
     const { machine, parts } = this.#core;
     this.#positions.eachNear(
-      key => machine.position(key),
+      key => requestPosition(machine.state, key),
       parts.limits.maxPositionEvents,
       (wait, position) => {
         for (const waiter of wait.waiters) {
@@ -322,7 +324,7 @@ export class PendingWaits {
   }
 
   #recheck(wait: PendingWait): void {
-    const truth = this.#core.machine.requestStatus(wait.key);
+    const truth = requestStatus(this.#core.machine.state, wait.key);
     if (truth.kind !== "entryEnded") this.#follow(wait, requestKeyOf(truth));
     if (truth.kind === "granted") this.requestGranted(truth.grant);
     else if (truth.kind === "entryEnded") this.#end(wait, truth.reason, truth.granted);

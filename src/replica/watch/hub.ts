@@ -7,7 +7,13 @@
  */
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import { Ring } from "../../base/ring.js";
-import type { Change, HistoryCursor, Refusal, StateMachine } from "../../state/index.js";
+import {
+  type Change,
+  type HistoryCursor,
+  type Refusal,
+  readHistory,
+  type StateMachine,
+} from "../../state/index.js";
 import type { Rechecks } from "../access/rechecks.js";
 import type { Failure } from "../coordinator/index.js";
 import type { ReplicaLimits } from "../limits.js";
@@ -322,7 +328,7 @@ export class WatchHub {
     const { from, to } = boundsOf(stream.interest);
     const { machine } = this.#core;
     const at = Math.min(stream.nextRevision, machine.revision + 1);
-    const cursor = machine.history(at, from, to);
+    const cursor = readHistory(machine.state, at, from, to);
     if (!("kind" in cursor)) stream.cursor = cursor;
     return cursor;
   }

@@ -8,9 +8,11 @@ import type { Leader } from "holdfast-protocol";
 import {
   type ActiveRequest,
   type Change,
+  firstHolder,
   isActiveRequest,
   type KvRecord,
   type LockRequest,
+  requestStatus,
 } from "../../state/index.js";
 import type { ClientConnection } from "../connection.js";
 import type { ReplicaContext } from "../context.js";
@@ -57,7 +59,7 @@ class Observer extends WatchStream {
 
   #tellPresent(): void {
     this.#toldFirst = true;
-    const head = this.#core.machine.head(this.#name);
+    const head = firstHolder(this.#core.machine.state, this.#name);
     this.#present = head?.key ?? "";
     const leader = head && leaderOf(this.#name, head, this.#core.clusterNowMs());
     this.#push(this.#core.machine.revision, leader ?? null);
@@ -116,9 +118,9 @@ class Observer extends WatchStream {
 
   #beginHead(turns: LeaderChange[]): void {
     const { machine } = this.#core;
-    const head = machine.head(this.#name);
+    const head = firstHolder(machine.state, this.#name);
     if (head === undefined || head.key === this.#present) return;
-    const truth = machine.requestStatus(head.key);
+    const truth = requestStatus(machine.state, head.key);
     if (truth.kind !== "granted") return;
     this.#present = head.key;
     const leader = leaderOf(this.#name, head, this.#core.clusterNowMs());

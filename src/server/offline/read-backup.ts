@@ -3,13 +3,13 @@ import { createReadStream } from "node:fs";
 import { markedEncoding } from "holdfast-protocol";
 import { BackupDecoder, type BackupHeader } from "../../base/backup-format.js";
 import { DecodeError } from "../../base/codec.js";
-import { type Machine, SnapshotLoader } from "../../state/index.js";
+import { SnapshotLoader, type StateMachine } from "../../state/index.js";
 import { ConfigurationError, unreadable } from "../configuration-error.js";
 import { nodeBytes, nodeChecksum } from "../ports/index.js";
 
 export interface Backup {
   readonly header: BackupHeader;
-  readonly machine: Machine;
+  readonly machine: StateMachine;
   /** The checksum of the whole file. */
   readonly crc32: number;
   /** The size of the state in it. */

@@ -33,7 +33,7 @@ export function applyAccessChange(state: ReplicatedState, change: AccessChange):
   access.revision++;
   if (GIVES.has(change.kind)) return result;
   const losers = losersOf(state, change, result.id);
-  if (!isGift) state.applying.out.rightsTaken(toRecheck(change, result.id, losers));
+  if (!isGift) state.applying.out.permissionsRevoked(toRecheck(change, result.id, losers));
   // Before format 4, what a role was given counted as a revocation, too.
   if (!isGift || state.applying.format < 4) rightsLost(state, losers);
   return result;
@@ -287,5 +287,5 @@ export function endTokens({ access, clusterTimeMs, applying }: ReplicatedState):
     ended.push(token.id);
   }
   access.revision++;
-  applying.out.rightsTaken(ended);
+  applying.out.permissionsRevoked(ended);
 }

@@ -12,5 +12,5 @@ export const CLUSTER: Caller = { user: 1, credential: 0 };
 export const LOCAL_ADMIN: Caller = { user: 2, credential: 0 };
 
 /** All rights, without being a user. */
-export const isAboveRights = ({ user }: Caller): boolean =>
+export const bypassesPermissions = ({ user }: Caller): boolean =>
   user === CLUSTER.user || user === LOCAL_ADMIN.user;

@@ -15,7 +15,7 @@ import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
 import { announce, fail, tellEnded } from "../work-queue/changes.js";
 import { endClaimLease } from "../work-queue/due.js";
-import { missingRight } from "./held-rights.js";
+import { missingRight } from "./held-permissions.js";
 import { HELD_FOR_MS, type Revocation } from "./revocations.js";
 import { NEED } from "./verbs.js";
 

@@ -13,18 +13,18 @@ import type {
   TxnStep,
 } from "../command/command.js";
 import type { Refusal } from "../command/result.js";
-import type { Rights } from "./rights.js";
+import type { Permissions } from "./permissions.js";
 import { NEED } from "./verbs.js";
 
-export const putRight = (put: PutCommand, rights: Rights): Refusal | null =>
+export const putRight = (put: PutCommand, rights: Permissions): Refusal | null =>
   rights.put(put.key, named(put.lease)) ?? conditions(put, { key: put.key }, rights);
 
 export const deleteRight = (
   command: Conditions & { readonly span: KeySpan; readonly prev?: boolean },
-  rights: Rights,
+  rights: Permissions,
 ): Refusal | null => remove(command.span, rights) ?? conditions(command, command.span, rights);
 
-export const txnRight = (txn: TxnCommand, rights: Rights): Refusal | null =>
+export const txnRight = (txn: TxnCommand, rights: Permissions): Refusal | null =>
   guardRight(txn.heldBy, rights) ?? transaction(txn, rights, deletes(txn));
 
 export function first<T>(all: readonly T[], refusal: (one: T) => Refusal | null): Refusal | null {
@@ -43,14 +43,14 @@ export const named = (lease: string | PrivateLease | undefined): string =>
 function conditions(
   command: Conditions & { readonly prev?: boolean },
   span: KeySpan,
-  rights: Rights,
+  rights: Permissions,
 ): Refusal | null {
   const { prevExist, prevRevision, prevValue, prev, heldBy } = command;
   const asks = prevExist ?? prevRevision ?? prevValue ?? (prev === true ? prev : undefined);
   return (asks === undefined ? null : rights.read(span)) ?? guardRight(heldBy, rights);
 }
 
-export function guardRight(by: GuardRef | undefined, rights: Rights): Refusal | null {
+export function guardRight(by: GuardRef | undefined, rights: Permissions): Refusal | null {
   if (by === undefined) return null;
   return "queue" in by ? rights.name(NEED.see, by.queue) : rights.grant(NEED.see, by);
 }
@@ -58,7 +58,7 @@ export function guardRight(by: GuardRef | undefined, rights: Rights): Refusal | 
 /** Numbers of an item are for those who may work on it. */
 export const drawRight = (
   { name, item }: { readonly name: string; readonly item?: ClaimRef },
-  rights: Rights,
+  rights: Permissions,
 ): Refusal | null =>
   rights.name(NEED.append, name) ?? (item === undefined ? null : rights.claim(item));
 
@@ -66,13 +66,13 @@ export const drawRight = (
 export const appendRight = (
   prefix: string,
   lease: string | PrivateLease | undefined,
-  rights: Rights,
+  rights: Permissions,
 ): Refusal | null =>
   typeof lease === "string"
     ? (rights.name(NEED.lock, prefix) ?? rights.lease(lease))
     : rights.name(NEED.append, prefix);
 
-const remove = (span: KeySpan, rights: Rights): Refusal | null =>
+const remove = (span: KeySpan, rights: Permissions): Refusal | null =>
   "key" in span && rights.ownsKey(span.key) ? null : rights.span(NEED.write, span);
 
 /** Whether a step may delete something: then a put further on may make a new key. */
@@ -85,7 +85,7 @@ const deletes = ({ success, failure }: Txn): boolean =>
  * The comparisons, and the steps of both branches: a refusal must not tell which one would have
  * been taken.
  */
-function transaction(txn: Txn, rights: Rights, isDeleting: boolean): Refusal | null {
+function transaction(txn: Txn, rights: Permissions, isDeleting: boolean): Refusal | null {
   const step = (one: TxnStep): Refusal | null => stepRefusal(one, rights, isDeleting);
   return (
     first(txn.compare, compare =>
@@ -98,7 +98,7 @@ function transaction(txn: Txn, rights: Rights, isDeleting: boolean): Refusal | n
   );
 }
 
-function stepRefusal(step: TxnStep, rights: Rights, isDeleting: boolean): Refusal | null {
+function stepRefusal(step: TxnStep, rights: Permissions, isDeleting: boolean): Refusal | null {
   switch (step.op) {
     case "put": {
       const { key, lease, prev, isDirectory } = step;

@@ -3,7 +3,7 @@ import type { Caller } from "../command/command.js";
 import type { CommandResult } from "../command/result.js";
 import { lockNameOf } from "../lock/grant-status.js";
 import type { ReplicatedState } from "../replicated-state.js";
-import { rightsOf } from "./rights.js";
+import { permissionsOf } from "./permissions.js";
 import { NEED } from "./verbs.js";
 
 interface Member {
@@ -17,7 +17,7 @@ export function withoutHiddenLocks(
   result: CommandResult,
 ): CommandResult {
   if (result.kind !== "refused" || result.code !== "DEADLOCK") return result;
-  const rights = rightsOf(state, caller);
+  const rights = permissionsOf(state, caller);
   if ("kind" in rights || rights.hasAll) return result;
   const sees = (name: string): boolean => rights.name(NEED.see, name) === null;
   const members = (result.details["members"] as readonly Member[]).filter(

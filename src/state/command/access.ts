@@ -3,7 +3,7 @@
  * hashed on the node that receives them.
  */
 import { applyAccessChange } from "../access/access-commands.js";
-import type { Rights } from "../access/rights.js";
+import type { Permissions } from "../access/permissions.js";
 import { type Applied, Codec, command, type Declared } from "./declare.js";
 import { count, type Field, oneOf, record, text } from "./field.js";
 import { span } from "./parts.js";
@@ -13,9 +13,9 @@ import type { Refusal } from "./result.js";
 export const ACCESS_MODES = ["off", "report", "on"] as const;
 export type AccessMode = (typeof ACCESS_MODES)[number];
 
-const admin = (_change: unknown, rights: Rights): Refusal | null => rights.admin();
+const admin = (_change: unknown, rights: Permissions): Refusal | null => rights.admin();
 /** Users may change their own password, and make and revoke their own tokens. */
-const self = ({ user }: { readonly user: string }, rights: Rights): Refusal | null =>
+const self = ({ user }: { readonly user: string }, rights: Permissions): Refusal | null =>
   rights.self(user);
 
 /** `password`: its hash, in whatever form the nodes check; "": there is none. */
@@ -67,7 +67,7 @@ const change: Field<AccessChange> = {
   read: (from, name, decoding) => codec.read(from, from.u8(name), decoding),
   newer: (one, format) => codec.newer(one, format),
 };
-const changeRight = (one: AccessChange, rights: Rights): Refusal | null =>
+const changeRight = (one: AccessChange, rights: Permissions): Refusal | null =>
   CHANGES[one.kind].right(one as never, rights);
 
 export const ACCESS = {

@@ -1,7 +1,7 @@
 /** Declares a command: the one place that says what its log entry holds and what it needs. */
 import type { Reader, Writer } from "../../base/codec.js";
-import type { Rights } from "../access/rights.js";
-import type { ReplicatedState } from "../replicated-state.js";
+import type { Permissions } from "../access/permissions.js";
+import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import type { Decoding, Field, Of } from "./field.js";
 import type { CommandResult, Refusal } from "./result.js";
 
@@ -10,9 +10,9 @@ export interface Rules<T> {
    * Why the caller may not have this done; null: it may. It is asked when the command is applied,
    * so what was committed after a right was taken away is refused on every node alike.
    */
-  readonly right: (command: T, rights: Rights) => Refusal | null;
+  readonly right: (command: T, rights: Permissions) => Refusal | null;
   /** What it will cost, from the present state: see work.ts. Absent: nothing that counts. */
-  readonly work?: (command: T, state: ReplicatedState) => number;
+  readonly work?: (command: T, state: ReadonlyState) => number;
 }
 
 export interface Declaration<T> extends Rules<T> {

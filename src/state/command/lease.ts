@@ -1,5 +1,5 @@
 /** Commands of leases. */
-import { keysEndingWith } from "../kv/foreseen.js";
+import { countEndingWithLease } from "../kv/foreseen.js";
 import { applyLeaseExpire, applyLeaseGrant, applyLeaseRevoke } from "../lease/lease-commands.js";
 import { WORK } from "../work.js";
 import { type Applied, anyUser, command, onlyNodes } from "./declare.js";
@@ -16,7 +16,7 @@ export const LEASE = {
   ),
   "lease.revoke": command(9, 2, record({ lease: text }), {
     right: ({ lease }, rights) => rights.lease(lease),
-    work: ({ lease }, state) => (1 + keysEndingWith(state, lease)) * WORK.endedKey,
+    work: ({ lease }, state) => (1 + countEndingWithLease(state, lease)) * WORK.endedKey,
   }),
   /**
    * Only the leader proposes it, and it is valid in the leader's term only (`onlyInTerm` of the

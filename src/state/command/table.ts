@@ -1,6 +1,6 @@
 /** All commands that the log can hold, and what is done by what their declarations say. */
-import { rightsOf } from "../access/rights.js";
-import type { ReplicatedState } from "../replicated-state.js";
+import { permissionsOf } from "../access/permissions.js";
+import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { FREE_WORK } from "../work.js";
 import { ACCESS, APPLY_ACCESS } from "./access.js";
 import type { Caller } from "./command.js";
@@ -44,20 +44,20 @@ export function execute(state: ReplicatedState, command: Command): CommandResult
 /**
  * Why the caller may not have this done; null: it may. Whether rights are enforced is not asked.
  */
-export function refusalOf(
-  state: ReplicatedState,
+export function checkPermission(
+  state: ReadonlyState,
   caller: Caller,
   command: Command,
 ): Refusal | null {
   const { right } = declarationOf(command);
   if (right === onlyNodes) return null;
-  const rights = rightsOf(state, caller);
+  const rights = permissionsOf(state, caller);
   if ("kind" in rights) return rights;
   return rights.hasAll ? null : right(command, rights);
 }
 
 /** 0: so little that it is not counted. */
-export function estimateWork(state: ReplicatedState, command: Command): number {
+export function estimateWork(state: ReadonlyState, command: Command): number {
   const work = declarationOf(command).work?.(command, state) ?? 0;
   return work > FREE_WORK ? work : 0;
 }

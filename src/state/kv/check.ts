@@ -3,7 +3,7 @@ import type { Conditions, GuardRef } from "../command/command.js";
 import { type Refusal, refuse } from "../command/result.js";
 import { grantStatus, notHeld } from "../lock/grant-status.js";
 import { checkSettings } from "../lock/settings.js";
-import type { ReplicatedState } from "../replicated-state.js";
+import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { type KvRecord, viewOf } from "./record.js";
 import { DIGITS, isSequencedForm, lockNameOfNewKey, twentyDigits } from "./sequence.js";
 
@@ -32,7 +32,7 @@ export function checkValue(state: ReplicatedState, value: string): Refusal | nul
 }
 
 /** The present size of the state, as the byte limit counts it. */
-export function totalBytes(state: ReplicatedState): number {
+export function totalBytes(state: ReadonlyState): number {
   const { dedup, slots, workQueues, access } = state;
   return state.bytes + dedup.bytes + slots.bytes + workQueues.bytes + access.bytes;
 }

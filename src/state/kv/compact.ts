@@ -1,7 +1,7 @@
 /** `kv.compact`: drops the history before a revision that the caller names. */
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, refuse } from "../command/result.js";
-import type { ReplicatedState } from "../replicated-state.js";
+import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
 import { checkPast } from "./range.js";
 
@@ -24,6 +24,6 @@ export function applyCompact(
   return { kind: "compacted", revision: state.revision };
 }
 
-export function changesBefore({ history }: ReplicatedState, revision: number): number {
+export function changesBefore({ history }: ReadonlyState, revision: number): number {
   return history.size - history.walkFrom(revision).left;
 }

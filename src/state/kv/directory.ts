@@ -7,7 +7,7 @@ import { prefixEnd } from "../../base/byte-string.js";
 import { FIRST_ID } from "../access/access.js";
 import { NOBODY } from "../access/caller.js";
 import { NEED } from "../access/verbs.js";
-import type { ReplicatedState } from "../replicated-state.js";
+import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import type { KvRecord } from "./record.js";
 
 /** Since format 5 the number of the user who put the directory follows, if the user is known. */
@@ -25,7 +25,7 @@ export const isDirectory = ({ tag }: KvRecord): boolean => tag.startsWith(DIRECT
  * the owner of the lease is checked instead. Call this before the lease is closed.
  */
 export function mayDeleteBelow(
-  { access, leases }: ReplicatedState,
+  { access, leases }: ReadonlyState,
   { key, lease, tag }: KvRecord,
 ): boolean {
   if (access.mode !== "on") return true;

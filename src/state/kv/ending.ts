@@ -11,7 +11,7 @@
  * nested, so an open directory keeps only a cursor, and never visits a key that is already deleted.
  */
 import { prefixEnd } from "../../base/byte-string.js";
-import type { ReplicatedState } from "../replicated-state.js";
+import type { ReadonlyState } from "../replicated-state.js";
 import type { Clearing } from "./clearing.js";
 import { isDirectory, mayDeleteBelow } from "./directory.js";
 import type { KeyMap } from "./key-map.js";
@@ -21,7 +21,7 @@ import { RemovedKeys } from "./removed-keys.js";
 
 /** Where things end: in the live state, or in the view of somebody who only wants to know. */
 export interface Ending {
-  readonly state: ReplicatedState;
+  readonly state: ReadonlyState;
   /** The log entry format whose rules apply. */
   readonly format: number;
   /** How many keys this write has removed or, since format 5, passed over. */
@@ -188,7 +188,7 @@ function endOne({ ending, removal, removed }: Walk, record: KvRecord, keepsDelay
 }
 
 /** The lock delay that starts when this request's lease expires; 0: none. */
-function lockDelayMs(state: ReplicatedState, { request }: KvRecord): number {
+function lockDelayMs(state: ReadonlyState, { request }: KvRecord): number {
   if (request === null || !request.granted) return 0;
   return state.settingsOf(request.name)?.lockDelayMs ?? 0;
 }

@@ -1,5 +1,5 @@
 /** Counts what would go with a record or lease, for the estimate of a command's work. */
-import type { ReplicatedState } from "../replicated-state.js";
+import type { ReadonlyState } from "../replicated-state.js";
 import { ENTRY_WORK, WORK } from "../work.js";
 import { type Ending, endLease, endRecord } from "./ending.js";
 import type { KeyMap } from "./key-map.js";
@@ -9,7 +9,7 @@ import type { KvRecord } from "./record.js";
 const ENOUGH = Math.ceil(ENTRY_WORK / WORK.endedKey);
 
 /** How many keys go if this one is deleted, at least `ENOUGH` if there are more. */
-export function keysGoingWith(state: ReplicatedState, record: KvRecord | undefined): number {
+export function countEndingWithRecord(state: ReadonlyState, record: KvRecord | undefined): number {
   if (record === undefined) return 0;
   const { request, lease } = record;
   if (request === null) return 1;
@@ -22,14 +22,14 @@ export function keysGoingWith(state: ReplicatedState, record: KvRecord | undefin
 }
 
 /** How many keys and claims go if the lease ends. */
-export function keysEndingWith(state: ReplicatedState, lease: string): number {
+export function countEndingWithLease(state: ReadonlyState, lease: string): number {
   const counted = new Counted(state);
   endLease(counted, lease, { cause: "deleted" });
   return counted.gone + state.workQueues.claimsOf(lease);
 }
 
 class Counted implements Ending {
-  readonly state: ReplicatedState;
+  readonly state: ReadonlyState;
   readonly format: number;
   readonly most = ENOUGH;
   readonly revision: number;
@@ -39,7 +39,7 @@ class Counted implements Ending {
   /** The live keys without those in `#seen`; null until a directory needs them. */
   #keys: KeyMap<KvRecord> | null = null;
 
-  constructor(state: ReplicatedState) {
+  constructor(state: ReadonlyState) {
     this.state = state;
     this.format = state.entryFormat;
     this.revision = state.revision;

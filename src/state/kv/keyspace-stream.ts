@@ -5,12 +5,23 @@
  */
 import { Writer } from "../../base/codec.js";
 import type { Bytes } from "../../base/ports.js";
-import type { KeyspaceView } from "../interface.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import type { SnapshotQueueIterator } from "../snapshot-queue.js";
 import type { Change } from "../watch/change.js";
 import type { KeyMap } from "./key-map.js";
 import type { KvRecord } from "./record.js";
+
+/** The records that were visible at one revision. Keeps them in memory until dropped. */
+export interface KeyspaceView {
+  readonly revision: number;
+  /** Older revisions could not be read when this was created; 0: all could. */
+  readonly compactRevision: number;
+  /**
+   * The next part of the canonical bytes, about `maxBytes`, and empty while later changes are taken
+   * back; null after the last. The bytes are equal on all nodes and whenever they are read.
+   */
+  next(maxBytes: number): Uint8Array | null;
+}
 
 /** How many later changes are undone in one slice: some milliseconds. */
 const UNDONE_AT_ONCE = 1_000;

@@ -5,7 +5,7 @@
  */
 import { prefixEnd } from "../../base/byte-string.js";
 import type { RangeQuery } from "../command/command.js";
-import type { ReplicatedState } from "../replicated-state.js";
+import type { ReadonlyState } from "../replicated-state.js";
 import type { KvRecord } from "./record.js";
 import { boundsOf, type Layer } from "./scan.js";
 
@@ -17,7 +17,7 @@ const FEW_CHANGED = 8;
  * can tell.
  */
 export function firstOfQueue(
-  state: ReplicatedState,
+  state: ReadonlyState,
   layer: Layer | null,
   query: RangeQuery,
 ): KvRecord[] | null {

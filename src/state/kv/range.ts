@@ -3,7 +3,7 @@
 import type { RangeQuery, SortBy } from "../command/command.js";
 import { type RangeResult, type RecordView, type Refusal, refuse } from "../command/result.js";
 import type { StateLimits } from "../limits.js";
-import type { ReplicatedState } from "../replicated-state.js";
+import type { ReadonlyState } from "../replicated-state.js";
 import type { KeyMap } from "./key-map.js";
 import { firstOfQueue } from "./queue-range.js";
 import { type KvRecord, viewOf } from "./record.js";
@@ -16,7 +16,7 @@ import { type Bounds, boundsOf, type Layer, layerOfPast, scan, within } from "./
 export const MAX_LOOKED_AT = 100_000;
 const RECORD_BYTES = 48;
 
-export function readRange(state: ReplicatedState, asked: RangeQuery): RangeResult | Refusal {
+export function readRange(state: ReadonlyState, asked: RangeQuery): RangeResult | Refusal {
   const query = withoutUselessSort(asked);
   const gone = checkPast(state, query.revision);
   if (gone !== null) return gone;
@@ -55,7 +55,7 @@ export function withoutUselessSort(query: RangeQuery): RangeQuery {
 }
 
 /** Why `revision` (undefined: the present) cannot be read. */
-export function checkPast(state: ReplicatedState, revision: number | undefined): Refusal | null {
+export function checkPast(state: ReadonlyState, revision: number | undefined): Refusal | null {
   if (revision === undefined || revision === state.revision) return null;
   if (revision > state.revision) return refuse("REVISION_IN_FUTURE", { revision: state.revision });
   const { oldestRevision } = state.history;
@@ -67,7 +67,7 @@ export function checkPast(state: ReplicatedState, revision: number | undefined):
 
 /** The caller has checked that `unboundedWork` and the size of the layer are within the limit. */
 export function rangeOver(
-  state: ReplicatedState,
+  state: ReadonlyState,
   layer: Layer | null,
   query: RangeQuery,
   revision: number,
@@ -129,7 +129,7 @@ export function unboundedWork(live: KeyMap<KvRecord>, query: RangeQuery): number
 }
 
 /** How many records a query returns at most. */
-export function pageSize({ kv, limits }: ReplicatedState, query: RangeQuery): number {
+export function pageSize({ kv, limits }: ReadonlyState, query: RangeQuery): number {
   const { countOnly, limit = limits.maxRangeItems, span } = query;
   if (countOnly === true) return 0;
   if ("key" in span) return 1;

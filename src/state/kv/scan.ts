@@ -1,7 +1,7 @@
 /** Scans of the present keyspace, a past one, or a transaction's view: live keys under a layer. */
 
 import type { KeySpan } from "../command/command.js";
-import type { ReplicatedState } from "../replicated-state.js";
+import type { ReadonlyState } from "../replicated-state.js";
 import { KeyMap } from "./key-map.js";
 import type { KvRecord } from "./record.js";
 
@@ -105,11 +105,7 @@ class Merge {
 }
 
 /** A key as it was at `revision`, which is in the window of history. */
-export function recordOfPast(
-  state: ReplicatedState,
-  key: string,
-  revision: number,
-): KvRecord | null {
+export function recordOfPast(state: ReadonlyState, key: string, revision: number): KvRecord | null {
   const walk = state.history.walkFrom(revision + 1);
   for (let change = walk.next(); change !== undefined; change = walk.next()) {
     if (change.key === key) return change.prev;
@@ -123,7 +119,7 @@ export function recordOfPast(
  * there are more than `most`: it would be of no use.
  */
 export function layerOfPast(
-  state: ReplicatedState,
+  state: ReadonlyState,
   revision: number,
   bounds: Bounds,
   most: number,

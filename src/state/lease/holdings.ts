@@ -1,6 +1,6 @@
 /** What hangs on a lease: locks, runs of jobs, waits, items of work queues. */
 import { type ActiveRequest, isActiveRequest } from "../kv/record.js";
-import type { ReplicatedState } from "../replicated-state.js";
+import type { ReadonlyState } from "../replicated-state.js";
 
 export interface Holding {
   readonly kind: "lock" | "run" | "item";
@@ -19,7 +19,7 @@ export interface Holding {
 }
 
 /** The first `limit` locks in order of bytes, and as many items. */
-export function holdingsOf(state: ReplicatedState, lease: string, limit: number): Holding[] {
+export function holdingsOf(state: ReadonlyState, lease: string, limit: number): Holding[] {
   const found: Holding[] = [];
   for (const key of state.leaseKeys.requests(lease)) {
     if (found.length >= limit) break;

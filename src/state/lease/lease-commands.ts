@@ -108,7 +108,7 @@ export function applyLeaseExpire(
   for (const lease of command.leases) {
     const { sinceIndex } = state.leases.get(lease) ?? { sinceIndex: Number.POSITIVE_INFINITY };
     if (sinceIndex > command.asOfIndex) continue;
-    keys += keysEndingWith(state, lease) + state.workQueues.claimsOf(lease);
+    keys += foreseenKeys(state, lease) + state.workQueues.claimsOf(lease);
     if (count > 0 && (keys > maxKeysPerCommand || state.applying.isSpent)) break;
     endLease(state, lease, "expired");
     count++;
@@ -117,13 +117,13 @@ export function applyLeaseExpire(
 }
 
 /** Since format 4 one command deletes a limited number of keys below directories. */
-const keysEndingWith = (state: ReplicatedState, lease: string): number =>
+const foreseenKeys = (state: ReplicatedState, lease: string): number =>
   state.leaseKeys.count(lease) +
   (state.applying.format >= 4 ? 0 : keysBelowDirectories(state, lease));
 
 function endLease(state: ReplicatedState, lease: string, reason: "expired" | "revoked"): void {
   const { applying, leaseKeys, workQueues } = state;
-  const foreseen = keysEndingWith(state, lease);
+  const foreseen = foreseenKeys(state, lease);
   const claims = workQueues.claimsOf(lease);
   if (leaseKeys.count(lease) > 0) state.beginWrite();
   const gone = endLeaseWithin(state, lease, { cause: reason });

@@ -1,16 +1,34 @@
 /** Lists leases, and the keys of one, as far as a response may hold them. */
+
 import { ByteBudget } from "../byte-budget.js";
-import type { LeaseDetails, LeaseKeyList, LeaseList } from "../interface.js";
+import type { EndReason } from "../command/result.js";
 import { labelBytes } from "../kv/record.js";
-import type { ReplicatedState } from "../replicated-state.js";
+import type { LeaseView } from "../output.js";
+import type { ReadonlyState } from "../replicated-state.js";
 import type { Lease } from "./lease.js";
+
+export interface LeaseDetails {
+  readonly lease: LeaseView;
+  readonly keyCount: number;
+}
+
+export interface LeaseList {
+  readonly leases: readonly LeaseDetails[];
+  readonly more: boolean;
+}
+
+export interface LeaseKeyList {
+  /** The first keys, in order of bytes. */
+  readonly keys: readonly string[];
+  readonly keyCount: number;
+}
 
 /** Bytes counted for a lease or key in a list, beside its texts. */
 const LEASE_BYTES = 96;
 const KEY_BYTES = 4;
 
 /** At most `limit` leases after `after`, in order of id; at least one if there is any. */
-export function listLeases(state: ReplicatedState, after: string, limit: number): LeaseList {
+export function listLeases(state: ReadonlyState, after: string, limit: number): LeaseList {
   const leases: LeaseDetails[] = [];
   let more = false;
   const budget = new ByteBudget(state.limits.maxRangeBytes);
@@ -27,9 +45,17 @@ function shownBytes({ id, owner, labels }: Lease): number {
 }
 
 /** The first keys of a lease in order of bytes, and their total number. */
-export function listLeaseKeys(state: ReplicatedState, id: string): LeaseKeyList {
+export function listLeaseKeys(state: ReadonlyState, id: string): LeaseKeyList {
   const budget = new ByteBudget(state.limits.maxRangeBytes);
   const all = state.leaseKeys.sorted(id);
   const end = all.findIndex(key => !budget.take(KEY_BYTES + key.length));
   return { keys: end < 0 ? all : all.slice(0, end), keyCount: all.length };
 }
+
+/** Returns the first `limit` keys of a lease in byte order, whatever their total size. */
+export const leaseKeysOf = (state: ReadonlyState, id: string, limit: number): readonly string[] =>
+  state.leaseKeys.sorted(id).slice(0, limit);
+
+/** Returns why a lease ended, or undefined if it is live or no longer remembered. */
+export const leaseEndReason = (state: ReadonlyState, id: string): EndReason | undefined =>
+  state.leases.has(id) ? undefined : state.endedLeases.get(id)?.reason;

@@ -6,7 +6,7 @@
  * each.
  */
 import { assert } from "../../base/assert.js";
-import { missingRight } from "../access/held-rights.js";
+import { missingRight } from "../access/held-permissions.js";
 import { NEED } from "../access/verbs.js";
 import type { Grant, GrantPart } from "../command/result.js";
 import {
@@ -17,7 +17,7 @@ import {
   recordBytes,
 } from "../kv/record.js";
 import { removeRecord } from "../kv/remove.js";
-import type { ReplicatedState } from "../replicated-state.js";
+import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import type { LockQueue } from "./lock-queue.js";
 import { permitsOf } from "./settings.js";
 
@@ -182,7 +182,7 @@ export function tokenOf(record: KvRecord): number {
 
 type EntryRecord = KvRecord & { readonly request: LockRequest };
 
-function recordIn(state: ReplicatedState, key: string): EntryRecord {
+function recordIn(state: ReadonlyState, key: string): EntryRecord {
   const record = state.kv.get(key);
   assert(record !== undefined && record.request !== null, "a queue's requests are records");
   return record as EntryRecord;
@@ -199,7 +199,7 @@ function renew(state: ReplicatedState, id: string): void {
 }
 
 /** The grant of a request, as callers see it. */
-export function grantOf(state: ReplicatedState, record: KvRecord, request: LockRequest): Grant {
+export function grantOf(state: ReadonlyState, record: KvRecord, request: LockRequest): Grant {
   const lease = state.leases.get(record.lease);
   assert(lease !== undefined, "a grant is made on a live lease");
   const group = state.groupOf(record);
@@ -215,6 +215,6 @@ export function grantOf(state: ReplicatedState, record: KvRecord, request: LockR
   return group.length === 0 ? grant : { ...grant, parts: partsOf(state, group) };
 }
 
-function partsOf(state: ReplicatedState, group: readonly string[]): readonly GrantPart[] {
+function partsOf(state: ReadonlyState, group: readonly string[]): readonly GrantPart[] {
   return group.map(key => ({ name: recordIn(state, key).request.name, key }));
 }

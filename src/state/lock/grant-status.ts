@@ -20,7 +20,7 @@ import {
   labelBytes,
 } from "../kv/record.js";
 import { DIGITS, isSequencedForm, lastSegment } from "../kv/sequence.js";
-import type { ReplicatedState } from "../replicated-state.js";
+import type { ReadonlyState } from "../replicated-state.js";
 import { grantOf, tokenOf } from "./admit.js";
 import type { EndedRequest } from "./ended.js";
 
@@ -62,19 +62,19 @@ export function named(grant: GrantRef): Readonly<Record<string, unknown>> {
 }
 
 /** Finds a queued or granted request. A reader's is found by its key only. */
-export function findRequest(state: ReplicatedState, grant: GrantRef): ActiveRequest | undefined {
+export function findRequest(state: ReadonlyState, grant: GrantRef): ActiveRequest | undefined {
   const record = recordOf(state, grant);
   if (!isActiveRequest(record)) return undefined;
   return "token" in grant && record.request.mode === "shared" ? undefined : record;
 }
 
-function recordOf(state: ReplicatedState, grant: GrantRef): KvRecord | undefined {
+function recordOf(state: ReadonlyState, grant: GrantRef): KvRecord | undefined {
   if ("key" in grant) return state.kv.get(currentKey(state, grant.key));
   const key = state.queues.get(grant.name)?.keyOfToken(grant.token);
   return key === undefined ? undefined : state.kv.get(key);
 }
 
-export function grantStatus(state: ReplicatedState, grant: GrantRef): GrantLookup {
+export function grantStatus(state: ReadonlyState, grant: GrantRef): GrantLookup {
   const record = findRequest(state, grant);
   if (record?.request.granted === true) {
     return { held: record, request: record.request };
@@ -96,20 +96,20 @@ export function grantStatus(state: ReplicatedState, grant: GrantRef): GrantLooku
 /**
  * A reader's create revision may be the token of a group of readers, of which some may still hold.
  */
-function isAmbiguous(state: ReplicatedState, grant: GrantRef, ended: EndedRequest | null): boolean {
+function isAmbiguous(state: ReadonlyState, grant: GrantRef, ended: EndedRequest | null): boolean {
   if ("key" in grant) return false;
   if (ended !== null) return ended.isShared;
   return recordOf(state, grant)?.request?.mode === "shared";
 }
 
 /** The head of a queue, if its lease lives. In an exclusive queue it is the holder. */
-export function headRecord(state: ReplicatedState, name: string): ActiveRequest | undefined {
+export function headRecord(state: ReadonlyState, name: string): ActiveRequest | undefined {
   const key = state.queues.get(name)?.keyAt(0);
   const record = key === undefined ? undefined : state.kv.get(key);
   return isActiveRequest(record) ? record : undefined;
 }
 
-function currentTokenOf(state: ReplicatedState, name: string): number | undefined {
+function currentTokenOf(state: ReadonlyState, name: string): number | undefined {
   const queue = state.queues.get(name);
   // Behind a reader in its lock delay, other readers may hold.
   for (let at = 0; queue !== undefined && at < Math.min(queue.granted, HOLDERS_SHOWN); at++) {
@@ -120,7 +120,7 @@ function currentTokenOf(state: ReplicatedState, name: string): number | undefine
   return undefined;
 }
 
-function endedOf(state: ReplicatedState, grant: GrantRef): EndedRequest | undefined {
+function endedOf(state: ReadonlyState, grant: GrantRef): EndedRequest | undefined {
   if ("key" in grant) return state.endedRequests.byKey(grant.key);
   return state.endedRequests.byToken(grant.name, grant.token);
 }
@@ -129,7 +129,7 @@ function endedOf(state: ReplicatedState, grant: GrantRef): EndedRequest | undefi
  * For a request that is neither active nor remembered: `forgotten` if one with that token may have
  * been forgotten, otherwise `never`.
  */
-function absentReason(state: ReplicatedState, grant: GrantRef): "forgotten" | "never" {
+function absentReason(state: ReadonlyState, grant: GrantRef): "forgotten" | "never" {
   const { forgottenToken } = state.endedRequests;
   if ("token" in grant) {
     return grant.token > 0 && grant.token <= forgottenToken ? "forgotten" : "never";
@@ -151,7 +151,7 @@ export function lockNameOf(key: string): string {
  * Finds a request by any key that it ever had. Returns its present key or, if it has ended, one
  * under which its end is remembered. Its first key is found however often it was requeued.
  */
-export function currentKey(state: ReplicatedState, key: string): string {
+export function currentKey(state: ReadonlyState, key: string): string {
   const present = state.movedKey(key);
   if (isActiveRequest(state.kv.get(present))) return present;
   const ended = state.endedRequests.byKey(key);
@@ -160,7 +160,7 @@ export function currentKey(state: ReplicatedState, key: string): string {
 
 /** The status of a request by its key: the response to a repeated acquire. */
 export function requestStatus(
-  state: ReplicatedState,
+  state: ReadonlyState,
   key: string,
 ): GrantedResult | WaitingResult | EntryEndedResult {
   const now = currentKey(state, key);
@@ -172,7 +172,7 @@ export function requestStatus(
 }
 
 export function presentOf(
-  state: ReplicatedState,
+  state: ReadonlyState,
   record: KvRecord,
   request: LockRequest,
 ): GrantedResult | WaitingResult {
@@ -188,7 +188,7 @@ export function presentOf(
  * The position of a waiting request: 1 is next. Of a request for several names, the greatest of
  * its positions.
  */
-export function positionOf(state: ReplicatedState, record: KvRecord, request: LockRequest): number {
+export function positionOf(state: ReadonlyState, record: KvRecord, request: LockRequest): number {
   const { extra, name } = request;
   if (extra.group.length === 0) return positionIn(state, record, name);
   return deepestPosition(state, record, request).position;
@@ -196,7 +196,7 @@ export function positionOf(state: ReplicatedState, record: KvRecord, request: Lo
 
 /** Like `positionOf`, with the queue in which that position is; of several, one that is held. */
 export function deepestPosition(
-  state: ReplicatedState,
+  state: ReadonlyState,
   record: KvRecord,
   { name }: LockRequest,
 ): { readonly name: string; readonly position: number } {
@@ -218,11 +218,11 @@ export function deepestPosition(
   return furthest;
 }
 
-function isHeld(state: ReplicatedState, name: string): boolean {
+function isHeld(state: ReadonlyState, name: string): boolean {
   return (state.queues.get(name)?.granted ?? 0) > 0;
 }
 
-function positionIn(state: ReplicatedState, record: KvRecord, name: string): number {
+function positionIn(state: ReadonlyState, record: KvRecord, name: string): number {
   const queue = state.queues.get(name);
   return queue === undefined ? 0 : Math.max(1, queue.rank(record) - queue.granted + 1);
 }
@@ -261,7 +261,7 @@ export const holdersBudget = (): ByteBudget => new ByteBudget(HOLDERS_SHOWN_BYTE
 
 /** The first holders, for a refusal. */
 export function holderViews(
-  state: ReplicatedState,
+  state: ReadonlyState,
   name: string,
   budget: ByteBudget = holdersBudget(),
 ): LockRequestView[] {
@@ -271,7 +271,7 @@ export function holderViews(
 
 /** Requests of a queue from `position` on, as many as the limits allow. */
 export function requestViews(
-  state: ReplicatedState,
+  state: ReadonlyState,
   name: string,
   position: number,
   limit: number,

@@ -12,13 +12,10 @@ import {
   type KvRecord,
   type LockRequestOptions,
 } from "../kv/record.js";
-import type { ReplicatedState } from "../replicated-state.js";
+import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 
 /** The requests of a multi-lock, in their order; for any other request, the request itself. */
-export function requestsOf(
-  state: ReplicatedState,
-  record: ActiveRequest,
-): readonly ActiveRequest[] {
+export function requestsOf(state: ReadonlyState, record: ActiveRequest): readonly ActiveRequest[] {
   const group = state.groupOf(record);
   if (group.length === 0) return [record];
   return group.map(key => {

@@ -1,6 +1,6 @@
 /** Reads over many lock queues, for lists and the diagnosis: a bounded step at a time. */
 import { isActiveRequest, type KvRecord } from "../kv/record.js";
-import type { ReplicatedState } from "../replicated-state.js";
+import type { ReadonlyState } from "../replicated-state.js";
 import type { LockQueue } from "./lock-queue.js";
 
 /** The state's own records: never change them. */
@@ -16,7 +16,7 @@ export interface LockFacts {
 
 /** An end of a request for a lock is remembered for a while: then the queue is visited, too. */
 export function scanLocks(
-  state: ReplicatedState,
+  state: ReadonlyState,
   after: string,
   most: number,
   visit: (facts: LockFacts) => void,
@@ -33,10 +33,10 @@ export function scanLocks(
   return next;
 }
 
-export const lockFacts = (state: ReplicatedState, name: string): LockFacts =>
+export const lockFacts = (state: ReadonlyState, name: string): LockFacts =>
   factsOf(state, name, state.queues.get(name));
 
-function factsOf(state: ReplicatedState, name: string, queue: LockQueue | undefined): LockFacts {
+function factsOf(state: ReadonlyState, name: string, queue: LockQueue | undefined): LockFacts {
   const granted = queue?.granted ?? 0;
   const size = queue?.size ?? 0;
   const recordAt = (position: number): KvRecord | undefined => {
@@ -57,7 +57,7 @@ function factsOf(state: ReplicatedState, name: string, queue: LockQueue | undefi
 const FEWEST = 3;
 
 /** How long the longest of its last grants was held; null: too few are remembered. */
-export function usualHoldMs(state: ReplicatedState, name: string): number | null {
+export function usualHoldMs(state: ReadonlyState, name: string): number | null {
   const held = (state.queues.get(name)?.recent() ?? []).filter(one => one.held);
   if (held.length < FEWEST) return null;
   return Math.max(...held.map(({ sinceMs, endedMs }) => endedMs - sinceMs));

@@ -5,7 +5,7 @@
  */
 import { type Refusal, type RuleView, refuse } from "../command/result.js";
 import type { LockMode, LockRequest } from "../kv/record.js";
-import type { ReplicatedState } from "../replicated-state.js";
+import type { ReadonlyState } from "../replicated-state.js";
 import type { LockQueue } from "./lock-queue.js";
 
 /** What was configured for a queue. Immutable; part of the state. */
@@ -29,14 +29,14 @@ export function settingsBytes(rule: LockSettings): number {
 }
 
 /** How many may hold at once in a semaphore; 0: it is a lock, or not determined yet. */
-export function permitsOf(state: ReplicatedState, queue: LockQueue): number {
+export function permitsOf(state: ReadonlyState, queue: LockQueue): number {
   const configured = state.settingsOf(queue.name)?.permits ?? 0;
   if (configured > 0) return configured;
   return queue.isExclusive ? 0 : (headRequest(state, queue)?.extra.permits ?? 0);
 }
 
 /** The first request of a queue. */
-export function headRequest(state: ReplicatedState, queue: LockQueue): LockRequest | undefined {
+export function headRequest(state: ReadonlyState, queue: LockQueue): LockRequest | undefined {
   const key = queue.keyAt(0);
   return key === undefined ? undefined : (state.kv.get(key)?.request ?? undefined);
 }
@@ -46,7 +46,7 @@ const mismatch = (name: string, inForce: number, rule: LockSettings | undefined)
 
 /** `RULE_MISMATCH` when a request of this mode does not fit the queue of that name. */
 export function checkSettings(
-  state: ReplicatedState,
+  state: ReadonlyState,
   name: string,
   mode: LockMode,
   permits: number,
@@ -73,7 +73,7 @@ export function ruleView(permits: number, rule: LockSettings | undefined): RuleV
 }
 
 /** The settings of a queue, as shown. */
-export function settingsOf(state: ReplicatedState, name: string): RuleView {
+export function settingsOf(state: ReadonlyState, name: string): RuleView {
   const rule = state.settingsOf(name);
   const queue = state.queues.get(name);
   return ruleView(queue === undefined ? (rule?.permits ?? 0) : permitsOf(state, queue), rule);

@@ -6,13 +6,13 @@ import { DecodeError, Reader } from "../../base/codec.js";
 import type { Bytes } from "../../base/ports.js";
 import { FIRST_ENTRY_FORMAT } from "../command/number.js";
 import type { ClientWindow } from "../dedup/window.js";
-import type { StateLoader, StateStop } from "../interface.js";
 import { clearLater } from "../kv/clearing.js";
 import { type KvRecord, recordBytes } from "../kv/record.js";
 import { indexRequest, leaseBytes } from "../kv/write.js";
 import { STATE_LIMITS, type StateLimits } from "../limits.js";
 import { settingsBytes } from "../lock/settings.js";
-import { Machine } from "../machine.js";
+import { StateMachine } from "../machine.js";
+import type { StateStop } from "../output.js";
 import { ReplicatedState } from "../replicated-state.js";
 import { readAccessItem } from "./access.js";
 import { ChangeReader } from "./change.js";
@@ -27,7 +27,7 @@ import { readQueueItem, readSequence, readTakenKey, readWorkQueue } from "./work
 
 const MAX_FRAME_BYTES = 8;
 
-export class SnapshotLoader implements StateLoader {
+export class SnapshotLoader {
   readonly #bytes: Bytes;
   readonly #state: ReplicatedState;
   readonly #reader: Reader;
@@ -48,6 +48,11 @@ export class SnapshotLoader implements StateLoader {
     this.#reader = new Reader(bytes, this.#rest);
   }
 
+  /**
+   * Returns a stop if the format is newer than this program.
+   *
+   * @throws DecodeError if the bytes are invalid, as does `finish`
+   */
   add(slice: Uint8Array): StateStop | null {
     if (this.#stop !== null) return this.#stop;
     const all = this.#rest.length === 0 ? slice : this.#joined(slice);
@@ -61,13 +66,13 @@ export class SnapshotLoader implements StateLoader {
     return this.#stop;
   }
 
-  finish(): Machine {
+  finish(): StateMachine {
     if (!this.#ended || this.#rest.length > 0) {
       throw new DecodeError("snapshot", this.#items, "cut short");
     }
     this.#indexRequests();
     this.#state.workQueues.index();
-    return new Machine(this.#bytes, this.#state.limits, this.#state);
+    return new StateMachine(this.#bytes, this.#state.limits, this.#state);
   }
 
   #joined(slice: Uint8Array): Uint8Array {

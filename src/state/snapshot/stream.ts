@@ -7,7 +7,6 @@ import { Writer } from "../../base/codec.js";
 import type { Bytes } from "../../base/ports.js";
 import type { KeptAnswer } from "../dedup/answers.js";
 import type { ClientWindow } from "../dedup/window.js";
-import type { StateView } from "../interface.js";
 import type { KeyMap } from "../kv/key-map.js";
 import { LIMIT_NAMES } from "../limits.js";
 import type { ReplicatedState } from "../replicated-state.js";
@@ -22,6 +21,16 @@ import { writeEndedRequest, writeLockSettings } from "./lock.js";
 import { writeSkipped } from "./skipped.js";
 import { writeClosedSlot, writeJob } from "./slot.js";
 import { writeQueueItem, writeSequence, writeTakenKey, writeWorkQueue } from "./work-queue.js";
+
+/** The state as of one moment. Keeps it in memory until dropped. */
+export interface StateView {
+  readonly appliedIndex: number;
+  /**
+   * The next part of the canonical bytes, at most `maxBytes` (1 or more) of it; null after the
+   * last.
+   */
+  next(maxBytes: number): Uint8Array | null;
+}
 
 /** Writes items until there are `maxBytes`. True when the part is complete. */
 type Part = (maxBytes: number) => boolean;

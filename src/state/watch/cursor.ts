@@ -1,8 +1,7 @@
 /** Iterates over the history window, and stays valid while entries are applied. */
 
 import { type Refusal, refuse } from "../command/result.js";
-import type { HistoryCursor } from "../interface.js";
-import type { ReplicatedState } from "../replicated-state.js";
+import type { ReadonlyState } from "../replicated-state.js";
 import type { Change } from "./change.js";
 
 /**
@@ -11,24 +10,41 @@ import type { Change } from "./change.js";
  */
 const MAX_LOOKED_AT = 10_000;
 
-export class WindowCursor implements HistoryCursor {
-  readonly #state: ReplicatedState;
+/** Opens a cursor over the changes of keys in [from, to), starting at `fromRevision` (inclusive). */
+export function readHistory(
+  state: ReadonlyState,
+  fromRevision: number,
+  from: string,
+  to: string | null,
+): HistoryCursor | Refusal {
+  const { revision } = state;
+  const { oldestRevision } = state.history;
+  // The first write has revision 2, so an earlier revision means the beginning.
+  const first = Math.max(fromRevision, 2);
+  if (first < oldestRevision) return refuse("HISTORY_GONE", { oldestRevision, revision });
+  return new HistoryCursor(state, first, from, to);
+}
+
+export class HistoryCursor {
+  readonly #state: ReadonlyState;
   readonly #from: string;
   readonly #to: string | null;
   #position: number;
   #looks = 0;
 
-  constructor(state: ReplicatedState, position: number, from: string, to: string | null) {
+  constructor(state: ReadonlyState, position: number, from: string, to: string | null) {
     this.#state = state;
     this.#position = position;
     this.#from = from;
     this.#to = to;
   }
 
+  /** The first revision that has not been examined yet. */
   get position(): number {
     return this.#position;
   }
 
+  /** The number of changes examined so far, matching or not. */
   get looks(): number {
     return this.#looks;
   }
@@ -37,6 +53,11 @@ export class WindowCursor implements HistoryCursor {
     return this.#position > this.#state.revision;
   }
 
+  /**
+   * Returns the next matching changes in (revision, sub) order, always in whole revisions. Each call
+   * examines a bounded number of changes, so only `caughtUp`, not an empty result, signals the end.
+   * Fails with `HISTORY_GONE` if the history window has moved past the cursor.
+   */
   next(maxChanges: number): readonly Change[] | Refusal {
     const { history, revision } = this.#state;
     const { oldestRevision } = history;

@@ -1,7 +1,7 @@
 /** What is shown of work queues: as much as an answer may hold. */
 import { ByteBudget } from "../byte-budget.js";
 import type { ClaimedResult } from "../command/result.js";
-import type { ReplicatedState } from "../replicated-state.js";
+import type { ReadonlyState } from "../replicated-state.js";
 import { type ItemState, itemBytes, itemKey, type QueueItem } from "./item.js";
 import { DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
 import type { QueuePause, WorkQueue } from "./work-queue.js";
@@ -34,7 +34,7 @@ const SEQUENCE_BYTES = 60;
 const LOOKED_AT = 20;
 const NO_ITEMS = { ready: 0, blocked: 0, delayed: 0, claimed: 0, dead: 0 };
 
-export function viewWorkQueue(state: ReplicatedState, name: string): WorkQueueView {
+export function viewWorkQueue(state: ReadonlyState, name: string): WorkQueueView {
   const queue = state.workQueues.get(name);
   if (queue === undefined)
     return {
@@ -50,12 +50,12 @@ export function viewWorkQueue(state: ReplicatedState, name: string): WorkQueueVi
   return { name, settings, pause, counts: { ...counts }, ...times };
 }
 
-function readySinceMs({ workQueues }: ReplicatedState, queue: WorkQueue): number | null {
+function readySinceMs({ workQueues }: ReadonlyState, queue: WorkQueue): number | null {
   const id = queue.ready.next;
   return id === undefined ? null : (workQueues.item(queue, id)?.sinceMs ?? null);
 }
 
-function oldestMs({ workQueues }: ReplicatedState, queue: WorkQueue): number | null {
+function oldestMs({ workQueues }: ReadonlyState, queue: WorkQueue): number | null {
   if (queue.size === queue.counts.dead) return null;
   const { items, dead } = workQueues;
   const from = itemKey(queue.number, 0);
@@ -85,7 +85,7 @@ function oldestMs({ workQueues }: ReplicatedState, queue: WorkQueue): number | n
 }
 
 export function listWorkQueues(
-  state: ReplicatedState,
+  state: ReadonlyState,
   prefix: string,
   after: string,
   limit: number,
@@ -108,8 +108,8 @@ export interface SequenceList {
   readonly more: boolean;
 }
 
-export function listSequences(
-  state: ReplicatedState,
+export function readSequences(
+  state: ReadonlyState,
   prefix: string,
   after: string,
   limit: number,
@@ -129,9 +129,11 @@ export function listSequences(
 
 /** In order of their ids. */
 export function listQueueItems(
-  state: ReplicatedState,
+  state: ReadonlyState,
   name: string,
-  { after, limit, onlyDead }: { after: number; limit: number; onlyDead: boolean },
+  after: number,
+  limit: number,
+  onlyDead: boolean,
 ): QueueItemList {
   const { workQueues } = state;
   const queue = workQueues.get(name);
@@ -160,7 +162,7 @@ export interface ClaimView {
   readonly token: number;
 }
 
-export function claimsOf({ workQueues }: ReplicatedState, lease: string): ClaimView[] {
+export function claimsOf({ workQueues }: ReadonlyState, lease: string): ClaimView[] {
   return workQueues.tokensOf(lease).flatMap(token => {
     const item = workQueues.claimed(token);
     return item === undefined ? [] : [{ queue: workQueues.ofItem(item).name, id: item.id, token }];
@@ -169,7 +171,7 @@ export function claimsOf({ workQueues }: ReplicatedState, lease: string): ClaimV
 
 /** The items of this claim that are still claimed. */
 export function claimedItems(
-  { workQueues }: ReplicatedState,
+  { workQueues }: ReadonlyState,
   { token, count }: ClaimedResult,
 ): QueueItem[] {
   const items: QueueItem[] = [];
@@ -179,3 +181,10 @@ export function claimedItems(
   }
   return items;
 }
+
+/** Returns how many items of a work queue a worker could claim now. */
+export const claimableItems = (state: ReadonlyState, name: string): number =>
+  state.isQuiet ? 0 : (state.workQueues.get(name)?.claimable ?? 0);
+
+export const nextInSequence = (state: ReadonlyState, name: string): number =>
+  state.workQueues.sequences.get(name)?.next ?? 1;

@@ -7,7 +7,7 @@ import { randomStream } from "../../../src/base/random.js";
 import { createEmbeddedLog, DEFAULT_LOG_LIMITS } from "../../../src/log/index.js";
 import { createReplica, type Replica } from "../../../src/replica/index.js";
 import { nodeBytes, nodeChecksum } from "../../../src/server/ports/index.js";
-import { Machine, STATE_LIMITS, type StateLimits } from "../../../src/state/index.js";
+import { STATE_LIMITS, type StateLimits, StateMachine } from "../../../src/state/index.js";
 import { SILENT } from "../../../src/state/output.js";
 import { MemoryDisk } from "../../../src/testing/memory-disk.js";
 import { MemoryNetwork } from "../../../src/testing/memory-network.js";
@@ -17,15 +17,15 @@ import { Broken, hold } from "../target.js";
 const SEED = 1;
 
 /** Applies each entry to a second state machine too, as another member would. */
-export class PairedMachine extends Machine {
-  readonly #second: Machine;
+export class PairedMachine extends StateMachine {
+  readonly #second: StateMachine;
 
   constructor(limits: Partial<StateLimits> = {}) {
     super(nodeBytes, { ...STATE_LIMITS, ...limits });
-    this.#second = new Machine(nodeBytes, { ...STATE_LIMITS, ...limits });
+    this.#second = new StateMachine(nodeBytes, { ...STATE_LIMITS, ...limits });
   }
 
-  override apply(...[index, payload, out]: Parameters<Machine["apply"]>) {
+  override apply(...[index, payload, out]: Parameters<StateMachine["apply"]>) {
     this.#second.apply(index, payload, SILENT);
     return super.apply(index, payload, out);
   }
@@ -38,14 +38,14 @@ export class PairedMachine extends Machine {
 export interface NodeOptions {
   readonly clock: Clock;
   readonly endOfTurn: EndOfTurn;
-  readonly machine?: Machine;
+  readonly machine?: StateMachine;
 }
 
 /** Starts the node; it serves once it has elected itself. Throws when it stops for any reason. */
 export function startNode({
   clock,
   endOfTurn,
-  machine = new Machine(nodeBytes),
+  machine = new StateMachine(nodeBytes),
 }: NodeOptions): Replica {
   const disk = new MemoryDisk({
     random: randomStream(SEED, "disk"),

@@ -5,8 +5,14 @@
 import fc from "fast-check";
 import { DecodeError, Reader, Writer } from "../../../src/base/codec.js";
 import { nodeBytes } from "../../../src/server/ports/index.js";
-import type { Command, Machine } from "../../../src/state/index.js";
-import { SnapshotLoader } from "../../../src/state/index.js";
+import {
+  type Command,
+  inspectLock,
+  leaseKeysOf,
+  listLocks,
+  SnapshotLoader,
+  type StateMachine,
+} from "../../../src/state/index.js";
 import { ITEM } from "../../../src/state/snapshot/format.js";
 import { Driver, restored } from "../../state/driver.js";
 import { boundedBytes } from "../bounds.js";
@@ -42,7 +48,7 @@ function fill(driver: Driver): void {
   driver.do({ kind: "lease.revoke", lease: "2" });
 }
 
-function bytesOf(machine: Machine): Uint8Array {
+function bytesOf(machine: StateMachine): Uint8Array {
   const view = machine.snapshot();
   const parts: Uint8Array[] = [];
   for (let part = view.next(65_536); part !== null; part = view.next(65_536)) parts.push(part);
@@ -130,7 +136,7 @@ export const stateSnapshot: FuzzTarget<Input> = {
   fuzz: ({ bytes, sliceBytes }) => {
     // The input so far plus what is read from it: a wrong length must not allocate more.
     const loader = new SnapshotLoader(boundedBytes(() => Math.max(bytes.length, FIXED_BYTES)));
-    let machine: Machine;
+    let machine: StateMachine;
     try {
       for (let at = 0; at < bytes.length; at += sliceBytes) {
         const stop = loader.add(bytes.slice(at, at + sliceBytes));
@@ -146,17 +152,17 @@ export const stateSnapshot: FuzzTarget<Input> = {
   },
 };
 
-function goOn(machine: Machine): void {
+function goOn(machine: StateMachine): void {
   const hash = machine.hash();
   hold(restored(machine, 1000).hash() === hash, "a state is restored as it is");
-  for (const { name } of machine.queues("", "", 10).queues) {
-    const { holders, waiters } = machine.inspect(name, 10);
+  for (const { name } of listLocks(machine.state, "", "", 10).queues) {
+    const { holders, waiters } = inspectLock(machine.state, name, 10);
     for (const { lease } of [...holders, ...waiters])
-      hold(machine.lease(lease) !== undefined, "every entry's lease is live");
+      hold(machine.state.leases.get(lease) !== undefined, "every entry's lease is live");
   }
   machine.range({ span: { from: "", to: null } });
-  machine.scanLeases("", ({ id }) => {
-    machine.leaseKeys(id, 10);
+  machine.state.leases.scan("", null, id => {
+    leaseKeysOf(machine.state, id, 10);
     return true;
   });
   const driver = new Driver();

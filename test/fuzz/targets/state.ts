@@ -5,7 +5,13 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import fc from "fast-check";
-import type { Command, RequestIdentity } from "../../../src/state/index.js";
+import {
+  type Command,
+  inspectLock,
+  listLeases,
+  listLocks,
+  type RequestIdentity,
+} from "../../../src/state/index.js";
 import { Driver, restored, type Step as StateStep } from "../../state/driver.js";
 import { absurd } from "../../state/random/absurd.js";
 import { modelledCommand } from "../../state/random/modelled.js";
@@ -150,18 +156,18 @@ const alike = (a: unknown, b: unknown): boolean =>
 /** Runs all reads, which must never throw, and must return the same on both. */
 function look(plain: Driver, twin: Driver): void {
   const seen = [plain, twin].map(({ machine }) => {
-    const lines = machine.queues("", "", 3);
+    const lines = listLocks(machine.state, "", "", 3);
     const first = lines.queues[0]?.name ?? "a";
     const { revision } = machine;
     return [
       lines,
-      machine.inspect(first, 3),
+      inspectLock(machine.state, first, 3),
       machine.range({
         span: { from: "", to: null },
         limit: 5,
         revision: Math.max(1, revision - 2),
       }),
-      machine.leases("", 3),
+      listLeases(machine.state, "", 3),
       machine.counters(),
     ];
   });

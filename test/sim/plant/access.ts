@@ -9,7 +9,7 @@ export const ACCESS: readonly Bug[] = [
   {
     name: "commands are judged where they come in",
     file: "dist/state/machine.js",
-    find: "const refused = caller === null ? null : refusalOf(state, caller, command);",
+    find: "const refused = caller === null ? null : checkPermission(state, caller, command);",
     replace: "const refused = null;",
     withinSeeds: 3,
     why: "a right that is taken away still counts",

@@ -1,11 +1,16 @@
 /** What must hold at any time, whatever was done. Each function returns what is wrong, or null. */
-import type { Machine } from "../../../src/state/index.js";
+import {
+  inspectLock,
+  listQueueItems,
+  type StateMachine,
+  viewWorkQueue,
+} from "../../../src/state/index.js";
 import { type QueueItem, stateOf } from "../../../src/state/work-queue/item.js";
 
 const ALL = 1_000;
 
-export function wrongLock(machine: Machine, name: string, hasGroups: boolean): string | null {
-  const { holders, waiters, holderCount, waiterCount } = machine.inspect(name, 50);
+export function wrongLock(machine: StateMachine, name: string, hasGroups: boolean): string | null {
+  const { holders, waiters, holderCount, waiterCount } = inspectLock(machine.state, name, 50);
   const inDelay = holders.length > 0 && holders.every(one => one.shutUntilMs !== undefined);
   const modes = new Set(holders.map(({ mode }) => mode ?? "exclusive"));
   const tokens = new Set(holders.map(({ token }) => token));
@@ -17,23 +22,24 @@ export function wrongLock(machine: Machine, name: string, hasGroups: boolean): s
   return holderCount === 0 && waiterCount > 0 && !mayWait ? "nobody holds it, and some wait" : null;
 }
 
-export function wrongQueue(machine: Machine, name: string): string | null {
-  const { items } = machine.queueItems(name, 0, ALL, false);
+export function wrongQueue(machine: StateMachine, name: string): string | null {
+  const { items } = listQueueItems(machine.state, name, 0, ALL, false);
   const counts = { ready: 0, blocked: 0, delayed: 0, claimed: 0, dead: 0 };
   for (const item of items) {
     counts[stateOf(item)]++;
     const problem = wrongItem(machine, item);
     if (problem !== null) return `item ${item.id} ${problem}`;
   }
-  const said = machine.workQueue(name).counts;
+  const said = viewWorkQueue(machine.state, name).counts;
   for (const state of Object.keys(counts) as (keyof typeof counts)[])
     if (said[state] !== counts[state]) return `says ${said[state]} ${state}, not ${counts[state]}`;
   return wrongGroups(items);
 }
 
-function wrongItem(machine: Machine, item: QueueItem): string | null {
+function wrongItem(machine: StateMachine, item: QueueItem): string | null {
   const state = stateOf(item);
-  if (state === "claimed" && machine.lease(item.lease) === undefined) return "is on no live lease";
+  if (state === "claimed" && machine.state.leases.get(item.lease) === undefined)
+    return "is on no live lease";
   if (state === "blocked" && item.group === "") return "waits for nothing";
   const isOverdue = state === "delayed" && item.dueMs < machine.clusterTimeMs - 1;
   return isOverdue ? "is overdue" : null;

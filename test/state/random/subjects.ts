@@ -1,11 +1,14 @@
 /** What random commands are about: few names, and mostly what the state really has. */
-import type {
-  ClaimRef,
-  GrantRef,
-  KeySpan,
-  Labels,
-  Machine,
-  PrivateLease,
+import {
+  type ClaimRef,
+  type GrantRef,
+  inspectLock,
+  type KeySpan,
+  type Labels,
+  listLeases,
+  listQueueItems,
+  type PrivateLease,
+  type StateMachine,
 } from "../../../src/state/index.js";
 import type { Dice } from "./dice.js";
 
@@ -19,10 +22,10 @@ export const digits = (revision: number): string => String(revision).padStart(20
 
 export class Subjects {
   readonly dice: Dice;
-  readonly #machine: () => Machine;
+  readonly #machine: () => StateMachine;
   #leasesMade = 0x1000;
 
-  constructor(dice: Dice, machine: () => Machine) {
+  constructor(dice: Dice, machine: () => StateMachine) {
     this.dice = dice;
     this.#machine = machine;
   }
@@ -44,7 +47,7 @@ export class Subjects {
   recent = (): number => Math.max(2, this.#machine().revision - this.dice.below(12) + 1);
 
   lease = (): string => {
-    const { leases } = this.#machine().leases("", 30);
+    const { leases } = listLeases(this.#machine().state, "", 30);
     const live = leases.map(({ lease }) => lease.id);
     return this.dice.one(...LEASES, ...live, ...live);
   };
@@ -60,7 +63,7 @@ export class Subjects {
   /** The key of a lock request, held or waiting. */
   request = (): string => {
     const found = [...NAMES, SEMAPHORE].flatMap(name => {
-      const { holders, waiters } = this.#machine().inspect(name, 5);
+      const { holders, waiters } = inspectLock(this.#machine().state, name, 5);
       return [...holders, ...waiters].map(({ key }) => key);
     });
     return this.dice.one(...found, ...found, `${this.name()}/${digits(this.recent())}`);
@@ -68,9 +71,7 @@ export class Subjects {
 
   grant = (): GrantRef => {
     const held = [...NAMES, SEMAPHORE].flatMap(name =>
-      this.#machine()
-        .inspect(name, 5)
-        .holders.map(({ key }) => ({ key })),
+      inspectLock(this.#machine().state, name, 5).holders.map(({ key }) => ({ key })),
     );
     return this.dice.one<GrantRef>(...held, ...held, { name: this.name(), token: this.recent() });
   };
@@ -96,9 +97,9 @@ export class Subjects {
 
   claim = (): ClaimRef => {
     const claimed = NAMES.flatMap(queue =>
-      this.#machine()
-        .queueItems(queue, 0, 20, false)
-        .items.flatMap(({ token }) => (token > 0 ? [{ queue, token }] : [])),
+      listQueueItems(this.#machine().state, queue, 0, 20, false).items.flatMap(({ token }) =>
+        token > 0 ? [{ queue, token }] : [],
+      ),
     );
     const other = { queue: this.name(), token: this.dice.below(this.#machine().revision + 3) };
     return this.dice.one(...claimed, ...claimed, other);
@@ -106,7 +107,7 @@ export class Subjects {
 
   /** Of items in this queue; none: all are meant. */
   items = (queue: string): number[] => {
-    const found = this.#machine().queueItems(queue, 0, 20, this.dice.in(2)).items;
+    const found = listQueueItems(this.#machine().state, queue, 0, 20, this.dice.in(2)).items;
     return this.dice.in(2) ? [] : [...new Set(found.slice(0, 2).map(({ id }) => id))];
   };
 }

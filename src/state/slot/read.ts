@@ -1,8 +1,45 @@
 /** The known runs of a job: those claimed now, and those that are over and still remembered. */
 import { ByteBudget } from "../byte-budget.js";
-import type { JobList, JobView, SlotRun, SlotRunList } from "../interface.js";
-import type { ReplicatedState } from "../replicated-state.js";
+import type { ReadonlyState } from "../replicated-state.js";
 import { type ClosedSlot, Slots } from "./slots.js";
+
+/** What is remembered of one run of a job. */
+export interface SlotRun {
+  readonly slot: number;
+  /** running: it is claimed, and its holder works on it. */
+  readonly state: "running" | "done" | "failed" | "abandoned";
+  /** The note given with its outcome; "" if there was none. */
+  readonly note: string;
+  /** The progress that its holder has reported. */
+  readonly progress: string;
+  readonly token: number;
+  readonly owner: string;
+  /** How long it was claimed, or has been so far; absent when that is forgotten. */
+  readonly heldMs?: number;
+  /** The leader's wall clock when it ended. */
+  readonly endedWallMs?: number;
+}
+
+export interface JobView {
+  readonly name: string;
+  /** How many runs that are over are remembered. */
+  readonly runs: number;
+  /** That of the last slot; null: none is remembered. */
+  readonly last: ClosedSlot | null;
+}
+
+export interface JobList {
+  readonly jobs: readonly JobView[];
+  readonly more: boolean;
+}
+
+export interface SlotRunList {
+  /** The last slot first. */
+  readonly runs: readonly SlotRun[];
+  readonly more: boolean;
+  /** All runs of slots below it are over and forgotten. */
+  readonly floor: number;
+}
 
 /** How many queues are examined for claims that are held now. */
 const MOST_LOOKED_AT = 10_000;
@@ -10,7 +47,7 @@ const RUN_BYTES = 128;
 
 /** The greatest slot first; only those below `before`, if given. */
 export function listSlotRuns(
-  state: ReplicatedState,
+  state: ReadonlyState,
   job: string,
   before: number | null,
   limit: number,
@@ -39,7 +76,7 @@ export function listSlotRuns(
 }
 
 export function listJobs(
-  state: ReplicatedState,
+  state: ReadonlyState,
   prefix: string,
   after: string,
   limit: number,
@@ -63,7 +100,7 @@ export function listJobs(
   return { jobs, more };
 }
 
-function closedRun(state: ReplicatedState, closed: ClosedSlot): SlotRun {
+function closedRun(state: ReadonlyState, closed: ClosedSlot): SlotRun {
   const { slot, outcome, note, token, owner, endedWallMs } = closed;
   const held = closed.heldMs === null ? heldBefore(state, closed) : { heldMs: closed.heldMs };
   return { slot, state: outcome, note, progress: "", token, owner, endedWallMs, ...held };
@@ -72,13 +109,13 @@ function closedRun(state: ReplicatedState, closed: ClosedSlot): SlotRun {
 /**
  * For runs that ended before the duration was stored: takes it from the remembered ended requests.
  */
-function heldBefore(state: ReplicatedState, { job, slot, token }: ClosedSlot): { heldMs?: number } {
+function heldBefore(state: ReadonlyState, { job, slot, token }: ClosedSlot): { heldMs?: number } {
   const ended = state.endedRequests.byToken(Slots.queueOf(job, slot), token);
   return ended === undefined ? {} : { heldMs: Math.max(0, ended.endedMs - ended.sinceMs) };
 }
 
 /** In order of their slots. */
-function claimedRuns(state: ReplicatedState, job: string, before: number): SlotRun[] {
+function claimedRuns(state: ReadonlyState, job: string, before: number): SlotRun[] {
   const runs: SlotRun[] = [];
   let looked = 0;
   state.queues.scan(Slots.queueOf(job, 0), Slots.queueOf(job, before), queue => {

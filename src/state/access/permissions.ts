@@ -11,21 +11,21 @@ import { type Refusal, refuse } from "../command/result.js";
 import type { KvRecord } from "../kv/record.js";
 import { lockNameOfNewKey } from "../kv/sequence.js";
 import { findRequest, lockNameOf } from "../lock/grant-status.js";
-import type { ReplicatedState } from "../replicated-state.js";
+import type { ReadonlyState } from "../replicated-state.js";
 import { isAdmin, ROOT, type User } from "./access.js";
-import { isAboveRights, NOBODY } from "./caller.js";
+import { bypassesPermissions, NOBODY } from "./caller.js";
 import { rangeOf } from "./role.js";
 import { NEED, type Need } from "./verbs.js";
 
 type Where = Readonly<Record<string, unknown>>;
 
-export class Rights {
-  readonly #state: ReplicatedState;
+export class Permissions {
+  readonly #state: ReadonlyState;
   readonly #caller: Caller;
   /** null: all rights. */
   readonly #user: User | null;
 
-  constructor(state: ReplicatedState, caller: Caller, user: User | null) {
+  constructor(state: ReadonlyState, caller: Caller, user: User | null) {
     this.#state = state;
     this.#caller = caller;
     this.#user = user;
@@ -177,10 +177,10 @@ function shownRange(span: Exclude<KeySpan, { readonly key: string }>): Where {
 }
 
 /** The caller's rights, whether they are enforced or not; a refusal: it is nobody. */
-export function rightsOf(state: ReplicatedState, caller: Caller): Rights | Refusal {
-  if (isAboveRights(caller)) return new Rights(state, caller, null);
+export function permissionsOf(state: ReadonlyState, caller: Caller): Permissions | Refusal {
+  if (bypassesPermissions(caller)) return new Permissions(state, caller, null);
   const user = state.access.userOf(caller);
-  if (user !== undefined) return new Rights(state, caller, user);
+  if (user !== undefined) return new Permissions(state, caller, user);
   return refuse("NOT_AUTHENTICATED", {
     reason: caller.user === NOBODY.user ? "missing" : "revoked",
   });

@@ -1,19 +1,92 @@
 /** Reads of lock queues, in O(log n) plus the size of the response. */
+
 import { prefixEnd } from "../../base/byte-string.js";
 import { ByteBudget } from "../byte-budget.js";
 import type { GrantRef } from "../command/command.js";
-import type { GrantStatus, LockQueueList, LockQueueView, PastEntry } from "../interface.js";
-import type { ReplicatedState } from "../replicated-state.js";
-import type { EndedRequest } from "./ended.js";
+import type { EndReason, LockRequestView, RuleView } from "../command/result.js";
+import { isActiveRequest } from "../kv/record.js";
+import type { ReadonlyState } from "../replicated-state.js";
+import type { Blame, EndedRequest } from "./ended.js";
 import {
+  currentKey,
+  deepestPosition,
   grantStatus,
+  headRecord,
   holdersBudget,
   holderViews,
+  positionOf,
   requestViewOf,
   requestViews,
 } from "./grant-status.js";
 import { type QueuePosition, queuePositionOf } from "./lock-queue.js";
 import { settingsOf } from "./settings.js";
+
+/** The status of a grant. `request` is present only while it is held. */
+export type GrantStatus =
+  | {
+      readonly held: true;
+      readonly name: string;
+      readonly request: LockRequestView;
+      readonly ttlMs: number;
+    }
+  | {
+      readonly held: false;
+      /** `waiting`: it is queued; `never`: there was no such grant. */
+      /** `ambiguous`: by name and token only, and readers may share that token. */
+      readonly reason: EndReason | "waiting" | "never" | "ambiguous";
+      /** Of the present holder, if that queue is held exclusively. */
+      readonly currentToken?: number;
+      /** Who ended it and why, if another client did. */
+      readonly blame?: { readonly by: string; readonly why: string };
+    };
+
+/** A request that has left its queue. Times are cluster time. */
+export interface PastEntry {
+  readonly key: string;
+  readonly token: number;
+  readonly lease: string;
+  readonly owner: string;
+  readonly reason: EndReason;
+  /** False: it only waited. */
+  readonly held: boolean;
+  /** When it was granted or, if it never was, when it entered the queue. */
+  readonly sinceMs: number;
+  readonly endedMs: number;
+  readonly endedWallMs: number;
+  /** Who ended it and why, if another client did. */
+  readonly blame?: Blame;
+}
+
+export interface LockQueueView {
+  readonly name: string;
+  readonly rule: RuleView;
+  /** The first holders. */
+  readonly holders: readonly LockRequestView[];
+  /** The number of all holders. */
+  readonly holderCount: number;
+  /** The first waiters, in order. */
+  readonly waiters: readonly LockRequestView[];
+  /** The number of all waiters. */
+  readonly waiterCount: number;
+  /** Newest first. */
+  readonly recent: readonly PastEntry[];
+  /** Keys directly below the name that are no lock requests: the first few, by a bounded search. */
+  readonly ignored: readonly string[];
+}
+
+export interface LockQueueList {
+  readonly queues: readonly {
+    readonly name: string;
+    readonly rule: RuleView;
+    /** The first holders. */
+    readonly holders: readonly LockRequestView[];
+    readonly holderCount: number;
+    readonly waiterCount: number;
+  }[];
+  readonly more: boolean;
+  /** With `more`: the last name that was examined. */
+  readonly next?: string;
+}
 
 const MAX_IGNORED = 32;
 /** Bytes counted for a queue, an ended request or a key in a response, beside its texts. */
@@ -23,7 +96,7 @@ const KEY_BYTES = 4;
 /** How many keys are examined for stray ones, in each place where they can be. */
 const MAX_SEARCHED = 256;
 
-export function checkGrant(state: ReplicatedState, grant: GrantRef): GrantStatus {
+export function checkGrant(state: ReadonlyState, grant: GrantRef): GrantStatus {
   const found = grantStatus(state, grant);
   if (found.held === null) {
     const { reason, currentToken, ended } = found;
@@ -40,11 +113,7 @@ export function checkGrant(state: ReplicatedState, grant: GrantRef): GrantStatus
 }
 
 /** As much as fits in a response: first holders, then waiters, ended requests and stray keys. */
-export function inspectLock(
-  state: ReplicatedState,
-  name: string,
-  maxWaiters: number,
-): LockQueueView {
+export function inspectLock(state: ReadonlyState, name: string, maxWaiters: number): LockQueueView {
   const queue = state.queues.get(name);
   const size = queue?.size ?? 0;
   const granted = queue?.granted ?? 0;
@@ -63,7 +132,7 @@ export function inspectLock(
 
 /** In the order of the queue. */
 export function leasesInQueue(
-  state: ReplicatedState,
+  state: ReadonlyState,
   name: string,
   most: number,
 ): ReadonlyMap<string, QueuePosition> {
@@ -101,7 +170,7 @@ function pastRequest(ended: EndedRequest): PastEntry {
  * Keys directly below the name that are no lock requests. Sequenced keys begin with four zeros, so
  * others are searched before and after them, and among a few of them.
  */
-function strays(state: ReplicatedState, name: string): string[] {
+function strays(state: ReadonlyState, name: string): string[] {
   const found: string[] = [];
   if (name === "") return found;
   searchStrays(state, `${name}/`, `${name}/0000`, found);
@@ -110,7 +179,7 @@ function strays(state: ReplicatedState, name: string): string[] {
   return found;
 }
 
-function searchStrays(state: ReplicatedState, from: string, to: string, found: string[]): void {
+function searchStrays(state: ReadonlyState, from: string, to: string, found: string[]): void {
   const start = from.lastIndexOf("/") + 1;
   let scanned = 0;
   state.kv.scan(from, to, (key, record) => {
@@ -125,11 +194,11 @@ const MOST_LOOKED_AT = 10_000;
 
 /** With an owner: only queues in which it holds. Always at least one queue, whatever its size. */
 export function listLocks(
-  state: ReplicatedState,
+  state: ReadonlyState,
   prefix: string,
   after: string,
   limit: number,
-  owner: string | null,
+  owner: string | null = null,
 ): LockQueueList {
   const queues: LockQueueList["queues"][number][] = [];
   let more = false;
@@ -161,9 +230,33 @@ export function listLocks(
   return { queues, more, ...(more ? { next: last } : {}) };
 }
 
-function holdsIn(state: ReplicatedState, name: string, owner: string): boolean {
+function holdsIn(state: ReadonlyState, name: string, owner: string): boolean {
   const queue = state.queues.get(name);
   for (const key of queue?.keys(0, Math.min(queue.granted, MOST_LOOKED_AT)) ?? [])
     if (state.kv.get(key)?.request?.owner === owner) return true;
   return false;
+}
+
+/** Returns 0 for a holder, 1 for the next waiter and so on, or undefined if it is not queued. */
+export function requestPosition(state: ReadonlyState, key: string): number | undefined {
+  const record = state.kv.get(state.movedKey(key));
+  if (!isActiveRequest(record)) return undefined;
+  return record.request.granted ? 0 : positionOf(state, record, record.request);
+}
+
+/** Returns the first holder of a lock. In an election, this is the leader. */
+export function firstHolder(state: ReadonlyState, name: string): LockRequestView | undefined {
+  const record = headRecord(state, name);
+  // The first request in the queue may still be waiting for its other locks.
+  return record?.request.granted === true ? requestViewOf(record, record.request) : undefined;
+}
+
+/**
+ * Returns the first holder of the lock for which a request waits. For a multi-lock, it uses the
+ * queue in which the request is furthest back.
+ */
+export function holderBefore(state: ReadonlyState, key: string): LockRequestView | undefined {
+  const record = state.kv.get(currentKey(state, key));
+  if (!isActiveRequest(record)) return undefined;
+  return firstHolder(state, deepestPosition(state, record, record.request).name);
 }
