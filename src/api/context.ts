@@ -1,16 +1,19 @@
-/** What all endpoints of a node share: its coordinator, the compiled checks, ports and metrics. */
+/** What all endpoints of a node share: its coordinator, the compiled checks and ports. */
 
 import type { FastifyBaseLogger } from "fastify";
+import type { OperationName } from "holdfast-protocol";
 import { nanoid } from "nanoid";
 import type { Bytes, Clock, EndOfTurn } from "../base/ports.js";
 import type { Coordinator } from "../replica/coordinator/index.js";
+import { FairInput } from "../transport/fairness/input.js";
+import type { Source } from "../transport/fairness/source.js";
 import { FieldCodec } from "./calls/byte-strings.js";
 import { checkedOperations, type Operations } from "./calls/validation.js";
-import { Latencies, type ObserveCall } from "./latency.js";
 import { API_LIMITS, type ApiLimits } from "./limits.js";
 import { FairCalls } from "./overload/calls.js";
-import { FairInput } from "./overload/input.js";
-import type { Source } from "./overload/source.js";
+
+/** Reports a completed call to the metrics. */
+export type ObserveCall = (operation: OperationName, tookMs: number, ok: boolean) => void;
 
 export interface ApiContext {
   readonly coordinator: Coordinator;
@@ -21,7 +24,6 @@ export interface ApiContext {
   readonly jsonCodec: FieldCodec;
   readonly limits: ApiLimits;
   readonly logger: FastifyBaseLogger;
-  readonly latencies: Latencies;
   readonly observe: ObserveCall;
   readonly calls: FairCalls;
   readonly input: FairInput;
@@ -41,8 +43,10 @@ export interface ApiContextOptions {
   readonly limits?: ApiLimits;
 }
 
-export function makeApiContext(options: ApiContextOptions): ApiContext {
-  const latencies = new Latencies();
+export function makeApiContext(
+  options: ApiContextOptions,
+  observe: ObserveCall = () => {},
+): ApiContext {
   const calls = new FairCalls(options);
   const input = new FairInput(options);
   const prefix = nanoid(8);
@@ -52,8 +56,7 @@ export function makeApiContext(options: ApiContextOptions): ApiContext {
     limits: options.limits ?? API_LIMITS,
     operations: checkedOperations(),
     jsonCodec: new FieldCodec(options.bytes, "json"),
-    latencies,
-    observe: latencies.observe,
+    observe,
     calls,
     input,
     nextRequestId: () => {

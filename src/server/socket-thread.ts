@@ -1,8 +1,8 @@
 /** The program of a socket thread. */
 import { parentPort, workerData } from "node:worker_threads";
-import type { ThreadData } from "../api/sockets/index.js";
-import { OpenSockets } from "../api/sockets/open-sockets.js";
-import { SocketServer } from "../api/sockets/socket-server.js";
+import type { ThreadData } from "../transport/sockets/index.js";
+import { OpenSockets } from "../transport/sockets/open-sockets.js";
+import { SocketServer } from "../transport/sockets/socket-server.js";
 import { nodeClock } from "./ports/index.js";
 
 const { counts, thread, mostSockets } = workerData as ThreadData;

@@ -1,6 +1,6 @@
 /** How many threads own the clients' sockets, and how one is started. */
 import { Worker } from "node:worker_threads";
-import type { SocketThreadOptions } from "../api/sockets/index.js";
+import type { SocketThreadOptions } from "../transport/sockets/index.js";
 
 /** Returns undefined for a count of 0, the default: the main thread then owns the sockets. */
 export function socketThreads(count: number): SocketThreadOptions | undefined {

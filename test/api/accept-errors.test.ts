@@ -3,9 +3,9 @@ import { once } from "node:events";
 import { Server } from "node:net";
 import { MessageChannel } from "node:worker_threads";
 import { afterEach, expect, test, vi } from "vitest";
-import { OpenSockets } from "../../src/api/sockets/open-sockets.js";
-import { SocketServer } from "../../src/api/sockets/socket-server.js";
 import { nodeClock } from "../../src/server/ports/index.js";
+import { OpenSockets } from "../../src/transport/sockets/open-sockets.js";
+import { SocketServer } from "../../src/transport/sockets/socket-server.js";
 import { startNode } from "./node-under-test.js";
 
 const listen = vi.spyOn(Server.prototype, "listen");

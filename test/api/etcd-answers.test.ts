@@ -1,6 +1,6 @@
 /** Requests of etcd's own tools whose answers were seen to differ from etcd's. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { bytesOf, numberOf } from "../../src/api/etcd/values.js";
+import { bytesOf, numberOf } from "../../src/etcd/v3/values.js";
 import { GrpcClient } from "./grpc-client.js";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";
 import { startWholeNode, type WholeNode } from "./whole-node.js";

@@ -1,9 +1,9 @@
 /** Streams of clients that require a leader, as Go's client does with `WithRequireLeader`. */
 import { expect, test } from "vitest";
-import type { Backend } from "../../src/api/etcd/backend.js";
-import { requiringLeader } from "../../src/api/etcd/leader-required.js";
-import type { Method, RpcStream } from "../../src/api/grpc/method.js";
-import type { RpcError } from "../../src/api/grpc/status.js";
+import type { Method, RpcStream } from "../../src/etcd/grpc/method.js";
+import type { RpcError } from "../../src/etcd/grpc/status.js";
+import type { Backend } from "../../src/etcd/v3/backend.js";
+import { requiringLeader } from "../../src/etcd/v3/leader-required.js";
 import { VirtualEventLoop } from "../../src/testing/virtual-loop.js";
 
 function node() {

@@ -3,11 +3,11 @@
 import { pino } from "pino";
 import { expect, test } from "vitest";
 import { makeApiContext } from "../../src/api/context.js";
-import { Backend, etcdServices } from "../../src/api/etcd/index.js";
-import type { RpcCall } from "../../src/api/grpc/method.js";
-import { ClientSource } from "../../src/api/overload/source.js";
+import type { RpcCall } from "../../src/etcd/grpc/method.js";
+import { Backend, etcdServices } from "../../src/etcd/v3/services.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
 import { VirtualEventLoop } from "../../src/testing/virtual-loop.js";
+import { ClientSource } from "../../src/transport/fairness/source.js";
 import { startNode } from "../fuzz/targets/one-node.js";
 
 test("a caller who leaves while the request is made leaves none behind", async () => {

@@ -4,7 +4,7 @@
  */
 import { OPERATION_NAMES } from "holdfast-protocol";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { ENUMS, type Field, MESSAGES, type MessageName } from "../../src/api/etcd/messages.js";
+import { ENUMS, type Field, MESSAGES, type MessageName } from "../../src/etcd/v3/messages.js";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";
 
 let node: NodeUnderTest;

@@ -2,10 +2,10 @@
 import { pino } from "pino";
 import { beforeEach, expect, test } from "vitest";
 import { makeApiContext } from "../../src/api/context.js";
-import { Backend } from "../../src/api/etcd/backend.js";
-import { Observer } from "../../src/api/etcd/observer.js";
-import { ClientSource } from "../../src/api/overload/source.js";
+import { Backend } from "../../src/etcd/v3/backend.js";
+import { Observer } from "../../src/etcd/v3/observer.js";
 import { nodeBytes, nodeClock, nodeEndOfTurn } from "../../src/server/ports/index.js";
+import { ClientSource } from "../../src/transport/fairness/source.js";
 import { type FakeConnection, FakeCoordinator } from "./fake-coordinator.js";
 
 const leader = {

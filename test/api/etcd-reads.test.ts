@@ -1,8 +1,8 @@
 /** etcd's large reads: ranges in parts, and hashes of the keyspace. */
 import { crc32 } from "node:zlib";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
-import type { Reply } from "../../src/api/etcd/messages.js";
-import { byteString, bytesOf, numberOf } from "../../src/api/etcd/values.js";
+import type { Reply } from "../../src/etcd/v3/messages.js";
+import { byteString, bytesOf, numberOf } from "../../src/etcd/v3/values.js";
 import type { FakeCall } from "./fake-coordinator.js";
 import { GrpcClient } from "./grpc-client.js";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";

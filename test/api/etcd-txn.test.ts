@@ -1,6 +1,6 @@
 /** What etcd's transactions do on a whole node. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { bytesOf } from "../../src/api/etcd/values.js";
+import { bytesOf } from "../../src/etcd/v3/values.js";
 import { GrpcClient } from "./grpc-client.js";
 import { startWholeNode, type WholeNode } from "./whole-node.js";
 

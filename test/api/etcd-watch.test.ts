@@ -1,7 +1,7 @@
 /** What etcd's clients rely on in the responses to their watches. */
 import type { PushedEvent, WatchedChange } from "holdfast-protocol";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { byteString, bytesOf, numberOf } from "../../src/api/etcd/values.js";
+import { byteString, bytesOf, numberOf } from "../../src/etcd/v3/values.js";
 import type { FakeCall } from "./fake-coordinator.js";
 import { GrpcClient, type Stream } from "./grpc-client.js";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";

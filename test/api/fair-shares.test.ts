@@ -3,12 +3,12 @@
  */
 import { beforeEach, describe, expect, test } from "vitest";
 import { FairCalls } from "../../src/api/overload/calls.js";
-import { ClientShares } from "../../src/api/overload/connections.js";
 import { costOf } from "../../src/api/overload/cost.js";
-import { FairInput } from "../../src/api/overload/input.js";
-import { FairQueue } from "../../src/api/overload/queue.js";
-import { ClientSource } from "../../src/api/overload/source.js";
 import type { Connection, Outcome } from "../../src/replica/coordinator/index.js";
+import { ClientShares } from "../../src/transport/fairness/connections.js";
+import { FairInput } from "../../src/transport/fairness/input.js";
+import { FairQueue } from "../../src/transport/fairness/queue.js";
+import { ClientSource } from "../../src/transport/fairness/source.js";
 
 let nowMs = 0;
 let timers: { atMs: number; run: () => void }[] = [];

@@ -3,9 +3,9 @@ import { once } from "node:events";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { WebSocket } from "ws";
-import { MessageType } from "../../src/api/etcd/codec.js";
-import { int64 } from "../../src/api/etcd/values.js";
-import { frame } from "../../src/api/grpc/frames.js";
+import { frame } from "../../src/etcd/grpc/frames.js";
+import { MessageType } from "../../src/etcd/v3/codec.js";
+import { int64 } from "../../src/etcd/v3/values.js";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";
 
 const MANY = 300_000;

@@ -1,9 +1,9 @@
 /** A minimal gRPC client, for input that no real client sends. */
 import { once } from "node:events";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
-import { MessageType } from "../../src/api/etcd/codec.js";
-import type { Message, MessageName, Reply } from "../../src/api/etcd/messages.js";
-import { frame, MessageReader } from "../../src/api/grpc/frames.js";
+import { frame, MessageReader } from "../../src/etcd/grpc/frames.js";
+import { MessageType } from "../../src/etcd/v3/codec.js";
+import type { Message, MessageName, Reply } from "../../src/etcd/v3/messages.js";
 
 const MOST_BYTES = 64 * 1024 * 1024;
 

@@ -4,11 +4,11 @@
 import { once } from "node:events";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { MessageType } from "../../src/api/etcd/codec.js";
-import { bytesOf } from "../../src/api/etcd/values.js";
-import { frame } from "../../src/api/grpc/frames.js";
-import { ERROR, FLAG, FRAME } from "../../src/api/http2/protocol.js";
 import { API_LIMITS } from "../../src/api/limits.js";
+import { frame } from "../../src/etcd/grpc/frames.js";
+import { MessageType } from "../../src/etcd/v3/codec.js";
+import { bytesOf } from "../../src/etcd/v3/values.js";
+import { ERROR, FLAG, FRAME } from "../../src/transport/http2/protocol.js";
 import { FrameClient, frame as frameOf, request } from "../http2/frames.js";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";
 

@@ -10,8 +10,8 @@ import {
 import type { Socket } from "node:net";
 import { PassThrough } from "node:stream";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { frame } from "../../src/api/grpc/frames.js";
-import { InnerConnections } from "../../src/api/http/http2-requests.js";
+import { frame } from "../../src/etcd/grpc/frames.js";
+import { InnerConnections } from "../../src/transport/http2/http1-bridge.js";
 import { Authority } from "../tls/authority.js";
 import { nodeWith, type TestNode } from "../tls/node-with-tls.js";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";

@@ -2,8 +2,8 @@
 
 import { pino } from "pino";
 import { request } from "undici";
-import { type Api, type ApiOptions, startApi } from "../../src/api/index.js";
 import { API_LIMITS } from "../../src/api/limits.js";
+import { type Api, type ApiOptions, startApi } from "../../src/server/listeners/index.js";
 import { nodeBytes, nodeClock, nodeEndOfTurn } from "../../src/server/ports/index.js";
 import { FakeCoordinator } from "./fake-coordinator.js";
 

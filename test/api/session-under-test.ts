@@ -3,9 +3,9 @@ import type { ServerMessage } from "holdfast-protocol";
 import { FieldCodec } from "../../src/api/calls/byte-strings.js";
 import { checkedOperations } from "../../src/api/calls/validation.js";
 import { API_LIMITS, type ApiLimits } from "../../src/api/limits.js";
-import { ClientSource } from "../../src/api/overload/source.js";
 import { FrameSession } from "../../src/api/websocket/session.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
+import { ClientSource } from "../../src/transport/fairness/source.js";
 import { type FakeConnection, FakeCoordinator } from "./fake-coordinator.js";
 
 export const operations = checkedOperations();

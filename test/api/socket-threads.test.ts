@@ -7,10 +7,10 @@ import type { Worker } from "node:worker_threads";
 import { pino } from "pino";
 import { afterEach, expect, test } from "vitest";
 import { WebSocket } from "ws";
-import { SocketThreads } from "../../src/api/sockets/index.js";
-import { canSharePort } from "../../src/api/sockets/shared-port.js";
 import { nodeClock } from "../../src/server/ports/index.js";
 import { socketThreads } from "../../src/server/socket-threads.js";
+import { SocketThreads } from "../../src/transport/sockets/index.js";
+import { canSharePort } from "../../src/transport/sockets/shared-port.js";
 import { startNode } from "./node-under-test.js";
 
 const HOST = "127.0.0.1";

@@ -40,7 +40,7 @@ test("a node listens on several addresses, and all of them close", async () => {
 
 test("a port in use is refused with Node's error, and nothing stays open", async () => {
   const node = await startNode();
-  const { startApi } = await import("../../src/api/index.js");
+  const { startApi } = await import("../../src/server/listeners/index.js");
   const { nodeBytes, nodeClock, nodeEndOfTurn } = await import("../../src/server/ports/index.js");
   const { pino } = await import("pino");
   const free = node.port + 50;

@@ -1,8 +1,8 @@
 /** Keys that a transaction of etcd's API would write twice, compared with a simple search. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { MessageType } from "../../src/api/etcd/codec.js";
-import { txnProblem } from "../../src/api/etcd/txn-check.js";
+import { MessageType } from "../../src/etcd/v3/codec.js";
+import { txnProblem } from "../../src/etcd/v3/txn-check.js";
 
 type Step =
   | { readonly put: string }

@@ -1,7 +1,7 @@
 /** The v2 events of a revision with many changes. */
 import type { WatchedChange } from "holdfast-protocol";
 import { expect, test } from "vitest";
-import { eventsOf } from "../../src/api/etcd-v2/events.js";
+import { eventsOf } from "../../src/etcd/v2/events.js";
 
 const deleted = (key: string): WatchedChange => ({
   kind: "delete",

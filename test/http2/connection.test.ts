@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect } from "node:http2";
 import { buffer } from "node:stream/consumers";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { encodeHeaders } from "../../src/api/http2/hpack.js";
+import { encodeHeaders } from "../../src/transport/http2/hpack.js";
 import {
   ERROR,
   FLAG,
@@ -11,7 +11,7 @@ import {
   numbersFrame,
   SETTING,
   settingsFrame,
-} from "../../src/api/http2/protocol.js";
+} from "../../src/transport/http2/protocol.js";
 import { type ServedEcho, serveEcho } from "./echo.js";
 import {
   type Frame,

@@ -3,14 +3,14 @@
  */
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
-import { Http2Connection } from "../../src/api/http2/connection.js";
-import type { Headers } from "../../src/api/http2/headers.js";
-import { encodeHeaders } from "../../src/api/http2/hpack.js";
-import { ERROR } from "../../src/api/http2/protocol.js";
-import type { Carrier } from "../../src/api/http2/sender.js";
-import { DISCARD, type Http2Stream, type StreamReader } from "../../src/api/http2/stream.js";
 import type { Clock, EndOfTurn } from "../../src/base/ports.js";
 import { nodeClock, nodeEndOfTurn } from "../../src/server/ports/index.js";
+import { Http2Connection } from "../../src/transport/http2/connection.js";
+import type { Headers } from "../../src/transport/http2/headers.js";
+import { encodeHeaders } from "../../src/transport/http2/hpack.js";
+import { ERROR } from "../../src/transport/http2/protocol.js";
+import type { Carrier } from "../../src/transport/http2/sender.js";
+import { DISCARD, type Http2Stream, type StreamReader } from "../../src/transport/http2/stream.js";
 
 const OK = encodeHeaders([[":status", "200"]]);
 

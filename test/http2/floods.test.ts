@@ -3,7 +3,7 @@
  * end soon, with the right error, within limits of time and memory.
  */
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { encodeHeaders } from "../../src/api/http2/hpack.js";
+import { encodeHeaders } from "../../src/transport/http2/hpack.js";
 import {
   ERROR,
   FLAG,
@@ -11,7 +11,7 @@ import {
   numbersFrame,
   SETTING,
   settingsFrame,
-} from "../../src/api/http2/protocol.js";
+} from "../../src/transport/http2/protocol.js";
 import { withinBounds } from "../fuzz/bounds.js";
 import { type ServedEcho, serveEcho } from "./echo.js";
 import {

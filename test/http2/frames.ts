@@ -1,7 +1,7 @@
 /** A client that sends any frames, also those that no real client sends. */
 import { connect, type Socket } from "node:net";
-import { encodeHeaders, type ResponseHeaders } from "../../src/api/http2/hpack.js";
-import { FLAG, FRAME, numbersFrame } from "../../src/api/http2/protocol.js";
+import { encodeHeaders, type ResponseHeaders } from "../../src/transport/http2/hpack.js";
+import { FLAG, FRAME, numbersFrame } from "../../src/transport/http2/protocol.js";
 
 export const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 export const NO_SETTINGS = frame(FRAME.settings, 0, 0);

@@ -3,7 +3,11 @@ import { connect } from "node:http2";
 import { text } from "node:stream/consumers";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { encodeHeaders, HeaderDecoder, MOST_HEADER_BYTES } from "../../src/api/http2/hpack.js";
+import {
+  encodeHeaders,
+  HeaderDecoder,
+  MOST_HEADER_BYTES,
+} from "../../src/transport/http2/hpack.js";
 import { serveEcho } from "./echo.js";
 
 const hex = (digits: string): Buffer => Buffer.from(digits.replaceAll(" ", ""), "hex");

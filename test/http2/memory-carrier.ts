@@ -1,6 +1,6 @@
 /** A connection to the echo service without sockets and time: all that happens is asked for. */
 import { EventEmitter } from "node:events";
-import type { Carrier } from "../../src/api/http2/sender.js";
+import type { Carrier } from "../../src/transport/http2/sender.js";
 import { Echo } from "./echo.js";
 
 export class MemoryCarrier {

@@ -1,8 +1,8 @@
 /** How long a connection waits for a client that is slow to begin, or to read its last frames. */
 import { EventEmitter } from "node:events";
 import { expect, test } from "vitest";
-import type { Carrier } from "../../src/api/http2/sender.js";
 import { VirtualEventLoop } from "../../src/testing/virtual-loop.js";
+import type { Carrier } from "../../src/transport/http2/sender.js";
 import { Echo } from "./echo.js";
 import { NO_SETTINGS, PREFACE, request } from "./frames.js";
 

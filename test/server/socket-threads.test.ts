@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
-import type { Order } from "../../src/api/sockets/socket-server.js";
 import { socketThreads } from "../../src/server/socket-threads.js";
+import type { Order } from "../../src/transport/sockets/socket-server.js";
 
 test("they do not load the modules that Node loads before the program", async () => {
   const directory = mkdtempSync(join(tmpdir(), "holdfast-threads-"));

@@ -42,8 +42,12 @@ const ALL_OF_SRC = [
   "src/log",
   "src/replica/coordinator",
   "src/replica",
+  "src/transport",
   "src/api",
+  "src/etcd",
+  "src/metrics",
 ] as const;
+const BELOW_APIS = ["src/base", "src/protocol", "src/replica/coordinator"] as const;
 const CLIENT = ["clients/typescript/core", "clients/typescript/node"] as const;
 const CLIENT_PACKAGES = ["msgpackr"] as const;
 
@@ -76,21 +80,17 @@ export const PROJECTS: Readonly<Record<string, Project>> = {
     "src/log/port",
     "src/replica/coordinator",
   ]),
+  "src/transport": open(["src/base"], ["pino"]),
   "src/api": open(
-    ["src/base", "src/protocol", "src/replica/coordinator"],
-    [
-      "fastify",
-      "@fastify/websocket",
-      "ws",
-      "msgpackr",
-      "nanoid",
-      "protobufjs",
-      "typebox",
-      "prom-client",
-      "pino",
-    ],
+    [...BELOW_APIS, "src/transport"],
+    ["fastify", "@fastify/websocket", "ws", "msgpackr", "nanoid", "typebox"],
   ),
-  "src/server": open(ALL_OF_SRC, ["commander", "fastify", "nanoid", "pino", "prom-client", "yaml"]),
+  "src/etcd": open(
+    [...BELOW_APIS, "src/transport", "src/api"],
+    ["fastify", "@fastify/websocket", "ws", "protobufjs"],
+  ),
+  "src/metrics": open([...BELOW_APIS, "src/api"], ["fastify", "prom-client"]),
+  "src/server": open(ALL_OF_SRC, ["commander", "fastify", "nanoid", "pino", "yaml"]),
   "src/cli": open(["src/protocol", ...CLIENT], ["commander", "nanoid"]),
   "src/ui": sandboxed(["src/protocol", ...CLIENT], ["preact", "@preact/signals"]),
   "src/testing": open([...ALL_OF_SRC, "src/server", ...CLIENT]),
@@ -146,7 +146,10 @@ export const MODULES: readonly string[] = [
   ...PURE_MODULES,
   ...PORT_MODULES,
   "src/peer",
+  "src/transport",
   "src/api",
+  "src/etcd",
+  "src/metrics",
   "src/server",
   "src/cli",
   "src/testing",

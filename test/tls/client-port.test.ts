@@ -10,7 +10,7 @@ import { connect as connectTls } from "node:tls";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { WebSocket } from "ws";
 import { type ConnectOptions, connect } from "../../clients/typescript/node/index.js";
-import { frame } from "../../src/api/grpc/frames.js";
+import { frame } from "../../src/etcd/grpc/frames.js";
 import { Authority, type Issued } from "./authority.js";
 import { nodeWith, type TestNode } from "./node-with-tls.js";
 

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { connect, type TLSSocket } from "node:tls";
 import { afterAll, expect, test } from "vitest";
-import { TlsAcceptor } from "../../src/api/http/tls.js";
+import { TlsAcceptor } from "../../src/transport/tls.js";
 import { Authority } from "./authority.js";
 
 const DAY_MS = 86_400_000;

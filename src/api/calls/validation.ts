@@ -11,8 +11,8 @@ import {
 import { OPERATIONS } from "holdfast-protocol/schemas";
 import { Compile } from "typebox/compile";
 import type { Failure } from "../../replica/coordinator/index.js";
-import { diagnose } from "./diagnosis.js";
 import { RULES } from "./rules.js";
+import { diagnose } from "./schema-errors.js";
 import { nearest } from "./similar.js";
 
 export type Params = Record<string, unknown>;

@@ -22,7 +22,6 @@ import { type Callers, isOfBrowser } from "./callers.js";
 import { originIn, preflight, sharedWith } from "./cross-origin.js";
 import type { InFlightRequests } from "./in-flight.js";
 import { pathOf as pathOfOperation } from "./operations.js";
-import { isVisit, showPage } from "./page.js";
 import { KEY_ROUTE, pathOf, routedUrl } from "./path.js";
 import {
   closeWhenReceived,
@@ -33,6 +32,7 @@ import {
 } from "./socket.js";
 import { sendBug, sendFailure } from "./unary-calls.js";
 import { UPGRADE_OPTIONS } from "./upgrades.js";
+import { isVisit, showPage } from "./web-ui.js";
 
 export interface ServerTimes {
   /** The time limit for a request's line and headers, from the connection or the first byte on. */

@@ -1,11 +1,8 @@
-/** Endpoints for operators and their tools: health, readiness, metrics, version, OpenAPI. */
+/** Endpoints for operators and their tools: health, readiness, version, OpenAPI. */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { PROTOCOL_VERSION } from "holdfast-protocol";
 import { formatNodeId } from "../../base/ids.js";
 import type { ApiContext } from "../context.js";
-import { ETCD_VERSION } from "../etcd/maintenance.js";
-import { callerOf, identify } from "./identity.js";
-import type { Metrics } from "./metrics.js";
 import { openApi } from "./openapi.js";
 import { sendFailure, sendJson } from "./unary-calls.js";
 
@@ -15,13 +12,13 @@ const UNCONFIRMED = "no leader confirmed a read within 1 s";
 const BLOCKED = "the leader has not accepted this node's writes for seconds; use another node";
 
 /** Some load balancers use HEAD. */
-const getOn =
+export const getOn =
   (app: FastifyInstance) =>
   (url: string, handler: (request: FastifyRequest, reply: FastifyReply) => void): void =>
     void app.route({ method: ["GET", "HEAD"], url, handler });
 
-/** The routes for probes and scrapers, which metrics listeners serve as well. */
-export function addMonitoring(app: FastifyInstance, context: ApiContext, metrics: Metrics): void {
+/** The routes for probes, which metrics listeners serve as well. */
+export function addProbes(app: FastifyInstance, context: ApiContext): void {
   const get = getOn(app);
   // Liveness must not depend on a majority, because restarting this node would not restore one.
   get("/livez", (_request, reply) => sendJson(reply, 200, { live: true }));
@@ -46,22 +43,12 @@ export function addMonitoring(app: FastifyInstance, context: ApiContext, metrics
       else unavailable(context, reply, `the node is not ready: ${state}`);
     });
   });
-  get("/metrics", (request, reply) => {
-    identify(context, request, () => {
-      const refused = context.coordinator.refusalOf(callerOf(request).caller ?? null);
-      if (refused !== null) return sendFailure(context, reply, refused);
-      metrics.render().then(
-        text => void reply.header("content-type", metrics.contentType).send(text),
-        (error: unknown) => void reply.send(error),
-      );
-    });
-  });
 }
 
-export function addService(app: FastifyInstance, context: ApiContext, metrics: Metrics): void {
+export function addService(app: FastifyInstance, context: ApiContext, etcdVersion: string): void {
   let document: string | null = null;
   const get = getOn(app);
-  addMonitoring(app, context, metrics);
+  addProbes(app, context);
   get("/version", (_request, reply) => {
     const { clusterId, nodeId, name } = context.coordinator.status();
     sendJson(reply, 200, {
@@ -71,8 +58,8 @@ export function addService(app: FastifyInstance, context: ApiContext, metrics: M
       nodeId: formatNodeId(nodeId),
       name,
       // Clients of etcd's API request this to learn its version.
-      etcdserver: ETCD_VERSION,
-      etcdcluster: ETCD_VERSION,
+      etcdserver: etcdVersion,
+      etcdcluster: etcdVersion,
     });
   });
   get("/v1/openapi.json", (_request, reply) => {

@@ -5,11 +5,11 @@ import type { Duplex } from "node:stream";
 import { ERRORS } from "holdfast-protocol";
 import type { WebSocket } from "ws";
 import type { Failure } from "../../replica/coordinator/index.js";
+import { ClientSource } from "../../transport/fairness/source.js";
+import { PausableSocket } from "../../transport/pausing.js";
+import { certificateName } from "../../transport/tls.js";
 import { wireError } from "../calls/failure.js";
 import type { ApiContext } from "../context.js";
-import { ClientSource } from "../overload/source.js";
-import { PausableSocket } from "./pausing.js";
-import { certificateName } from "./tls.js";
 
 const sources = new WeakMap<Socket, ClientSource>();
 

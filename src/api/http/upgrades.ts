@@ -6,7 +6,7 @@
  */
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { Socket } from "node:net";
-import type { FairInput } from "../overload/input.js";
+import type { FairInput } from "../../transport/fairness/input.js";
 import type { InFlightRequests } from "./in-flight.js";
 import { pathOf } from "./path.js";
 import { sourceOf } from "./socket.js";

@@ -16,10 +16,10 @@ import type {
   Failure,
   Outcome,
 } from "../../replica/coordinator/index.js";
+import type { Source } from "../../transport/fairness/source.js";
 import type { Params } from "../calls/validation.js";
 import { type Cost, costOf, type KeysIn } from "./cost.js";
 import { CallLimiter, type Ending } from "./limiter.js";
-import type { Source } from "./source.js";
 
 /** The usual timeout of clients. */
 const READS_WAIT_MS = 30_000;

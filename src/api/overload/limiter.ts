@@ -9,9 +9,9 @@
  *     1,000 pages of 1 ms             4, 5, 6 … 100 at a time: none waits to speak of
  */
 import type { Cancel, Clock } from "../../base/ports.js";
+import { FairQueue } from "../../transport/fairness/queue.js";
+import type { Source } from "../../transport/fairness/source.js";
 import { API_LIMITS } from "../limits.js";
-import { FairQueue } from "./queue.js";
-import type { Source } from "./source.js";
 
 /** Many, since each may wait for a distant leader. */
 const MOST_RUNNING = 100;

@@ -25,6 +25,7 @@ import type {
   Failure,
   Outcome,
 } from "../../replica/coordinator/index.js";
+import { ClientSource } from "../../transport/fairness/source.js";
 import { type FieldCodec, TextError } from "../calls/byte-strings.js";
 import { plainFailure, responsesUnread, wireError } from "../calls/failure.js";
 import { proofOf } from "../calls/proof.js";
@@ -34,11 +35,10 @@ import {
   type Params,
   unknownOperation,
 } from "../calls/validation.js";
-import type { ObserveCall } from "../latency.js";
+import type { ObserveCall } from "../context.js";
 import type { ApiLimits } from "../limits.js";
 import { Backlog } from "../overload/backlog.js";
 import { FairCalls } from "../overload/calls.js";
-import { ClientSource } from "../overload/source.js";
 import {
   type Hello,
   isRecord,

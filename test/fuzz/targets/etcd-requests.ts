@@ -3,7 +3,7 @@
  * and leases, so that requests affect each other, and numbers at the ends of their ranges.
  */
 import fc from "fast-check";
-import { ENUMS, type Field, MESSAGES, type MessageName } from "../../../src/api/etcd/messages.js";
+import { ENUMS, type Field, MESSAGES, type MessageName } from "../../../src/etcd/v3/messages.js";
 import { oddText } from "./wire-values.js";
 
 const base64 = (text: string): string => Buffer.from(text, "latin1").toString("base64");

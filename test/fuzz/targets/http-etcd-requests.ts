@@ -1,7 +1,7 @@
 /** Requests to etcd's v2 API, its discovery service, and the JSON gateway of v3. */
 import fc from "fast-check";
-import { JSON_PATHS } from "../../../src/api/etcd/json-paths.js";
-import type { MessageName } from "../../../src/api/etcd/messages.js";
+import { JSON_PATHS } from "../../../src/etcd/gateway/paths.js";
+import type { MessageName } from "../../../src/etcd/v3/messages.js";
 import { mutated } from "../mutator.js";
 import { messageOf } from "./etcd-requests.js";
 import type { Request } from "./http-requests.js";

@@ -3,9 +3,9 @@
  */
 import { Worker } from "node:worker_threads";
 import { pino } from "pino";
-import type { ApiOptions } from "../../../src/api/index.js";
-import type { SocketThreadOptions } from "../../../src/api/sockets/index.js";
+import type { ApiOptions } from "../../../src/server/listeners/index.js";
 import { nodeClock, nodeEndOfTurn } from "../../../src/server/ports/index.js";
+import type { SocketThreadOptions } from "../../../src/transport/sockets/index.js";
 import { type NodeUnderTest, startNode as startApi } from "../../api/node-under-test.js";
 import { hold } from "../target.js";
 import { startNode } from "./one-node.js";

@@ -4,7 +4,7 @@
  * remains.
  */
 import fc from "fast-check";
-import { encodeHeaders } from "../../../src/api/http2/hpack.js";
+import { encodeHeaders } from "../../../src/transport/http2/hpack.js";
 import {
   DEFAULT_WINDOW,
   FLAG,
@@ -12,7 +12,7 @@ import {
   numbersFrame,
   SETTING,
   settingsFrame,
-} from "../../../src/api/http2/protocol.js";
+} from "../../../src/transport/http2/protocol.js";
 import {
   type Frame,
   frame,

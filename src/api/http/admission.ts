@@ -1,0 +1,58 @@
+/**
+ * Decides whether a listener serves a connection. A rejected connection stays open, so that each of
+ * its requests gets a response with the reason.
+ */
+import type { Socket } from "node:net";
+import type { Failure } from "../../replica/coordinator/index.js";
+import { clientCertificate, usesTls } from "../../transport/tls.js";
+
+/** What a listener requires of its connections. */
+export interface ConnectionRules {
+  readonly requiresTls: boolean;
+  readonly requiresClientCertificate: boolean;
+}
+
+/** Returns the error for all requests on the connection, or null if they are served. */
+export function connectionRefusal(
+  socket: Socket,
+  { requiresTls, requiresClientCertificate }: ConnectionRules,
+): Failure | null {
+  if (!usesTls(socket)) return requiresTls ? PLAIN : null;
+  const certificate = requiresClientCertificate ? clientCertificate(socket) : null;
+  if (certificate === null) return null;
+  const { authorized, authorizationError, hasCertificate } = certificate;
+  if (authorized && hasCertificate) return null;
+  const reason = hasCertificate ? authorizationError : "missing";
+  return { code: "NOT_AUTHENTICATED", message: messageOf(reason), details: { reason } };
+}
+
+export const isLocal = ({ remoteAddress = "" }: Socket): boolean =>
+  /^(?:::ffff:)?127\.|^::1$/.test(remoteAddress);
+
+/** Of a port that is open to everybody, before there are users. */
+export const NO_RIGHTS: Failure = {
+  code: "NOT_AUTHENTICATED",
+  message:
+    "authentication is off, so this port serves only its own machine: run `holdfast auth enable` there",
+  details: { reason: "off" },
+};
+
+const PLAIN: Failure = {
+  code: "TLS_REQUIRED",
+  message: "this port requires TLS: use https:// in the node's URL",
+};
+
+const MEANINGS: Readonly<Record<string, string>> = {
+  CERT_HAS_EXPIRED: "has expired",
+  CERT_NOT_YET_VALID: "is not valid yet",
+  CERT_REVOKED: "was revoked",
+  CRL_HAS_EXPIRED: "cannot be checked: the node's list of revoked certificates is out of date",
+  UNABLE_TO_GET_CRL: "cannot be checked: the node has no list of revoked certificates of its CA",
+  INVALID_PURPOSE: "is not made for clients (extendedKeyUsage)",
+};
+
+function messageOf(reason: string): string {
+  if (reason === "missing") return "client certificate missing: this node requires one";
+  const meaning = MEANINGS[reason] ?? "is not signed by a CA that this node trusts";
+  return `the client certificate ${meaning} (${reason})`;
+}

@@ -1,0 +1,181 @@
+/**
+ * etcd's services as JSON over HTTP/1.1 and WebSockets, under the paths that its gateway has had in
+ * its versions.
+ */
+import type { IncomingMessage } from "node:http";
+// Adds `wsHandler` to the types of routes.
+import type {} from "@fastify/websocket";
+import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
+import type { WebSocket } from "ws";
+import { Refusal } from "../../api/calls/failure.js";
+import type { ApiContext } from "../../api/context.js";
+import type { InFlightRequests } from "../../api/http/in-flight.js";
+import { pathOf } from "../../api/http/path.js";
+import { sourceOf } from "../../api/http/socket.js";
+import { Liveness } from "../../api/websocket/liveness.js";
+import { AssertionError } from "../../base/assert.js";
+import type { Method, Services, StreamMethod } from "../grpc/method.js";
+import { RpcError, STATUS } from "../grpc/status.js";
+import { parseAll, parseExactly } from "./exact-json.js";
+import { JsonCall } from "./http-call.js";
+import { JSON_PATHS } from "./paths.js";
+import { JsonSocketCall } from "./websocket-call.js";
+
+/** `routedUrl` replaces the roots of older versions by it. */
+const ROOT = "/v3/";
+/** Values are base64 here, which is a third longer. */
+const BODY_BYTES = 3 * 1024 * 1024;
+
+type AnyStream = StreamMethod<unknown, unknown>;
+type GatewayCall = JsonCall | JsonSocketCall;
+
+export class JsonGateway {
+  readonly #context: ApiContext;
+  readonly #inFlight: InFlightRequests;
+  readonly #stopped: RpcError;
+  readonly #liveness: Liveness;
+  readonly #calls = new Set<GatewayCall>();
+  /** Calls that may wait as long as their callers do. */
+  readonly #waiting = new Set<GatewayCall>();
+
+  /** `stopped` is the error of calls in progress when the node stops. */
+  constructor(context: ApiContext, inFlight: InFlightRequests, stopped: RpcError) {
+    this.#context = context;
+    this.#inFlight = inFlight;
+    this.#stopped = stopped;
+    this.#liveness = new Liveness(context.clock);
+  }
+
+  /** How many WebSockets are open. */
+  get sockets(): number {
+    return this.#liveness.size;
+  }
+
+  register(app: FastifyInstance, services: Services): void {
+    for (const [path, service, name] of JSON_PATHS) {
+      const method = services.get(service)?.get(name);
+      if (method === undefined) throw new Error(`there is no ${service}/${name}`);
+      const url = `${ROOT}${path}`;
+      app.post(url, { bodyLimit: BODY_BYTES }, (request, reply) => {
+        this.#context.input.handle(sourceOf(request.raw), () =>
+          this.#serve(method, request, reply),
+        );
+      });
+      if (method.kind === "unary") continue;
+      app.route({
+        method: "GET",
+        url,
+        handler: async (request, reply) => refuseGet(pathOf(request.originalUrl), reply),
+        wsHandler: (socket, request) => this.#serveSocket(method, socket, request.raw),
+      });
+    }
+  }
+
+  /** Ends the waiting calls. */
+  stop(): void {
+    for (const call of [...this.#waiting]) call.end(this.#stopped);
+  }
+
+  /** Closes everything that is left. */
+  close(): void {
+    this.#liveness.stop();
+    for (const call of [...this.#calls]) call.end(this.#stopped);
+  }
+
+  #serve(method: Method, request: FastifyRequest, reply: FastifyReply): void {
+    const call = new JsonCall(reply, method.response, this.#inFlight);
+    this.#track(method, call);
+    const fail = (error: unknown): void => this.#fail(call, error);
+    try {
+      const body = request.body as Buffer | undefined;
+      request.body = undefined;
+      if (method.kind === "unary") {
+        method
+          .handle(messageIn(method, body), call)
+          .then(response => call.answer(response))
+          .catch(fail);
+        return;
+      }
+      const messages = messagesIn(method, body);
+      const requests = method.open(call);
+      for (const message of messages) if (!call.isOver) requests.message(message);
+      if (!call.isOver) requests.end();
+    } catch (error) {
+      fail(error);
+    }
+  }
+
+  /** Each frame is a request of the connection's only call. */
+  #serveSocket(method: AnyStream, socket: WebSocket, request: IncomingMessage): void {
+    const client = this.#liveness.add(socket);
+    const call = new JsonSocketCall(socket, request, method.response, client, this.#context);
+    this.#track(method, call);
+    call.whenOver(() => this.#context.disconnected(call.source));
+    const fail = (error: unknown): void => this.#fail(call, error);
+    try {
+      const requests = method.open(call);
+      socket.on("message", data => {
+        client.isAlive = true;
+        this.#context.input.handle(call.source, () => {
+          if (call.isOver) return;
+          try {
+            requests.message(messageIn(method, data as Buffer));
+          } catch (error) {
+            fail(error);
+          }
+        });
+      });
+    } catch (error) {
+      fail(error);
+    }
+  }
+
+  #track(method: Method, call: GatewayCall): void {
+    const waits = method.kind === "stream" || method.waits === true;
+    this.#calls.add(call);
+    if (waits) this.#waiting.add(call);
+    call.whenOver(() => {
+      this.#calls.delete(call);
+      this.#waiting.delete(call);
+    });
+  }
+
+  #fail(call: GatewayCall, error: unknown): void {
+    if (error instanceof AssertionError) throw error;
+    if (!(error instanceof RpcError))
+      this.#context.logger.error({ err: error }, "a bug in the node: the call failed");
+    call.fail(error);
+  }
+}
+
+function refuseGet(path: string, reply: FastifyReply): never {
+  void reply.header("allow", "POST");
+  throw new Refusal({
+    code: "METHOD_NOT_ALLOWED",
+    message: `${path} supports POST, and GET only to open a WebSocket`,
+    details: { allow: "POST" },
+  });
+}
+
+/** The body, whatever its Content-Type; an empty one is an empty object. */
+const messageIn = (method: Method, body: Buffer | undefined): unknown =>
+  decoding(() => {
+    const json = body === undefined || body.length === 0 ? {} : parseExactly(body.toString("utf8"));
+    return method.request.fromJson(json);
+  });
+
+/** The same for a stream, which may have several. */
+const messagesIn = (method: Method, body: Buffer | undefined): readonly unknown[] =>
+  decoding(() => {
+    const values = parseAll(body?.toString("utf8") ?? "");
+    return (values.length === 0 ? [{}] : values).map(json => method.request.fromJson(json));
+  });
+
+function decoding<Result>(decode: () => Result): Result {
+  try {
+    return decode();
+  } catch (error) {
+    const why = error instanceof Error ? error.message : "the body cannot be read";
+    throw new RpcError(STATUS.invalidArgument, why);
+  }
+}

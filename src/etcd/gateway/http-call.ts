@@ -1,0 +1,156 @@
+/**
+ * A call of a remote procedure over HTTP/1.1, as in grpc-gateway: one JSON object each way, or one
+ * in each line if there are several responses.
+ */
+import { type IncomingHttpHeaders, STATUS_CODES } from "node:http";
+import type { FastifyReply } from "fastify";
+import type { InFlightRequests } from "../../api/http/in-flight.js";
+import { sourceOf } from "../../api/http/socket.js";
+import type { Caller } from "../../replica/coordinator/index.js";
+import type { ClientSource } from "../../transport/fairness/source.js";
+import type { ResponseType, RpcStream } from "../grpc/method.js";
+import { RpcError, STATUS } from "../grpc/status.js";
+
+const HTTP_STATUS: Readonly<Record<number, number>> = {
+  [STATUS.cancelled]: 499,
+  [STATUS.invalidArgument]: 400,
+  [STATUS.deadlineExceeded]: 504,
+  [STATUS.notFound]: 404,
+  [STATUS.resourceExhausted]: 429,
+  [STATUS.permissionDenied]: 403,
+  [STATUS.failedPrecondition]: 400,
+  [STATUS.outOfRange]: 400,
+  [STATUS.unimplemented]: 501,
+  [STATUS.unavailable]: 503,
+  [STATUS.unauthenticated]: 401,
+};
+
+const httpStatusOf = ({ code }: RpcError): number => HTTP_STATUS[code] ?? 500;
+
+const HEADERS = {
+  "content-type": "application/json",
+  "grpc-metadata-content-type": "application/grpc",
+} as const;
+
+const PREFIX = "grpc-metadata-";
+
+/** The headers for the service. */
+export const metadataOf = (headers: IncomingHttpHeaders): IncomingHttpHeaders =>
+  Object.fromEntries(
+    Object.entries(headers).map(([name, value]) => [
+      name.startsWith(PREFIX) ? name.slice(PREFIX.length) : name,
+      value,
+    ]),
+  );
+
+/** The error that the client gets when a service throws. */
+export const rpcErrorOf = (error: unknown): RpcError =>
+  error instanceof RpcError
+    ? error
+    : new RpcError(STATUS.internal, "internal error, see the node's log");
+
+export class JsonCall implements RpcStream<unknown> {
+  readonly metadata: Readonly<Record<string, string | string[] | undefined>>;
+  readonly source: ClientSource;
+  caller: Caller | null = null;
+  readonly #reply: FastifyReply;
+  readonly #responses: ResponseType<unknown>;
+  readonly #inFlight: InFlightRequests;
+  #isOver = false;
+  #hasBegun = false;
+  #whenOver: (() => void)[] = [];
+
+  constructor(reply: FastifyReply, responses: ResponseType<unknown>, inFlight: InFlightRequests) {
+    const { headers, raw } = reply.request;
+    this.metadata = metadataOf(headers);
+    this.source = sourceOf(raw);
+    this.#reply = reply;
+    this.#responses = responses;
+    this.#inFlight = inFlight;
+    inFlight.whenOver(reply.raw, () => this.#over());
+  }
+
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  whenOver(callback: () => void): void {
+    if (this.#isOver) callback();
+    else this.#whenOver.push(callback);
+  }
+
+  answer(response: unknown): void {
+    if (this.#isOver) return;
+    const body = JSON.stringify(this.#responses.toJson(response));
+    void this.#reply.code(200).headers(HEADERS).send(body);
+    this.#over();
+  }
+
+  send(response: unknown): boolean {
+    if (this.#isOver) return true;
+    this.#begin();
+    return this.#write({ result: this.#responses.toJson(response) });
+  }
+
+  onDrain(callback: () => void): void {
+    this.#reply.raw.on("drain", callback);
+  }
+
+  /** There is one request, which has arrived. */
+  pause(): void {}
+
+  end(error?: RpcError): void {
+    if (this.#isOver) return;
+    if (error !== undefined && !this.#hasBegun) this.#refuse(error);
+    else {
+      this.#begin();
+      if (error !== undefined) this.#write({ error: streamErrorOf(error) });
+      this.#reply.raw.end();
+    }
+    this.#over();
+  }
+
+  /** Ends it with an error of its service. */
+  fail(error: unknown): void {
+    this.end(rpcErrorOf(error));
+  }
+
+  #refuse(error: RpcError): void {
+    const { code, message } = error;
+    // Older clients read `error`, newer ones `message`.
+    const body = JSON.stringify({ error: message, message, code });
+    void this.#reply.code(httpStatusOf(error)).headers(HEADERS).send(body);
+  }
+
+  #begin(): void {
+    if (this.#hasBegun) return;
+    this.#hasBegun = true;
+    this.#reply.hijack();
+    const shared = this.#reply.getHeaders() as Record<string, string>;
+    this.#reply.raw.writeHead(200, { ...shared, ...HEADERS });
+  }
+
+  #write(line: object): boolean {
+    const { raw } = this.#reply;
+    const text = `${JSON.stringify(line)}\n`;
+    const hasRoom = raw.write(text);
+    // Behind an unanswered request nothing can be sent, and there may be thousands of such streams.
+    if (raw.socket === null) this.#inFlight.given(raw, text.length);
+    return hasRoom;
+  }
+
+  #over(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    const callbacks = this.#whenOver;
+    this.#whenOver = [];
+    for (const callback of callbacks) callback();
+  }
+}
+
+export function streamErrorOf(error: RpcError): object {
+  const { code, message } = error;
+  const status = httpStatusOf(error);
+  const http = { http_code: status, http_status: STATUS_CODES[status] ?? "" };
+  return { grpc_code: code, message, ...http };
+}

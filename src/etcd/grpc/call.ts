@@ -1,0 +1,142 @@
+/** One call over an HTTP/2 stream: sends its responses and its status. */
+import type { Cancel } from "../../base/ports.js";
+import type { Caller } from "../../replica/coordinator/index.js";
+import type { ClientSource } from "../../transport/fairness/source.js";
+import { encodeHeaders, type ResponseHeaders } from "../../transport/http2/hpack.js";
+import type { Http2Stream } from "../../transport/http2/stream.js";
+import { frame } from "./frames.js";
+import type { ResponseType, RpcCall, RpcStream } from "./method.js";
+import { encodeStatusMessage, RpcError, STATUS } from "./status.js";
+
+const HEADERS: ResponseHeaders = [
+  [":status", "200"],
+  ["content-type", "application/grpc"],
+];
+const ENCODED_HEADERS = encodeHeaders(HEADERS);
+/** A client whose compression is unknown here learns what it can use. */
+const REFUSAL: ResponseHeaders = [...HEADERS, ["grpc-accept-encoding", "identity,gzip"]];
+const SUCCESS: ResponseHeaders = [["grpc-status", "0"]];
+const ENCODED_SUCCESS = encodeHeaders(SUCCESS);
+
+const trailersOf = (error: RpcError | undefined): ResponseHeaders =>
+  error === undefined
+    ? SUCCESS
+    : [
+        ["grpc-status", String(error.code)],
+        ["grpc-message", encodeStatusMessage(error.message)],
+      ];
+
+export class Http2Call implements RpcStream<unknown> {
+  readonly metadata: RpcCall["metadata"];
+  readonly source: ClientSource;
+  caller: Caller | null = null;
+  readonly #stream: Http2Stream;
+  readonly #responses: ResponseType<unknown>;
+  #whenOver: (() => void)[] = [];
+  #isOver = false;
+  #hasBegun = false;
+  #isPaused = false;
+  #whenReady: () => void = () => {};
+  #whenDrained: () => void = () => {};
+  #cancelDeadline: Cancel | null = null;
+
+  constructor(
+    stream: Http2Stream,
+    metadata: RpcCall["metadata"],
+    source: ClientSource,
+    responses: ResponseType<unknown>,
+  ) {
+    this.#stream = stream;
+    this.metadata = metadata;
+    this.source = source;
+    this.#responses = responses;
+  }
+
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  whenOver(callback: () => void): void {
+    if (this.#isOver) callback();
+    else this.#whenOver.push(callback);
+  }
+
+  /** `cancel` is called if the call ends before. */
+  expires(cancel: Cancel): void {
+    this.#cancelDeadline = cancel;
+  }
+
+  /** The response of a call that has exactly one. */
+  answer(response: unknown): void {
+    if (this.#isOver) return;
+    const body = frame(this.#responses.encode(response));
+    this.#stream.respond(ENCODED_HEADERS);
+    this.#stream.write(body);
+    this.#stream.end(ENCODED_SUCCESS);
+    this.#over();
+  }
+
+  send(response: unknown): boolean {
+    if (this.#isOver) return true;
+    if (!this.#hasBegun) this.#stream.respond(ENCODED_HEADERS);
+    this.#hasBegun = true;
+    return this.#stream.write(frame(this.#responses.encode(response)));
+  }
+
+  onDrain(callback: () => void): void {
+    this.#whenDrained = callback;
+  }
+
+  pause(paused: boolean): void {
+    this.#isPaused = paused;
+    if (!paused) this.#whenReady();
+  }
+
+  /** False: neither the service nor a client that reads no responses gets further requests. */
+  get isReady(): boolean {
+    return !this.#isPaused && !this.#stream.needsDrain;
+  }
+
+  /** Called each time it may be ready again, and when the call is over. */
+  onReady(callback: () => void): void {
+    this.#whenReady = callback;
+  }
+
+  end(error?: RpcError): void {
+    if (this.#isOver) return;
+    const trailers = trailersOf(error);
+    if (this.#hasBegun) this.#stream.end(encodeHeaders(trailers));
+    else {
+      this.#stream.respond(encodeHeaders([...REFUSAL, ...trailers]));
+      this.#stream.end();
+    }
+    this.#over();
+  }
+
+  /** Ends it with an error of its service. */
+  fail(error: unknown): void {
+    const isMeant = error instanceof RpcError;
+    this.end(isMeant ? error : new RpcError(STATUS.internal, "internal error, see the node's log"));
+  }
+
+  /** The client has read enough. */
+  drained(): void {
+    this.#whenDrained();
+    this.#whenReady();
+  }
+
+  /** The stream is closed, by either side. */
+  closed(): void {
+    this.#over();
+  }
+
+  #over(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#cancelDeadline?.();
+    const callbacks = this.#whenOver;
+    this.#whenOver = [];
+    for (const callback of callbacks) callback();
+    this.#whenReady();
+  }
+}

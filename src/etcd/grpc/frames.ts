@@ -1,0 +1,129 @@
+/**
+ * gRPC's messages in a stream of bytes: one byte for compression, four for the length, then the
+ * message. They are independent of HTTP/2's frames.
+ */
+import { gunzipSync } from "node:zlib";
+import { compact, PIECE_BYTES } from "../../transport/http2/buffers.js";
+import { RpcError, STATUS } from "./status.js";
+
+const PREFIX_BYTES = 5;
+const EMPTY = Buffer.alloc(0);
+
+/** A message with its prefix, not compressed. */
+export function frame(message: Uint8Array): Buffer {
+  const framed = Buffer.allocUnsafe(PREFIX_BYTES + message.length);
+  framed[0] = 0;
+  framed.writeUInt32BE(message.length, 1);
+  framed.set(message, PREFIX_BYTES);
+  return framed;
+}
+
+/** Extracts the messages from one direction of a call. */
+export class MessageReader {
+  readonly #limitBytes: number;
+  readonly #gzip: boolean;
+  #bytes: Buffer = EMPTY;
+  /** Where the next message begins in `#bytes`. */
+  #at = 0;
+  /** What has arrived since, joined only when a message needs it. */
+  #more: Buffer[] = [];
+  #moreBytes = 0;
+
+  /** `gzip`: the sender's compression; other encodings are refused before. */
+  constructor(limitBytes: number, gzip: boolean) {
+    this.#limitBytes = limitBytes;
+    this.#gzip = gzip;
+  }
+
+  /** False if bytes are left: the stream must not end there. */
+  get isComplete(): boolean {
+    return this.#heldBytes === 0;
+  }
+
+  /** The memory of everything that has arrived and was not returned by `next`. */
+  get memoryBytes(): number {
+    return this.#heldBytes + this.#more.length * PIECE_BYTES;
+  }
+
+  /** Discards everything that has arrived. */
+  clear(): void {
+    this.#bytes = EMPTY;
+    this.#at = 0;
+    if (this.#more.length > 0) this.#more = [];
+    this.#moreBytes = 0;
+  }
+
+  get #heldBytes(): number {
+    return this.#bytes.length - this.#at + this.#moreBytes;
+  }
+
+  push(chunk: Buffer): void {
+    if (this.#heldBytes === 0) {
+      this.#bytes = chunk;
+      this.#at = 0;
+      return;
+    }
+    this.#more.push(chunk);
+    this.#moreBytes += chunk.length;
+  }
+
+  /** Call it after `push`: what is left of a chunk must not keep a much larger buffer in memory. */
+  keep(): void {
+    if (this.#heldBytes === 0) this.#bytes = EMPTY;
+    else if (this.#more.length > 0) this.#more.push(compact(this.#more.pop() ?? EMPTY));
+    else this.#bytes = compact(this.#bytes.subarray(this.#at));
+    if (this.#more.length === 0) this.#at = 0;
+  }
+
+  /**
+   * The next message; null: it has not arrived completely. Throws {@link RpcError} for a message
+   * that is too large or cannot be read.
+   */
+  next(): Buffer | null {
+    if (!this.#has(PREFIX_BYTES)) return null;
+    const length = this.#bytes.readUInt32BE(this.#at + 1);
+    if (length > this.#limitBytes) throw tooLarge(length, this.#limitBytes);
+    if (!this.#has(PREFIX_BYTES + length)) return null;
+    const isCompressed = this.#bytes[this.#at] !== 0;
+    const begin = this.#at + PREFIX_BYTES;
+    this.#at = begin + length;
+    const message = this.#bytes.subarray(begin, this.#at);
+    return isCompressed ? this.#unpacked(message) : message;
+  }
+
+  /** Whether so many bytes have arrived; then they are in `#bytes`. */
+  #has(count: number): boolean {
+    if (this.#heldBytes < count) return false;
+    if (this.#bytes.length - this.#at < count) {
+      this.#bytes = Buffer.concat([this.#bytes.subarray(this.#at), ...this.#more]);
+      this.#at = 0;
+      this.#more = [];
+      this.#moreBytes = 0;
+    }
+    return true;
+  }
+
+  #unpacked(message: Buffer): Buffer {
+    if (!this.#gzip)
+      throw new RpcError(
+        STATUS.internal,
+        "grpc: compressed flag set with identity or empty encoding",
+      );
+    try {
+      return gunzipSync(message, { maxOutputLength: this.#limitBytes });
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === "ERR_BUFFER_TOO_LARGE")
+        throw new RpcError(
+          STATUS.resourceExhausted,
+          `grpc: message after decompression larger than max ${this.#limitBytes}`,
+        );
+      throw new RpcError(STATUS.internal, "grpc: failed to decompress the received message");
+    }
+  }
+}
+
+const tooLarge = (length: number, limitBytes: number): RpcError =>
+  new RpcError(
+    STATUS.resourceExhausted,
+    `grpc: received message larger than max (${length} vs. ${limitBytes})`,
+  );

@@ -1,0 +1,132 @@
+/**
+ * Passes the requests of one call to its service, one after the other. While one of them waits for
+ * its turn, nothing more is read of this call, and HTTP/2's window makes its client wait. So a
+ * client that sends a million requests at once has at most the window's bytes here. What
+ * all calls of a connection hold together is limited as well (http2/buffers.ts).
+ */
+
+import type { FairInput } from "../../transport/fairness/input.js";
+import { DISCARD, type Http2Stream, type StreamReader } from "../../transport/http2/stream.js";
+import type { Http2Call } from "./call.js";
+import type { MessageReader } from "./frames.js";
+import type { RequestReader, RequestType } from "./method.js";
+import { RpcError, STATUS } from "./status.js";
+
+export interface RequestsOptions {
+  readonly stream: Http2Stream;
+  readonly call: Http2Call;
+  readonly reader: MessageReader;
+  readonly input: FairInput;
+  readonly type: RequestType<unknown>;
+  readonly service: RequestReader<unknown>;
+  /** Gets what the service, or the reader, throws. */
+  readonly fail: (error: unknown) => void;
+}
+
+export class CallRequests implements StreamReader {
+  readonly #options: RequestsOptions;
+  /** The message that waits for its turn. */
+  #waiting: Buffer | null = null;
+  #hasEnded = false;
+
+  constructor(options: RequestsOptions) {
+    this.#options = options;
+    options.call.onReady(() => this.#proceed());
+  }
+
+  data(bytes: Buffer): void {
+    const { call, reader } = this.#options;
+    // What still arrives for a call that is over is discarded.
+    if (call.isOver) return;
+    reader.push(bytes);
+    this.#proceed();
+  }
+
+  end(): void {
+    this.#hasEnded = true;
+    this.#proceed();
+  }
+
+  drained(): void {
+    this.#options.call.drained();
+  }
+
+  closed(): void {
+    this.#options.call.closed();
+  }
+
+  overflowed(limitBytes: number): void {
+    const { stream, call } = this.#options;
+    const message = `limit of ${limitBytes} bytes of unfinished requests reached on this connection; send fewer large requests at a time`;
+    call.end(new RpcError(STATUS.resourceExhausted, message));
+    // The stream lasts until the status is sent, and must not keep the call in memory.
+    stream.reader = DISCARD;
+  }
+
+  #proceed(): void {
+    const { stream, call, reader } = this.#options;
+    if (this.#waiting === null) this.#passMessages();
+    if (call.isOver) {
+      this.#waiting = null;
+      reader.clear();
+    } else reader.keep();
+    stream.holdRequest(reader.memoryBytes + (this.#waiting?.length ?? 0));
+  }
+
+  #passMessages(): void {
+    const { stream, call, reader, fail } = this.#options;
+    try {
+      while (!call.isOver && call.isReady) {
+        const message = reader.next();
+        if (message === null) {
+          this.#readOn();
+          return;
+        }
+        this.#handle(message);
+        if (this.#waiting !== null) break;
+      }
+    } catch (error) {
+      fail(error);
+    }
+    stream.read(call.isOver);
+  }
+
+  /** At once, or later in its turn. */
+  #handle(message: Buffer): void {
+    const { call, input, type, service, fail } = this.#options;
+    let isLater = false;
+    this.#waiting = message;
+    input.handle(call.source, () => {
+      const waiting = this.#waiting;
+      this.#waiting = null;
+      try {
+        if (waiting !== null && !call.isOver) service.message(decoded(type, waiting));
+      } catch (error) {
+        fail(error);
+      }
+      if (isLater) this.#proceed();
+    });
+    isLater = true;
+  }
+
+  #readOn(): void {
+    const { stream, reader, service } = this.#options;
+    if (!this.#hasEnded) {
+      stream.read(true);
+      return;
+    }
+    this.#hasEnded = false;
+    if (!reader.isComplete)
+      throw new RpcError(STATUS.internal, "incomplete message at the end of the request");
+    service.end();
+  }
+}
+
+function decoded(type: RequestType<unknown>, bytes: Buffer): unknown {
+  try {
+    return type.decode(bytes);
+  } catch (error) {
+    const why = error instanceof Error ? error.message : "no message";
+    throw new RpcError(STATUS.internal, `grpc: error unmarshalling request: ${why}`);
+  }
+}

@@ -1,0 +1,219 @@
+/** Serves a table of gRPC methods on the streams that the HTTP/2 server hands over. */
+import { AssertionError } from "../../base/assert.js";
+import type { Clock } from "../../base/ports.js";
+import type { FairInput } from "../../transport/fairness/input.js";
+import type { Headers } from "../../transport/http2/headers.js";
+import { encodeHeaders } from "../../transport/http2/hpack.js";
+import type { GrpcHandler, Http2Client } from "../../transport/http2/server.js";
+import { DISCARD, type Http2Stream, type StreamReader } from "../../transport/http2/stream.js";
+import { Http2Call } from "./call.js";
+import { parseTimeout } from "./deadline.js";
+import { MessageReader } from "./frames.js";
+import type { Method, RequestReader, Services, UnaryMethod } from "./method.js";
+import { CallRequests } from "./requests.js";
+import { RpcError, STATUS } from "./status.js";
+
+/** Not `application/grpc-web`, whose frames are different. */
+const GRPC = /^application\/grpc(?:$|[+;])/;
+const UNSUPPORTED_TYPE = encodeHeaders([[":status", "415"]]);
+
+export interface GrpcOptions {
+  readonly services: Services;
+  readonly clock: Clock;
+  readonly input: FairInput;
+  readonly maxMessageBytes: number;
+  readonly maxCallsPerConnection: number;
+  /** Reads are rejected above this many unread response bytes, not counting the largest response. */
+  readonly maxUnsentBytes: number;
+  /** The paths of methods that change nothing and can have large responses. */
+  readonly reads: ReadonlySet<string>;
+  /** The error of calls in progress when the node stops. */
+  readonly stopped: RpcError;
+  /** The error of calls that arrive when it stops: they were not started. */
+  readonly refused: RpcError;
+  /** Reports an unexpected error. The call fails with a generic error. */
+  readonly onBug: (error: unknown, method: string) => void;
+}
+
+interface Session extends Http2Client {
+  readonly calls: Set<Http2Call>;
+  /** Why no call on it is served. */
+  readonly refusal: RpcError | null;
+}
+
+export class GrpcServer {
+  readonly #options: GrpcOptions;
+  readonly #methods: ReadonlyMap<string, Method>;
+  readonly #sessions = new Set<Session>();
+  /** Calls that may wait as long as their callers do. */
+  readonly #waiting = new Set<Http2Call>();
+  #calls = 0;
+  #isStopping = false;
+  #whenIdle: () => void = () => {};
+
+  constructor(options: GrpcOptions) {
+    this.#options = options;
+    this.#methods = new Map(
+      [...options.services].flatMap(([service, methods]) =>
+        [...methods].map(([name, method]) => [`/${service}/${name}`, method] as const),
+      ),
+    );
+  }
+
+  /** Serves the calls of a new connection. If `refusal` is given, all of them fail with it. */
+  open({ source, connection }: Http2Client, refusal: RpcError | null): GrpcHandler {
+    const session: Session = { source, connection, calls: new Set(), refusal };
+    this.#sessions.add(session);
+    return {
+      hasCalls: () => session.calls.size > 0,
+      serve: (stream, headers) => this.#serve(session, stream, headers),
+      closed: () => void this.#sessions.delete(session),
+    };
+  }
+
+  /** Accepts no more calls, ends those that wait, and resolves when the others are answered. */
+  async drain(): Promise<void> {
+    this.#isStopping = true;
+    for (const call of [...this.#waiting]) call.end(this.#options.stopped);
+    if (this.#calls === 0) return;
+    await new Promise<void>(resolve => {
+      this.#whenIdle = resolve;
+    });
+  }
+
+  /** Fails the calls that are still in progress. */
+  stop(): void {
+    for (const { calls } of this.#sessions)
+      for (const call of [...calls]) call.end(this.#options.stopped);
+  }
+
+  #serve(session: Session, stream: Http2Stream, headers: Headers["values"]): StreamReader {
+    if (headers[":method"] !== "POST" || !GRPC.test(headers["content-type"] ?? "")) {
+      stream.respond(UNSUPPORTED_TYPE);
+      stream.end();
+      return DISCARD;
+    }
+    const path = headers[":path"] ?? "";
+    const method = this.#methods.get(path) ?? this.#unknown(path);
+    const responses = method instanceof RpcError ? NONE : method.response;
+    const call = new Http2Call(stream, headers, session.source, responses);
+    const refusal =
+      method instanceof RpcError
+        ? method
+        : (this.#refusal(session, headers) ?? this.#unread(session, path));
+    if (refusal !== null || method instanceof RpcError) {
+      call.end(refusal ?? undefined);
+      return DISCARD;
+    }
+    this.#track(session, call, method, headers);
+    const fail = (error: unknown): void => {
+      if (error instanceof AssertionError) throw error;
+      if (!(error instanceof RpcError)) this.#options.onBug(error, path);
+      call.fail(error);
+    };
+    // Many reads can begin before the first has a response, so the limit is checked again.
+    const answer = (response: unknown): void => {
+      const unread = this.#unread(session, path);
+      if (unread === null) call.answer(response);
+      else call.end(unread);
+    };
+    try {
+      const { maxMessageBytes, input } = this.#options;
+      return new CallRequests({
+        stream,
+        call,
+        reader: new MessageReader(maxMessageBytes, headers["grpc-encoding"] === "gzip"),
+        input,
+        type: method.request,
+        service: method.kind === "unary" ? one(method, call, answer, fail) : method.open(call),
+        fail,
+      });
+    } catch (error) {
+      fail(error);
+      return DISCARD;
+    }
+  }
+
+  #unknown(path: string): RpcError {
+    const slash = path.indexOf("/", 1);
+    const [service, name] = [path.slice(1, slash), path.slice(slash + 1)];
+    const text = this.#options.services.has(service)
+      ? `unknown method ${name} for service ${service}`
+      : `unknown service ${service}`;
+    return new RpcError(STATUS.unimplemented, text);
+  }
+
+  /** Why a call is refused; null: it is not. */
+  #refusal({ calls, refusal }: Session, headers: Headers["values"]): RpcError | null {
+    if (refusal !== null) return refusal;
+    if (this.#isStopping) return this.#options.refused;
+    const { maxCallsPerConnection: limit } = this.#options;
+    if (calls.size >= limit)
+      return new RpcError(
+        STATUS.resourceExhausted,
+        `limit of ${limit} calls in progress reached on this connection`,
+      );
+    const encoding = headers["grpc-encoding"] ?? "identity";
+    if (encoding !== "identity" && encoding !== "gzip")
+      return new RpcError(
+        STATUS.unimplemented,
+        `grpc: Decompressor is not installed for grpc-encoding "${encoding}"`,
+      );
+    if (parseTimeout(headers["grpc-timeout"]) === undefined)
+      return new RpcError(STATUS.internal, "malformed grpc-timeout");
+    return null;
+  }
+
+  /** Returns the error for a read whose client has too much unread data, or else null. */
+  #unread({ connection }: Session, path: string): RpcError | null {
+    const { maxUnsentBytes, reads } = this.#options;
+    if (!connection.buffers.responses.exceeds(maxUnsentBytes) || !reads.has(path)) return null;
+    return new RpcError(
+      STATUS.resourceExhausted,
+      `limit of ${maxUnsentBytes} bytes of unread responses reached on this connection`,
+    );
+  }
+
+  #track({ calls }: Session, call: Http2Call, method: Method, headers: Headers["values"]): void {
+    const waits = method.kind === "stream" || method.waits === true;
+    calls.add(call);
+    if (waits) this.#waiting.add(call);
+    this.#calls += 1;
+    call.whenOver(() => {
+      calls.delete(call);
+      if (waits) this.#waiting.delete(call);
+      this.#calls -= 1;
+      if (this.#calls === 0) this.#whenIdle();
+    });
+    const deadlineMs = parseTimeout(headers["grpc-timeout"]);
+    if (typeof deadlineMs === "number")
+      call.expires(
+        this.#options.clock.after(deadlineMs, () =>
+          call.end(new RpcError(STATUS.deadlineExceeded, "context deadline exceeded")),
+        ),
+      );
+  }
+}
+
+/** For a refused call, which encodes nothing. */
+const NONE = { encode: () => Buffer.alloc(0), toJson: () => ({}) };
+
+/** The reader of a call that has one request. */
+function one(
+  method: UnaryMethod<unknown, unknown>,
+  call: Http2Call,
+  answer: (response: unknown) => void,
+  failed: (error: unknown) => void,
+): RequestReader<unknown> {
+  let isBegun = false;
+  return {
+    message(request) {
+      if (isBegun) throw new RpcError(STATUS.internal, "too many requests: the method takes one");
+      isBegun = true;
+      method.handle(request, call).then(answer).catch(failed);
+    },
+    end() {
+      if (!isBegun) throw new RpcError(STATUS.internal, "missing request");
+    },
+  };
+}

@@ -1,0 +1,30 @@
+/** The node's operations, as the v2 API calls them. Limits and rights apply as to other clients. */
+import type { FastifyReply } from "fastify";
+import type { OperationName, ParamsOf, ResultOf } from "holdfast-protocol";
+import type { ApiContext } from "../../api/context.js";
+import type { UnaryCalls } from "../../api/http/unary-calls.js";
+import type { LeaseStatus } from "../../replica/coordinator/index.js";
+
+export interface V2Backend {
+  /** Rejects with a `Refusal`. */
+  ask<Name extends OperationName>(name: Name, params: ParamsOf<Name>): Promise<ResultOf<Name>>;
+  /** Null if no leader answered in time. */
+  leaseStatuses(leases: readonly string[]): Promise<readonly LeaseStatus[] | null>;
+  wallMs(): number;
+  pause(ms: number): Promise<void>;
+}
+
+/** For the calls that one request needs. */
+export const backendOf = (
+  { clock }: ApiContext,
+  calls: UnaryCalls,
+  reply: FastifyReply,
+): V2Backend => ({
+  ask: (name, params) => calls.ask(name, params, reply),
+  leaseStatuses: leases => calls.leaseStatuses(leases),
+  wallMs: () => clock.wallMs(),
+  pause: ms =>
+    new Promise(resolve => {
+      clock.after(ms, resolve);
+    }),
+});

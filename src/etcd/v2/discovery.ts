@@ -1,0 +1,75 @@
+/**
+ * `/new` creates a discovery token, by which the members of a new cluster find each other, as
+ * etcd's discovery service does. The rest of that service is the v2 API on the keys below the
+ * token. The size is stored under the key that v3 clients read as well.
+ */
+import { randomBytes } from "node:crypto";
+import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
+import { Refusal } from "../../api/calls/failure.js";
+import type { ApiContext } from "../../api/context.js";
+import { queryOf } from "../../api/http/path.js";
+import { sendBug, sendFailure, type UnaryCalls } from "../../api/http/unary-calls.js";
+import { backendOf } from "./backend.js";
+import { V2Error } from "./errors.js";
+import { keyRequestOf } from "./form.js";
+import { write } from "./write.js";
+
+const DEFAULT_SIZE = "3";
+const MOST = 1_000;
+
+export function addDiscovery(app: FastifyInstance, context: ApiContext, calls: UnaryCalls): void {
+  const answer = async (request: FastifyRequest, reply: FastifyReply): Promise<void> => {
+    if (request.method === "GET") refuseForeignPage(request);
+    const size = sizeIn(request);
+    const token = randomBytes(16).toString("hex");
+    const path = `/_etcd/registry/${token}/_config/size`;
+    const form = { path, query: "prevExist=false", body: `value=${size}` };
+    await write(backendOf(context, calls, reply), keyRequestOf({ method: "PUT", ...form }));
+    const { protocol, headers } = request;
+    void reply
+      .header("content-type", "text/plain; charset=utf-8")
+      .send(`${protocol}://${headers.host ?? "localhost"}/${token}`);
+  };
+  app.route({
+    method: ["GET", "POST", "PUT"],
+    url: "/new",
+    handler: (request, reply) => {
+      void answer(request, reply).catch((error: unknown) => {
+        if (error instanceof Refusal) sendFailure(context, reply, error);
+        else if (error instanceof V2Error) void reply.code(error.httpStatus).send(error.why);
+        else sendBug(context, reply, error);
+      });
+    },
+  });
+}
+
+/**
+ * An image or a link on any page has the browser send a GET without an `Origin`, and each one
+ * writes a key. A POST of a page always has one, which was checked before.
+ */
+function refuseForeignPage({ headers }: FastifyRequest): void {
+  const site = headers["sec-fetch-site"];
+  if (site === "same-origin" || site === "none") return;
+  // The `fetch` of Node names a mode, and no site.
+  const isOfPage =
+    site !== undefined ||
+    headers.origin !== undefined ||
+    (headers["user-agent"] ?? "").startsWith("Mozilla/");
+  if (!isOfPage) return;
+  throw new Refusal({
+    code: "FORBIDDEN_ORIGIN",
+    message: "a GET of a browser may come from any page: make the token with curl, or with a POST",
+    details: { origin: (headers.origin ?? headers.referer ?? "").slice(0, 255) },
+  });
+}
+
+function sizeIn({ originalUrl }: FastifyRequest): number {
+  const text = queryOf(originalUrl).get("size") ?? DEFAULT_SIZE;
+  const size = /^\d{1,4}$/.test(text) ? Number(text) : 0;
+  if (size >= 1 && size <= MOST) return size;
+  throw new Refusal({
+    code: "INVALID_PARAMETER",
+    message: `size is the number of members, 1 to ${MOST}`,
+    details: { parameter: "size" },
+  });
+}

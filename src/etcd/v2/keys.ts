@@ -1,0 +1,150 @@
+/** Serves `/v2/keys`. */
+import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
+import { Refusal } from "../../api/calls/failure.js";
+import type { ApiContext } from "../../api/context.js";
+import type { InFlightRequests } from "../../api/http/in-flight.js";
+import { pathOf, V2_KEYS_ROUTE, v2PathOf } from "../../api/http/path.js";
+import { sourceOf } from "../../api/http/socket.js";
+import { sendBug, type UnaryCalls } from "../../api/http/unary-calls.js";
+import { AssertionError } from "../../base/assert.js";
+import { backendOf } from "./backend.js";
+import { V2Error, v2ErrorOf } from "./errors.js";
+import { type KeyRequest, keyRequestOf, METHODS, type V2Method } from "./form.js";
+import type { V2Event } from "./node.js";
+import { read } from "./read.js";
+import { KeyWait } from "./wait.js";
+import { write } from "./write.js";
+
+const JSON_TYPE = "application/json";
+
+export class V2Keys {
+  readonly #context: ApiContext;
+  readonly #calls: UnaryCalls;
+  readonly #inFlight: InFlightRequests;
+  readonly #waits = new Set<KeyWait>();
+  #knownId = "";
+
+  constructor(context: ApiContext, calls: UnaryCalls, inFlight: InFlightRequests) {
+    this.#context = context;
+    this.#calls = calls;
+    this.#inFlight = inFlight;
+  }
+
+  /** How many requests wait for an event. */
+  get size(): number {
+    return this.#waits.size;
+  }
+
+  /** Ends all waiting requests; their clients repeat them. */
+  stop(): void {
+    for (const wait of [...this.#waits]) wait.end();
+  }
+
+  register(app: FastifyInstance): void {
+    app.route({
+      method: [...METHODS],
+      url: V2_KEYS_ROUTE,
+      config: { sendFailure: (reply, failure) => this.#fail(reply, v2ErrorOf(failure)) },
+      handler: (request, reply) => {
+        if (request.body === undefined) this.#serve(request, reply);
+        else this.#context.input.handle(sourceOf(request.raw), () => this.#serve(request, reply));
+      },
+    });
+  }
+
+  #serve(request: FastifyRequest, reply: FastifyReply): void {
+    void this.#answer(request, reply).catch((error: unknown) => {
+      // Thrown outside the promise, so that it stops the process.
+      if (error instanceof AssertionError)
+        queueMicrotask(() => {
+          throw error;
+        });
+      else if (error instanceof V2Error) this.#fail(reply, error);
+      else if (error instanceof Refusal) this.#fail(reply, v2ErrorOf(error));
+      else sendBug(this.#context, reply, error);
+    });
+  }
+
+  async #answer(request: FastifyRequest, reply: FastifyReply): Promise<void> {
+    const asked = keyRequestIn(request);
+    const { method, wait, quorum } = asked;
+    // As in etcd, `quorum` turns a wait into a read.
+    if (wait && quorum !== true) return this.#wait(asked, reply);
+    const backend = backendOf(this.#context, this.#calls, reply);
+    if (method === "GET" || method === "HEAD") {
+      const { node, revision } = await read(backend, asked);
+      this.#send(reply, 200, { action: "get", node }, revision);
+      return;
+    }
+    const { event, revision, isCreated } = await write(backend, asked);
+    const isShort = asked.noValueOnSuccess && method !== "DELETE";
+    const shown = isShort ? { action: event.action } : event;
+    this.#send(reply, isCreated ? 201 : 200, shown, revision);
+  }
+
+  #wait(request: KeyRequest, reply: FastifyReply): void {
+    // A pipelined response could not be sent before those of earlier requests.
+    if (reply.raw.socket === null)
+      throw new V2Error("invalidField", "a wait cannot be pipelined behind other requests");
+    const wait = new KeyWait(this.#context, request, reply, {
+      headers: index => this.#headers(index),
+      fail: error => this.#fail(reply, error),
+    });
+    this.#waits.add(wait);
+    wait.start();
+    this.#inFlight.whenOver(reply.raw, () => {
+      this.#waits.delete(wait);
+      wait.close();
+    });
+  }
+
+  #send(reply: FastifyReply, status: number, event: V2Event, index: number): void {
+    void reply
+      .code(status)
+      .headers(this.#headers(index))
+      .send(`${JSON.stringify(event)}\n`);
+  }
+
+  #fail(reply: FastifyReply, error: V2Error): void {
+    if (reply.sent) return;
+    void reply
+      .code(error.httpStatus)
+      .headers({
+        "content-type": JSON_TYPE,
+        "x-etcd-cluster-id": this.#clusterId(),
+        "x-etcd-index": String(error.index),
+      })
+      .send(`${JSON.stringify(error)}\n`);
+  }
+
+  /** Zeros until the node has read its data, constant afterwards. */
+  #clusterId(): string {
+    if (/[^0]/.test(this.#knownId)) return this.#knownId;
+    this.#knownId = this.#context.coordinator.status().clusterId;
+    return this.#knownId;
+  }
+
+  #headers(index: number): Readonly<Record<string, string>> {
+    const { coordinator } = this.#context;
+    return {
+      "content-type": JSON_TYPE,
+      "x-etcd-cluster-id": this.#clusterId(),
+      "x-etcd-index": String(index),
+      // Clients only compare it, so the revision will do.
+      "x-raft-index": String(index),
+      "x-raft-term": String(coordinator.position().term),
+    };
+  }
+}
+
+function keyRequestIn({ method, originalUrl, body }: FastifyRequest): KeyRequest {
+  const query = originalUrl.indexOf("?");
+  const path = v2PathOf(originalUrl);
+  if (path === null) throw new Error(`${pathOf(originalUrl)} is no path of a key`);
+  return keyRequestOf({
+    method: method as V2Method,
+    path,
+    query: query < 0 ? "" : originalUrl.slice(query + 1),
+    body: body === undefined ? "" : (body as Buffer).toString("latin1"),
+  });
+}

@@ -1,0 +1,172 @@
+/** Reads a file, or lists a directory. */
+import type { ParamsOf, ResultOf } from "holdfast-protocol";
+import { LIMITS } from "holdfast-protocol";
+import { Refusal } from "../../api/calls/failure.js";
+import { SHARED_LIMITS } from "../../base/limits.js";
+import type { LeaseStatus } from "../../replica/coordinator/index.js";
+import type { V2Backend } from "./backend.js";
+import { V2Error } from "./errors.js";
+import type { KeyRequest } from "./form.js";
+import { directoryNode, type Expiration, expirationIn, fileNode, type V2Node } from "./node.js";
+import { directoriesAbove, directoryKey, ROOT } from "./paths.js";
+import { isDenied } from "./permissions.js";
+import { Tree } from "./tree.js";
+
+type Range = ResultOf<"kv.range">;
+type Consistency = Pick<ParamsOf<"kv.txn">, "consistency">;
+
+/** Pages are read at one revision, which the history may drop meanwhile. */
+const ATTEMPTS = 5;
+/** For one level of a directory: keys that are deeper are skipped. */
+const PAGE = 1_000;
+
+export interface Found {
+  readonly node: V2Node;
+  readonly revision: number;
+}
+
+export async function read(backend: V2Backend, request: KeyRequest): Promise<Found> {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      return await readOnce(backend, request);
+    } catch (error) {
+      const isGone = error instanceof Refusal && error.code === "HISTORY_GONE";
+      if (!isGone || attempt === ATTEMPTS) throw error;
+    }
+  }
+}
+
+/** With `quorum=false` the node answers from its own state, which may be old. */
+const consistencyOf = ({ quorum }: KeyRequest): Consistency =>
+  quorum === false ? { consistency: "serializable" } : {};
+
+async function readOnce(backend: V2Backend, request: KeyRequest): Promise<Found> {
+  const { path, recursive } = request;
+  const consistency = consistencyOf(request);
+  const below = directoryKey(path);
+  const limit = recursive ? LIMITS.rangeRecords : PAGE;
+  const { results, revision } = await firstPage(backend, path, limit, consistency);
+  const [file, first] = results.map(result => ("range" in result ? result.range : null));
+  const [record] = path === ROOT ? [] : (file?.records ?? []);
+  if (record !== undefined) {
+    const times = await expirations(backend, record.lease === undefined ? [] : [record.lease]);
+    return { node: fileNode(record, times(record.lease)), revision };
+  }
+  const [head] = first?.records ?? [];
+  if (path !== ROOT && head === undefined)
+    throw await missing(backend, path, revision, consistency);
+  const tree = new Tree(path, recursive);
+  if (first) await fill(backend, tree, request, first, revision);
+  const own = head !== undefined && head.key === below ? head.lease : undefined;
+  const times = await expirations(backend, [...tree.leases(), ...(own === undefined ? [] : [own])]);
+  const nodes = tree.nodes(times);
+  if (head === undefined || path === ROOT)
+    return { node: nodes.length === 0 ? { dir: true } : { dir: true, nodes }, revision };
+  return { node: directoryNode(path, head, times(own), nodes), revision };
+}
+
+/** The file at the path and what is below it; for clients with no right to that, only the file. */
+async function firstPage(
+  backend: V2Backend,
+  path: string,
+  limit: number,
+  consistency: Consistency,
+): Promise<ResultOf<"kv.txn">> {
+  const file = { range: { key: path } };
+  const below = { range: { prefix: directoryKey(path), limit } };
+  try {
+    return await backend.ask("kv.txn", { success: [file, below], ...consistency });
+  } catch (error) {
+    if (!isDenied(error)) throw error;
+    return backend.ask("kv.txn", { success: [file], ...consistency });
+  }
+}
+
+/** Adds the whole directory to the tree, beginning with the first page. */
+async function fill(
+  backend: V2Backend,
+  tree: Tree,
+  { path, recursive }: KeyRequest,
+  first: Range,
+  revision: number,
+): Promise<void> {
+  const below = directoryKey(path);
+  const limit = recursive ? LIMITS.rangeRecords : PAGE;
+  const most = SHARED_LIMITS.maxConnectionBacklogBytes;
+  let bytes = 0;
+  for (let page = first; ; ) {
+    for (const record of page.records) {
+      bytes += record.key.length + (record.value?.length ?? 0);
+      tree.add(record);
+    }
+    const last = page.records.at(-1)?.key;
+    if (!page.more || last === undefined) return;
+    if (bytes > most)
+      throw new V2Error("internal", `the directory holds more than ${most} bytes`, revision);
+    page = await backend.ask("kv.range", {
+      key: recursive ? `${last}\0` : behind(last, below),
+      rangeEnd: endOf(below),
+      limit,
+      revision,
+      consistency: "serializable",
+    });
+  }
+}
+
+/** The first key after `last` that is not in the same subdirectory. */
+function behind(last: string, below: string): string {
+  const slash = last.indexOf("/", below.length);
+  return slash < 0 ? `${last}\0` : endOf(last.slice(0, slash + 1));
+}
+
+/** The first key after all with this prefix, which ends in a slash. */
+const endOf = (prefix: string): string => `${prefix.slice(0, -1)}0`;
+
+/** Asks for the remaining times of all leases at once. */
+async function expirations(
+  backend: V2Backend,
+  leases: readonly string[],
+): Promise<(lease: string | undefined) => Expiration> {
+  const found = leases.length === 0 ? [] : await backend.leaseStatuses(leases);
+  return expirationsOf(found, backend.wallMs());
+}
+
+export function expirationsOf(
+  found: readonly LeaseStatus[] | null,
+  nowMs: number,
+): (lease: string | undefined) => Expiration {
+  const remaining = new Map(found?.map(({ lease, remainingMs }) => [lease, remainingMs]));
+  return lease => {
+    const remainingMs = lease === undefined ? undefined : remaining.get(lease);
+    return remainingMs === undefined ? {} : expirationIn(remainingMs, nowMs);
+  };
+}
+
+/** The error names the first parent that is a file or does not exist. */
+export async function missing(
+  backend: V2Backend,
+  path: string,
+  revision: number,
+  consistency: Consistency = {},
+): Promise<V2Error> {
+  const above = directoriesAbove(path);
+  const notFound = new V2Error("keyNotFound", path, revision);
+  if (above.length === 0) return notFound;
+  const success = above.flatMap(one => [
+    { range: { key: one, keysOnly: true } },
+    { range: { prefix: directoryKey(one), limit: 1, keysOnly: true } },
+  ]);
+  let results: ResultOf<"kv.txn">["results"];
+  try {
+    ({ results } = await backend.ask("kv.txn", { success, ...consistency }));
+  } catch (error) {
+    if (isDenied(error)) return notFound;
+    throw error;
+  }
+  const counts = results.map(result => ("range" in result ? result.range.records.length : 0));
+  for (const [at, one] of above.entries()) {
+    if ((counts[2 * at] ?? 0) > 0) return new V2Error("notDirectory", one, revision);
+    if ((counts[2 * at + 1] ?? 0) === 0) return new V2Error("keyNotFound", one, revision);
+  }
+  return notFound;
+}

@@ -1,0 +1,77 @@
+/**
+ * etcd's v3 API on the listeners of the node: over gRPC, and as JSON over HTTP/1.1 and WebSockets.
+ */
+import type { FastifyInstance } from "fastify";
+import type { ApiContext } from "../api/context.js";
+import type { InFlightRequests } from "../api/http/in-flight.js";
+import type { Failure } from "../replica/coordinator/index.js";
+import type { GrpcHandler, Http2Client } from "../transport/http2/server.js";
+import { JsonGateway } from "./gateway/gateway.js";
+import type { Services } from "./grpc/method.js";
+import { GrpcServer } from "./grpc/server.js";
+import { RpcError, STATUS } from "./grpc/status.js";
+import { Backend, ERRORS, etcdServices } from "./v3/services.js";
+
+const READS: ReadonlySet<string> = new Set([
+  "/etcdserverpb.KV/Range",
+  "/etcdserverpb.KV/RangeStream",
+]);
+
+export class EtcdV3Api {
+  readonly #backend: Backend;
+  readonly #services: Services;
+  readonly #grpc: GrpcServer;
+  readonly #gateway: JsonGateway;
+
+  constructor(context: ApiContext, inFlight: InFlightRequests) {
+    const { clock, input, limits, logger } = context;
+    this.#backend = new Backend(context);
+    this.#services = etcdServices(this.#backend);
+    this.#gateway = new JsonGateway(context, inFlight, ERRORS.stopped());
+    this.#grpc = new GrpcServer({
+      services: this.#services,
+      clock,
+      input,
+      maxMessageBytes: limits.maxRequestBytes,
+      maxCallsPerConnection: limits.maxPendingPerConnection,
+      reads: READS,
+      maxUnsentBytes: limits.maxConnectionBacklogBytes,
+      stopped: ERRORS.stopped(),
+      refused: ERRORS.nothingDone(),
+      onBug: (error, method) =>
+        logger.error({ err: error, method }, "a bug in the node: the call failed"),
+    });
+  }
+
+  /** How many WebSockets are open. */
+  get sockets(): number {
+    return this.#gateway.sockets;
+  }
+
+  /** Serves gRPC on a new HTTP/2 connection. If `refusal` is given, all calls fail with it. */
+  openGrpc(client: Http2Client, refusal: Failure | null): GrpcHandler {
+    return this.#grpc.open(client, refusal === null ? null : rpcError(refusal));
+  }
+
+  addRoutes(app: FastifyInstance): void {
+    this.#gateway.register(app, this.#services);
+  }
+
+  /** Ends waiting calls; resolves when all other gRPC calls are answered. */
+  async drain(): Promise<void> {
+    this.#gateway.stop();
+    await this.#grpc.drain();
+  }
+
+  /** Closes everything that is left. */
+  stop(): void {
+    this.#grpc.stop();
+    this.#gateway.close();
+    this.#backend.close();
+  }
+}
+
+function rpcError({ code, message }: Failure): RpcError {
+  const status = code === "NOT_AUTHENTICATED" ? STATUS.unauthenticated : STATUS.failedPrecondition;
+  return new RpcError(status, message);
+}

@@ -1,0 +1,146 @@
+/**
+ * The node as etcd's services use it: operations that return promises, and the header of each
+ * response.
+ */
+import type { OperationName, ParamsOf, ResultOf } from "holdfast-protocol";
+import type { ApiContext } from "../../api/context.js";
+import { formatNodeId } from "../../base/ids.js";
+import type {
+  CallContext,
+  Caller,
+  Connection,
+  CoordinatorStatus,
+  Failure,
+  Outcome,
+  Position,
+} from "../../replica/coordinator/index.js";
+import type { RpcCall } from "../grpc/method.js";
+import type { RpcError } from "../grpc/status.js";
+import { ERRORS, errorOf } from "./errors.js";
+import type { Int64, Reply } from "./messages.js";
+import { int64 } from "./values.js";
+
+interface Identity {
+  readonly cluster_id: Int64;
+  readonly member_id: Int64;
+}
+
+/** Each has its own identity for the node's requests, which allows some hundred at a time. */
+const CONNECTIONS = 16;
+
+const contextOf = (caller: Caller | null): CallContext => (caller === null ? {} : { caller });
+
+export class Backend {
+  readonly context: ApiContext;
+  /** Shared by clients, so that short-lived ones leave nothing in the replicated state. */
+  readonly #connections: readonly Connection[];
+  readonly #ofClients = new WeakMap<object, Connection>();
+  #next = 0;
+  #identity: Identity | null = null;
+
+  constructor(context: ApiContext) {
+    this.context = context;
+    this.#connections = Array.from({ length: CONNECTIONS }, () =>
+      context.coordinator.connect(null, { numbersRequests: true }),
+    );
+  }
+
+  get status(): CoordinatorStatus {
+    return this.context.coordinator.status();
+  }
+
+  get position(): Position {
+    return this.context.coordinator.position();
+  }
+
+  /** For a response with a revision: that of its own change or read. */
+  header(revision: number): Reply<"ResponseHeader"> {
+    const { cluster_id, member_id } = this.#readIdentity();
+    return { cluster_id, member_id, revision, raft_term: this.position.term };
+  }
+
+  /** For a response that is not about keys: this node's present revision. */
+  headerNow(): Reply<"ResponseHeader"> {
+    return this.header(this.position.revision);
+  }
+
+  /** For a response about the cluster. */
+  headerOfCluster(): Reply<"ResponseHeader"> {
+    const { cluster_id, member_id } = this.#readIdentity();
+    return { cluster_id, member_id, raft_term: this.position.term };
+  }
+
+  /** Rejects with the failure converted to etcd's error. */
+  ask<Name extends OperationName>(
+    { source, caller }: Pick<RpcCall, "source" | "caller">,
+    name: Name,
+    params: ParamsOf<Name>,
+  ): Promise<ResultOf<Name>> {
+    const { calls } = this.context;
+    return new Promise((resolve, reject) => {
+      const done = this.#settling(name, resolve, reject);
+      calls.call(source, this.#connectionOf(source), name, params, contextOf(caller), done);
+    });
+  }
+
+  /**
+   * The same for a call that may wait long. It gets a connection of its own, which is closed to end
+   * it.
+   */
+  askOn<Name extends OperationName>(
+    { caller }: Pick<RpcCall, "caller">,
+    connection: Connection,
+    name: Name,
+    params: ParamsOf<Name>,
+  ): Promise<ResultOf<Name>> {
+    return new Promise((resolve, reject) => {
+      connection.call(name, params, contextOf(caller), this.#settling(name, resolve, reject));
+    });
+  }
+
+  close(): void {
+    for (const connection of this.#connections) connection.close(false);
+  }
+
+  #connectionOf({ connection: client }: RpcCall["source"]): Connection {
+    const known = this.#ofClients.get(client);
+    if (known !== undefined) return known;
+    this.#next = (this.#next + 1) % CONNECTIONS;
+    const connection = this.#connections[this.#next] as Connection;
+    this.#ofClients.set(client, connection);
+    return connection;
+  }
+
+  #settling<Name extends OperationName>(
+    name: Name,
+    resolve: (result: ResultOf<Name>) => void,
+    reject: (error: Error) => void,
+  ): (outcome: Outcome<Name>) => void {
+    const { clock, observe } = this.context;
+    const beganMs = clock.monotonicMs();
+    return outcome => {
+      observe(name, clock.monotonicMs() - beganMs, outcome.ok);
+      if (outcome.ok) resolve(outcome.result);
+      else reject(errorOfCall(outcome.failure));
+    };
+  }
+
+  /** Known once the node has read its data, and constant from then on. */
+  #readIdentity(): Identity {
+    if (this.#identity !== null) return this.#identity;
+    const { clusterId, nodeId } = this.status;
+    const identity = {
+      cluster_id: int64(clusterId || "0", true),
+      member_id: int64(formatNodeId(nodeId), true),
+    };
+    if (nodeId > 0 && /[^0]/.test(clusterId)) this.#identity = identity;
+    return identity;
+  }
+}
+
+/**
+ * A node that is starting has executed nothing, and other nodes can: Go's client tries the next
+ * one. The failure says so itself, since the node may have started by now.
+ */
+const errorOfCall = (failure: Failure): RpcError =>
+  failure.details?.isStarting === true ? ERRORS.nothingDone() : errorOf(failure);

@@ -1,0 +1,162 @@
+/**
+ * Encodes messages as protobuf and as etcd's JSON, both with protobufjs and the table of messages.
+ */
+import protobuf from "protobufjs/light.js";
+import { exactInteger } from "../gateway/exact-json.js";
+import type { RequestType, ResponseType } from "../grpc/method.js";
+import {
+  ENUMS,
+  type Field,
+  MESSAGES,
+  type Message,
+  type MessageName,
+  type Reply,
+} from "./messages.js";
+
+const { Root } = protobuf;
+
+function fieldOf([id, type, many]: readonly [number, string, "many"?]): protobuf.IField {
+  const plain = { id, type: type.replace(/^\./, "") };
+  return many === undefined ? plain : { ...plain, rule: "repeated" };
+}
+
+const makeRoot = (): protobuf.Root =>
+  Root.fromJSON({
+    nested: {
+      ...Object.fromEntries(
+        Object.entries(ENUMS).map(([name, values]) => [
+          name,
+          { values: Object.fromEntries(values.map((value, at) => [value, at])) },
+        ]),
+      ),
+      ...Object.fromEntries(
+        Object.entries(MESSAGES).map(([name, fields]) => [
+          name,
+          {
+            fields: Object.fromEntries(
+              Object.entries(fields).map(([field, one]) => [field, fieldOf(one as Field)]),
+            ),
+          },
+        ]),
+      ),
+    },
+  });
+
+/** Made for the first message, since it would delay each start. */
+let root: protobuf.Root | null = null;
+
+/** One kind of message, received and sent. */
+export class MessageType<Name extends MessageName>
+  implements RequestType<Message<Name>>, ResponseType<Reply<Name>>
+{
+  readonly name: Name;
+  #found: protobuf.Type | null = null;
+
+  constructor(name: Name) {
+    this.name = name;
+  }
+
+  get #type(): protobuf.Type {
+    root ??= makeRoot();
+    this.#found ??= root.lookupType(this.name);
+    return this.#found;
+  }
+
+  decode(bytes: Uint8Array): Message<Name> {
+    return this.#type.decode(bytes) as unknown as Message<Name>;
+  }
+
+  encode(message: Reply<Name>): Uint8Array {
+    return this.#type.encode(message as object).finish();
+  }
+
+  /**
+   * Accepts what etcd's gateway does: names in snake or camel case, 64-bit integers as numbers or
+   * strings, bytes as base64; unknown fields are ignored. Throws on a wrong type.
+   */
+  fromJson(json: unknown): Message<Name> {
+    return this.#type.fromObject(spelt(this.#type, json) as object) as unknown as Message<Name>;
+  }
+
+  /** Without the fields that have their default. */
+  toJson(message: Reply<Name>): object {
+    const shown = this.#type.toObject(this.#type.fromObject(message as object), {
+      longs: String,
+      enums: String,
+      bytes: String,
+    });
+    return sparse(this.#type, shown);
+  }
+}
+
+const RANGES: ReadonlyMap<string, { readonly least: bigint; readonly most: bigint }> = new Map([
+  ["int32", { least: -(2n ** 31n), most: 2n ** 31n - 1n }],
+  ["uint32", { least: 0n, most: 2n ** 32n - 1n }],
+  ["int64", { least: -(2n ** 63n), most: 2n ** 63n - 1n }],
+  ["uint64", { least: 0n, most: 2n ** 64n - 1n }],
+]);
+
+const camelCase = (name: string): string =>
+  name.replace(/_([a-z])/g, (_all, letter: string) => letter.toUpperCase());
+
+/** With the names of the table. */
+function spelt(type: protobuf.Type, json: unknown): unknown {
+  if (typeof json !== "object" || json === null || Array.isArray(json))
+    throw new TypeError(`${type.name}: object expected`);
+  const given = json as Readonly<Record<string, unknown>>;
+  const found: Record<string, unknown> = {};
+  for (const field of type.fieldsArray) {
+    const value = given[field.name] ?? given[camelCase(field.name)];
+    if (value === undefined || value === null) continue;
+    const inner = field.resolve().resolvedType;
+    const one = (item: unknown): unknown =>
+      inner instanceof protobuf.Type ? spelt(inner, item) : checked(field, item);
+    if (field.repeated && !Array.isArray(value))
+      throw new TypeError(`${field.name}: array expected`);
+    found[field.name] = field.repeated ? (value as unknown[]).map(one) : one(value);
+  }
+  return found;
+}
+
+/** The library would convert a value of any type, and wrap integers that are too large. */
+function checked({ name, type }: protobuf.Field, given: unknown): unknown {
+  const exact = exactInteger(given);
+  const value = exact ?? given;
+  const range = RANGES.get(type);
+  if (range !== undefined) {
+    if (!/^-?\d{1,20}$/.test(String(value))) throw new TypeError(`${name}: integer expected`);
+    const integer = BigInt(String(value));
+    if (integer < range.least || integer > range.most)
+      throw new TypeError(`${name}: ${value} is out of range`);
+    return value;
+  }
+  if (exact !== null) throw new TypeError(`${name}: ${type} expected`);
+  if (type === "bool" && typeof value !== "boolean")
+    throw new TypeError(`${name}: boolean expected`);
+  if ((type === "bytes" || type === "string") && typeof value !== "string")
+    throw new TypeError(`${name}: string expected`);
+  return value;
+}
+
+function sparse(type: protobuf.Type, shown: Readonly<Record<string, unknown>>): object {
+  const kept: Record<string, unknown> = {};
+  for (const field of type.fieldsArray) {
+    const value = shown[field.name];
+    if (value === undefined || value === null) continue;
+    const inner = field.resolve().resolvedType;
+    if (inner instanceof protobuf.Type) {
+      const one = (item: unknown): object => sparse(inner, item as Record<string, unknown>);
+      if (!field.repeated) kept[field.name] = one(value);
+      else if ((value as unknown[]).length > 0) kept[field.name] = (value as unknown[]).map(one);
+    } else if (!isDefault(value, inner)) kept[field.name] = value;
+  }
+  return kept;
+}
+
+const isDefault = (value: unknown, inner: protobuf.ReflectionObject | null): boolean =>
+  value === "" ||
+  value === "0" ||
+  value === 0 ||
+  value === false ||
+  (Array.isArray(value) && value.length === 0) ||
+  (inner instanceof protobuf.Enum && inner.valuesById[0] === value);

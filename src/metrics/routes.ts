@@ -1,0 +1,51 @@
+/** The `/metrics` route, and listeners that serve only metrics and health. */
+import type { FastifyInstance } from "fastify";
+import type { ApiContext } from "../api/context.js";
+import { callerOf, identify } from "../api/http/identity.js";
+import { pathOf } from "../api/http/path.js";
+import { addProbes, getOn } from "../api/http/service.js";
+import { sendFailure } from "../api/http/unary-calls.js";
+import type { Failure } from "../replica/coordinator/index.js";
+import type { Metrics } from "./metrics.js";
+
+const PATHS: readonly string[] = ["/metrics", "/health", "/livez", "/readyz"];
+
+/** The response to every other request, including gRPC calls. */
+export const ONLY_METRICS: Failure = {
+  code: "NOT_FOUND",
+  message: `this port serves only ${PATHS.join(", ")}; use a client URL for other requests`,
+};
+
+/** Scrapers must authenticate while access control is enabled. */
+export function addMetrics(app: FastifyInstance, context: ApiContext, metrics: Metrics): void {
+  getOn(app)("/metrics", (request, reply) => {
+    identify(context, request, () => {
+      const refused = context.coordinator.refusalOf(callerOf(request).caller ?? null);
+      if (refused !== null) return sendFailure(context, reply, refused);
+      metrics.render().then(
+        text => void reply.header("content-type", metrics.contentType).send(text),
+        (error: unknown) => void reply.send(error),
+      );
+    });
+  });
+}
+
+/**
+ * Sets up a listener for `--listen-metrics-urls`. Probes and scrapers reach it without a client
+ * certificate, so it serves only metrics and health. It shares the limits, TLS and shutdown of the
+ * client listeners.
+ */
+export function serveOnlyMetrics(
+  app: FastifyInstance,
+  context: ApiContext,
+  metrics: Metrics,
+): FastifyInstance {
+  // Unknown paths would otherwise lead to the web UI.
+  app.addHook("onRequest", (request, reply, done) => {
+    if (PATHS.includes(pathOf(request.originalUrl))) done();
+    else sendFailure(context, reply, ONLY_METRICS);
+  });
+  addProbes(app, context);
+  addMetrics(app, context, metrics);
+  return app;
+}

@@ -1,0 +1,299 @@
+/**
+ * The client listeners of a node. Connects the transports to the native API, etcd's APIs and the
+ * metrics. Tests call it with their own coordinator.
+ */
+import type { Socket } from "node:net";
+import type { FastifyBaseLogger, FastifyInstance } from "fastify";
+import { type ApiContext, type ApiContextOptions, makeApiContext } from "../../api/context.js";
+import { connectionRefusal, isLocal, NO_RIGHTS } from "../../api/http/admission.js";
+import { addBackup } from "../../api/http/backup.js";
+import { Callers } from "../../api/http/callers.js";
+import { InFlightRequests } from "../../api/http/in-flight.js";
+import { addKeyspace } from "../../api/http/keyspace.js";
+import { addOperations } from "../../api/http/operations.js";
+import { makeServer, SERVER_TIMES, type ServerTimes } from "../../api/http/server.js";
+import { addService } from "../../api/http/service.js";
+import { sourceOf } from "../../api/http/socket.js";
+import { EventStreams } from "../../api/http/streams.js";
+import { UnaryCalls } from "../../api/http/unary-calls.js";
+import { webSocketUpgrades } from "../../api/http/upgrades.js";
+import { addWatch } from "../../api/http/watch.js";
+import { addPage } from "../../api/http/web-ui.js";
+import { WebSocketEndpoint } from "../../api/websocket/endpoint.js";
+import { EtcdV2Api } from "../../etcd/v2-api.js";
+import { ETCD_VERSION } from "../../etcd/v3/maintenance.js";
+import { EtcdV3Api } from "../../etcd/v3-api.js";
+import type { Durations } from "../../metrics/histogram.js";
+import { Latencies } from "../../metrics/latency.js";
+import { type CertificateEnds, Metrics } from "../../metrics/metrics.js";
+import { addMetrics, ONLY_METRICS, serveOnlyMetrics } from "../../metrics/routes.js";
+import type { Failure } from "../../replica/coordinator/index.js";
+import { ClientShares } from "../../transport/fairness/connections.js";
+import { Http2Server } from "../../transport/http2/server.js";
+import { sharePort } from "../../transport/port-sharing.js";
+import { type SocketThreadOptions, SocketThreads } from "../../transport/sockets/index.js";
+import { type ApiTls, type ClientTls, TlsAcceptor } from "../../transport/tls.js";
+import { Shutdown } from "./shutdown.js";
+
+export { Durations } from "../../metrics/histogram.js";
+export type { ApiTls, FastifyBaseLogger as ApiLogger };
+
+export interface ListenOptions {
+  readonly host: string;
+  /** 0 selects a free port, reported in `addresses`. */
+  readonly port: number;
+  /** Refuse requests without TLS. */
+  readonly requiresTls?: boolean;
+  /** Serve other machines only while rights are enforced. */
+  readonly requiresRights?: boolean;
+  /** Serve only metrics and health. */
+  readonly onlyMetrics?: boolean;
+}
+
+export interface ApiOptions extends ApiContextOptions {
+  /** At least one. */
+  readonly listen: readonly ListenOptions[];
+  /** Absent: no listener has TLS. */
+  readonly tls?: ApiTls | undefined;
+  /** For `/metrics`. */
+  readonly certificateEnds?: CertificateEnds;
+  /** For `/metrics`: on the disk of the data directory; null: unknown. */
+  readonly freeDiskBytes?: () => number | null;
+  /** For `/metrics`: how long the log's writes took until they were durable. */
+  readonly diskSyncs?: Durations;
+  readonly allowedOrigins: readonly string[];
+  /**
+   * Host names that requests may use for this node, in addition to IP literals, `localhost` and
+   * `listen`.
+   */
+  readonly allowedHosts: readonly string[];
+  readonly times?: Partial<ServerTimes>;
+  /** Threads that own the clients' sockets. Absent: the main thread does. */
+  readonly socketThreads?: SocketThreadOptions | undefined;
+  /**
+   * The maximum number of sockets of all listeners together, whatever their protocol; further ones
+   * are closed at once. Null or absent: only `limits.maxConnections` of each listener applies.
+   */
+  readonly maxSockets?: number | null;
+}
+
+export interface Api {
+  /** The addresses, in the order of `listen`. */
+  readonly addresses: readonly { readonly host: string; readonly port: number }[];
+  /**
+   * Refuses new requests, notifies clients that the node stops, and gives requests in flight half
+   * a second to finish. The coordinator must still respond.
+   */
+  drain(): Promise<void>;
+  /**
+   * For later handshakes. `endConnections`: closes earlier connections over ten seconds. If the
+   * certificates are invalid, throws Node's error and changes nothing.
+   */
+  setCertificates(certificates: ApiTls["certificates"], endConnections: boolean): void;
+  /** Drains if not done yet, answers all remaining requests, closes all connections. */
+  stop(): Promise<void>;
+}
+
+/** Refused connections may come by the thousand. */
+const WARN_EVERY_MS = 60_000;
+
+/**
+ * Rejects with Node's error (`EADDRINUSE` and its like) when it cannot listen; nothing stays
+ * open.
+ */
+export async function startApi(options: ApiOptions): Promise<Api> {
+  const latencies = new Latencies();
+  const context = makeApiContext(options, latencies.observe);
+  const callers = allowedCallers(options);
+  const inFlight = new InFlightRequests(context.limits);
+  const unaryCalls = new UnaryCalls(context, inFlight);
+  const streams = new EventStreams(context, unaryCalls, inFlight);
+  const etcdV2 = new EtcdV2Api(context, unaryCalls, inFlight);
+  const sockets = new WebSocketEndpoint(context);
+  const connections = () => ({
+    websocket: sockets.connections + etcd.sockets,
+    stream: streams.size + etcdV2.waits,
+    grpc: http2.connections,
+    socket: open.size,
+  });
+  const maxConnections =
+    options.maxSockets ?? context.limits.maxConnections * options.listen.length;
+  const threads = await socketThreads(options, context, maxConnections);
+  const sources = { ...options, latencies, connections, maxConnections, threads };
+  const metrics = new Metrics(context, sources);
+  const times = { ...SERVER_TIMES, ...options.times };
+  const etcd = new EtcdV3Api(context, inFlight);
+  const http2 = http2Server(context);
+  const acceptors: ClientTls[] = [];
+  const connected = callsOf(context);
+  const backups = new Set<object>();
+  const apps = options.listen.map((listener, at) => {
+    const refusalOn = refusalsBy(options, listener);
+    const app = makeServer(context, callers, inFlight, times, refusalOn);
+    const inThreads = threads?.serve(app.server);
+    if (options.tls) acceptors.push(inThreads ?? new TlsAcceptor(options.tls, context.clock));
+    const serveHttp1 = sharePort(app.server, context.clock, times.headersTimeoutMs, {
+      http2: (socket, http1) => {
+        const refusal = listener.onlyMetrics ? ONLY_METRICS : refusalOn(socket);
+        http2.accept(socket, {
+          grpc: client => etcd.openGrpc(client, refusal),
+          http1: inner => {
+            connected(inner);
+            http1(inner);
+          },
+        });
+      },
+      tls: acceptors[at],
+    });
+    app.server.on("connection", connected);
+    acceptors[at]?.onDecrypted(connected);
+    if (listener.onlyMetrics) return serveOnlyMetrics(app, context, metrics);
+    sockets.register(app, webSocketUpgrades(app.server, serveHttp1, context.input, inFlight));
+    void app.register(async scope => {
+      addOperations(scope, context, unaryCalls, streams);
+      addKeyspace(scope, context, unaryCalls);
+      addWatch(scope, context, streams);
+      addService(scope, context, ETCD_VERSION);
+      addMetrics(scope, context, metrics);
+      addPage(scope, context);
+      addBackup(scope, context, inFlight, backups);
+      etcd.addRoutes(scope);
+      etcdV2.addRoutes(scope);
+    });
+    return app;
+  });
+  const open = openSockets(apps, new ClientShares(maxConnections), context);
+  const endpoints = { unaryCalls, streams, sockets, etcd, etcdV2, metrics };
+  const shutdown = new Shutdown({ ...endpoints, context, apps, open, inFlight, http2, threads });
+  const addresses = await listenAll(apps, options.listen, context, shutdown);
+  const setCertificates = exchangeOn(acceptors);
+  return { addresses, setCertificates, drain: () => shutdown.drain(), stop: () => shutdown.stop() };
+}
+
+function allowedCallers({
+  allowedOrigins,
+  allowedHosts,
+  listen,
+  coordinator,
+}: ApiOptions): Callers {
+  const hosts = [...allowedHosts, ...listen.map(({ host }) => host)];
+  return new Callers(
+    { origins: allowedOrigins, hosts },
+    () => coordinator.status().memberUrls ?? [],
+  );
+}
+
+const http2Server = ({ clock, endOfTurn, limits, logger, disconnected }: ApiContext): Http2Server =>
+  new Http2Server({
+    clock,
+    endOfTurn,
+    maxStreams: limits.maxPendingPerConnection,
+    maxRequestBytes: limits.maxBufferedRequestBytes,
+    maxUnsentBytes: 2 * limits.maxConnectionBacklogBytes,
+    onClosed: disconnected,
+    onBug: err => logger.error({ err }, "a bug in the node: the call failed"),
+  });
+
+const socketThreads = async (
+  { socketThreads: wanted, tls }: ApiOptions,
+  { clock, logger }: ApiContext,
+  mostSockets: number,
+): Promise<SocketThreads | null> =>
+  wanted === undefined
+    ? null
+    : SocketThreads.start(wanted, { clock, logger, tls: tls ?? null, mostSockets });
+
+/** Why no request on a connection is served; null: they are. */
+const refusalsBy =
+  (
+    { tls, coordinator }: Pick<ApiOptions, "tls" | "coordinator">,
+    { requiresTls = false, requiresRights = false }: ListenOptions,
+  ) =>
+  (socket: Socket): Failure | null => {
+    const requiresClientCertificate = tls?.requiresClientCertificate === true;
+    if (requiresRights && !coordinator.enforcesRights && !isLocal(socket)) return NO_RIGHTS;
+    return connectionRefusal(socket, { requiresTls, requiresClientCertificate });
+  };
+
+/** Notifies the context when a connection opens and closes. */
+const callsOf =
+  (context: ApiContext) =>
+  (socket: Socket): void => {
+    context.calls.connected();
+    const source = sourceOf({ socket });
+    socket.once("close", () => context.disconnected(source));
+  };
+
+const exchangeOn =
+  (acceptors: readonly ClientTls[]): Api["setCertificates"] =>
+  (certificates, endConnections) => {
+    for (const acceptor of acceptors) acceptor.setCertificates(certificates);
+    if (endConnections) for (const acceptor of acceptors) acceptor.endConnections();
+  };
+
+/** All open sockets, including upgraded ones, which Node does not count any more. */
+function openSockets(
+  apps: readonly FastifyInstance[],
+  shares: ClientShares,
+  { clock, logger }: ApiContext,
+): ReadonlySet<Socket> {
+  const open = new Set<Socket>();
+  let warnedMs = Number.NEGATIVE_INFINITY;
+  const refuse = (socket: Socket, client: string): void => {
+    socket.destroy();
+    if (clock.monotonicMs() - warnedMs < WARN_EVERY_MS) return;
+    warnedMs = clock.monotonicMs();
+    const connections = shares.takenBy(client);
+    logger.warn(
+      { client, connections, open: open.size },
+      `connection limit: refused ${client}, which has ${connections} of ${open.size} open connections`,
+    );
+  };
+  for (const app of apps)
+    app.server.on("connection", (socket: Socket) => {
+      const client = socket.remoteAddress ?? "";
+      if (!shares.take(client)) return refuse(socket, client);
+      open.add(socket);
+      socket.once("close", () => {
+        open.delete(socket);
+        shares.giveBack(client);
+      });
+    });
+  return open;
+}
+
+/** Starts the listeners in order. If one fails, stops everything and rethrows the error. */
+async function listenAll(
+  apps: readonly FastifyInstance[],
+  wanted: readonly ListenOptions[],
+  context: ApiContext,
+  shutdown: Shutdown,
+): Promise<Api["addresses"]> {
+  const addresses = [];
+  try {
+    for (const [at, app] of apps.entries()) addresses.push(await listen(app, wanted[at], context));
+  } catch (error) {
+    await shutdown.stop();
+    throw error;
+  }
+  return addresses;
+}
+
+async function listen(
+  app: FastifyInstance,
+  wanted: ListenOptions | undefined,
+  { logger }: ApiContext,
+): Promise<{ host: string; port: number }> {
+  if (wanted === undefined) throw new Error("a listener has no address");
+  const { host, port: wantedPort, requiresTls = false } = wanted;
+  const listenTextResolver = (address: string): string =>
+    `Server listening at ${requiresTls ? address.replace(/^http:/, "https:") : address}`;
+  await app.listen({ host, port: wantedPort, listenTextResolver });
+  // Without file descriptors an accept fails. That would end the process if nobody listened.
+  app.server.on("error", err => logger.error({ err }, "cannot accept a connection"));
+  const address = app.server.address();
+  const port = typeof address === "object" && address !== null ? address.port : wanted.port;
+  return { host: wanted.host, port };
+}
+
+export type { ApiContext, ServerTimes };

@@ -1,0 +1,432 @@
+/**
+ * The server's side of an HTTP/2 connection (RFC 9113): its streams and their windows. It ends the
+ * connection if the client breaks the rules. Priorities are ignored, and nothing is pushed.
+ */
+import { AssertionError } from "../../base/assert.js";
+import type { Cancel, Clock, EndOfTurn } from "../../base/ports.js";
+import { Budget } from "./budget.js";
+import { type BufferLimits, StreamBuffers } from "./buffers.js";
+import { checkControlFrame, FrameReader } from "./frame-reader.js";
+import type { Headers } from "./headers.js";
+import { encodeHeaders, HeaderDecoder, MOST_HEADER_BYTES } from "./hpack.js";
+import {
+  ConnectionError,
+  DEFAULT_WINDOW,
+  ERROR,
+  FLAG,
+  FRAME,
+  goAwayFrame,
+  MAX_FRAME_BYTES,
+  MAX_STREAM_ID,
+  MOST_FRAME_BYTES,
+  MOST_WINDOW,
+  numbersFrame,
+  replyFrame,
+  SETTING,
+  settingsFrame,
+} from "./protocol.js";
+import { type Carrier, Sender } from "./sender.js";
+import { DISCARD, Http2Stream, type StreamOwner, type StreamReader } from "./stream.js";
+
+/** With HTTP/2's default of 64 KiB a large value takes several round trips. */
+const STREAM_WINDOW = 1024 * 1024;
+const CONNECTION_WINDOW = 4 * 1024 * 1024;
+/** How long a client may take to close the connection once the last frames have left. */
+const LINGER_MS = 500;
+/**
+ * How long it may take to read them after an orderly end. A node that stops closes all connections
+ * sooner, whatever they speak (`src/server/listeners/shutdown.ts`).
+ */
+const READ_WITHIN_MS = 5_000;
+/** The time limit for the preface and the first frame, as for the headers of HTTP/1.1. */
+const SETTINGS_WITHIN_MS = 10_000;
+/** How long a closing connection waits for the reply to its ping before it refuses requests. */
+const ROUND_TRIP_WITHIN_MS = 250;
+/** The payloads of pings, which tell their replies apart. */
+const PING = { liveness: 0, closing: 1 } as const;
+/** Streams that were reset here, whose clients may not know it yet. */
+const MOST_RESET = 1_000;
+/** Streams whose windows a setting can change at the price of a frame. */
+const STREAMS_FOR_ONE = 16;
+
+const TOO_LARGE = encodeHeaders([[":status", "431"]]);
+
+export interface ConnectionOptions extends BufferLimits {
+  readonly socket: Carrier;
+  readonly clock: Clock;
+  readonly endOfTurn: EndOfTurn;
+  readonly maxStreams: number;
+  /** Returns who takes the body. */
+  readonly onRequest: (stream: Http2Stream, headers: Headers["values"]) => StreamReader;
+  readonly onClosed: () => void;
+  /** Serving the connection has thrown an unexpected error, and it is being closed. */
+  readonly onBug: (error: unknown) => void;
+}
+
+const broken = (message: string): ConnectionError => new ConnectionError(ERROR.protocol, message);
+
+export class Http2Connection implements StreamOwner {
+  readonly buffers: StreamBuffers;
+  readonly #options: ConnectionOptions;
+  readonly #budget: Budget;
+  readonly #sender: Sender;
+  readonly #decoder = new HeaderDecoder();
+  readonly #streams = new Map<number, Http2Stream>();
+  readonly #reset = new Set<number>();
+  #hasSettings = false;
+  /** The newest request. */
+  #lastId = -1;
+  /** The client has used all numbers from here to the last one. */
+  #usedFrom = 1;
+  /** Received since the connection's window was last widened. */
+  #receivedBytes = 0;
+  #whenAnswered: (() => void) | null = null;
+  /** Set once the client has been told to send no new requests. */
+  #cancelRoundTrip: Cancel | null = null;
+  /** No more requests are accepted. */
+  #isClosing = false;
+  /** Nothing more is read. */
+  #isDone = false;
+  #isClosed = false;
+  #cancelLinger: Cancel | null = null;
+
+  constructor(options: ConnectionOptions) {
+    const { socket, clock, endOfTurn, maxStreams } = options;
+    this.#options = options;
+    this.#budget = new Budget(clock);
+    this.buffers = new StreamBuffers(options, endOfTurn);
+    this.#sender = new Sender({
+      socket,
+      endOfTurn,
+      onWrite: () => this.#budget.wrote(),
+      onData: bytes => this.#budget.sent(bytes),
+      onError: error => this.#crashed(error),
+      onEnd: stream => this.#responded(stream),
+    });
+    const settings = [
+      [SETTING.maxConcurrentStreams, maxStreams],
+      [SETTING.initialWindowSize, STREAM_WINDOW],
+      [SETTING.maxHeaderListSize, MOST_HEADER_BYTES],
+    ] as const;
+    this.#sender.control(settingsFrame(settings));
+    const widened = CONNECTION_WINDOW - DEFAULT_WINDOW;
+    this.#sender.control(numbersFrame(FRAME.windowUpdate, 0, widened));
+    const frames = new FrameReader({
+      headers: (id, block, isLast, dependsOn) => this.#headers(id, block, isLast, dependsOn),
+      data: (id, bytes, size, isLast) => this.#data(id, bytes, size, isLast),
+      other: (type, flags, id, payload) => this.#other(type, flags, id, payload),
+      empty: () => this.#budget.spend(1),
+    });
+    socket.on("data", (chunk: Buffer) => {
+      if (!this.#isDone) this.#receive(frames, chunk);
+    });
+    // HTTP/1.1 allows clients to close their side first. In HTTP/2 such a client has disconnected.
+    for (const event of ["end", "error", "close"]) socket.on(event, () => this.destroy());
+    this.#destroyAfter(SETTINGS_WITHIN_MS);
+  }
+
+  /**
+   * Tells the client to send no new requests, accepts those that are already on their way, and
+   * closes the connection when all are answered (RFC 9113, section 6.8).
+   */
+  close(): void {
+    if (this.#isClosing || this.#isDone || this.#cancelRoundTrip !== null) return;
+    this.#sender.control(goAwayFrame(MAX_STREAM_ID, ERROR.none, ""));
+    this.#sender.control(numbersFrame(FRAME.ping, 0, 0, PING.closing));
+    const { clock } = this.#options;
+    this.#cancelRoundTrip = clock.after(ROUND_TRIP_WITHIN_MS, () => this.#refuseRequests());
+  }
+
+  #refuseRequests(): void {
+    this.#cancelRoundTrip?.();
+    if (this.#isClosing || this.#isDone) return;
+    this.#isClosing = true;
+    this.#sender.control(goAwayFrame(Math.max(0, this.#lastId), ERROR.none, ""));
+    this.#endIfIdle();
+  }
+
+  destroy(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#isDone = true;
+    this.#cancelLinger?.();
+    this.#cancelRoundTrip?.();
+    this.#sender.stop();
+    this.#options.socket.destroy();
+    for (const stream of [...this.#streams.values()]) this.#forget(stream);
+    this.#options.onClosed();
+  }
+
+  /** Calls back once the client has answered. */
+  ping(whenAnswered: () => void): void {
+    this.#whenAnswered = whenAnswered;
+    this.#sender.control(numbersFrame(FRAME.ping, 0, 0, PING.liveness));
+  }
+
+  /** Ends a stream at once. */
+  reset(stream: Http2Stream, code: number): void {
+    if (stream.isClosed) return;
+    this.#sendReset(stream.id, code);
+    this.#forget(stream);
+  }
+
+  #receive(frames: FrameReader, chunk: Buffer): void {
+    try {
+      if (this.#sender.isOverfull)
+        throw new ConnectionError(ERROR.enhanceYourCalm, "the client does not read");
+      frames.push(chunk);
+    } catch (error) {
+      if (error instanceof ConnectionError) this.#fail(error);
+      else this.#crashed(error);
+    }
+  }
+
+  /** A bug closes only this connection. A failed assertion must stop the process. */
+  #crashed(error: unknown): void {
+    if (error instanceof AssertionError) throw error;
+    this.#options.onBug(error);
+    this.destroy();
+  }
+
+  /** Tells the client why, and ends everything. */
+  #fail({ code, message }: ConnectionError): void {
+    if (this.#isDone) return;
+    this.#isDone = true;
+    for (const stream of [...this.#streams.values()]) this.#forget(stream);
+    this.#sender.control(goAwayFrame(Math.max(0, this.#lastId), code, message));
+    this.#end(LINGER_MS);
+  }
+
+  #endIfIdle(): void {
+    if (this.#isClosing && !this.#isDone && this.#streams.size === 0) {
+      this.#isDone = true;
+      this.#end(READ_WITHIN_MS);
+    }
+  }
+
+  /** What still arrives is read and discarded: otherwise the client might lose the last frames. */
+  #end(readWithinMs: number): void {
+    const { socket } = this.#options;
+    this.#destroyAfter(readWithinMs);
+    this.#sender.end(() => socket.end(() => this.#destroyAfter(LINGER_MS)));
+  }
+
+  #destroyAfter(ms: number): void {
+    this.#cancelLinger?.();
+    if (!this.#isClosed) this.#cancelLinger = this.#options.clock.after(ms, () => this.destroy());
+  }
+
+  #headers(id: number, block: Buffer, isLast: boolean, dependsOn: number): void {
+    if (!this.#hasSettings) throw broken("the first frame must be SETTINGS");
+    // Also if nobody needs them, since they may change the table.
+    const headers = this.#decoder.decode(block);
+    if (id > this.#lastId) this.#request(id, headers, isLast, dependsOn);
+    else this.#trailers(id, headers, isLast);
+  }
+
+  #request(id: number, headers: Headers, isLast: boolean, dependsOn: number): void {
+    if (id % 2 === 0) throw broken("a client's stream has an even number");
+    if (id !== this.#lastId + 2) this.#usedFrom = id;
+    this.#lastId = id;
+    const { problem, values, contentLength } = headers;
+    const isMalformed =
+      problem === "malformed" || (problem === null && headers.isTrailers) || dependsOn === id;
+    if (this.#isClosing || this.#streams.size >= this.#options.maxStreams) {
+      this.#reject(id, ERROR.refusedStream, isLast);
+      return;
+    }
+    if (isMalformed || (isLast && contentLength > 0)) {
+      this.#reject(id, ERROR.protocol, isLast);
+      return;
+    }
+    const stream = new Http2Stream(id, this, this.#sender, STREAM_WINDOW, headers);
+    stream.hasEnded = isLast;
+    this.#streams.set(id, stream);
+    if (problem === "tooLarge") {
+      stream.respond(TOO_LARGE);
+      stream.end();
+    } else stream.reader = this.#options.onRequest(stream, values);
+    if (stream.reader !== null && stream.reader !== DISCARD) stream.holdRequest(0);
+    if (isLast && !stream.isClosed) stream.reader?.end();
+  }
+
+  #trailers(id: number, headers: Headers, isLast: boolean): void {
+    const stream = this.#streams.get(id);
+    if (stream === undefined) {
+      if (this.#reset.has(id)) return;
+      const wasUsed = id >= this.#usedFrom && id % 2 === 1;
+      throw new ConnectionError(
+        wasUsed ? ERROR.streamClosed : ERROR.protocol,
+        "headers on a closed stream",
+      );
+    }
+    if (stream.hasEnded) this.#reject(id, ERROR.streamClosed);
+    else if (!isLast || !headers.isTrailers) this.#reject(id, ERROR.protocol);
+    else this.#received(stream);
+  }
+
+  #data(id: number, bytes: Buffer, size: number, isLast: boolean): void {
+    if (id > this.#lastId) throw broken("data before headers");
+    this.#widen(size);
+    const stream = this.#streams.get(id);
+    if (stream === undefined || stream.hasEnded) {
+      if (!this.#reset.has(id)) this.#reject(id, ERROR.streamClosed, isLast);
+      return;
+    }
+    stream.receiveWindow -= size;
+    stream.unreadBytes += size;
+    const isCounted = stream.missingBytes >= 0;
+    if (isCounted) stream.missingBytes -= bytes.length;
+    if (stream.receiveWindow < 0 || (isCounted && stream.missingBytes < 0)) {
+      this.#reject(id, stream.receiveWindow < 0 ? ERROR.flowControl : ERROR.protocol);
+      return;
+    }
+    if (bytes.length > 0) stream.reader?.data(bytes);
+    if (isLast) this.#received(stream);
+    if (stream.isReading) this.countRead(stream);
+  }
+
+  /** The request is complete. */
+  #received(stream: Http2Stream): void {
+    if (stream.isClosed) return;
+    if (stream.missingBytes > 0) {
+      this.#reject(stream.id, ERROR.protocol);
+      return;
+    }
+    stream.hasEnded = true;
+    stream.reader?.end();
+  }
+
+  /** The response is complete. The client need not send the rest of its request. */
+  #responded(stream: Http2Stream): void {
+    if (!stream.hasEnded) this.#sendReset(stream.id, ERROR.none);
+    this.#forget(stream);
+  }
+
+  /** Resets what the client has done wrong. */
+  #reject(id: number, code: number, isComplete = false): void {
+    this.#budget.spend(1);
+    const stream = this.#streams.get(id);
+    if (stream === undefined) this.#sendReset(id, code, isComplete);
+    else this.reset(stream, code);
+  }
+
+  /** `isComplete`: the client sends nothing more on it. */
+  #sendReset(id: number, code: number, isComplete = false): void {
+    this.#sender.control(numbersFrame(FRAME.reset, id, code));
+    if (isComplete) return;
+    this.#reset.add(id);
+    if (this.#reset.size <= MOST_RESET) return;
+    for (const oldest of this.#reset) {
+      this.#reset.delete(oldest);
+      return;
+    }
+  }
+
+  #forget(stream: Http2Stream): void {
+    if (stream.isClosed) return;
+    stream.isClosed = true;
+    this.#streams.delete(stream.id);
+    this.#sender.forget(stream);
+    this.buffers.forget(stream);
+    stream.unreadBytes = 0;
+    stream.reader?.closed();
+    this.#endIfIdle();
+  }
+
+  /** Lets the client send as much again as was read, once that is worth a frame. */
+  countRead(stream: Http2Stream): void {
+    const { unreadBytes } = stream;
+    if (unreadBytes === 0) return;
+    stream.unreadBytes = 0;
+    stream.readBytes += unreadBytes;
+    if (stream.readBytes < STREAM_WINDOW / 2 || stream.hasEnded || stream.isClosed) return;
+    this.#sender.control(numbersFrame(FRAME.windowUpdate, stream.id, stream.readBytes));
+    stream.receiveWindow += stream.readBytes;
+    stream.readBytes = 0;
+  }
+
+  /** On arrival, so that paused streams cannot block the others. `buffers` limits their memory. */
+  #widen(bytes: number): void {
+    this.#receivedBytes += bytes;
+    if (this.#receivedBytes < CONNECTION_WINDOW / 2 || this.#isDone) return;
+    this.#sender.control(numbersFrame(FRAME.windowUpdate, 0, this.#receivedBytes));
+    this.#receivedBytes = 0;
+  }
+
+  #other(type: number, flags: number, id: number, payload: Buffer): void {
+    const isReply = (flags & FLAG.ack) !== 0;
+    if (!this.#hasSettings && (type !== FRAME.settings || isReply))
+      throw broken("the first frame must be SETTINGS");
+    this.#budget.spend(1);
+    checkControlFrame(type, isReply, id, payload.length);
+    if (type === FRAME.settings && !isReply) this.#settings(payload);
+    else if (type === FRAME.ping) this.#ping(payload, isReply);
+    else if (type === FRAME.windowUpdate) this.#windowUpdate(id, payload.readUInt32BE(0));
+    else if (type === FRAME.reset) this.#cancelled(id);
+    else if (type === FRAME.goAway) this.#refuseRequests();
+    else if (type === FRAME.pushPromise) throw broken("a client cannot push");
+    else if (type === FRAME.priority && (payload.readUInt32BE(0) & MOST_WINDOW) === id)
+      throw broken("a stream depends on itself");
+  }
+
+  #settings(payload: Buffer): void {
+    if (!this.#hasSettings && !this.#isDone) this.#cancelLinger?.();
+    this.#hasSettings = true;
+    for (let at = 0; at < payload.length; at += 6) {
+      const [setting, value] = [payload.readUInt16BE(at), payload.readUInt32BE(at + 2)];
+      if (setting === SETTING.headerTableSize) this.#sender.resetTable();
+      else if (setting === SETTING.enablePush && value > 1) throw broken("invalid ENABLE_PUSH");
+      else if (setting === SETTING.maxFrameSize) {
+        if (value < MAX_FRAME_BYTES || value > MOST_FRAME_BYTES)
+          throw broken("invalid MAX_FRAME_SIZE");
+      } else if (setting === SETTING.initialWindowSize) this.#initialWindow(value);
+    }
+    this.#sender.control(replyFrame(FRAME.settings, Buffer.alloc(0)));
+  }
+
+  #initialWindow(value: number): void {
+    if (value > MOST_WINDOW)
+      throw new ConnectionError(ERROR.flowControl, "invalid INITIAL_WINDOW_SIZE");
+    this.#budget.spend(this.#streams.size / STREAMS_FOR_ONE);
+    const change = value - this.#sender.initialWindow;
+    this.#sender.initialWindow = value;
+    for (const stream of this.#streams.values()) {
+      stream.sendWindow += change;
+      if (stream.sendWindow > MOST_WINDOW)
+        throw new ConnectionError(ERROR.flowControl, "a stream's window is too large");
+      if (stream.chunkBytes > 0) this.#sender.ready(stream);
+    }
+  }
+
+  #ping(payload: Buffer, isReply: boolean): void {
+    if (!isReply) this.#sender.control(replyFrame(FRAME.ping, payload));
+    else if (payload.readUInt32BE(4) !== PING.closing) {
+      this.#whenAnswered?.();
+      this.#whenAnswered = null;
+    } else if (this.#cancelRoundTrip !== null) this.#refuseRequests();
+  }
+
+  #windowUpdate(id: number, given: number): void {
+    const bytes = given & MOST_WINDOW;
+    if (id === 0) {
+      if (bytes === 0) throw broken("a window is widened by nothing");
+      this.#sender.widen(bytes);
+      return;
+    }
+    if (id > this.#lastId) throw broken("a window before headers");
+    const stream = this.#streams.get(id);
+    if (stream === undefined) return;
+    stream.sendWindow += bytes;
+    if (bytes === 0) this.#reject(id, ERROR.protocol);
+    else if (stream.sendWindow > MOST_WINDOW) this.#reject(id, ERROR.flowControl);
+    else if (stream.chunkBytes > 0) this.#sender.ready(stream);
+  }
+
+  #cancelled(id: number): void {
+    if (id > this.#lastId) throw broken("a reset before headers");
+    this.#reset.delete(id);
+    const stream = this.#streams.get(id);
+    if (stream !== undefined) this.#forget(stream);
+  }
+}

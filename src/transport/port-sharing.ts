@@ -1,0 +1,98 @@
+/**
+ * HTTP/1.1, HTTP/2 and TLS on one port, distinguished by a connection's first bytes. These are put
+ * back, so that the protocol's server gets the socket unchanged.
+ */
+import type { Server } from "node:http";
+import type { Socket } from "node:net";
+import type { Cancel, Clock } from "../base/ports.js";
+
+/** HTTP/2 begins so, and no request of HTTP/1.1 does. */
+const PREFACE = Buffer.from("PRI");
+/** The first byte of a TLS handshake. No HTTP begins with it. */
+const HANDSHAKE = 0x16;
+
+type Serve = (socket: Socket) => void;
+
+export interface OtherProtocols {
+  /** `http1` serves a connection of HTTP/1.1. */
+  readonly http2: (socket: Socket, http1: Serve) => void;
+  /** Absent: there is no TLS. */
+  readonly tls?: TlsHandshakes | undefined;
+}
+
+export interface TlsHandshakes {
+  accept(socket: Socket): void;
+  /** `serve` gets what carries the data after a handshake. */
+  onDecrypted(serve: Serve): void;
+}
+
+/**
+ * Detects the other protocols before the listener of `server`. It gets all other connections, and
+ * those that send nothing for `withinMs`, which it refuses. Returns a function that passes a
+ * connection straight to the server for HTTP/1.1.
+ */
+export function sharePort(
+  server: Server,
+  clock: Clock,
+  withinMs: number,
+  { http2, tls }: OtherProtocols,
+): Serve {
+  const listeners = server.listeners("connection") as Serve[];
+  server.removeAllListeners("connection");
+  const http1 = (socket: Socket): void => {
+    for (const listener of listeners) listener.call(server, socket);
+  };
+  const overHttp2 = (socket: Socket): void => http2(socket, http1);
+  const watched = (socket: Socket): Cancel =>
+    clock.after(withinMs, () => {
+      socket.removeAllListeners("readable");
+      server.emit("clientError", SILENT, socket);
+    });
+  // Decrypted data is always HTTP.
+  tls?.onDecrypted(socket =>
+    look(socket, watched(socket), { http1, http2: overHttp2, tls: http1 }),
+  );
+  server.on("connection", (socket: Socket) => {
+    const handshake = (one: Socket): void => tls?.accept(one);
+    const isPlain = tls !== undefined && !("encrypted" in socket);
+    look(socket, watched(socket), { http1, http2: overHttp2, tls: isPlain ? handshake : http1 });
+  });
+  return http1;
+}
+
+const SILENT = Object.assign(new Error("no request arrived in time"), {
+  code: "ERR_HTTP_REQUEST_TIMEOUT",
+});
+
+interface Choice {
+  readonly http1: Serve;
+  readonly http2: Serve;
+  readonly tls: Serve;
+}
+
+const ignore = (): void => {};
+
+function look(socket: Socket, silent: Cancel, choice: Choice): void {
+  // An error closes the socket, and without a listener it would also stop the process. This one
+  // stays, because the socket has no other while it passes from one protocol's server to the next.
+  socket.on("error", ignore);
+  socket.once("close", silent);
+  let held: Buffer = Buffer.alloc(0);
+  const read = (): void => {
+    const bytes = socket.read() as Buffer | null;
+    if (bytes !== null) held = held.length === 0 ? bytes : Buffer.concat([held, bytes]);
+    const isPreface = PREFACE.subarray(0, held.length).equals(held.subarray(0, PREFACE.length));
+    // An incomplete preface is not conclusive. Without bytes the connection has ended.
+    if (bytes !== null && isPreface && held.length < PREFACE.length) {
+      socket.once("readable", read);
+      return;
+    }
+    silent();
+    socket.off("close", silent);
+    if (held.length > 0) socket.unshift(held);
+    if (held[0] === HANDSHAKE) choice.tls(socket);
+    else if (isPreface && held.length >= PREFACE.length) choice.http2(socket);
+    else choice.http1(socket);
+  };
+  socket.once("readable", read);
+}

@@ -1,0 +1,145 @@
+/**
+ * What the main thread and a socket thread tell each other about connections: records, those of an
+ * event-loop iteration in one message. The message's memory moves to the other thread.
+ */
+import type { ClientCertificate } from "../tls.js";
+
+/** Of a record: its kind, the connection, and the length of the bytes that follow. */
+const HEAD_BYTES = 12;
+
+export const RECORD = {
+  /** To the main thread: a connection was accepted. JSON: {@link Accepted}. */
+  accepted: 1,
+  /** To the main thread: its TLS handshake is complete. JSON: {@link Secured}. */
+  secured: 2,
+  /** In both directions. */
+  data: 3,
+  /** In both directions: no data follows. */
+  end: 4,
+  /** In both directions, a number: so many bytes were passed on since the last report. */
+  taken: 5,
+  /** To the main thread: everything before its `end` was sent. */
+  finished: 6,
+  /** To the socket thread: close the connection at once. */
+  destroy: 7,
+  /** To the main thread, and its last record: the connection is closed. JSON: {@link Closed}. */
+  closed: 8,
+} as const;
+
+export type RecordKind = (typeof RECORD)[keyof typeof RECORD];
+
+export interface Accepted {
+  readonly listener: number;
+  /** The client's. */
+  readonly address: string;
+}
+
+export interface Secured extends ClientCertificate {
+  readonly listener: number;
+}
+
+/** Why it was closed; empty: nothing failed. */
+export interface Closed {
+  readonly code?: string | undefined;
+  readonly message?: string;
+}
+
+/**
+ * How many bytes of a connection may be on their way to the other thread, or wait there, before the
+ * sender pauses.
+ */
+export const WINDOW_BYTES = 128 * 1024;
+/** Fewer are not reported as taken, since small requests would need a report each. */
+export const REPORTED_BYTES = WINDOW_BYTES / 4;
+
+const NOTHING = new Uint8Array(0);
+const USUAL_BYTES = 64 * 1024;
+/** Memory beyond this is released after use. */
+const KEPT_BYTES = 1024 * 1024;
+
+export class BatchWriter {
+  readonly #post: (batch: ArrayBuffer) => void;
+  #memory = Buffer.allocUnsafeSlow(USUAL_BYTES);
+  #length = 0;
+  #isScheduled = false;
+
+  constructor(post: (batch: ArrayBuffer) => void) {
+    this.#post = post;
+  }
+
+  /** Copies `payload`, so its memory may be used again. */
+  add(kind: RecordKind, connection: number, payload: Uint8Array = NOTHING): void {
+    const at = this.#begin(kind, connection, payload.length);
+    this.#memory.set(payload, at);
+  }
+
+  /** One record with all of them. */
+  addData(connection: number, chunks: readonly { readonly chunk: Uint8Array }[]): void {
+    let bytes = 0;
+    for (const { chunk } of chunks) bytes += chunk.length;
+    let at = this.#begin(RECORD.data, connection, bytes);
+    for (const { chunk } of chunks) {
+      this.#memory.set(chunk, at);
+      at += chunk.length;
+    }
+  }
+
+  addJson(kind: RecordKind, connection: number, value: Accepted | Secured | Closed): void {
+    this.add(kind, connection, Buffer.from(JSON.stringify(value)));
+  }
+
+  addNumber(kind: RecordKind, connection: number, value: number): void {
+    const payload = Buffer.allocUnsafe(4);
+    payload.writeUInt32LE(value);
+    this.add(kind, connection, payload);
+  }
+
+  /** Where its payload begins. */
+  #begin(kind: RecordKind, connection: number, bytes: number): number {
+    const at = this.#length;
+    this.#length += HEAD_BYTES + bytes;
+    if (this.#length > this.#memory.length) this.#grow(at);
+    this.#memory.writeUInt32LE(kind, at);
+    this.#memory.writeUInt32LE(connection, at + 4);
+    this.#memory.writeUInt32LE(bytes, at + 8);
+    if (!this.#isScheduled) {
+      this.#isScheduled = true;
+      // Runs when all sockets that are ready in this iteration have been read.
+      setImmediate(() => this.#flush());
+    }
+    return at + HEAD_BYTES;
+  }
+
+  #flush(): void {
+    this.#isScheduled = false;
+    const batch = (this.#memory.buffer as ArrayBuffer).slice(0, this.#length);
+    this.#length = 0;
+    if (this.#memory.length > KEPT_BYTES) this.#memory = Buffer.allocUnsafeSlow(USUAL_BYTES);
+    this.#post(batch);
+  }
+
+  #grow(used: number): void {
+    const memory = Buffer.allocUnsafeSlow(Math.max(2 * this.#memory.length, this.#length));
+    this.#memory.copy(memory, 0, 0, used);
+    this.#memory = memory;
+  }
+}
+
+/** The payloads are views of the batch. */
+export function readBatch(
+  message: ArrayBuffer,
+  take: (kind: RecordKind, connection: number, payload: Buffer) => void,
+): void {
+  const batch = Buffer.from(message);
+  for (let at = 0; at < batch.length; ) {
+    const from = at + HEAD_BYTES;
+    const to = from + batch.readUInt32LE(at + 8);
+    const kind = batch.readUInt32LE(at) as RecordKind;
+    take(kind, batch.readUInt32LE(at + 4), batch.subarray(from, to));
+    at = to;
+  }
+}
+
+export const jsonIn = <T extends Accepted | Secured | Closed>(payload: Buffer): T =>
+  JSON.parse(payload.toString("utf8")) as T;
+export const numberIn = (payload: Buffer): number => payload.readUInt32LE(0);

@@ -1,0 +1,190 @@
+/**
+ * Socket threads: they own the clients' sockets, so that the main thread spends no time on TLS and
+ * system calls. The servers stay in the main thread and get connections as if they listened
+ * themselves: `listen`, `address` and `close` of such a server act on the threads.
+ */
+import type { Server } from "node:http";
+import type { AddressInfo, ListenOptions, Socket } from "node:net";
+import { createSecureContext } from "node:tls";
+import type { Worker } from "node:worker_threads";
+import type { BaseLogger } from "pino";
+import type { Clock } from "../../base/ports.js";
+import type { ApiTls, ClientTls } from "../tls.js";
+import { OpenSockets } from "./open-sockets.js";
+import { canSharePort, ownPort, shared } from "./shared-port.js";
+import { type Listening, type Receiver, SocketThread } from "./socket-thread.js";
+
+/** What a new thread gets. */
+export interface ThreadData {
+  readonly counts: SharedArrayBuffer;
+  readonly thread: number;
+  readonly mostSockets: number;
+}
+
+export interface SocketThreadOptions {
+  /** How many; at least one. */
+  readonly count: number;
+  /** Starts one that runs a `SocketServer`. */
+  readonly start: (data: ThreadData) => Worker;
+}
+
+interface Context {
+  readonly clock: Clock;
+  readonly logger: Pick<BaseLogger, "info" | "error">;
+  readonly tls: ApiTls | null;
+  /** The limit of all threads together. */
+  readonly mostSockets: number;
+}
+
+interface Listener {
+  readonly server: Server;
+  /** Get the connections after their TLS handshake. */
+  readonly serveSecured: ((socket: Socket) => void)[];
+  tls: ApiTls | null;
+  /** With the port that was chosen; null: it does not listen. */
+  options: ListenOptions | null;
+  address: AddressInfo | null;
+}
+
+const RESTART_AFTER_MS = 1_000;
+
+export class SocketThreads {
+  readonly #options: SocketThreadOptions;
+  readonly #context: Context;
+  readonly #counts: SharedArrayBuffer;
+  readonly #listeners: Listener[] = [];
+  /** By number; those that have ended and will be started again are absent. */
+  readonly #threads = new Map<number, SocketThread>();
+  #isStopping = false;
+
+  private constructor(options: SocketThreadOptions, context: Context) {
+    this.#options = options;
+    this.#context = context;
+    this.#counts = new SharedArrayBuffer(options.count * Int32Array.BYTES_PER_ELEMENT);
+    for (let thread = 0; thread < options.count; thread += 1) this.#start(thread);
+  }
+
+  static async start(wanted: SocketThreadOptions, context: Context): Promise<SocketThreads> {
+    const count = wanted.count > 1 && !(await canSharePort()) ? 1 : wanted.count;
+    const message =
+      count < wanted.count
+        ? `1 socket thread in place of ${wanted.count}: several need Linux and Node 22.12 or newer`
+        : "socket threads serve the connections of clients";
+    context.logger.info({ threads: count }, message);
+    return new SocketThreads({ ...wanted, count }, context);
+  }
+
+  get count(): number {
+    return this.#options.count;
+  }
+
+  /** Of all threads together. */
+  get busySeconds(): number {
+    return [...this.#threads.values()].reduce((sum, thread) => sum + thread.busySeconds, 0);
+  }
+
+  /** `server` gets connections from the threads, and does not listen itself. */
+  serve(server: Server): ClientTls {
+    const at = this.#listeners.length;
+    const { tls } = this.#context;
+    const one: Listener = { server, serveSecured: [], tls, options: null, address: null };
+    this.#listeners.push(one);
+    server.listen = ((options: ListenOptions) => {
+      this.#listen(at, one, options).then(
+        () => server.emit("listening"),
+        error => server.emit("error", error),
+      );
+      return server;
+    }) as Server["listen"];
+    server.address = () => one.address;
+    const { close } = server;
+    server.close = done => {
+      one.options = null;
+      const closing = [...this.#threads.values()].map(thread => thread.close(at));
+      // One that ends meanwhile has closed its connections, too.
+      void Promise.allSettled(closing).then(() => done?.());
+      // Closes idle connections, and ends the server's own timers.
+      return close.call(server);
+    };
+    return this.#tlsOf(at, one);
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopping = true;
+    await this.#all(thread => thread.stop());
+  }
+
+  #tlsOf(at: number, one: Listener): ClientTls {
+    return {
+      // The thread does the handshake. Meanwhile nothing else listens for errors.
+      accept: socket => void socket.on("error", () => {}),
+      onDecrypted: serve => void one.serveSecured.push(serve),
+      setCertificates: certificates => {
+        createSecureContext(certificates);
+        if (one.tls !== null) one.tls = { ...one.tls, certificates };
+        for (const thread of this.#threads.values()) thread.setCertificates(at, certificates);
+      },
+      endConnections: () => {
+        for (const thread of this.#threads.values()) thread.endConnections(at);
+      },
+    };
+  }
+
+  async #listen(at: number, one: Listener, { host, port }: ListenOptions): Promise<void> {
+    const given: ListenOptions = { host, port };
+    const isShared = this.count > 1;
+    const options = isShared ? shared({ host, port: await ownPort(given) }) : given;
+    const addresses = await this.#all(thread => thread.listen(at, this.#wanted(one, options)));
+    one.address = addresses[0] ?? null;
+    one.options = { ...options, port: one.address?.port };
+  }
+
+  #wanted({ server, tls }: Listener, options: ListenOptions): Listening {
+    return { options, maxConnections: server.maxConnections, tls };
+  }
+
+  /** Rejects with the first error. */
+  #all<T>(act: (thread: SocketThread) => Promise<T>): Promise<T[]> {
+    return Promise.all([...this.#threads.values()].map(act));
+  }
+
+  #start(number: number): SocketThread {
+    const { mostSockets, logger } = this.#context;
+    const data: ThreadData = { counts: this.#counts, thread: number, mostSockets };
+    const receiver: Receiver = {
+      accepted: (at, socket) => this.#listeners[at]?.server.emit("connection", socket),
+      secured: (at, socket) => {
+        for (const serve of this.#listeners[at]?.serveSecured ?? []) serve(socket);
+      },
+      failed: err => logger.error({ err }, "a bug in the node: closing a client's connection"),
+      ended: error => this.#ended(number, error),
+    };
+    const open = new OpenSockets(this.#counts, number, mostSockets);
+    const thread = new SocketThread(this.#options.start(data), open, receiver);
+    this.#threads.set(number, thread);
+    return thread;
+  }
+
+  /** The clients of an ended thread connect again. */
+  #ended(number: number, error: Error): void {
+    this.#threads.delete(number);
+    if (this.#isStopping) return;
+    const { clock, logger } = this.#context;
+    logger.error({ err: error }, "a socket thread has ended: its clients are disconnected");
+    clock.after(RESTART_AFTER_MS, () => {
+      if (!this.#isStopping) void this.#restart(number);
+    });
+  }
+
+  async #restart(number: number): Promise<void> {
+    const thread = this.#start(number);
+    try {
+      for (const [at, one] of this.#listeners.entries())
+        if (one.options !== null) await thread.listen(at, this.#wanted(one, one.options));
+      this.#context.logger.info("the socket thread runs again");
+    } catch (error) {
+      // It is started again once it has ended.
+      await thread.fail(error as Error);
+    }
+  }
+}

@@ -1,0 +1,191 @@
+/** One socket thread, as the main thread sees it. */
+import type { AddressInfo, ListenOptions, Socket } from "node:net";
+import type { SecureContextOptions } from "node:tls";
+import type { Worker } from "node:worker_threads";
+import { AssertionError } from "../../base/assert.js";
+import type { ApiTls } from "../tls.js";
+import {
+  type Accepted,
+  BatchWriter,
+  type Closed,
+  jsonIn,
+  numberIn,
+  RECORD,
+  type RecordKind,
+  readBatch,
+  type Secured,
+} from "./batch.js";
+import type { OpenSockets } from "./open-sockets.js";
+import type { Order, Reply } from "./socket-server.js";
+import { ThreadSocket } from "./thread-socket.js";
+
+/** What gets its connections. */
+export interface Receiver {
+  accepted(listener: number, socket: Socket): void;
+  /** The same connection after its TLS handshake. */
+  secured(listener: number, socket: Socket): void;
+  /** Serving a connection has thrown an error, and that connection is being closed. */
+  failed(error: unknown): void;
+  /** It has ended by itself, and all its connections with it. */
+  ended(error: Error): void;
+}
+
+export interface Listening {
+  readonly options: ListenOptions;
+  /** Of this listener, in one thread. */
+  readonly maxConnections: number;
+  readonly tls: ApiTls | null;
+}
+
+interface Waiting {
+  readonly resolve: (reply: Reply) => void;
+  readonly reject: (error: Error) => void;
+}
+
+type Content<T> = T extends unknown ? Omit<T, "order"> : never;
+
+export class SocketThread {
+  readonly #worker: Worker;
+  readonly #open: OpenSockets;
+  readonly #receiver: Receiver;
+  readonly #batch: BatchWriter;
+  readonly #sockets = new Map<number, ThreadSocket>();
+  /** Connections with TLS as they were before the handshake. */
+  readonly #carriers = new Map<number, ThreadSocket>();
+  readonly #waiting = new Map<number, Waiting>();
+  #lastOrder = 0;
+  #failure: Error | null = null;
+  #isStopping = false;
+
+  constructor(worker: Worker, open: OpenSockets, receiver: Receiver) {
+    this.#worker = worker;
+    this.#open = open;
+    this.#receiver = receiver;
+    this.#batch = new BatchWriter(batch => worker.postMessage(batch, [batch]));
+    worker.on("message", (message: ArrayBuffer | Reply) => {
+      if (message instanceof ArrayBuffer) readBatch(message, this.#take);
+      else this.#answered(message);
+    });
+    worker.once("error", error => {
+      this.#failure = error;
+    });
+    worker.once("exit", code => this.#exited(this.#failure ?? new Error(`exit code ${code}`)));
+  }
+
+  /** Seconds in which it was not idle. */
+  get busySeconds(): number {
+    return this.#worker.performance.eventLoopUtilization().active / 1_000;
+  }
+
+  /** Rejects with Node's error. */
+  async listen(listener: number, wanted: Listening): Promise<AddressInfo> {
+    const { address } = await this.#order({ kind: "listen", listener, ...wanted });
+    return address as AddressInfo;
+  }
+
+  /** Resolves when all connections of the listener are closed. */
+  async close(listener: number): Promise<void> {
+    await this.#order({ kind: "close", listener });
+  }
+
+  setCertificates(listener: number, certificates: SecureContextOptions): void {
+    void this.#order({ kind: "certificates", listener, certificates }).catch(ignore);
+  }
+
+  endConnections(listener: number): void {
+    void this.#order({ kind: "endConnections", listener }).catch(ignore);
+  }
+
+  /** Ends it as if it had ended by itself. */
+  async fail(error: Error): Promise<void> {
+    this.#failure ??= error;
+    await this.#worker.terminate();
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopping = true;
+    await this.#worker.terminate();
+  }
+
+  #order(content: Content<Order>): Promise<Reply> {
+    this.#lastOrder += 1;
+    const order = this.#lastOrder;
+    this.#worker.postMessage({ ...content, order });
+    return new Promise((resolve, reject) => {
+      this.#waiting.set(order, { resolve, reject });
+    });
+  }
+
+  #answered(reply: Reply): void {
+    const waiting = this.#waiting.get(reply.order);
+    this.#waiting.delete(reply.order);
+    const { error } = reply;
+    if (error === undefined) waiting?.resolve(reply);
+    else waiting?.reject(Object.assign(new Error(String(error["message"])), error));
+  }
+
+  #exited(error: Error): void {
+    for (const { reject } of this.#waiting.values()) reject(error);
+    this.#waiting.clear();
+    const reset = Object.assign(new Error("the socket thread has ended"), { code: "ECONNRESET" });
+    const sockets = [...this.#sockets.values(), ...this.#carriers.values()];
+    this.#sockets.clear();
+    this.#carriers.clear();
+    this.#open.clear();
+    for (const socket of sockets) socket.closedBy(this.#isStopping ? null : reset);
+    if (!this.#isStopping) this.#receiver.ended(error);
+  }
+
+  /** A batch holds records of many connections, and an error must affect only its own. */
+  readonly #take = (kind: RecordKind, id: number, payload: Buffer): void => {
+    try {
+      this.#dispatch(kind, id, payload);
+    } catch (error) {
+      if (error instanceof AssertionError) throw error;
+      this.#receiver.failed(error);
+      this.#sockets.get(id)?.destroy();
+    }
+  };
+
+  #dispatch(kind: RecordKind, id: number, payload: Buffer): void {
+    const socket = this.#sockets.get(id);
+    if (kind === RECORD.accepted) this.#accepted(id, jsonIn<Accepted>(payload));
+    if (socket === undefined) return;
+    // A copy, since a small part would keep the memory of the whole batch.
+    if (kind === RECORD.data) socket.received(Buffer.from(payload));
+    else if (kind === RECORD.taken) socket.sent(numberIn(payload));
+    else if (kind === RECORD.end) socket.ended();
+    else if (kind === RECORD.finished) socket.finished();
+    else if (kind === RECORD.secured) this.#secured(id, socket, jsonIn<Secured>(payload));
+    else if (kind === RECORD.closed) this.#closed(id, socket, jsonIn<Closed>(payload));
+  }
+
+  #accepted(id: number, { listener, address }: Accepted): void {
+    const socket = new ThreadSocket(id, address, this.#batch);
+    this.#sockets.set(id, socket);
+    this.#receiver.accepted(listener, asSocket(socket));
+  }
+
+  #secured(id: number, carrier: ThreadSocket, { listener, ...certificate }: Secured): void {
+    // It was refused meanwhile.
+    if (carrier.destroyed) return;
+    const socket = new ThreadSocket(id, carrier.remoteAddress, this.#batch, certificate);
+    this.#carriers.set(id, carrier);
+    this.#sockets.set(id, socket);
+    this.#receiver.secured(listener, asSocket(socket));
+  }
+
+  #closed(id: number, socket: ThreadSocket, { code, message }: Closed): void {
+    this.#sockets.delete(id);
+    this.#open.remove();
+    const error = message === undefined ? null : Object.assign(new Error(message), { code });
+    socket.closedBy(error);
+    this.#carriers.get(id)?.closedBy(null);
+    this.#carriers.delete(id);
+  }
+}
+
+const ignore = (): void => {};
+
+/** It has all of a TCP socket that Node's servers, ws and this module use. */
+const asSocket = (socket: ThreadSocket): Socket => socket as unknown as Socket;
