@@ -11,7 +11,6 @@ export interface V2Backend {
   /** Null if no leader answered in time. */
   leaseStatuses(leases: readonly string[]): Promise<readonly LeaseStatus[] | null>;
   wallMs(): number;
-  pause(ms: number): Promise<void>;
 }
 
 /** For the calls that one request needs. */
@@ -23,8 +22,4 @@ export const backendOf = (
   ask: (name, params) => calls.ask(name, params, reply),
   leaseStatuses: leases => calls.leaseStatuses(leases),
   wallMs: () => clock.wallMs(),
-  pause: ms =>
-    new Promise(resolve => {
-      clock.after(ms, resolve);
-    }),
 });

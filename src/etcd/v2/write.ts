@@ -13,7 +13,6 @@ import {
   type V2Event,
   type V2Node,
 } from "./node.js";
-import { transact } from "./older-members.js";
 import { directoriesAbove, directoryOf } from "./paths.js";
 import { limited, narrower, type Reach } from "./permissions.js";
 import { type Plan, plannerOf } from "./plan.js";
@@ -41,7 +40,7 @@ export async function write(backend: V2Backend, request: KeyRequest): Promise<Wr
       if (facts?.hasParent === false && reach === "parents")
         facts = { ...facts, fileAbove: await fileAbove(backend, path) };
       const planned = await naming(backend, path, () => plan(request, facts));
-      const result = await transact(backend, limited(path, planned, reach));
+      const result = await backend.ask("kv.txn", limited(path, planned, reach));
       const written = result.succeeded
         ? outcomeOf(request, planned, result, backend.wallMs())
         : null;
