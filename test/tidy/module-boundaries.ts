@@ -7,7 +7,7 @@
 /** Modules that use no Node API, promise, clock or randomness except those that are injected. */
 export const PURE_MODULES = ["src/base", "src/protocol", "src/raft", "src/state"] as const;
 /** Modules that do I/O only through ports, with completions. */
-export const PORT_MODULES = ["src/storage", "src/log", "src/replica"] as const;
+export const PORT_MODULES = ["src/storage", "src/peer", "src/log", "src/replica"] as const;
 
 export interface Project {
   /** The modules, or parts of modules, that it may import besides itself. */
@@ -145,7 +145,6 @@ export function projectOf(path: string): string | null {
 export const MODULES: readonly string[] = [
   ...PURE_MODULES,
   ...PORT_MODULES,
-  "src/peer",
   "src/transport",
   "src/api",
   "src/etcd",
