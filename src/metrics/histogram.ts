@@ -1,4 +1,4 @@
-/** A histogram in Prometheus' text format. */
+/** Bucket counts of durations. */
 
 export interface Counted {
   readonly boundsMs: readonly number[];
@@ -29,23 +29,3 @@ export class Durations implements Counted {
 
 export const totalOf = ({ counts }: Counted): number =>
   Array.from(counts).reduce((sum, count) => sum + count, 0);
-
-/** `label` as it stands between the braces, like `operation="kv.put"`; "": none. In seconds. */
-export function histogramLines(metric: string, label: string, counted: Counted): string[] {
-  const { boundsMs, counts, sumMs } = counted;
-  const total = totalOf(counted);
-  const [own, first] = label === "" ? ["", ""] : [`{${label}}`, `${label},`];
-  let below = 0;
-  const lines = boundsMs.map((bound, at) => {
-    below += counts[at] ?? 0;
-    return `${metric}_bucket{${first}le="${bound / 1000}"} ${below}`;
-  });
-  lines.push(`${metric}_bucket{${first}le="+Inf"} ${total}`);
-  lines.push(`${metric}_sum${own} ${sumMs / 1000}`);
-  lines.push(`${metric}_count${own} ${total}`);
-  return lines;
-}
-
-/** Backslashes, quotes and line ends as the format wants them. */
-export const labelValue = (text: string): string =>
-  text.replace(/[\\"\n]/g, one => (one === "\n" ? "\\n" : `\\${one}`));

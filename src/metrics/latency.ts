@@ -1,13 +1,10 @@
-/**
- * The duration of operations: one array of buckets for each, so that counting costs nanoseconds.
- * Prometheus' text is created only on request.
- */
+/** The durations and error counts of operations. */
 import { OPERATION_NAMES, type OperationName } from "holdfast-protocol";
 import type { ObserveCall } from "../api/context.js";
-import { Durations, histogramLines, totalOf } from "./histogram.js";
+import { counter, type Family, histogram } from "./family.js";
+import { Durations, totalOf } from "./histogram.js";
 
 const BOUNDS_MS = [0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000];
-const METRIC = "holdfast_operation_duration_seconds";
 
 interface Buckets {
   readonly durations: Durations;
@@ -27,21 +24,20 @@ export class Latencies {
     if (!ok) buckets.errors += 1;
   };
 
-  /** Prometheus' text format; operations that were never called are left out. */
-  render(): string {
-    const lines = [
-      `# HELP ${METRIC} How long operations took, from decoded request to answer.`,
-      `# TYPE ${METRIC} histogram`,
+  /** Omits operations that were never called. */
+  families(): Family[] {
+    const called = [...this.#byName].filter(([, { durations }]) => totalOf(durations) > 0);
+    return [
+      histogram(
+        "holdfast_operation_duration_seconds",
+        "How long operations took, from decoded request to answer.",
+        called.map(([operation, { durations }]) => [{ operation }, durations]),
+      ),
+      counter(
+        "holdfast_operation_errors_total",
+        "Operations answered with an error.",
+        called.map(([operation, { errors }]) => ({ labels: { operation }, value: errors })),
+      ),
     ];
-    const errors = [
-      "# HELP holdfast_operation_errors_total Operations answered with an error.",
-      "# TYPE holdfast_operation_errors_total counter",
-    ];
-    for (const [name, buckets] of this.#byName) {
-      if (totalOf(buckets.durations) === 0) continue;
-      lines.push(...histogramLines(METRIC, `operation="${name}"`, buckets.durations));
-      errors.push(`holdfast_operation_errors_total{operation="${name}"} ${buckets.errors}`);
-    }
-    return `${[...lines, ...errors].join("\n")}\n`;
   }
 }

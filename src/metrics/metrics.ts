@@ -1,17 +1,16 @@
 /** `/metrics` in Prometheus' text format: the process, the node, and how long operations took. */
 import { getHeapStatistics } from "node:v8";
-import { Gauge, Registry } from "prom-client";
+import { type Metric, Registry } from "prom-client";
 import type { ApiContext } from "../api/context.js";
+import type { CoordinatorStatus } from "../replica/coordinator/index.js";
 import { EtcdMetrics } from "./etcd.js";
-import { findingMetrics } from "./findings.js";
-import { type Counted, histogramLines } from "./histogram.js";
+import { type Family, gauge, histogram, type Sample } from "./family.js";
+import type { Counted } from "./histogram.js";
 import type { Latencies } from "./latency.js";
 import { lockMetrics } from "./locks.js";
 import { nodeMetrics } from "./node.js";
 import { collectProcessMetrics } from "./process.js";
 import { queueMetrics } from "./queues.js";
-
-const DISK_SYNC = "holdfast_disk_sync_duration_seconds";
 
 /** By purpose: `client`, `peer`. In milliseconds since 1970. */
 export type CertificateEnds = () => Readonly<Record<string, number>>;
@@ -33,90 +32,57 @@ export interface MetricsSources {
 
 export class Metrics {
   readonly #context: ApiContext;
-  readonly #latencies: Latencies;
-  readonly #diskSyncs: Counted | undefined;
-  readonly #threads: MetricsSources["threads"];
+  readonly #sources: MetricsSources;
   readonly #etcd = new EtcdMetrics();
-  /** The node's own registry: one process may run several nodes. */
-  readonly #registry = new Registry();
+  /** The global registry is not used, because one process may run several nodes. */
+  readonly #process = new Registry();
 
   constructor(context: ApiContext, sources: MetricsSources) {
-    const { connections, maxConnections, certificateEnds, freeDiskBytes } = sources;
     this.#context = context;
-    this.#latencies = sources.latencies;
-    this.#diskSyncs = sources.diskSyncs;
-    this.#threads = sources.threads;
-    collectProcessMetrics(this.#registry);
-    new Gauge({
-      name: "holdfast_open_connections",
-      help: "Open connections by kind.",
-      labelNames: ["kind"],
-      registers: [this.#registry],
-      collect() {
-        for (const [kind, open] of Object.entries(connections())) this.set({ kind }, open);
-      },
-    });
-    new Gauge({
-      name: "holdfast_max_open_connections",
-      help: "How many TCP connections of clients may be open at once.",
-      registers: [this.#registry],
-    }).set(maxConnections);
-    new Gauge({
-      name: "holdfast_certificate_expiry_timestamp_seconds",
-      help: "When the node's certificates end, in seconds since 1970.",
-      labelNames: ["kind"],
-      registers: [this.#registry],
-      collect() {
-        for (const [kind, endMs] of Object.entries(certificateEnds?.() ?? {}))
-          this.set({ kind }, endMs / 1_000);
-      },
-    });
-    if (freeDiskBytes === undefined) return;
-    new Gauge({
-      name: "holdfast_disk_free_bytes",
-      help: "Free space on the disk of the data directory.",
-      registers: [this.#registry],
-      collect() {
-        this.set(freeDiskBytes() ?? Number.NaN);
-      },
-    });
+    this.#sources = sources;
+    collectProcessMetrics(this.#process);
   }
 
-  /**
-   * The library observes this process for good, and holds its registry. So the registry lets go of
-   * the node, which would otherwise stay in memory with its state.
-   */
+  /** prom-client never stops observing the process, and keeps its registry alive. */
   close(): void {
-    this.#registry.clear();
+    this.#process.clear();
   }
 
   get contentType(): string {
-    return this.#registry.contentType;
+    return this.#process.contentType;
   }
 
   async render(): Promise<string> {
-    const registered = await this.#registry.metrics();
+    const registry = Registry.merge([this.#process]);
+    // A registry uses only the name of a metric and its `get` method.
+    for (const family of this.#families())
+      registry.registerMetric({ name: family.name, get: () => family } as unknown as Metric);
+    return registry.metrics();
+  }
+
+  #families(): Family[] {
     const { coordinator, jsonCodec } = this.#context;
-    const locks = lockMetrics(coordinator.lockMetrics(), jsonCodec);
-    const queues = queueMetrics(coordinator.queueMetrics(), jsonCodec);
-    const findings = findingMetrics(coordinator.findings());
-    const operations = this.#latencies.render();
-    const own = `${this.#nodeText()}${this.#diskText()}${locks}${queues}${findings}${operations}`;
-    return `${registered}\n${own}${this.#etcd.render(coordinator.status(), this.#diskSyncs)}`;
-  }
-
-  #diskText(): string {
-    if (this.#diskSyncs === undefined) return "";
-    const lines = [
-      `# HELP ${DISK_SYNC} How long writes to the log took until they were on disk.`,
-      `# TYPE ${DISK_SYNC} histogram`,
-      ...histogramLines(DISK_SYNC, 'file="log"', this.#diskSyncs),
+    const status = coordinator.status();
+    return [
+      ...listenerMetrics(this.#sources),
+      ...diskMetrics(this.#sources),
+      ...this.#nodeFamilies(status),
+      ...lockMetrics(coordinator.lockMetrics(), jsonCodec),
+      ...queueMetrics(coordinator.queueMetrics(), jsonCodec),
+      gauge(
+        "holdfast_findings",
+        "What needs a person, as this node sees it: see holdfast why.",
+        coordinator
+          .findings()
+          .map(({ code, severity, count }) => ({ labels: { code, severity }, value: count })),
+      ),
+      ...this.#sources.latencies.families(),
+      ...this.#etcd.families(status),
     ];
-    return `${lines.join("\n")}\n`;
   }
 
-  #nodeText(): string {
-    const status = this.#context.coordinator.status();
+  #nodeFamilies(status: CoordinatorStatus): Family[] {
+    const { threads } = this.#sources;
     const gauges: Record<string, number> = {
       term: status.term,
       commitIndex: status.commitIndex,
@@ -130,9 +96,42 @@ export class Metrics {
       peers: status.peers.length,
       peersConnected: status.peers.filter(peer => peer.connected).length,
       heapLimitBytes: getHeapStatistics().heap_size_limit,
-      socketThreads: this.#threads?.count ?? 0,
-      socketThreadsBusySecondsTotal: this.#threads?.busySeconds ?? 0,
+      socketThreads: threads?.count ?? 0,
+      socketThreadsBusySecondsTotal: threads?.busySeconds ?? 0,
     };
     return nodeMetrics({ ...gauges, ...status.counters });
   }
+}
+
+const byKind = (values: Readonly<Record<string, number>>, divisor = 1): Sample[] =>
+  Object.entries(values).map(([kind, value]) => ({ labels: { kind }, value: value / divisor }));
+
+const listenerMetrics = (sources: MetricsSources): Family[] => [
+  gauge("holdfast_open_connections", "Open connections by kind.", byKind(sources.connections())),
+  gauge(
+    "holdfast_max_open_connections",
+    "How many TCP connections of clients may be open at once.",
+    sources.maxConnections,
+  ),
+  gauge(
+    "holdfast_certificate_expiry_timestamp_seconds",
+    "When the node's certificates end, in seconds since 1970.",
+    byKind(sources.certificateEnds?.() ?? {}, 1_000),
+  ),
+];
+
+function diskMetrics({ freeDiskBytes, diskSyncs }: MetricsSources): Family[] {
+  const families: Family[] = [];
+  if (freeDiskBytes !== undefined) {
+    const help = "Free space on the disk of the data directory.";
+    families.push(gauge("holdfast_disk_free_bytes", help, freeDiskBytes() ?? Number.NaN));
+  }
+  if (diskSyncs !== undefined) {
+    const help = "How long writes to the log took until they were on disk.";
+    families.push(
+      histogram("holdfast_disk_sync_duration_seconds", help, [[{ file: "log" }, diskSyncs]]),
+      histogram("etcd_disk_wal_fsync_duration_seconds", help, [[{}, diskSyncs]]),
+    );
+  }
+  return families;
 }

@@ -1,4 +1,5 @@
-/** The node's own gauges and counters in Prometheus' text format, each with its help text. */
+/** The node's gauges and counters that have no labels. */
+import { counter, type Family, gauge } from "./family.js";
 
 /** By the name without `holdfast_`. Monitoring programs show these texts beside the metric. */
 const HELP: Readonly<Record<string, string>> = {
@@ -70,14 +71,8 @@ const snake = (name: string): string =>
     .toLowerCase();
 
 /** By Prometheus' convention exactly the counters end with `_total`. */
-export function nodeMetrics(values: Readonly<Record<string, number>>): string {
-  let text = "";
-  for (const [key, value] of Object.entries(values)) {
-    const short = snake(key);
-    const name = `holdfast_${short}`;
-    const help = HELP[short];
-    if (help !== undefined) text += `# HELP ${name} ${help}\n`;
-    text += `# TYPE ${name} ${name.endsWith("_total") ? "counter" : "gauge"}\n${name} ${value}\n`;
-  }
-  return text;
-}
+export const nodeMetrics = (values: Readonly<Record<string, number>>): Family[] =>
+  Object.entries(values).map(([key, value]) => {
+    const name = snake(key);
+    return (name.endsWith("_total") ? counter : gauge)(`holdfast_${name}`, HELP[name] ?? "", value);
+  });

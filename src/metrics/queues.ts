@@ -1,36 +1,37 @@
-/** The work queues' metrics, in Prometheus' text format. Every node has them all. */
+/** Metrics of work queues. Every node reports all queues. */
 import type { ResultOf } from "holdfast-protocol";
 import type { FieldCodec } from "../api/calls/byte-strings.js";
 import { encodeBytes } from "../api/http/path.js";
-import { labelValue } from "./histogram.js";
+import { type Family, gauge, type Labels } from "./family.js";
 
-const ITEMS = "holdfast_queue_items";
-const WAITING = "holdfast_queue_waiting_seconds";
 const STATES = ["ready", "blocked", "delayed", "claimed", "dead"] as const;
 
 /**
- * A name that is no UTF-8 is spelled as in a URL, with a label more, since another queue may have
- * this spelling as its name.
+ * A name that is not UTF-8 is URL-encoded. It gets an extra label, because the encoded text could
+ * be the name of another queue.
  */
-function labelOf(name: string, codec: FieldCodec): string {
+function labelsOf(name: string, codec: FieldCodec): Labels {
   const text = codec.textOf(name);
-  if (text !== null) return `queue="${labelValue(text)}"`;
-  return `queue="${encodeBytes(name)}",encoded="true"`;
+  return text === null ? { queue: encodeBytes(name), encoded: "true" } : { queue: text };
 }
 
 export function queueMetrics(
   queues: readonly ResultOf<"queue.inspect">[],
   codec: FieldCodec,
-): string {
-  const items = [`# HELP ${ITEMS} Items of work queues by state.`, `# TYPE ${ITEMS} gauge`];
-  const waiting = [
-    `# HELP ${WAITING} For how long the next item has waited for a free worker.`,
-    `# TYPE ${WAITING} gauge`,
+): Family[] {
+  const labelled = queues.map(queue => ({ queue, labels: labelsOf(queue.name, codec) }));
+  return [
+    gauge(
+      "holdfast_queue_items",
+      "Items of work queues by state.",
+      labelled.flatMap(({ queue, labels }) =>
+        STATES.map(state => ({ labels: { ...labels, state }, value: queue[state] })),
+      ),
+    ),
+    gauge(
+      "holdfast_queue_waiting_seconds",
+      "For how long the next item has waited for a free worker.",
+      labelled.map(({ queue, labels }) => ({ labels, value: (queue.waitingMs ?? 0) / 1_000 })),
+    ),
   ];
-  for (const queue of queues) {
-    const label = labelOf(queue.name, codec);
-    for (const state of STATES) items.push(`${ITEMS}{${label},state="${state}"} ${queue[state]}`);
-    waiting.push(`${WAITING}{${label}} ${(queue.waitingMs ?? 0) / 1_000}`);
-  }
-  return `${[...items, ...waiting].join("\n")}\n`;
 }
