@@ -18,7 +18,7 @@ export const API_LIMITS = {
   /** Requests of one connection that are incomplete or wait behind others; more are rejected. */
   maxBufferedRequestBytes: 64 * MIB,
   /** Of calls that wait for their client's turn. */
-  maxCostlyBytes: 64 * MIB,
+  maxQueuedCallBytes: 64 * MIB,
   maxConnectionBacklogBytes: SHARED_LIMITS.maxConnectionBacklogBytes,
 } as const;
 

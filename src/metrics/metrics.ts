@@ -13,7 +13,7 @@ import { collectProcessMetrics } from "./process.js";
 import { queueMetrics } from "./queues.js";
 
 /** By purpose: `client`, `peer`. In milliseconds since 1970. */
-export type CertificateEnds = () => Readonly<Record<string, number>>;
+export type CertificateExpiries = () => Readonly<Record<string, number>>;
 
 export interface MetricsSources {
   readonly latencies: Latencies;
@@ -21,7 +21,7 @@ export interface MetricsSources {
   readonly connections: () => Readonly<Record<string, number>>;
   /** How many sockets of clients may be open at once. */
   readonly maxConnections: number;
-  readonly certificateEnds?: CertificateEnds | undefined;
+  readonly certificateExpiries?: CertificateExpiries | undefined;
   /** On the disk of the data directory; null: unknown. */
   readonly freeDiskBytes?: (() => number | null) | undefined;
   /** How long the log's writes took until they were durable. */
@@ -116,7 +116,7 @@ const listenerMetrics = (sources: MetricsSources): Family[] => [
   gauge(
     "holdfast_certificate_expiry_timestamp_seconds",
     "When the node's certificates end, in seconds since 1970.",
-    byKind(sources.certificateEnds?.() ?? {}, 1_000),
+    byKind(sources.certificateExpiries?.() ?? {}, 1_000),
   ),
 ];
 

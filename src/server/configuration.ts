@@ -18,7 +18,7 @@ export interface Endpoint {
   /**
    * Unknown clients reach it: those of other machines are served only while rights are enforced.
    */
-  readonly requiresRights?: boolean;
+  readonly requiresAccessControl?: boolean;
   readonly url: string;
   readonly host: string;
   /** 0 … 65535; 0 means any free port, and is allowed for listening only. */
@@ -390,7 +390,9 @@ export function configurationFrom(
     dataDirectory,
     listenPeer,
     advertisePeerUrls,
-    listenClient: listenClient.map(one => (isOpen(one) ? { ...one, requiresRights: true } : one)),
+    listenClient: listenClient.map(one =>
+      isOpen(one) ? { ...one, requiresAccessControl: true } : one,
+    ),
     advertiseClientUrls: advertisedClientUrls(flags, listenClient),
     listenMetrics: metricsEndpoints(flags, tls),
     initialCluster: members.length === 1 ? [{ name, peerUrls: advertisePeerUrls }] : members,

@@ -252,7 +252,7 @@ export async function startNode(
   const { audit, skipping } = filesOf(configuration, logger, stopFollowing);
   const localAdminToken = drawLocalAdminToken();
   const freeDiskBytes = freeSpaceOf(configuration.dataDirectory);
-  const certificateEnds = endsOf(certificates, peers.certificates);
+  const certificateExpiries = endsOf(certificates, peers.certificates);
   const replica = createReplica({
     log,
     clock: nodeClock,
@@ -265,7 +265,7 @@ export async function startNode(
     version: VERSION,
     ...skipping,
     limits: { snapshotAfterBytes, historyBytes, historyRevisions, heapBytes: heap },
-    health: healthOf(freeDiskBytes, certificateEnds),
+    health: healthOf(freeDiskBytes, certificateExpiries),
     liveHeap: heapMeter.live,
     onFatal: failure => fail(new NodeFailure(failure)),
   });
@@ -282,7 +282,7 @@ export async function startNode(
       ...clientSockets(configuration, listen.flat().length, logger),
       listen: listen.flat(),
       tls: certificates === null ? undefined : apiTls(configuration, certificates),
-      certificateEnds,
+      certificateExpiries,
       freeDiskBytes,
       diskSyncs,
       allowedOrigins: configuration.allowedOrigins,
@@ -358,9 +358,14 @@ async function listenersOf({ listenClient, listenMetrics = [] }: Configuration) 
   return found.map((addresses, at) => {
     const endpoint = endpoints[at];
     const requiresTls = endpoint !== undefined && isSecure(endpoint);
-    const requiresRights = endpoint?.requiresRights === true;
+    const requiresAccessControl = endpoint?.requiresAccessControl === true;
     const onlyMetrics = at >= listenClient.length;
-    return addresses.map(address => ({ ...address, requiresTls, requiresRights, onlyMetrics }));
+    return addresses.map(address => ({
+      ...address,
+      requiresTls,
+      requiresAccessControl,
+      onlyMetrics,
+    }));
   });
 }
 

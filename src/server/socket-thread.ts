@@ -5,6 +5,6 @@ import { OpenSockets } from "../transport/sockets/open-sockets.js";
 import { SocketServer } from "../transport/sockets/socket-server.js";
 import { nodeClock } from "./ports/index.js";
 
-const { counts, thread, mostSockets } = workerData as ThreadData;
+const { counts, thread, maxSockets } = workerData as ThreadData;
 if (parentPort !== null)
-  new SocketServer(parentPort, new OpenSockets(counts, thread, mostSockets), nodeClock);
+  new SocketServer(parentPort, new OpenSockets(counts, thread, maxSockets), nodeClock);

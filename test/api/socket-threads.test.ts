@@ -32,7 +32,7 @@ interface Listening {
 /** A server without HTTP: `serve` gets its connections. */
 async function listen(
   serve: (socket: Socket) => void,
-  { count = 1, mostSockets = 1_000, port = 0 } = {},
+  { count = 1, maxSockets = 1_000, port = 0 } = {},
 ): Promise<Listening> {
   const workers: Worker[] = [];
   const wanted = socketThreads(count);
@@ -47,7 +47,7 @@ async function listen(
     workers.push(worker);
     return worker;
   };
-  const context = { clock: nodeClock, logger, tls: null, mostSockets };
+  const context = { clock: nodeClock, logger, tls: null, maxSockets };
   const threads = await SocketThreads.start({ ...wanted, start }, context);
   ends.push(() => threads.stop());
   const server = createServer().removeAllListeners("connection").on("connection", serve);
@@ -76,7 +76,7 @@ async function bytesOf(socket: NodeJS.ReadableStream): Promise<number> {
 }
 
 test("a node serves HTTP/1.1, HTTP/2 and WebSockets from a thread", async () => {
-  const listen = [{ host: HOST, port: 0, requiresRights: true }];
+  const listen = [{ host: HOST, port: 0, requiresAccessControl: true }];
   const node = await startNode({ listen, socketThreads: socketThreads(1) });
   ends.push(() => node.stop());
   node.coordinator.scripts["kv.get"] = call => call.succeed({ key: "a", value: "1" });
@@ -150,7 +150,7 @@ test("no more sockets are open than allowed, and a closed one frees its place", 
       socket.on("error", () => {}).on("end", () => socket.end());
       socket.resume().write("hello");
     },
-    { mostSockets: 5 },
+    { maxSockets: 5 },
   );
   const isServed = async (socket: Socket): Promise<boolean> => {
     const greeted = once(socket, "data").then(() => true);

@@ -3,11 +3,7 @@ import { connect } from "node:http2";
 import { text } from "node:stream/consumers";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import {
-  encodeHeaders,
-  HeaderDecoder,
-  MOST_HEADER_BYTES,
-} from "../../src/transport/http2/hpack.js";
+import { encodeHeaders, HeaderDecoder, MAX_HEADER_BYTES } from "../../src/transport/http2/hpack.js";
 import { serveEcho } from "./echo.js";
 
 const hex = (digits: string): Buffer => Buffer.from(digits.replaceAll(" ", ""), "hex");
@@ -88,7 +84,7 @@ test("entries that are repeated a thousand times are not kept, and the next requ
   const long = encodeHeaders([["x-long", "v".repeat(4_000)]]);
   long[0] = 0x40;
   decoder.decode(long);
-  const bomb = Buffer.alloc(MOST_HEADER_BYTES, 0x80 | 62);
+  const bomb = Buffer.alloc(MAX_HEADER_BYTES, 0x80 | 62);
   expect(decoder.decode(bomb)).toMatchObject({ problem: "tooLarge", values: {} });
   expect(decoder.decode(encodeHeaders([["x-a", "1"]])).values).toEqual({ "x-a": "1" });
 });

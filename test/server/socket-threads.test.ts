@@ -12,7 +12,7 @@ test("they do not load the modules that Node loads before the program", async ()
   writeFileSync(file, `throw new Error("loaded in a thread")`);
   vi.stubEnv("NODE_OPTIONS", `--require ${file}`);
   const counts = new SharedArrayBuffer(4);
-  const worker = socketThreads(1)?.start({ counts, thread: 0, mostSockets: 1 });
+  const worker = socketThreads(1)?.start({ counts, thread: 0, maxSockets: 1 });
   if (worker === undefined) throw new Error("there is no thread");
   try {
     worker.postMessage({ order: 1, listener: 0, kind: "close" } satisfies Order);

@@ -207,9 +207,9 @@ test("incomplete TLS flags are refused", () => {
   expect(refusal({ listenClientUrls: "https://127.0.0.1:2379" })).toMatch(/needs --cert-file/);
   // Encrypted, and open to everybody until there are users.
   const [open] = configurationFrom({ ...secure, ...pair }).listenClient;
-  expect(open?.requiresRights).toBe(true);
+  expect(open?.requiresAccessControl).toBe(true);
   const [insecure] = configurationFrom({ ...secure, ...pair, insecure: true }).listenClient;
-  expect(insecure?.requiresRights).toBeUndefined();
+  expect(insecure?.requiresAccessControl).toBeUndefined();
   const known = { ...secure, ...pair, trustedCaFile: "c" };
   expect(refusal(known)).toBe("accepted");
   expect(refusal({ ...known, listenClientUrls: "https://0.0.0.0:1,http://0.0.0.0:2" })).toMatch(

@@ -7,8 +7,8 @@ import type { Failure } from "../../replica/coordinator/index.js";
 import type { FieldCodec } from "./byte-strings.js";
 
 /** A request that is refused before it reaches the coordinator. */
-export class Refusal extends Error implements Failure {
-  override readonly name = "Refusal";
+export class RequestError extends Error implements Failure {
+  override readonly name = "RequestError";
   readonly code: ErrorCode;
   readonly details?: Readonly<Record<string, unknown>>;
 

@@ -13,7 +13,7 @@ export interface ConnectionRules {
 }
 
 /** Returns the error for all requests on the connection, or null if they are served. */
-export function connectionRefusal(
+export function tlsRejection(
   socket: Socket,
   { requiresTls, requiresClientCertificate }: ConnectionRules,
 ): Failure | null {
@@ -30,7 +30,7 @@ export const isLocal = ({ remoteAddress = "" }: Socket): boolean =>
   /^(?:::ffff:)?127\.|^::1$/.test(remoteAddress);
 
 /** Of a port that is open to everybody, before there are users. */
-export const NO_RIGHTS: Failure = {
+export const ACCESS_CONTROL_OFF: Failure = {
   code: "NOT_AUTHENTICATED",
   message:
     "authentication is off, so this port serves only its own machine: run `holdfast auth enable` there",

@@ -9,7 +9,7 @@ import { AssertionError } from "../../base/assert.js";
 import { BackupEncoder } from "../../base/backup-format.js";
 import type { Cancel } from "../../base/ports.js";
 import type { Failure, StateCopy } from "../../replica/coordinator/index.js";
-import { Refusal } from "../calls/failure.js";
+import { RequestError } from "../calls/failure.js";
 import type { ApiContext } from "../context.js";
 import { STALLED_AFTER_MS } from "../overload/backlog.js";
 import { callerOf, identify } from "./identity.js";
@@ -21,7 +21,7 @@ import { answering, sendFailure } from "./unary-calls.js";
 const PIECE_BYTES = 65_536;
 const PAUSE_MS = 2;
 /** Each keeps in memory what is overwritten meanwhile. */
-const MOST_AT_ONCE = 2;
+const MAX_CONCURRENT_BACKUPS = 2;
 
 export function addBackup(
   app: FastifyInstance,
@@ -58,7 +58,7 @@ export function addBackup(
     };
     /** Rights are checked first, so that only permitted requests count towards the limit. */
     const begin = (): void => {
-      const refused = refusal() ?? (running.size < MOST_AT_ONCE ? null : TOO_MANY);
+      const refused = refusal() ?? (running.size < MAX_CONCURRENT_BACKUPS ? null : TOO_MANY);
       if (refused === null) copy();
       else sendFailure(context, reply, refused);
     };
@@ -76,15 +76,15 @@ function isLocalIn(query: ReadonlyMap<string, string>): boolean {
   for (const [name, value] of query) {
     if (name === "local" && (value === "true" || value === "false")) continue;
     const message = "a backup takes one parameter: local, which is true or false";
-    throw new Refusal({ code: "INVALID_PARAMETER", message, details: { parameter: name } });
+    throw new RequestError({ code: "INVALID_PARAMETER", message, details: { parameter: name } });
   }
   return query.get("local") === "true";
 }
 
 const TOO_MANY: Failure = {
   code: "OVERLOADED",
-  message: `limit of ${MOST_AT_ONCE} backups at a time reached; repeat later, or use another node`,
-  details: { limit: MOST_AT_ONCE },
+  message: `limit of ${MAX_CONCURRENT_BACKUPS} backups at a time reached; repeat later, or use another node`,
+  details: { limit: MAX_CONCURRENT_BACKUPS },
 };
 
 function begun(reply: FastifyReply, { revision }: StateCopy): ServerResponse {

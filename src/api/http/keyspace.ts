@@ -3,7 +3,7 @@
  */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { KeyRecord, OperationName } from "holdfast-protocol";
-import { Refusal } from "../calls/failure.js";
+import { RequestError } from "../calls/failure.js";
 import type { Params } from "../calls/validation.js";
 import type { ApiContext } from "../context.js";
 import { addVary } from "./cross-origin.js";
@@ -38,15 +38,15 @@ export function addKeyspace(
   app.delete("/v1/kv", deleteRange);
 }
 
-const invalid = (parameter: string, message: string): Refusal =>
-  new Refusal({ code: "INVALID_PARAMETER", message, details: { parameter } });
+const invalid = (parameter: string, message: string): RequestError =>
+  new RequestError({ code: "INVALID_PARAMETER", message, details: { parameter } });
 
 /** The query's parameters, without those given by path or body; `heldBy` with its token. */
 function queryParams(name: OperationName, request: FastifyRequest, taken: string[]): Params {
   const query = queryOf(request.originalUrl);
   for (const field of taken)
     if (query.has(field))
-      throw new Refusal({
+      throw new RequestError({
         code: "UNKNOWN_FIELD",
         message: `unexpected query parameter ${field}: the path or the body gives it`,
         details: { field },

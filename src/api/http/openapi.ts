@@ -5,7 +5,7 @@
 import { ERRORS, OPERATION_KINDS, OPERATION_NAMES, type OperationName } from "holdfast-protocol";
 import { OPERATIONS } from "holdfast-protocol/schemas";
 import { errorResponses, idempotencyKey, keepsAnswers } from "./error-responses.js";
-import { answersGet, pathOf } from "./operations.js";
+import { answersGet, operationPath } from "./operations.js";
 import { resourcePaths } from "./resource-paths.js";
 import { jsonSchema, SchemaComponents } from "./schema-document.js";
 
@@ -25,7 +25,7 @@ export function openApi(version: string): Json {
     components.add(`${name}.result`, result);
   }
   for (const name of OPERATION_NAMES)
-    paths[pathOf(name)] = { ...paths[pathOf(name)], ...operationPath(name) };
+    paths[operationPath(name)] = { ...paths[operationPath(name)], ...pathItem(name) };
   const { schemas } = components;
   // In Go the headers and the query of an operation have the type of that name.
   for (const name of OPERATION_NAMES)
@@ -56,7 +56,7 @@ export function openApi(version: string): Json {
 const goName = (name: string): string =>
   `${name.replace(/(?:^|\.)(.)/g, (_all, first: string) => first.toUpperCase())}Request`;
 
-function operationPath(name: OperationName): Json {
+function pathItem(name: OperationName): Json {
   const post = {
     operationId: name,
     tags: [name.slice(0, name.indexOf("."))],

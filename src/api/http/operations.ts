@@ -1,7 +1,7 @@
 /** `POST /v1/<group>/<verb>` for every operation, and `GET …?name=` for reads other than `kv`. */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { OPERATION_KINDS, OPERATION_NAMES, type OperationName } from "holdfast-protocol";
-import { Refusal } from "../calls/failure.js";
+import { RequestError } from "../calls/failure.js";
 import type { Params } from "../calls/validation.js";
 import type { ApiContext } from "../context.js";
 import { queryOf } from "./path.js";
@@ -10,7 +10,7 @@ import type { EventStreams } from "./streams.js";
 import { beginCall, jsonParams, sendJson, type UnaryCalls } from "./unary-calls.js";
 
 /** The path of an operation. */
-export const pathOf = (name: OperationName): string => `/v1/${name.replace(".", "/")}`;
+export const operationPath = (name: OperationName): string => `/v1/${name.replace(".", "/")}`;
 
 /** Whether `GET` is supported as well: for reads, except those of the keyspace's resources. */
 export const answersGet = (name: OperationName): boolean =>
@@ -36,9 +36,9 @@ export function addOperations(
       );
   };
   for (const name of OPERATION_NAMES) {
-    app.post(pathOf(name), (request, reply) => {
+    app.post(operationPath(name), (request, reply) => {
       beginCall(context, name, reply, () => {
-        refuseQuery(request);
+        rejectQuery(request);
         answer(name, jsonParams(context, request), request, reply);
       });
     });
@@ -46,7 +46,7 @@ export function addOperations(
       app.route({
         // HEAD is useless for a stream.
         method: OPERATION_KINDS[name] === "stream" ? "GET" : ["GET", "HEAD"],
-        url: pathOf(name),
+        url: operationPath(name),
         handler: (request, reply) => {
           beginCall(context, name, reply, () =>
             answer(name, paramsFrom(name, queryOf(request.originalUrl)), request, reply),
@@ -56,9 +56,9 @@ export function addOperations(
   }
 }
 
-function refuseQuery(request: FastifyRequest): void {
+function rejectQuery(request: FastifyRequest): void {
   for (const name of queryOf(request.originalUrl).keys())
-    throw new Refusal({
+    throw new RequestError({
       code: "UNKNOWN_FIELD",
       message: `unexpected query parameter ${name.slice(0, 80)}: a POST takes its parameters from the body`,
       details: { field: name.slice(0, 80) },

@@ -2,14 +2,14 @@
  * Paths and queries as bytes: decoded once, never normalised. `%FF` is the byte 255; the result is
  * a byte string. Paths of keys bypass the router, which would decode them as text.
  */
-import { Refusal } from "../calls/failure.js";
+import { RequestError } from "../calls/failure.js";
 
 /** The route of the handlers for keys, whatever the key. */
 export const KEY_ROUTE = "/v1/kv/-";
 const KEY_PREFIX = "/v1/kv/";
 
-const refuse = (parameter: string, message: string): Refusal =>
-  new Refusal({ code: "INVALID_PARAMETER", message, details: { parameter } });
+const refuse = (parameter: string, message: string): RequestError =>
+  new RequestError({ code: "INVALID_PARAMETER", message, details: { parameter } });
 
 /**
  * A URL in absolute form, as clients of proxies send it (RFC 9112, section 3.2.2), without its
@@ -68,7 +68,7 @@ export const endsInSlash = (originalUrl: string): boolean => pathOf(originalUrl)
 // biome-ignore lint/suspicious/noControlCharactersInRegex: the range is all bytes.
 const BEYOND_BYTES = /[^\u0000-\u00ff]/;
 
-/** `text` with its `%XX` as bytes. Throws {@link Refusal} on a `%` without two hex digits. */
+/** `text` with its `%XX` as bytes. Throws {@link RequestError} on a `%` without two hex digits. */
 function decodeBytes(text: string, what: string): string {
   const raw = BEYOND_BYTES.test(text) ? Buffer.from(text, "utf8").toString("latin1") : text;
   if (!raw.includes("%")) return raw;

@@ -3,7 +3,7 @@
  * and 13.1). A tag is the key's revision in quotes.
  */
 import type { KeyRecord } from "holdfast-protocol";
-import { Refusal } from "../calls/failure.js";
+import { RequestError } from "../calls/failure.js";
 import type { Params } from "../calls/validation.js";
 
 /** The representation of a key: its record in JSON, or the bytes of its value. */
@@ -37,8 +37,8 @@ function tagsIn(header: string): readonly Tag[] | "*" | null {
   return tags.length === 0 ? null : tags;
 }
 
-const invalid = (parameter: string, message: string): Refusal =>
-  new Refusal({ code: "INVALID_PARAMETER", message, details: { parameter } });
+const invalid = (parameter: string, message: string): RequestError =>
+  new RequestError({ code: "INVALID_PARAMETER", message, details: { parameter } });
 
 export interface Conditions {
   readonly "if-match"?: string | undefined;
@@ -57,8 +57,10 @@ function matching(header: string): readonly number[] | "*" {
   });
 }
 
-const failed = (message: string, details: { revision: number; current?: KeyRecord }): Refusal =>
-  new Refusal({ code: "CONDITION_FAILED", message, details });
+const failed = (
+  message: string,
+  details: { revision: number; current?: KeyRecord },
+): RequestError => new RequestError({ code: "CONDITION_FAILED", message, details });
 
 /**
  * Adds the headers' conditions to a write's `params`, as `prevRevision` and `prevExist`. `revision`

@@ -4,7 +4,7 @@
  */
 import type { OperationName } from "holdfast-protocol";
 import { OPERATIONS } from "holdfast-protocol/schemas";
-import { Refusal } from "../calls/failure.js";
+import { RequestError } from "../calls/failure.js";
 import type { Params } from "../calls/validation.js";
 
 type FieldKind = "integer" | "boolean" | "array" | "string";
@@ -34,12 +34,12 @@ function kindsOf(operation: OperationName): Map<string, FieldKind> {
   return kinds;
 }
 
-const refuse = (parameter: string, message: string): Refusal =>
-  new Refusal({ code: "INVALID_PARAMETER", message, details: { parameter } });
+const refuse = (parameter: string, message: string): RequestError =>
+  new RequestError({ code: "INVALID_PARAMETER", message, details: { parameter } });
 
 /**
  * `query` as parameters of `operation`. Unknown fields stay: validation reports them. Throws {@link
- * Refusal} for an invalid number or flag.
+ * RequestError} for an invalid number or flag.
  */
 export function paramsFrom(operation: OperationName, query: ReadonlyMap<string, string>): Params {
   const kinds = kindsOf(operation);

@@ -15,24 +15,24 @@ import Fastify, {
 import { LIMITS, OPERATION_NAMES } from "holdfast-protocol";
 import { AssertionError } from "../../base/assert.js";
 import type { Failure } from "../../replica/coordinator/index.js";
-import { plainFailure, Refusal } from "../calls/failure.js";
+import { plainFailure, RequestError } from "../calls/failure.js";
 import { unknownOperation } from "../calls/validation.js";
 import type { ApiContext } from "../context.js";
 import { type Callers, isOfBrowser } from "./callers.js";
 import { originIn, preflight, sharedWith } from "./cross-origin.js";
 import type { InFlightRequests } from "./in-flight.js";
-import { pathOf as pathOfOperation } from "./operations.js";
+import { operationPath } from "./operations.js";
 import { KEY_ROUTE, pathOf, routedUrl } from "./path.js";
 import {
   closeWhenReceived,
-  refuseOnResponse,
-  refuseOnSocket,
+  rejectOnResponse,
+  rejectOnSocket,
   sourceOf,
-  wasRefused,
+  wasRejected,
 } from "./socket.js";
 import { sendBug, sendFailure } from "./unary-calls.js";
 import { UPGRADE_OPTIONS } from "./upgrades.js";
-import { isVisit, showPage } from "./web-ui.js";
+import { isVisit, showWebUi } from "./web-ui.js";
 
 export interface ServerTimes {
   /** The time limit for a request's line and headers, from the connection or the first byte on. */
@@ -57,7 +57,7 @@ export const SERVER_TIMES: ServerTimes = {
 };
 
 /** Why no request on this connection is served; null: they are. */
-export type RefusalOn = (socket: Socket) => Failure | null;
+export type ConnectionCheck = (socket: Socket) => Failure | null;
 
 const MAX_HEADER_BYTES = 16_384;
 
@@ -71,7 +71,7 @@ export function makeServer(
   callers: Callers,
   inFlight: InFlightRequests,
   times: ServerTimes,
-  refusalOn: RefusalOn,
+  checkConnection: ConnectionCheck,
 ): FastifyInstance {
   const app = Fastify({
     loggerInstance: context.logger,
@@ -101,18 +101,18 @@ export function makeServer(
       keepAliveInitialDelay: 15_000,
       noDelay: true,
     },
-    clientErrorHandler: (error, socket) => refuseSocket(context, callers, error, socket),
+    clientErrorHandler: (error, socket) => rejectUnparsable(context, callers, error, socket),
     frameworkErrors: (error, _request, reply) => void answerError(context, error, reply),
   });
   serveInShares(context, app.server);
   app.server.maxConnections = context.limits.maxConnections;
   app.server.on("checkExpectation", (request, response) =>
-    refuseOnResponse(context, UNEXPECTED, response, sharing(callers, request.headers.origin)),
+    rejectOnResponse(context, UNEXPECTED, response, sharing(callers, request.headers.origin)),
   );
   app.server.on("checkContinue", (request, response) => {
     // A client that waits for "100 Continue" gets the refusal before it sends the body.
     if (Number(request.headers["content-length"]) > context.limits.maxRequestBytes)
-      return refuseOnResponse(
+      return rejectOnResponse(
         context,
         tooLarge(),
         response,
@@ -122,7 +122,7 @@ export function makeServer(
     app.server.emit("request", request, response);
   });
   addBodies(app);
-  addChecks(app, context, callers, inFlight, refusalOn);
+  addChecks(app, context, callers, inFlight, checkConnection);
   addErrors(app, context);
   return app;
 }
@@ -171,7 +171,7 @@ function limitPieces(request: IncomingMessage): void {
     // Without a listener, fastify has already stopped collecting the body.
     if (pieces !== MAX_BODY_PIECES + 1 || request.listenerCount("error") === 0) return;
     const message = `the body arrived in more than ${MAX_BODY_PIECES} pieces; send larger chunks`;
-    request.emit("error", new Refusal({ code: "INVALID_REQUEST", message }));
+    request.emit("error", new RequestError({ code: "INVALID_REQUEST", message }));
   });
 }
 
@@ -180,7 +180,7 @@ function addChecks(
   context: ApiContext,
   callers: Callers,
   inFlight: InFlightRequests,
-  refusalOn: RefusalOn,
+  checkConnection: ConnectionCheck,
 ): void {
   app.addHook("onRequest", (request, reply, done) => {
     const { headers } = request;
@@ -196,7 +196,7 @@ function addChecks(
       return preflight(reply);
     const refusal =
       (inFlight.stopping ? plainFailure("SHUTTING_DOWN") : null) ??
-      unserved(request.url, refusalOn(request.raw.socket)) ??
+      unserved(request.url, checkConnection(request.raw.socket)) ??
       forbidden ??
       hostless(request.raw) ??
       unreadable(headers, upgrade, request.url);
@@ -292,7 +292,7 @@ function unreadable(headers: Headers, upgrade: boolean, url: string): Failure | 
 function addErrors(app: FastifyInstance, context: ApiContext): void {
   app.setErrorHandler((error: FastifyError, _request, reply) => answerError(context, error, reply));
   app.setNotFoundHandler((request, reply) => {
-    if (isVisit(request)) return showPage(request, reply);
+    if (isVisit(request)) return showWebUi(request, reply);
     const path = pathOf(request.originalUrl);
     sendFailure(context, reply, notFound(app, request.method, path, reply));
   });
@@ -337,7 +337,7 @@ function notFound(
     };
   }
   if (operation !== null) return unknownOperation(`${operation[1]}.${operation[2]}`);
-  const known = OPERATION_NAMES.map(pathOfOperation).some(one => one === path.replace(/\/$/, ""));
+  const known = OPERATION_NAMES.map(operationPath).some(one => one === path.replace(/\/$/, ""));
   return {
     code: "NOT_FOUND",
     message: known
@@ -375,7 +375,7 @@ function answerError(
   error: Error & { code?: string },
   reply: FastifyReply,
 ): void {
-  if (error instanceof Refusal) {
+  if (error instanceof RequestError) {
     sendFailure(context, reply, error);
     return;
   }
@@ -399,17 +399,17 @@ const UNEXPECTED: Failure = {
 const BROKEN: Failure = { code: "INVALID_REQUEST", message: "invalid HTTP/1.1 request" };
 
 /** Requests that Node could not parse: writes the response directly, and closes the connection. */
-function refuseSocket(
+function rejectUnparsable(
   context: ApiContext,
   callers: Callers,
   error: Error & { readonly code?: string; readonly rawPacket?: unknown },
   socket: Socket,
 ): void {
   // After a refusal the rest of the request still arrives, and cannot be parsed either.
-  if (wasRefused(socket)) return;
+  if (wasRejected(socket)) return;
   if (error.code === "ECONNRESET" || !socket.writable) return void socket.destroy();
   const shared = sharing(callers, originIn(error.rawPacket));
-  refuseOnSocket(context, socketFailure(error.code), socket, shared);
+  rejectOnSocket(context, socketFailure(error.code), socket, shared);
 }
 
 function socketFailure(code: string | undefined): Failure {

@@ -48,8 +48,8 @@ const errorBody = (context: ApiContext, failure: Failure): string =>
 
 const refused = new WeakSet<Duplex>();
 
-/** Whether {@link refuseOnSocket} has responded on it: it closes by itself. */
-export const wasRefused = (socket: Duplex): boolean => refused.has(socket);
+/** Whether {@link rejectOnSocket} has responded on it: it closes by itself. */
+export const wasRejected = (socket: Duplex): boolean => refused.has(socket);
 
 type Headers = Readonly<Record<string, string>>;
 
@@ -57,7 +57,7 @@ type Headers = Readonly<Record<string, string>>;
  * Writes an error response directly, and closes the connection after the client has: closing it
  * while data is still arriving would reset it and lose the response.
  */
-export function refuseOnSocket(
+export function rejectOnSocket(
   context: ApiContext,
   failure: Failure,
   socket: Duplex,
@@ -83,7 +83,7 @@ export function refuseOnSocket(
 }
 
 /** The same if Node has created a response. */
-export function refuseOnResponse(
+export function rejectOnResponse(
   context: ApiContext,
   failure: Failure,
   response: ServerResponse,

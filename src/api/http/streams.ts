@@ -9,7 +9,7 @@ import { AssertionError } from "../../base/assert.js";
 import type { Cancel } from "../../base/ports.js";
 import { Ring } from "../../base/ring.js";
 import type { Connection, Failure, Outcome } from "../../replica/coordinator/index.js";
-import { plainFailure, Refusal, wireError } from "../calls/failure.js";
+import { plainFailure, RequestError, wireError } from "../calls/failure.js";
 import type { Params } from "../calls/validation.js";
 import type { ApiContext } from "../context.js";
 import { Backlog } from "../overload/backlog.js";
@@ -37,7 +37,7 @@ export class EventStreams {
     return this.#open.size;
   }
 
-  /** Checks the request and starts the stream; throws {@link Refusal}. */
+  /** Checks the request and starts the stream; throws {@link RequestError}. */
   open(name: StreamName, params: Params, request: FastifyRequest, reply: FastifyReply): void {
     const whole = resumed(params, request);
     this.#unaryCalls.check(name, whole);
@@ -58,8 +58,8 @@ export class EventStreams {
   }
 }
 
-const notFirst = (): Refusal =>
-  new Refusal({
+const notFirst = (): RequestError =>
+  new RequestError({
     code: "INVALID_REQUEST",
     message:
       "a stream cannot be pipelined behind unanswered requests: wait for them, or use another connection",
@@ -70,7 +70,7 @@ function resumed(params: Params, request: FastifyRequest): Params {
   const last = request.headers["last-event-id"];
   if (last === undefined || last === "") return params;
   if (typeof last !== "string" || !/^\d{1,15}$/.test(last))
-    throw new Refusal({
+    throw new RequestError({
       code: "INVALID_PARAMETER",
       message: "Last-Event-ID must be a revision",
       details: { parameter: "Last-Event-ID" },

@@ -25,7 +25,7 @@ import type {
   Outcome,
 } from "../../replica/coordinator/index.js";
 import { TextError } from "../calls/byte-strings.js";
-import { plainFailure, Refusal, responsesUnread, wireError } from "../calls/failure.js";
+import { plainFailure, RequestError, responsesUnread, wireError } from "../calls/failure.js";
 import type { Params } from "../calls/validation.js";
 import type { ApiContext } from "../context.js";
 import { callerOf, identify } from "./identity.js";
@@ -106,7 +106,7 @@ export function answering(context: ApiContext, reply: FastifyReply, answer: () =
     answer();
   } catch (error) {
     if (error instanceof AssertionError) throw error;
-    if (error instanceof Refusal) sendFailure(context, reply, error);
+    if (error instanceof RequestError) sendFailure(context, reply, error);
     else sendBug(context, reply, error);
   }
 }
@@ -128,7 +128,7 @@ export function beginCall(
       try {
         begin();
       } catch (error) {
-        if (error instanceof Refusal) context.observe(name, 0, false);
+        if (error instanceof RequestError) context.observe(name, 0, false);
         throw error;
       }
     });
@@ -143,16 +143,16 @@ export function jsonParams(context: ApiContext, request: FastifyRequest): Params
   // A lock request may wait for days, and keeps the HTTP request in memory.
   request.body = undefined;
   if (!isUtf8(body))
-    throw new Refusal({ code: "INVALID_JSON", message: "invalid UTF-8 in the body" });
+    throw new RequestError({ code: "INVALID_JSON", message: "invalid UTF-8 in the body" });
   let params: unknown;
   try {
     params = JSON.parse(body.toString("utf8"));
   } catch (error) {
     const why = error instanceof Error ? error.message : "it cannot be read";
-    throw new Refusal({ code: "INVALID_JSON", message: `invalid JSON in the body: ${why}` });
+    throw new RequestError({ code: "INVALID_JSON", message: `invalid JSON in the body: ${why}` });
   }
   if (typeof params !== "object" || params === null || Array.isArray(params))
-    throw new Refusal({ code: "INVALID_JSON", message: "the body must be a JSON object" });
+    throw new RequestError({ code: "INVALID_JSON", message: "the body must be a JSON object" });
   toByteStrings(context, params as Params);
   return params as Params;
 }
@@ -163,7 +163,7 @@ function toByteStrings(context: ApiContext, params: Params): void {
   } catch (error) {
     if (!(error instanceof TextError)) throw error;
     const details = { parameter: error.field };
-    throw new Refusal({ code: "INVALID_PARAMETER", message: error.message, details });
+    throw new RequestError({ code: "INVALID_PARAMETER", message: error.message, details });
   }
 }
 
@@ -173,7 +173,7 @@ function idempotencyKey(request: FastifyRequest): string | null {
   if (key === undefined) return null;
   const { idempotencyKeyBytes: limit } = LIMITS;
   if (typeof key === "string" && key.length >= 1 && key.length <= limit) return key;
-  throw new Refusal({
+  throw new RequestError({
     code: "INVALID_PARAMETER",
     message: `invalid Idempotency-Key: it must have 1 to ${limit} bytes`,
     details: { parameter: "Idempotency-Key" },
@@ -241,7 +241,7 @@ export class UnaryCalls {
 
   /**
    * Checks `params`, calls the coordinator, and responds with `succeed` or the failure. Throws
-   * {@link Refusal}.
+   * {@link RequestError}.
    */
   run<Name extends OperationName>(
     name: Name,
@@ -263,7 +263,7 @@ export class UnaryCalls {
 
   /**
    * The same for responses that need several calls, so an Idempotency-Key is ignored. Rejects with
-   * {@link Refusal}; never settles if the client has disconnected.
+   * {@link RequestError}; never settles if the client has disconnected.
    */
   ask<Name extends OperationName>(
     name: Name,
@@ -274,7 +274,7 @@ export class UnaryCalls {
       this.check(name, params as Params);
       this.#call(name, params as Params, reply, null, response => {
         if (response.ok) resolve(response.result);
-        else reject(new Refusal(this.#shown(response.failure)));
+        else reject(new RequestError(this.#shown(response.failure)));
       });
     });
   }
@@ -297,7 +297,7 @@ export class UnaryCalls {
     const beganMs = clock.monotonicMs();
     const settled = (outcome: Outcome<Name>): void => {
       this.#short.delete(reply);
-      const response = (kind === "read" ? this.#refuseUnread(reply) : null) ?? outcome;
+      const response = (kind === "read" ? this.#rejectUnread(reply) : null) ?? outcome;
       observe(name, clock.monotonicMs() - beganMs, response.ok);
       if (isAwaited(reply) && this.#inFlight.has(reply.raw)) answered(response);
     };
@@ -315,14 +315,14 @@ export class UnaryCalls {
     });
   }
 
-  /** Throws {@link Refusal} unless `params` are valid and the node is running. */
+  /** Throws {@link RequestError} unless `params` are valid and the node is running. */
   check(name: OperationName, params: Params): OperationKind {
     const operation = this.#context.operations.get(name);
     if (operation === undefined) throw new Error(`${name} has no compiled check`);
     // The body may have arrived after the node began to stop.
-    if (this.#inFlight.stopping) throw new Refusal(plainFailure("SHUTTING_DOWN"));
+    if (this.#inFlight.stopping) throw new RequestError(plainFailure("SHUTTING_DOWN"));
     const refusal = operation.check(params);
-    if (refusal !== null) throw new Refusal(refusal);
+    if (refusal !== null) throw new RequestError(refusal);
     return operation.kind;
   }
 
@@ -348,7 +348,7 @@ export class UnaryCalls {
   }
 
   /** Refuses the call if its client has too much unread data; else null. */
-  #refuseUnread(reply: FastifyReply): { readonly ok: false; readonly failure: Failure } | null {
+  #rejectUnread(reply: FastifyReply): { readonly ok: false; readonly failure: Failure } | null {
     if (!this.#inFlight.isUnread(reply.raw)) return null;
     const { maxConnectionBacklogBytes } = this.#context.limits;
     return { ok: false, failure: responsesUnread(maxConnectionBacklogBytes) };
@@ -368,8 +368,8 @@ export class UnaryCalls {
 const isAwaited = ({ sent, raw, request }: FastifyReply): boolean =>
   !sent && !raw.destroyed && !request.raw.socket.destroyed;
 
-const pollWithoutKey = (): Refusal =>
-  new Refusal({
+const pollWithoutKey = (): RequestError =>
+  new RequestError({
     code: "INVALID_PARAMETER",
     message:
       "pollMs needs an Idempotency-Key: repeated under the same key, the request keeps its position",

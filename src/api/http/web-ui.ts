@@ -75,7 +75,7 @@ function policy({ coordinator }: ApiContext): string {
   ].join("; ");
 }
 
-export function addPage(app: FastifyInstance, context: ApiContext): void {
+export function addWebUi(app: FastifyInstance, context: ApiContext): void {
   const files = new PageFiles();
   const serve = (request: FastifyRequest, reply: FastifyReply): void => {
     const [file, type] = FILES[pathOf(request.originalUrl)] ?? ["", ""];
@@ -111,5 +111,5 @@ export const isVisit = ({ method, originalUrl, headers }: FastifyRequest): boole
   /\btext\/html\b/.test(headers.accept ?? "");
 
 /** By a relative URL, since a proxy may have put the node below a path. */
-export const showPage = ({ originalUrl }: FastifyRequest, reply: FastifyReply): void =>
+export const showWebUi = ({ originalUrl }: FastifyRequest, reply: FastifyReply): void =>
   void reply.redirect(pathOf(originalUrl) === "/" ? "ui" : "../ui", 302);

@@ -71,13 +71,13 @@ export class FairCalls {
     this.#reads = new CallLimiter({
       clock,
       firstRunning: 4,
-      waitAtMostMs: READS_WAIT_MS,
+      maxWaitMs: READS_WAIT_MS,
       blocksThread: true,
     });
     this.#writes = new CallLimiter({
       clock,
       firstRunning: 2,
-      waitAtMostMs: WRITES_WAIT_MS,
+      maxWaitMs: WRITES_WAIT_MS,
       blocksThread: false,
     });
   }
@@ -140,8 +140,8 @@ export class FairCalls {
 
   /** The client has disconnected: its waiting calls are refused. */
   disconnected(source: Source): void {
-    this.#reads.refuseWaiting(source);
-    this.#writes.refuseWaiting(source);
+    this.#reads.rejectWaiting(source);
+    this.#writes.rejectWaiting(source);
   }
 
   /** The same if its connection to the coordinator is closed, which answers no call any more. */

@@ -14,8 +14,8 @@ import type { Source } from "../../transport/fairness/source.js";
 import { API_LIMITS } from "../limits.js";
 
 /** Many, since each may wait for a distant leader. */
-const MOST_RUNNING = 100;
-const MOST_RUNNING_BYTES = 16 * 1024 * 1024;
+const MAX_RUNNING = 100;
+const MAX_RUNNING_BYTES = 16 * 1024 * 1024;
 /** A call that took this much longer than the fastest one has waited for others. */
 const LATE_MS = 50;
 const SLIGHTLY_LATE_MS = 12;
@@ -25,7 +25,7 @@ const MEASURE_EVERY_MS = 30_000;
  * The memory for waiting calls. When it is full, a call of the client with the most data there is
  * refused.
  */
-const MOST_WAITING_BYTES = API_LIMITS.maxCostlyBytes;
+const MAX_WAITING_BYTES = API_LIMITS.maxQueuedCallBytes;
 /** Counted for each call in addition to its values. */
 const CALL_BYTES = 4 * 1024;
 /**
@@ -63,7 +63,7 @@ export interface LimiterOptions {
   /** How many run at a time until their duration is known. */
   readonly firstRunning: number;
   /** How long a call waits for its turn. */
-  readonly waitAtMostMs: number;
+  readonly maxWaitMs: number;
   /** These calls occupy the node's only thread, so that new connections wait for them. */
   readonly blocksThread: boolean;
 }
@@ -109,13 +109,13 @@ export class CallLimiter {
     }
     const waiting = { call, sinceMs: this.#clock.monotonicMs() };
     this.#queue.push(call.source, waiting, CALL_BYTES + call.bytes);
-    while (this.#queue.bytes > MOST_WAITING_BYTES) {
+    while (this.#queue.bytes > MAX_WAITING_BYTES) {
       const refused = this.#queue.takeFromLargest()?.call;
       this.#clock.after(0, () => refused?.refuse());
     }
   }
 
-  refuseWaiting(source: Source): void {
+  rejectWaiting(source: Source): void {
     if (!this.has(source)) return;
     for (const { call } of this.#queue.drop(source)) call.refuse();
   }
@@ -135,7 +135,7 @@ export class CallLimiter {
 
   #hasRoom({ bytes }: LimitedCall): boolean {
     if (this.#running.size === 0) return true;
-    const hasBytes = this.#runningBytes + bytes <= MOST_RUNNING_BYTES;
+    const hasBytes = this.#runningBytes + bytes <= MAX_RUNNING_BYTES;
     return this.#running.size < this.#mostRunning && hasBytes;
   }
 
@@ -171,7 +171,7 @@ export class CallLimiter {
     const lateMs = tookMs - this.#quickestMs;
     // A failed call took no time: without a leader all calls must fail quickly.
     if (ending === "failed" || lateMs < SLIGHTLY_LATE_MS)
-      this.#mostRunning = Math.min(MOST_RUNNING, this.#mostRunning + 1);
+      this.#mostRunning = Math.min(MAX_RUNNING, this.#mostRunning + 1);
     else if (lateMs > LATE_MS) this.#allow(Math.max(1, this.#mostRunning >> 1), nowMs);
   }
 
@@ -185,7 +185,7 @@ export class CallLimiter {
     for (let next = this.#queue.peek(); next !== undefined; next = this.#queue.peek()) {
       if (!this.#hasRoom(next.call) || this.#givesWay()) return;
       this.#queue.take();
-      const isTooLate = this.#clock.monotonicMs() - next.sinceMs > this.#options.waitAtMostMs;
+      const isTooLate = this.#clock.monotonicMs() - next.sinceMs > this.#options.maxWaitMs;
       if (isTooLate) next.call.refuse();
       else this.#start(next.call);
     }

@@ -14,9 +14,9 @@ import {
 } from "holdfast-protocol";
 import type { WebSocket } from "ws";
 import { FieldCodec, type Spelling } from "../calls/byte-strings.js";
-import { Refusal } from "../calls/failure.js";
+import { RequestError } from "../calls/failure.js";
 import type { ApiContext } from "../context.js";
-import { refuseOnSocket, webSocketSource } from "../http/socket.js";
+import { rejectOnSocket, webSocketSource } from "../http/socket.js";
 import { Liveness } from "./liveness.js";
 import { DecodeError, decodeMsgpack, encodeFrame } from "./msgpack.js";
 import { CLOSE, FrameSession, type SessionContext, type SessionSink } from "./session.js";
@@ -38,10 +38,10 @@ const TOKEN = "Bearer";
 const isOurs = (name: string): name is Subprotocol =>
   (SUBPROTOCOLS as readonly string[]).includes(name);
 
-function refuseForeign(header: string | undefined): void {
+function rejectForeign(header: string | undefined): void {
   const names = offered(header);
   if (names.length === 0 || names.some(isOurs)) return;
-  throw new Refusal({
+  throw new RequestError({
     code: "INVALID_PARAMETER",
     message: `unknown subprotocol: offer ${SUBPROTOCOLS.join(" or ")}`,
     details: { parameter: "Sec-WebSocket-Protocol" },
@@ -90,17 +90,17 @@ export class WebSocketEndpoint {
       // ws would refuse an invalid handshake with its own message.
       scope.websocketServer.on("wsClientError", (error, socket) => {
         const message = `invalid WebSocket handshake: ${error.message}`;
-        refuseOnSocket(this.#context, { code: "INVALID_REQUEST", message }, socket);
+        rejectOnSocket(this.#context, { code: "INVALID_REQUEST", message }, socket);
       });
       scope.route({
         method: "GET",
         url: "/v1/ws",
         preValidation: async request => {
-          refuseForeign(request.headers["sec-websocket-protocol"]);
-          this.#refuseEarly();
+          rejectForeign(request.headers["sec-websocket-protocol"]);
+          this.#rejectEarly();
         },
         handler: async () => {
-          throw new Refusal({
+          throw new RequestError({
             code: "INVALID_REQUEST",
             message: NO_UPGRADE,
           });
@@ -117,9 +117,9 @@ export class WebSocketEndpoint {
   }
 
   /** Before its data directory is open the node does not know its cluster id for the welcome. */
-  #refuseEarly(): void {
+  #rejectEarly(): void {
     if (this.#context.coordinator.status().state !== "starting") return;
-    throw new Refusal({ code: "UNAVAILABLE", message: "the node is starting", details: {} });
+    throw new RequestError({ code: "UNAVAILABLE", message: "the node is starting", details: {} });
   }
 
   #accept(socket: WebSocket, request: IncomingMessage): void {

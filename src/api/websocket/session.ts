@@ -154,9 +154,9 @@ export class FrameSession {
   receive(frame: unknown): void {
     if (!this.#open) return;
     const { maxMessagesPerFrame: limit } = this.#context.limits;
-    if (!Array.isArray(frame)) this.#refuseFrame("a frame must be an array of messages");
+    if (!Array.isArray(frame)) this.#rejectFrame("a frame must be an array of messages");
     else if (frame.length > limit)
-      this.#refuseFrame(`limit of ${limit} messages in a frame exceeded`);
+      this.#rejectFrame(`limit of ${limit} messages in a frame exceeded`);
     else this.#take(frame);
   }
 
@@ -166,11 +166,11 @@ export class FrameSession {
       for (const message of messages) if (this.#open) this.#message(message, nowMs);
     } catch (error) {
       if (!(error instanceof MessageError)) throw error;
-      this.#refuseFrame(error.message);
+      this.#rejectFrame(error.message);
     }
   }
 
-  #refuseFrame(message: string): void {
+  #rejectFrame(message: string): void {
     this.fail({ code: "INVALID_FRAME", message }, CLOSE.policy);
   }
 
@@ -336,7 +336,7 @@ export class FrameSession {
     const { clock, observe, codec } = this.#context;
     const ok = outcome.ok ? codec.encode(outcome.result) : null;
     const bytes = codec.encodedBytes;
-    const failure = outcome.ok ? this.#refusalOfUnread(operation, bytes) : outcome.failure;
+    const failure = outcome.ok ? this.#unreadFailure(operation, bytes) : outcome.failure;
     observe(operation.name, clock.monotonicMs() - beganMs, failure === null);
     if (failure !== null || operation.kind !== "stream") this.#calls.delete(id);
     if (failure === null) this.#queue({ id, ok: ok as AnswerMessage["ok"] }, bytes);
@@ -350,7 +350,7 @@ export class FrameSession {
   /**
    * A read may be refused after it has run, since it changed nothing. Null: there is enough space.
    */
-  #refusalOfUnread(operation: CheckedOperation, bytes: number): Failure | null {
+  #unreadFailure(operation: CheckedOperation, bytes: number): Failure | null {
     const { maxConnectionBacklogBytes: limitBytes } = this.#context.limits;
     if (operation.kind !== "read" || !this.#backlog.held) return null;
     if (this.#unsentBytes + bytes <= limitBytes) return null;

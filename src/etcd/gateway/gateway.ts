@@ -7,7 +7,7 @@ import type { IncomingMessage } from "node:http";
 import type {} from "@fastify/websocket";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { WebSocket } from "ws";
-import { Refusal } from "../../api/calls/failure.js";
+import { RequestError } from "../../api/calls/failure.js";
 import type { ApiContext } from "../../api/context.js";
 import type { InFlightRequests } from "../../api/http/in-flight.js";
 import { pathOf } from "../../api/http/path.js";
@@ -65,7 +65,7 @@ export class JsonGateway {
       app.route({
         method: "GET",
         url,
-        handler: async (request, reply) => refuseGet(pathOf(request.originalUrl), reply),
+        handler: async (request, reply) => rejectGet(pathOf(request.originalUrl), reply),
         wsHandler: (socket, request) => this.#serveSocket(method, socket, request.raw),
       });
     }
@@ -148,9 +148,9 @@ export class JsonGateway {
   }
 }
 
-function refuseGet(path: string, reply: FastifyReply): never {
+function rejectGet(path: string, reply: FastifyReply): never {
   void reply.header("allow", "POST");
-  throw new Refusal({
+  throw new RequestError({
     code: "METHOD_NOT_ALLOWED",
     message: `${path} supports POST, and GET only to open a WebSocket`,
     details: { allow: "POST" },

@@ -6,7 +6,7 @@
 import type { RpcStream } from "./method.js";
 
 /** A cluster that answers within 5 ms then still serves 50,000 a second on one stream. */
-const MOST = 256;
+const MAX_PENDING = 256;
 
 export class RequestWindow {
   readonly #stream: Pick<RpcStream<unknown>, "pause">;
@@ -22,11 +22,11 @@ export class RequestWindow {
 
   begin(): void {
     this.#size += 1;
-    if (this.#size === MOST) this.#stream.pause(true);
+    if (this.#size === MAX_PENDING) this.#stream.pause(true);
   }
 
   end(): void {
     this.#size -= 1;
-    if (this.#size === MOST - 1) this.#stream.pause(false);
+    if (this.#size === MAX_PENDING - 1) this.#stream.pause(false);
   }
 }

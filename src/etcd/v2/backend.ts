@@ -6,7 +6,7 @@ import type { UnaryCalls } from "../../api/http/unary-calls.js";
 import type { LeaseStatus } from "../../replica/coordinator/index.js";
 
 export interface V2Backend {
-  /** Rejects with a `Refusal`. */
+  /** Rejects with a `RequestError`. */
   ask<Name extends OperationName>(name: Name, params: ParamsOf<Name>): Promise<ResultOf<Name>>;
   /** Null if no leader answered in time. */
   leaseStatuses(leases: readonly string[]): Promise<readonly LeaseStatus[] | null>;

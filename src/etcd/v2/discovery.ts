@@ -5,7 +5,7 @@
  */
 import { randomBytes } from "node:crypto";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
-import { Refusal } from "../../api/calls/failure.js";
+import { RequestError } from "../../api/calls/failure.js";
 import type { ApiContext } from "../../api/context.js";
 import { queryOf } from "../../api/http/path.js";
 import { sendBug, sendFailure, type UnaryCalls } from "../../api/http/unary-calls.js";
@@ -15,11 +15,11 @@ import { keyRequestOf } from "./form.js";
 import { write } from "./write.js";
 
 const DEFAULT_SIZE = "3";
-const MOST = 1_000;
+const MAX_MEMBERS = 1_000;
 
 export function addDiscovery(app: FastifyInstance, context: ApiContext, calls: UnaryCalls): void {
   const answer = async (request: FastifyRequest, reply: FastifyReply): Promise<void> => {
-    if (request.method === "GET") refuseForeignPage(request);
+    if (request.method === "GET") rejectForeignPage(request);
     const size = sizeIn(request);
     const token = randomBytes(16).toString("hex");
     const path = `/_etcd/registry/${token}/_config/size`;
@@ -35,7 +35,7 @@ export function addDiscovery(app: FastifyInstance, context: ApiContext, calls: U
     url: "/new",
     handler: (request, reply) => {
       void answer(request, reply).catch((error: unknown) => {
-        if (error instanceof Refusal) sendFailure(context, reply, error);
+        if (error instanceof RequestError) sendFailure(context, reply, error);
         else if (error instanceof V2Error) void reply.code(error.httpStatus).send(error.why);
         else sendBug(context, reply, error);
       });
@@ -47,7 +47,7 @@ export function addDiscovery(app: FastifyInstance, context: ApiContext, calls: U
  * An image or a link on any page has the browser send a GET without an `Origin`, and each one
  * writes a key. A POST of a page always has one, which was checked before.
  */
-function refuseForeignPage({ headers }: FastifyRequest): void {
+function rejectForeignPage({ headers }: FastifyRequest): void {
   const site = headers["sec-fetch-site"];
   if (site === "same-origin" || site === "none") return;
   // The `fetch` of Node names a mode, and no site.
@@ -56,7 +56,7 @@ function refuseForeignPage({ headers }: FastifyRequest): void {
     headers.origin !== undefined ||
     (headers["user-agent"] ?? "").startsWith("Mozilla/");
   if (!isOfPage) return;
-  throw new Refusal({
+  throw new RequestError({
     code: "FORBIDDEN_ORIGIN",
     message: "a GET of a browser may come from any page: make the token with curl, or with a POST",
     details: { origin: (headers.origin ?? headers.referer ?? "").slice(0, 255) },
@@ -66,10 +66,10 @@ function refuseForeignPage({ headers }: FastifyRequest): void {
 function sizeIn({ originalUrl }: FastifyRequest): number {
   const text = queryOf(originalUrl).get("size") ?? DEFAULT_SIZE;
   const size = /^\d{1,4}$/.test(text) ? Number(text) : 0;
-  if (size >= 1 && size <= MOST) return size;
-  throw new Refusal({
+  if (size >= 1 && size <= MAX_MEMBERS) return size;
+  throw new RequestError({
     code: "INVALID_PARAMETER",
-    message: `size is the number of members, 1 to ${MOST}`,
+    message: `size is the number of members, 1 to ${MAX_MEMBERS}`,
     details: { parameter: "size" },
   });
 }

@@ -1,7 +1,7 @@
 /** The errors of etcd's v2 API. Clients tell them apart by `errorCode`. */
 import { ERRORS, type ErrorCode } from "holdfast-protocol";
 import type { Failure } from "../../replica/coordinator/index.js";
-import { textOf } from "./text.js";
+import { textOf } from "../v3/values.js";
 
 /** `errorCode`, message and HTTP status. */
 const TABLE = {

@@ -1,6 +1,6 @@
 /** Serves `/v2/keys`. */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
-import { Refusal } from "../../api/calls/failure.js";
+import { RequestError } from "../../api/calls/failure.js";
 import type { ApiContext } from "../../api/context.js";
 import type { InFlightRequests } from "../../api/http/in-flight.js";
 import { pathOf, V2_KEYS_ROUTE, v2PathOf } from "../../api/http/path.js";
@@ -60,7 +60,7 @@ export class V2Keys {
           throw error;
         });
       else if (error instanceof V2Error) this.#fail(reply, error);
-      else if (error instanceof Refusal) this.#fail(reply, v2ErrorOf(error));
+      else if (error instanceof RequestError) this.#fail(reply, v2ErrorOf(error));
       else sendBug(this.#context, reply, error);
     });
   }

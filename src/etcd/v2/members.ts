@@ -1,13 +1,13 @@
 /** `/v2/members` and `/v2/machines`, by which clients find the other nodes. */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { ERRORS, type ErrorCode, type ResultOf } from "holdfast-protocol";
-import { Refusal } from "../../api/calls/failure.js";
+import { RequestError } from "../../api/calls/failure.js";
 import type { ApiContext } from "../../api/context.js";
 import { jsonParams, sendBug, type UnaryCalls } from "../../api/http/unary-calls.js";
 import { AssertionError } from "../../base/assert.js";
 import type { Failure } from "../../replica/coordinator/index.js";
 import { nameOfMember, withoutScheme } from "../v3/cluster.js";
-import { textOf } from "./text.js";
+import { textOf } from "../v3/values.js";
 
 type Member = ResultOf<"cluster.members">["members"][number];
 
@@ -41,7 +41,7 @@ export function addMembers(app: FastifyInstance, context: ApiContext, calls: Una
         queueMicrotask(() => {
           throw error;
         });
-      else if (error instanceof Refusal) sendFailure(reply, error);
+      else if (error instanceof RequestError) sendFailure(reply, error);
       else sendBug(context, reply, error);
     });
   };
@@ -89,7 +89,7 @@ function peerUrlsIn(context: ApiContext, request: FastifyRequest): string[] {
   const { peerURLs: urls } = jsonParams(context, request);
   const isList = Array.isArray(urls) && urls.length > 0 && urls.every(url => URL.canParse(url));
   if (isList) return withoutScheme(urls as string[]) as string[];
-  throw new Refusal({
+  throw new RequestError({
     code: "INVALID_PARAMETER",
     message: 'the body names URLs, like {"peerURLs":["http://10.0.0.4:2380"]}',
     details: { parameter: "peerURLs" },

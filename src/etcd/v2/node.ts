@@ -1,5 +1,5 @@
 /** Nodes and events of etcd's v2 API, with the fields in etcd's order. */
-import { textOf } from "./text.js";
+import { textOf } from "../v3/values.js";
 
 export interface V2Node {
   readonly key?: string;

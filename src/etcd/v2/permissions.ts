@@ -4,7 +4,7 @@
  * to write `/a/b/c`.
  */
 import type { Compare, TxnOperation } from "holdfast-protocol";
-import { Refusal } from "../../api/calls/failure.js";
+import { RequestError } from "../../api/calls/failure.js";
 import { factReads, parentKey } from "./facts.js";
 import type { Plan } from "./plan.js";
 
@@ -13,7 +13,7 @@ const REACHES = ["parents", "parent", "path"] as const;
 export type Reach = (typeof REACHES)[number];
 
 export const isDenied = (error: unknown): boolean =>
-  error instanceof Refusal && error.code === "PERMISSION_DENIED";
+  error instanceof RequestError && error.code === "PERMISSION_DENIED";
 
 /** The next smaller reach. Throws the error again if it is no missing right, or there is none. */
 export function narrower(reach: Reach, error: unknown): Reach {

@@ -35,10 +35,10 @@ const isNoDirectory = (path: string): Compare => ({
   to: 0,
 });
 
-const LEAST_TTL_MS = 1_000;
+const MIN_TTL_MS = 1_000;
 
 const ttlOf = ({ ttlSeconds }: KeyRequest): { readonly ttlMs?: number } =>
-  ttlSeconds === null ? {} : { ttlMs: Math.max(LEAST_TTL_MS, ttlSeconds * 1000) };
+  ttlSeconds === null ? {} : { ttlMs: Math.max(MIN_TTL_MS, ttlSeconds * 1000) };
 
 type Parents = Pick<Plan, "above" | "before">;
 const NO_PARENTS: Parents = { above: [], before: [] };

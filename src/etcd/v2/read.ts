@@ -1,7 +1,7 @@
 /** Reads a file, or lists a directory. */
 import type { ParamsOf, ResultOf } from "holdfast-protocol";
 import { LIMITS } from "holdfast-protocol";
-import { Refusal } from "../../api/calls/failure.js";
+import { RequestError } from "../../api/calls/failure.js";
 import { SHARED_LIMITS } from "../../base/limits.js";
 import type { LeaseStatus } from "../../replica/coordinator/index.js";
 import type { V2Backend } from "./backend.js";
@@ -30,7 +30,7 @@ export async function read(backend: V2Backend, request: KeyRequest): Promise<Fou
     try {
       return await readOnce(backend, request);
     } catch (error) {
-      const isGone = error instanceof Refusal && error.code === "HISTORY_GONE";
+      const isGone = error instanceof RequestError && error.code === "HISTORY_GONE";
       if (!isGone || attempt === ATTEMPTS) throw error;
     }
   }
@@ -92,7 +92,7 @@ async function fill(
 ): Promise<void> {
   const below = directoryKey(path);
   const limit = recursive ? LIMITS.rangeRecords : PAGE;
-  const most = SHARED_LIMITS.maxConnectionBacklogBytes;
+  const max = SHARED_LIMITS.maxConnectionBacklogBytes;
   let bytes = 0;
   for (let page = first; ; ) {
     for (const record of page.records) {
@@ -101,8 +101,8 @@ async function fill(
     }
     const last = page.records.at(-1)?.key;
     if (!page.more || last === undefined) return;
-    if (bytes > most)
-      throw new V2Error("internal", `the directory holds more than ${most} bytes`, revision);
+    if (bytes > max)
+      throw new V2Error("internal", `the directory holds more than ${max} bytes`, revision);
     page = await backend.ask("kv.range", {
       key: recursive ? `${last}\0` : behind(last, below),
       rangeEnd: endOf(below),

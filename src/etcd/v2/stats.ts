@@ -2,7 +2,7 @@
 import type { FastifyInstance, FastifyReply } from "fastify";
 import type { ApiContext } from "../../api/context.js";
 import { formatNodeId } from "../../base/ids.js";
-import { textOf } from "./text.js";
+import { textOf } from "../v3/values.js";
 
 const send = (reply: FastifyReply, status: number, body: object): void =>
   void reply

@@ -89,11 +89,11 @@ export class MessageType<Name extends MessageName>
   }
 }
 
-const RANGES: ReadonlyMap<string, { readonly least: bigint; readonly most: bigint }> = new Map([
-  ["int32", { least: -(2n ** 31n), most: 2n ** 31n - 1n }],
-  ["uint32", { least: 0n, most: 2n ** 32n - 1n }],
-  ["int64", { least: -(2n ** 63n), most: 2n ** 63n - 1n }],
-  ["uint64", { least: 0n, most: 2n ** 64n - 1n }],
+const RANGES: ReadonlyMap<string, { readonly min: bigint; readonly max: bigint }> = new Map([
+  ["int32", { min: -(2n ** 31n), max: 2n ** 31n - 1n }],
+  ["uint32", { min: 0n, max: 2n ** 32n - 1n }],
+  ["int64", { min: -(2n ** 63n), max: 2n ** 63n - 1n }],
+  ["uint64", { min: 0n, max: 2n ** 64n - 1n }],
 ]);
 
 const camelCase = (name: string): string =>
@@ -126,7 +126,7 @@ function checked({ name, type }: protobuf.Field, given: unknown): unknown {
   if (range !== undefined) {
     if (!/^-?\d{1,20}$/.test(String(value))) throw new TypeError(`${name}: integer expected`);
     const integer = BigInt(String(value));
-    if (integer < range.least || integer > range.most)
+    if (integer < range.min || integer > range.max)
       throw new TypeError(`${name}: ${value} is out of range`);
     return value;
   }

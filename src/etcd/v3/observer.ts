@@ -28,7 +28,7 @@ export async function leaderOf(
 }
 
 /** With more changes waiting to be handled, the node delivers no further ones. */
-const MOST_WAITING = 100;
+const MAX_WAITING = 100;
 
 export class Observer {
   readonly #backend: Backend;
@@ -74,7 +74,7 @@ export class Observer {
     if (event.event === "watch") {
       const { changes, revision } = event;
       this.#waiting += 1;
-      if (this.#waiting >= MOST_WAITING) this.#connection.holdStreams();
+      if (this.#waiting >= MAX_WAITING) this.#connection.holdStreams();
       this.#then(async () => {
         this.#waiting -= 1;
         await this.#follow(changes, revision);

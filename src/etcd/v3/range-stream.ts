@@ -94,7 +94,7 @@ class RangeSender {
       sent += page.records.length;
       const isLast = !page.more || sent >= limit;
       const last = { header, count: page.count, ...(page.more ? { more: true } : {}) };
-      await this.#sendPage(page.records, isLast ? last : {});
+      await this.#sendWebUi(page.records, isLast ? last : {});
       if (isLast) return;
       const after = page.records.at(-1)?.key ?? "";
       const left = limit - sent;
@@ -103,7 +103,7 @@ class RangeSender {
   }
 
   /** `last` goes with the page's last record. */
-  async #sendPage(records: Records, last: Reply<"RangeResponse">): Promise<void> {
+  async #sendWebUi(records: Records, last: Reply<"RangeResponse">): Promise<void> {
     let at = 0;
     do {
       const end = endOfPart(records, at);

@@ -64,8 +64,8 @@ const BOUNDS = [
 
 /** 0 and less mean no limit. */
 export const limitOf = ({ limit }: Request): number => {
-  const most = numberOf(limit);
-  return most > 0 ? most : Number.POSITIVE_INFINITY;
+  const max = numberOf(limit);
+  return max > 0 ? max : Number.POSITIVE_INFINITY;
 };
 
 export async function range(
@@ -132,8 +132,8 @@ export const firstPage = (
   call: RpcCall,
 ): Promise<Page> => {
   const isOne = isOneKey(params) || params.countOnly === true;
-  const most = isOne ? 1 : Math.min(limit, LIMITS.rangeRecords);
-  return backend.ask(call, "kv.range", { limit: most, ...params });
+  const max = isOne ? 1 : Math.min(limit, LIMITS.rangeRecords);
+  return backend.ask(call, "kv.range", { limit: max, ...params });
 };
 
 /** The next page in the order of keys, of the same revision as the first. */

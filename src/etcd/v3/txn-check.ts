@@ -12,11 +12,11 @@ import { byteString } from "./values.js";
 type Txn = Message<"TxnRequest">;
 type Operation = Message<"RequestOp">;
 
-const MOST_OPERATIONS = 128;
+const MAX_OPERATIONS = 128;
 
 /** Null: it is valid. */
 export function txnProblem(txn: Txn): RpcError | null {
-  const problem = partsProblem(txn, MOST_OPERATIONS);
+  const problem = partsProblem(txn, MAX_OPERATIONS);
   if (problem !== null) return problem;
   return isSound(txn.success) && isSound(txn.failure) ? null : ERRORS.duplicateKey();
 }
@@ -31,24 +31,24 @@ function isSound(branch: readonly Operation[]): boolean {
 }
 
 /** A nested transaction may use what the outer one leaves of the limits. */
-function partsProblem({ compare, success, failure }: Txn, most: number): RpcError | null {
+function partsProblem({ compare, success, failure }: Txn, max: number): RpcError | null {
   const longest = Math.max(compare.length, success.length, failure.length);
-  if (longest > most) return ERRORS.tooManyOperations();
+  if (longest > max) return ERRORS.tooManyOperations();
   if (compare.some(({ key }) => key.length === 0)) return ERRORS.emptyKey();
   for (const operation of [...success, ...failure]) {
-    const problem = operationProblem(operation, most - longest);
+    const problem = operationProblem(operation, max - longest);
     if (problem !== null) return problem;
   }
   return null;
 }
 
-function operationProblem(operation: Operation, most: number): RpcError | null {
+function operationProblem(operation: Operation, max: number): RpcError | null {
   const { request_range, request_put, request_delete_range, request_txn } = operation;
   if (request_range !== null) return rangeProblem(request_range);
   if (request_put !== null) return putProblem(request_put);
   if (request_delete_range !== null)
     return request_delete_range.key.length === 0 ? ERRORS.emptyKey() : null;
-  return request_txn === null ? ERRORS.keyNotFound() : partsProblem(request_txn, most);
+  return request_txn === null ? ERRORS.keyNotFound() : partsProblem(request_txn, max);
 }
 
 /** The keys that a branch may write. */

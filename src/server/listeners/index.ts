@@ -5,7 +5,7 @@
 import type { Socket } from "node:net";
 import type { FastifyBaseLogger, FastifyInstance } from "fastify";
 import { type ApiContext, type ApiContextOptions, makeApiContext } from "../../api/context.js";
-import { connectionRefusal, isLocal, NO_RIGHTS } from "../../api/http/admission.js";
+import { ACCESS_CONTROL_OFF, isLocal, tlsRejection } from "../../api/http/admission.js";
 import { addBackup } from "../../api/http/backup.js";
 import { Callers } from "../../api/http/callers.js";
 import { InFlightRequests } from "../../api/http/in-flight.js";
@@ -18,14 +18,14 @@ import { EventStreams } from "../../api/http/streams.js";
 import { UnaryCalls } from "../../api/http/unary-calls.js";
 import { webSocketUpgrades } from "../../api/http/upgrades.js";
 import { addWatch } from "../../api/http/watch.js";
-import { addPage } from "../../api/http/web-ui.js";
+import { addWebUi } from "../../api/http/web-ui.js";
 import { WebSocketEndpoint } from "../../api/websocket/endpoint.js";
 import { EtcdV2Api } from "../../etcd/v2-api.js";
 import { ETCD_VERSION } from "../../etcd/v3/maintenance.js";
 import { EtcdV3Api } from "../../etcd/v3-api.js";
 import type { Durations } from "../../metrics/histogram.js";
 import { Latencies } from "../../metrics/latency.js";
-import { type CertificateEnds, Metrics } from "../../metrics/metrics.js";
+import { type CertificateExpiries, Metrics } from "../../metrics/metrics.js";
 import { addMetrics, ONLY_METRICS, serveOnlyMetrics } from "../../metrics/routes.js";
 import type { Failure } from "../../replica/coordinator/index.js";
 import { ClientShares } from "../../transport/fairness/connections.js";
@@ -45,7 +45,7 @@ export interface ListenOptions {
   /** Refuse requests without TLS. */
   readonly requiresTls?: boolean;
   /** Serve other machines only while rights are enforced. */
-  readonly requiresRights?: boolean;
+  readonly requiresAccessControl?: boolean;
   /** Serve only metrics and health. */
   readonly onlyMetrics?: boolean;
 }
@@ -56,7 +56,7 @@ export interface ApiOptions extends ApiContextOptions {
   /** Absent: no listener has TLS. */
   readonly tls?: ApiTls | undefined;
   /** For `/metrics`. */
-  readonly certificateEnds?: CertificateEnds;
+  readonly certificateExpiries?: CertificateExpiries;
   /** For `/metrics`: on the disk of the data directory; null: unknown. */
   readonly freeDiskBytes?: () => number | null;
   /** For `/metrics`: how long the log's writes took until they were durable. */
@@ -128,13 +128,13 @@ export async function startApi(options: ApiOptions): Promise<Api> {
   const connected = callsOf(context);
   const backups = new Set<object>();
   const apps = options.listen.map((listener, at) => {
-    const refusalOn = refusalsBy(options, listener);
-    const app = makeServer(context, callers, inFlight, times, refusalOn);
+    const checkConnection = connectionCheck(options, listener);
+    const app = makeServer(context, callers, inFlight, times, checkConnection);
     const inThreads = threads?.serve(app.server);
     if (options.tls) acceptors.push(inThreads ?? new TlsAcceptor(options.tls, context.clock));
     const serveHttp1 = sharePort(app.server, context.clock, times.headersTimeoutMs, {
       http2: (socket, http1) => {
-        const refusal = listener.onlyMetrics ? ONLY_METRICS : refusalOn(socket);
+        const refusal = listener.onlyMetrics ? ONLY_METRICS : checkConnection(socket);
         http2.accept(socket, {
           grpc: client => etcd.openGrpc(client, refusal),
           http1: inner => {
@@ -155,7 +155,7 @@ export async function startApi(options: ApiOptions): Promise<Api> {
       addWatch(scope, context, streams);
       addService(scope, context, ETCD_VERSION);
       addMetrics(scope, context, metrics);
-      addPage(scope, context);
+      addWebUi(scope, context);
       addBackup(scope, context, inFlight, backups);
       etcd.addRoutes(scope);
       etcdV2.addRoutes(scope);
@@ -197,22 +197,23 @@ const http2Server = ({ clock, endOfTurn, limits, logger, disconnected }: ApiCont
 const socketThreads = async (
   { socketThreads: wanted, tls }: ApiOptions,
   { clock, logger }: ApiContext,
-  mostSockets: number,
+  maxSockets: number,
 ): Promise<SocketThreads | null> =>
   wanted === undefined
     ? null
-    : SocketThreads.start(wanted, { clock, logger, tls: tls ?? null, mostSockets });
+    : SocketThreads.start(wanted, { clock, logger, tls: tls ?? null, maxSockets });
 
 /** Why no request on a connection is served; null: they are. */
-const refusalsBy =
+const connectionCheck =
   (
     { tls, coordinator }: Pick<ApiOptions, "tls" | "coordinator">,
-    { requiresTls = false, requiresRights = false }: ListenOptions,
+    { requiresTls = false, requiresAccessControl = false }: ListenOptions,
   ) =>
   (socket: Socket): Failure | null => {
     const requiresClientCertificate = tls?.requiresClientCertificate === true;
-    if (requiresRights && !coordinator.enforcesRights && !isLocal(socket)) return NO_RIGHTS;
-    return connectionRefusal(socket, { requiresTls, requiresClientCertificate });
+    if (requiresAccessControl && !coordinator.enforcesRights && !isLocal(socket))
+      return ACCESS_CONTROL_OFF;
+    return tlsRejection(socket, { requiresTls, requiresClientCertificate });
   };
 
 /** Notifies the context when a connection opens and closes. */

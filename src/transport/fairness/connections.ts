@@ -7,19 +7,19 @@
 const RESERVED = 0.1;
 
 export class ClientShares {
-  readonly #most: number;
+  readonly #max: number;
   readonly #taken = new Map<string, number>();
   #total = 0;
 
-  constructor(most: number) {
-    this.#most = most;
+  constructor(max: number) {
+    this.#max = max;
   }
 
   /** False if none is left, or none for a client that has so many; nothing is taken then. */
   take(client: string): boolean {
     const own = this.#taken.get(client) ?? 0;
-    const isScarce = this.#total >= this.#most * (1 - RESERVED);
-    if (this.#total >= this.#most || (isScarce && own >= this.#most * RESERVED)) return false;
+    const isScarce = this.#total >= this.#max * (1 - RESERVED);
+    if (this.#total >= this.#max || (isScarce && own >= this.#max * RESERVED)) return false;
     this.#taken.set(client, own + 1);
     this.#total += 1;
     return true;

@@ -6,7 +6,7 @@ import type { Clock } from "../../base/ports.js";
 import { ConnectionError, ERROR } from "./protocol.js";
 
 /** A client may cancel all its calls at once. */
-const MOST = 20_000;
+const MAX_CREDIT = 20_000;
 const MORE_EACH_MS = 1;
 /** For each response or message. */
 const MORE_EACH_WRITE = 4;
@@ -15,7 +15,7 @@ const BYTES_FOR_ONE = 256;
 
 export class Budget {
   readonly #clock: Clock;
-  #left = MOST;
+  #left = MAX_CREDIT;
   #atMs: number;
 
   constructor(clock: Clock) {
@@ -28,18 +28,18 @@ export class Budget {
     this.#left -= count;
     if (this.#left >= 0) return;
     const nowMs = this.#clock.monotonicMs();
-    this.#left = Math.min(MOST, this.#left + (nowMs - this.#atMs) * MORE_EACH_MS);
+    this.#left = Math.min(MAX_CREDIT, this.#left + (nowMs - this.#atMs) * MORE_EACH_MS);
     this.#atMs = nowMs;
     if (this.#left < 0)
       throw new ConnectionError(ERROR.enhanceYourCalm, "too many frames without a request");
   }
 
   wrote(): void {
-    this.#left = Math.min(MOST, this.#left + MORE_EACH_WRITE);
+    this.#left = Math.min(MAX_CREDIT, this.#left + MORE_EACH_WRITE);
   }
 
   /** Credit for data is given when it leaves, since a large response is worth more than the cap. */
   sent(bytes: number): void {
-    this.#left = Math.min(MOST, this.#left + bytes / BYTES_FOR_ONE);
+    this.#left = Math.min(MAX_CREDIT, this.#left + bytes / BYTES_FOR_ONE);
   }
 }

@@ -8,9 +8,10 @@ import { Budget } from "./budget.js";
 import { type BufferLimits, StreamBuffers } from "./buffers.js";
 import { checkControlFrame, FrameReader } from "./frame-reader.js";
 import type { Headers } from "./headers.js";
-import { encodeHeaders, HeaderDecoder, MOST_HEADER_BYTES } from "./hpack.js";
+import { encodeHeaders, HeaderDecoder, MAX_HEADER_BYTES } from "./hpack.js";
 import {
   ConnectionError,
+  DEFAULT_FRAME_BYTES,
   DEFAULT_WINDOW,
   ERROR,
   FLAG,
@@ -18,8 +19,7 @@ import {
   goAwayFrame,
   MAX_FRAME_BYTES,
   MAX_STREAM_ID,
-  MOST_FRAME_BYTES,
-  MOST_WINDOW,
+  MAX_WINDOW,
   numbersFrame,
   replyFrame,
   SETTING,
@@ -45,7 +45,7 @@ const ROUND_TRIP_WITHIN_MS = 250;
 /** The payloads of pings, which tell their replies apart. */
 const PING = { liveness: 0, closing: 1 } as const;
 /** Streams that were reset here, whose clients may not know it yet. */
-const MOST_RESET = 1_000;
+const MAX_RESET_STREAMS = 1_000;
 /** Streams whose windows a setting can change at the price of a frame. */
 const STREAMS_FOR_ONE = 16;
 
@@ -106,7 +106,7 @@ export class Http2Connection implements StreamOwner {
     const settings = [
       [SETTING.maxConcurrentStreams, maxStreams],
       [SETTING.initialWindowSize, STREAM_WINDOW],
-      [SETTING.maxHeaderListSize, MOST_HEADER_BYTES],
+      [SETTING.maxHeaderListSize, MAX_HEADER_BYTES],
     ] as const;
     this.#sender.control(settingsFrame(settings));
     const widened = CONNECTION_WINDOW - DEFAULT_WINDOW;
@@ -316,7 +316,7 @@ export class Http2Connection implements StreamOwner {
     this.#sender.control(numbersFrame(FRAME.reset, id, code));
     if (isComplete) return;
     this.#reset.add(id);
-    if (this.#reset.size <= MOST_RESET) return;
+    if (this.#reset.size <= MAX_RESET_STREAMS) return;
     for (const oldest of this.#reset) {
       this.#reset.delete(oldest);
       return;
@@ -366,7 +366,7 @@ export class Http2Connection implements StreamOwner {
     else if (type === FRAME.reset) this.#cancelled(id);
     else if (type === FRAME.goAway) this.#refuseRequests();
     else if (type === FRAME.pushPromise) throw broken("a client cannot push");
-    else if (type === FRAME.priority && (payload.readUInt32BE(0) & MOST_WINDOW) === id)
+    else if (type === FRAME.priority && (payload.readUInt32BE(0) & MAX_WINDOW) === id)
       throw broken("a stream depends on itself");
   }
 
@@ -378,7 +378,7 @@ export class Http2Connection implements StreamOwner {
       if (setting === SETTING.headerTableSize) this.#sender.resetTable();
       else if (setting === SETTING.enablePush && value > 1) throw broken("invalid ENABLE_PUSH");
       else if (setting === SETTING.maxFrameSize) {
-        if (value < MAX_FRAME_BYTES || value > MOST_FRAME_BYTES)
+        if (value < DEFAULT_FRAME_BYTES || value > MAX_FRAME_BYTES)
           throw broken("invalid MAX_FRAME_SIZE");
       } else if (setting === SETTING.initialWindowSize) this.#initialWindow(value);
     }
@@ -386,14 +386,14 @@ export class Http2Connection implements StreamOwner {
   }
 
   #initialWindow(value: number): void {
-    if (value > MOST_WINDOW)
+    if (value > MAX_WINDOW)
       throw new ConnectionError(ERROR.flowControl, "invalid INITIAL_WINDOW_SIZE");
     this.#budget.spend(this.#streams.size / STREAMS_FOR_ONE);
     const change = value - this.#sender.initialWindow;
     this.#sender.initialWindow = value;
     for (const stream of this.#streams.values()) {
       stream.sendWindow += change;
-      if (stream.sendWindow > MOST_WINDOW)
+      if (stream.sendWindow > MAX_WINDOW)
         throw new ConnectionError(ERROR.flowControl, "a stream's window is too large");
       if (stream.chunkBytes > 0) this.#sender.ready(stream);
     }
@@ -408,7 +408,7 @@ export class Http2Connection implements StreamOwner {
   }
 
   #windowUpdate(id: number, given: number): void {
-    const bytes = given & MOST_WINDOW;
+    const bytes = given & MAX_WINDOW;
     if (id === 0) {
       if (bytes === 0) throw broken("a window is widened by nothing");
       this.#sender.widen(bytes);
@@ -419,7 +419,7 @@ export class Http2Connection implements StreamOwner {
     if (stream === undefined) return;
     stream.sendWindow += bytes;
     if (bytes === 0) this.#reject(id, ERROR.protocol);
-    else if (stream.sendWindow > MOST_WINDOW) this.#reject(id, ERROR.flowControl);
+    else if (stream.sendWindow > MAX_WINDOW) this.#reject(id, ERROR.flowControl);
     else if (stream.chunkBytes > 0) this.#sender.ready(stream);
   }
 

@@ -4,16 +4,16 @@
  */
 import {
   ConnectionError,
+  DEFAULT_FRAME_BYTES,
   ERROR,
   FLAG,
   FRAME,
   FRAME_HEADER_BYTES,
-  MAX_FRAME_BYTES,
 } from "./protocol.js";
 
 const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 /** Compressed, of one request. */
-const MOST_BLOCK_BYTES = 64 * 1024;
+const MAX_BLOCK_BYTES = 64 * 1024;
 const PRIORITY_BYTES = 5;
 
 export interface FrameHandler {
@@ -79,7 +79,7 @@ export class FrameReader {
       this.#needed = FRAME_HEADER_BYTES;
       if (bytes.length - at < FRAME_HEADER_BYTES) return at;
       const size = bytes.readUIntBE(at, 3);
-      if (size > MAX_FRAME_BYTES)
+      if (size > DEFAULT_FRAME_BYTES)
         throw new ConnectionError(ERROR.frameSize, `a frame of ${size} bytes`);
       this.#needed += size;
       if (bytes.length - at < this.#needed) return at;
@@ -121,7 +121,7 @@ export class FrameReader {
     if (fragment.length === 0) this.#handler.empty();
     block.parts.push(fragment);
     block.bytes += fragment.length;
-    if (block.bytes > MOST_BLOCK_BYTES)
+    if (block.bytes > MAX_BLOCK_BYTES)
       throw new ConnectionError(ERROR.enhanceYourCalm, "the headers are too large");
     if ((flags & FLAG.endHeaders) === 0) return;
     this.#block = null;

@@ -1,6 +1,6 @@
 /** The headers of a request, and the rules for them (RFC 9113, sections 8.2 and 8.3). */
 
-export interface Field {
+export interface HeaderField {
   readonly name: string;
   readonly value: string;
   readonly isValid: boolean;
@@ -26,7 +26,7 @@ const NAME = /^:?[!#$%&'*+\-.^_`|~0-9a-z]+$/;
 /** What could begin another header, or be read differently by the next program. */
 const BAD_VALUE = /[\0\r\n]|^[ \t]|[ \t]$/;
 
-export const fieldOf = (name: string, value: string): Field => ({
+export const fieldOf = (name: string, value: string): HeaderField => ({
   name,
   value,
   isValid: NAME.test(name) && !BAD_VALUE.test(value),
@@ -54,7 +54,7 @@ const failed = (problem: "malformed" | "tooLarge"): Headers => ({
  * `fields`: null if there were too many. The authority can be any text: etcd's Go client 3.5.0
  * sends `#initially=[…]`, and etcdctl 3.4 a whole URL.
  */
-export function readHeaders(fields: readonly Field[] | null): Headers {
+export function readHeaders(fields: readonly HeaderField[] | null): Headers {
   if (fields === null) return failed("tooLarge");
   const values: Record<string, string> = Object.create(null) as Record<string, string>;
   let isTrailers = true;

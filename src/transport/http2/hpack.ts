@@ -4,27 +4,27 @@
  * names, so it needs no table, and a block can be encoded once for all connections.
  */
 
-import { type Field, fieldOf, type Headers, readHeaders } from "./headers.js";
-import { decodeHuffman, mostDecodedBytes } from "./huffman.js";
+import { fieldOf, type HeaderField, type Headers, readHeaders } from "./headers.js";
+import { decodeHuffman, maxDecodedBytes } from "./huffman.js";
 import { ConnectionError, ERROR } from "./protocol.js";
 import { STATIC_FIELDS } from "./static-table.js";
 
 const TABLE_BYTES = 4_096;
 /** Of one request, as they are counted in the table. The rest of a longer list is not kept. */
-export const MOST_HEADER_BYTES = 64 * 1024;
+export const MAX_HEADER_BYTES = 64 * 1024;
 /** Of blocks that are kept with their headers: clients repeat small ones. */
-const MOST_KNOWN = 64;
-const MOST_KNOWN_BYTES = 256;
-const MOST_KNOWN_HEADER_BYTES = 4 * 1024;
+const MAX_CACHED_BLOCKS = 64;
+const MAX_CACHED_BLOCK_BYTES = 256;
+const MAX_CACHED_HEADER_BYTES = 4 * 1024;
 
-const STATIC: readonly Field[] = STATIC_FIELDS.map(([name, value]) => fieldOf(name, value));
+const STATIC: readonly HeaderField[] = STATIC_FIELDS.map(([name, value]) => fieldOf(name, value));
 
 const invalid = (message: string): ConnectionError =>
   new ConnectionError(ERROR.compression, `invalid header compression: ${message}`);
 
 export class HeaderDecoder {
   /** The newest is last. */
-  #entries: Field[] = [];
+  #entries: HeaderField[] = [];
   #bytes = 0;
   #mostBytes = TABLE_BYTES;
   readonly #known = new Map<string, Headers>();
@@ -36,35 +36,35 @@ export class HeaderDecoder {
   #listBytes = 0;
 
   decode(block: Buffer): Headers {
-    const key = block.length <= MOST_KNOWN_BYTES ? block.toString("latin1") : null;
+    const key = block.length <= MAX_CACHED_BLOCK_BYTES ? block.toString("latin1") : null;
     const known = key === null ? undefined : this.#known.get(key);
     if (known !== undefined) return known;
     const before = this.#changes;
     const headers = readHeaders(this.#fields(block));
-    const isSmall = this.#listBytes <= MOST_KNOWN_HEADER_BYTES;
+    const isSmall = this.#listBytes <= MAX_CACHED_HEADER_BYTES;
     // One that changes the table has to do so each time.
-    const isKept = isSmall && this.#changes === before && this.#known.size < MOST_KNOWN;
+    const isKept = isSmall && this.#changes === before && this.#known.size < MAX_CACHED_BLOCKS;
     if (key !== null && isKept) this.#known.set(key, headers);
     return headers;
   }
 
   /** Null: the list is too long. Its rest is read all the same, since it may change the table. */
-  #fields(block: Buffer): Field[] | null {
+  #fields(block: Buffer): HeaderField[] | null {
     this.#block = block;
     this.#at = 0;
-    const fields: Field[] = [];
+    const fields: HeaderField[] = [];
     this.#listBytes = 0;
     while (this.#at < block.length) {
       const field = this.#field(this.#listBytes === 0);
       if (field === null) continue;
       this.#listBytes += field.bytes;
-      if (this.#listBytes <= MOST_HEADER_BYTES) fields.push(field);
+      if (this.#listBytes <= MAX_HEADER_BYTES) fields.push(field);
     }
-    return this.#listBytes <= MOST_HEADER_BYTES ? fields : null;
+    return this.#listBytes <= MAX_HEADER_BYTES ? fields : null;
   }
 
   /** Null: an instruction for the table, which is allowed only before all fields. */
-  #field(isFirst: boolean): Field | null {
+  #field(isFirst: boolean): HeaderField | null {
     const first = this.#block[this.#at] as number;
     if (first >= 0x80) return this.#entry(this.#integer(0x7f));
     if (first >= 0x40) return this.#insert(this.#literal(0x3f));
@@ -77,20 +77,20 @@ export class HeaderDecoder {
     return null;
   }
 
-  #entry(index: number): Field {
+  #entry(index: number): HeaderField {
     const at = index - 1 - STATIC.length;
     const field = at < 0 ? STATIC[index - 1] : this.#entries[this.#entries.length - 1 - at];
     if (field === undefined) throw invalid(`no entry ${index}`);
     return field;
   }
 
-  #literal(mask: number): Field {
+  #literal(mask: number): HeaderField {
     const index = this.#integer(mask);
     const name = index === 0 ? this.#text() : this.#entry(index).name;
     return fieldOf(name, this.#text());
   }
 
-  #insert(field: Field): Field {
+  #insert(field: HeaderField): HeaderField {
     this.#shrink(field.bytes);
     if (field.bytes > this.#mostBytes) return field;
     this.#entries.push(field);
@@ -128,7 +128,7 @@ export class HeaderDecoder {
     this.#at += length;
     if (this.#at > this.#block.length) throw invalid("a text is incomplete");
     if (!isHuffman) return this.#block.toString("latin1", begin, this.#at);
-    const text = Buffer.allocUnsafe(mostDecodedBytes(length));
+    const text = Buffer.allocUnsafe(maxDecodedBytes(length));
     const written = decodeHuffman(this.#block, begin, this.#at, text);
     if (written < 0) throw invalid("a text has no valid Huffman code");
     return text.toString("latin1", 0, written);

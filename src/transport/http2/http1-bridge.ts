@@ -32,7 +32,7 @@ const BAD_REQUEST = encodeHeaders([[":status", "400"]]);
 const CONTINUE = encodeHeaders([[":status", "100"]]);
 
 /** Idle ones that are kept. Most clients send a few requests at a time. */
-const MOST_IDLE = 32;
+const MAX_IDLE_CONNECTIONS = 32;
 
 /**
  * The connections within the process for the requests of one HTTP/2 connection. Each is used again,
@@ -44,7 +44,7 @@ export class InnerConnections extends Agent {
 
   /** `serve`: the listener for connections of the server for HTTP/1.1. */
   constructor(carrier: Socket, serve: (socket: Socket) => void) {
-    super({ keepAlive: true, maxFreeSockets: MOST_IDLE });
+    super({ keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS });
     this.#carrier = carrier;
     this.#serve = serve;
     carrier.once("close", () => this.destroy());

@@ -39,7 +39,7 @@ for (let length = SHORTEST; length <= LONGEST; length += 1) {
   ENDS[length] = code * 2 ** (32 - length);
 }
 
-export const mostDecodedBytes = (encoded: number): number => Math.ceil((encoded * 8) / SHORTEST);
+export const maxDecodedBytes = (encoded: number): number => Math.ceil((encoded * 8) / SHORTEST);
 
 /**
  * Decodes `bytes` from `begin` to `end` into `text`, which must have room; returns the length of

@@ -40,12 +40,12 @@ export const ERROR = {
 export const FRAME_HEADER_BYTES = 9;
 /** The initial window of a connection and of its streams, in both directions. */
 export const DEFAULT_WINDOW = 65_535;
-export const MOST_WINDOW = 2 ** 31 - 1;
+export const MAX_WINDOW = 2 ** 31 - 1;
 export const MAX_STREAM_ID = 2 ** 31 - 1;
 /** The default, which this server neither raises nor uses up where a client raises it. */
-export const MAX_FRAME_BYTES = 16_384;
+export const DEFAULT_FRAME_BYTES = 16_384;
 /** What a client may raise it to. */
-export const MOST_FRAME_BYTES = 2 ** 24 - 1;
+export const MAX_FRAME_BYTES = 2 ** 24 - 1;
 
 /** Ends the connection. */
 export class ConnectionError extends Error {

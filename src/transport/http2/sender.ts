@@ -6,21 +6,21 @@ import type { Duplex } from "node:stream";
 import { type EndOfTurn, STAGE } from "../../base/ports.js";
 import {
   ConnectionError,
+  DEFAULT_FRAME_BYTES,
   DEFAULT_WINDOW,
   ERROR,
   FLAG,
   FRAME,
   FRAME_HEADER_BYTES,
-  MAX_FRAME_BYTES,
-  MOST_WINDOW,
+  MAX_WINDOW,
   writeFrameHeader,
 } from "./protocol.js";
 import type { Http2Stream } from "./stream.js";
 
 /** In the socket. Above it responses wait in their streams. */
-const MOST_UNSENT_BYTES = 256 * 1024;
+const MAX_UNSENT_BYTES = 256 * 1024;
 /** Only replies to pings and the like get here, of a client that does not read them. */
-const MOST_CONTROL_BYTES = 1024 * 1024;
+const MAX_CONTROL_BYTES = 1024 * 1024;
 /** "The table for headers is empty", which a client may require after it has changed the limit. */
 const EMPTY_TABLE = Buffer.of(0x20);
 
@@ -93,7 +93,7 @@ export class Sender {
 
   /** The client causes replies and does not read them. */
   get isOverfull(): boolean {
-    return this.#controlBytes + this.#unsentBytes > MOST_CONTROL_BYTES;
+    return this.#controlBytes + this.#unsentBytes > MAX_CONTROL_BYTES;
   }
 
   forget(stream: Http2Stream): void {
@@ -104,7 +104,7 @@ export class Sender {
   /** The client accepts more on the whole connection. */
   widen(bytes: number): void {
     this.#window += bytes;
-    if (this.#window > MOST_WINDOW)
+    if (this.#window > MAX_WINDOW)
       throw new ConnectionError(ERROR.flowControl, "the connection's window is too large");
     if (this.#blocked.size > 0) this.#schedule();
   }
@@ -139,7 +139,7 @@ export class Sender {
     }
     this.#control = [];
     this.#controlBytes = 0;
-    while (this.#unsentBytes + length < MOST_UNSENT_BYTES) {
+    while (this.#unsentBytes + length < MAX_UNSENT_BYTES) {
       const stream = this.#next();
       if (stream === undefined) break;
       this.#sendPart(stream);
@@ -180,7 +180,7 @@ export class Sender {
       }
     }
     if (stream.chunkBytes > 0) {
-      const room = Math.min(stream.sendWindow, this.#window, MAX_FRAME_BYTES);
+      const room = Math.min(stream.sendWindow, this.#window, DEFAULT_FRAME_BYTES);
       if (room <= 0) {
         // If its own window is closed, it becomes ready when that opens.
         if (stream.sendWindow > 0) this.#blocked.add(stream);
@@ -230,7 +230,7 @@ export class Sender {
     this.#mustResetTable = false;
     let at = 0;
     do {
-      const size = Math.min(block.length - at, MAX_FRAME_BYTES);
+      const size = Math.min(block.length - at, DEFAULT_FRAME_BYTES);
       const isFirst = at === 0;
       const flags =
         (at + size === block.length ? FLAG.endHeaders : 0) |

@@ -12,13 +12,13 @@ import type { Clock } from "../../base/ports.js";
 import type { ApiTls, ClientTls } from "../tls.js";
 import { OpenSockets } from "./open-sockets.js";
 import { canSharePort, ownPort, shared } from "./shared-port.js";
-import { type Listening, type Receiver, SocketThread } from "./socket-thread.js";
+import { type Listening, type SocketReceiver, SocketThread } from "./socket-thread.js";
 
 /** What a new thread gets. */
 export interface ThreadData {
   readonly counts: SharedArrayBuffer;
   readonly thread: number;
-  readonly mostSockets: number;
+  readonly maxSockets: number;
 }
 
 export interface SocketThreadOptions {
@@ -33,7 +33,7 @@ interface Context {
   readonly logger: Pick<BaseLogger, "info" | "error">;
   readonly tls: ApiTls | null;
   /** The limit of all threads together. */
-  readonly mostSockets: number;
+  readonly maxSockets: number;
 }
 
 interface Listener {
@@ -149,9 +149,9 @@ export class SocketThreads {
   }
 
   #start(number: number): SocketThread {
-    const { mostSockets, logger } = this.#context;
-    const data: ThreadData = { counts: this.#counts, thread: number, mostSockets };
-    const receiver: Receiver = {
+    const { maxSockets, logger } = this.#context;
+    const data: ThreadData = { counts: this.#counts, thread: number, maxSockets };
+    const receiver: SocketReceiver = {
       accepted: (at, socket) => this.#listeners[at]?.server.emit("connection", socket),
       secured: (at, socket) => {
         for (const serve of this.#listeners[at]?.serveSecured ?? []) serve(socket);
@@ -159,7 +159,7 @@ export class SocketThreads {
       failed: err => logger.error({ err }, "a bug in the node: closing a client's connection"),
       ended: error => this.#ended(number, error),
     };
-    const open = new OpenSockets(this.#counts, number, mostSockets);
+    const open = new OpenSockets(this.#counts, number, maxSockets);
     const thread = new SocketThread(this.#options.start(data), open, receiver);
     this.#threads.set(number, thread);
     return thread;

@@ -6,15 +6,15 @@
  * disconnect quickly cannot fill its memory with notices.
  */
 export class OpenSockets {
-  readonly #most: number;
+  readonly #max: number;
   /** One count for each thread. */
   readonly #counts: Int32Array;
   readonly #thread: number;
 
-  constructor(counts: SharedArrayBuffer, thread: number, most: number) {
+  constructor(counts: SharedArrayBuffer, thread: number, max: number) {
     this.#counts = new Int32Array(counts);
     this.#thread = thread;
-    this.#most = most;
+    this.#max = max;
   }
 
   /** Counts one more; false: that is beyond the limit. */
@@ -23,7 +23,7 @@ export class OpenSockets {
     let open = 0;
     for (let thread = 0; thread < this.#counts.length; thread += 1)
       open += Atomics.load(this.#counts, thread);
-    return open <= this.#most;
+    return open <= this.#max;
   }
 
   remove(): void {

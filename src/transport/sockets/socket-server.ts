@@ -19,7 +19,7 @@ import {
 } from "./batch.js";
 import type { OpenSockets } from "./open-sockets.js";
 
-/** Of the main thread, besides batches. Each gets a {@link Reply}. */
+/** Of the main thread, besides batches. Each gets a {@link ThreadReply}. */
 export type Order = { readonly order: number; readonly listener: number } & (
   | {
       readonly kind: "listen";
@@ -31,7 +31,7 @@ export type Order = { readonly order: number; readonly listener: number } & (
   | { readonly kind: "endConnections" | "close" }
 );
 
-export interface Reply {
+export interface ThreadReply {
   readonly order: number;
   /** Of `listen`. */
   readonly address?: object | null;
@@ -84,8 +84,8 @@ export class SocketServer {
   }
 
   #follow(order: Order): void {
-    const reply = (details: Omit<Reply, "order"> = {}): void =>
-      this.#port.postMessage({ order: order.order, ...details } satisfies Reply);
+    const reply = (details: Omit<ThreadReply, "order"> = {}): void =>
+      this.#port.postMessage({ order: order.order, ...details } satisfies ThreadReply);
     if (order.kind === "listen") {
       this.#listen(order.listener, order, reply);
       return;
@@ -104,7 +104,7 @@ export class SocketServer {
   #listen(
     at: number,
     { options, maxConnections, tls }: Order & { readonly kind: "listen" },
-    reply: (details: Omit<Reply, "order">) => void,
+    reply: (details: Omit<ThreadReply, "order">) => void,
   ): void {
     const server = createServer({
       allowHalfOpen: true,

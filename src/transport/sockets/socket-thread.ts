@@ -16,11 +16,11 @@ import {
   type Secured,
 } from "./batch.js";
 import type { OpenSockets } from "./open-sockets.js";
-import type { Order, Reply } from "./socket-server.js";
+import type { Order, ThreadReply } from "./socket-server.js";
 import { ThreadSocket } from "./thread-socket.js";
 
 /** What gets its connections. */
-export interface Receiver {
+export interface SocketReceiver {
   accepted(listener: number, socket: Socket): void;
   /** The same connection after its TLS handshake. */
   secured(listener: number, socket: Socket): void;
@@ -38,7 +38,7 @@ export interface Listening {
 }
 
 interface Waiting {
-  readonly resolve: (reply: Reply) => void;
+  readonly resolve: (reply: ThreadReply) => void;
   readonly reject: (error: Error) => void;
 }
 
@@ -47,7 +47,7 @@ type Content<T> = T extends unknown ? Omit<T, "order"> : never;
 export class SocketThread {
   readonly #worker: Worker;
   readonly #open: OpenSockets;
-  readonly #receiver: Receiver;
+  readonly #receiver: SocketReceiver;
   readonly #batch: BatchWriter;
   readonly #sockets = new Map<number, ThreadSocket>();
   /** Connections with TLS as they were before the handshake. */
@@ -57,12 +57,12 @@ export class SocketThread {
   #failure: Error | null = null;
   #isStopping = false;
 
-  constructor(worker: Worker, open: OpenSockets, receiver: Receiver) {
+  constructor(worker: Worker, open: OpenSockets, receiver: SocketReceiver) {
     this.#worker = worker;
     this.#open = open;
     this.#receiver = receiver;
     this.#batch = new BatchWriter(batch => worker.postMessage(batch, [batch]));
-    worker.on("message", (message: ArrayBuffer | Reply) => {
+    worker.on("message", (message: ArrayBuffer | ThreadReply) => {
       if (message instanceof ArrayBuffer) readBatch(message, this.#take);
       else this.#answered(message);
     });
@@ -107,7 +107,7 @@ export class SocketThread {
     await this.#worker.terminate();
   }
 
-  #order(content: Content<Order>): Promise<Reply> {
+  #order(content: Content<Order>): Promise<ThreadReply> {
     this.#lastOrder += 1;
     const order = this.#lastOrder;
     this.#worker.postMessage({ ...content, order });
@@ -116,7 +116,7 @@ export class SocketThread {
     });
   }
 
-  #answered(reply: Reply): void {
+  #answered(reply: ThreadReply): void {
     const waiting = this.#waiting.get(reply.order);
     this.#waiting.delete(reply.order);
     const { error } = reply;
