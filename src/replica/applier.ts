@@ -16,20 +16,20 @@ import type {
   RequestEnd,
   YieldAsk,
 } from "../state/index.js";
-import type { ReplicaContext } from "./context.js";
+import type { ReplicaCore } from "./core.js";
 import type { LeaseClock } from "./leases/lease-clock.js";
 
 export class Applier implements MachineOutput {
-  readonly #core: ReplicaContext;
+  readonly #core: ReplicaCore;
   readonly #leaseClock: LeaseClock;
 
-  constructor(core: ReplicaContext, leaseClock: LeaseClock) {
+  constructor(core: ReplicaCore, leaseClock: LeaseClock) {
     this.#core = core;
     this.#leaseClock = leaseClock;
   }
 
   answer(originBoot: number, originNumber: number, result: CommandResult): void {
-    const { boot, proposals, subscriptions } = this.#core.parts;
+    const { boot, proposals, subscriptions } = this.#core;
     const isOurs = originBoot === boot;
     if (subscriptions.hasReleased) {
       subscriptions.releasedBy(isOurs ? proposals.connectionOf(originNumber) : null);
@@ -49,7 +49,7 @@ export class Applier implements MachineOutput {
 
   leaseEnded(lease: LeaseView, reason: EndReason): void {
     this.#leaseClock.ended(lease.id);
-    this.#core.parts.subscriptions.leaseEnded(lease, reason);
+    this.#core.subscriptions.leaseEnded(lease, reason);
   }
 
   granted(grant: Grant): void {
@@ -63,10 +63,10 @@ export class Applier implements MachineOutput {
   }
 
   grantEnded(end: RequestEnd): void {
-    const { audit, log } = this.#core.parts;
+    const { audit, log } = this.#core;
     // One entry in all audit logs together.
     if (end.isDenied === true && log.leadership().serving) audit.denied(end);
-    this.#core.parts.subscriptions.grantEnded(end);
+    this.#core.subscriptions.grantEnded(end);
     this.#core.grantEnds.ended(end.key, end.reason);
     this.#core.lockMetrics.ended(end);
   }
@@ -76,7 +76,7 @@ export class Applier implements MachineOutput {
   }
 
   yieldAsked(ask: YieldAsk): void {
-    this.#core.parts.subscriptions.yieldAsked(ask);
+    this.#core.subscriptions.yieldAsked(ask);
   }
 
   moved(move: Move): void {
@@ -84,7 +84,7 @@ export class Applier implements MachineOutput {
   }
 
   permissionsRevoked(from: readonly number[] | null): void {
-    this.#core.parts.rechecks.permissionsRevoked(from);
+    this.#core.rechecks.permissionsRevoked(from);
   }
 
   itemsClaimable(queue: string): void {
@@ -92,6 +92,6 @@ export class Applier implements MachineOutput {
   }
 
   claimEnded(end: ClaimEnd): void {
-    this.#core.parts.subscriptions.claimEnded(end);
+    this.#core.subscriptions.claimEnded(end);
   }
 }

@@ -9,14 +9,14 @@ import { EntryBuilder, StateMachine } from "../state/index.js";
 import { Audit } from "./access/audit.js";
 import { Identification } from "./access/identification.js";
 import { Rechecks } from "./access/rechecks.js";
-import { type Life, ReplicaContext } from "./context.js";
+import { type Life, ReplicaCore } from "./core.js";
 import { Diagnosis } from "./diagnosis/diagnosis.js";
 import { FlushScheduler } from "./flush-scheduler.js";
 import { LeaderDuties } from "./leader-duties.js";
+import { LastKeepAlives } from "./leases/last-keepalives.js";
 import { LeaseRpc, type LocalLeases } from "./leases/lease-rpc.js";
 import { LeaseSubscriptions } from "./leases/lease-subscriptions.js";
 import { KEEP_ALIVE, REMAINING } from "./leases/methods.js";
-import { SignsOfLife } from "./leases/signs-of-life.js";
 import { REPLICA_LIMITS } from "./limits.js";
 import { STATUS } from "./members/member-status.js";
 import { MembershipService } from "./members/membership-service.js";
@@ -36,9 +36,9 @@ import { ItemWaits } from "./waits/item-waits.js";
 import { PendingWaits } from "./waits/pending-waits.js";
 import { WatchHub } from "./watch/hub.js";
 
-/** Operations and calls get the context; the other parts are for replica.ts only. */
+/** Operations and calls get the core; the other parts are for replica.ts only. */
 export interface Assembly {
-  readonly core: ReplicaContext;
+  readonly core: ReplicaCore;
   readonly scheduler: FlushScheduler;
   readonly rpc: PeerRpc;
   readonly batcher: EntryBatcher;
@@ -73,17 +73,15 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
   const forwardingServer = new ForwardingServer({ ...shared, log, life });
   for (const code of [RPC.propose, RPC.openStream])
     rpc.serveRaw(code, (from, respond) => forwardingServer.received(code, from, respond));
+  const forLeases = { log, clock, rpc, core: (): ReplicaCore => core };
   const leader = new LeaderDuties({
-    log,
-    clock,
+    ...forLeases,
     time,
     clusterTime,
     limits,
     scheduler,
     batcher,
     entryFormat,
-    rpc,
-    core: () => core,
   });
   const local: LocalLeases = {
     barrier: done => log.barrier(done),
@@ -105,7 +103,7 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
     reads: new Reads(log, limits, time, scheduler),
     keepAlives: new LeaseRpc(KEEP_ALIVE, toLeader),
     remaining: new LeaseRpc(REMAINING, toLeader),
-    signs: new SignsOfLife({ rpc, clock, log, leases: leader.leaseClock, core: () => core }),
+    lastKeepAlives: new LastKeepAlives({ ...forLeases, leases: leader.leaseClock }),
     subscriptions: new LeaseSubscriptions(),
     members: new MembershipService(log, bytes, self, rpc),
     rpc,
@@ -114,12 +112,12 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
     rechecks: new Rechecks(() => scheduler.schedule()),
     life,
   };
-  const core: ReplicaContext = new ReplicaContext(parts, machine, {
-    waits: context => new PendingWaits(context),
-    itemWaits: context => new ItemWaits(context, () => scheduler.schedule()),
-    watches: context => new WatchHub(context, () => scheduler.schedule()),
-    identification: context => new Identification(context, options.localAdminToken ?? null),
-    diagnosis: context => new Diagnosis(context, rpc, options.health),
+  const core: ReplicaCore = new ReplicaCore(parts, machine, {
+    waits: core => new PendingWaits(core),
+    itemWaits: core => new ItemWaits(core, () => scheduler.schedule()),
+    watches: core => new WatchHub(core, () => scheduler.schedule()),
+    identification: core => new Identification(core, options.localAdminToken ?? null),
+    diagnosis: core => new Diagnosis(core, rpc, options.health),
   });
   rpc.serve(STATUS, (_request, respond) => respond(statusView(core, statusOf(core))));
   return { core, scheduler, rpc, batcher, forwardingServer, leader };

@@ -10,7 +10,6 @@ import {
 } from "holdfast-protocol";
 import type { Mutable } from "../base/mutable.js";
 import { type ConnectionResource, ConnectionResources } from "./connection-resources.js";
-import type { ReplicaContext } from "./context.js";
 import type {
   Call,
   CallContext,
@@ -20,6 +19,7 @@ import type {
   LeaseStatus,
   Outcome,
 } from "./coordinator/index.js";
+import type { ReplicaCore } from "./core.js";
 import { tooMany, tooManyLeases } from "./failure.js";
 import type { Listener } from "./leases/lease-subscriptions.js";
 import type { OutboxItem } from "./outbox.js";
@@ -35,11 +35,11 @@ export interface CallRequest<Name extends OperationName> {
 
 /** Serves the calls of connections; see operations/dispatcher.ts. */
 export interface Dispatcher {
-  /** `refusal`: the call is not started but fails with this. */
+  /** `failure`: the call is not started but fails with this. */
   serve<Name extends OperationName>(
     request: CallRequest<Name>,
     connection: ClientConnection,
-    refusal: Failure | null,
+    failure: Failure | null,
   ): Call;
   /** In the given order; null: no leader could answer in time. */
   leaseStatuses(
@@ -66,7 +66,7 @@ class EventParcel implements OutboxItem {
 }
 
 export class ClientConnection implements Connection, Listener {
-  readonly #core: ReplicaContext;
+  readonly #core: ReplicaCore;
   readonly #dispatcher: Dispatcher;
   readonly #onEvent: ((event: PushedEvent) => void) | null;
   readonly #onClose: () => void;
@@ -84,7 +84,7 @@ export class ClientConnection implements Connection, Listener {
   lastProposal = 0;
 
   constructor(
-    core: ReplicaContext,
+    core: ReplicaCore,
     dispatcher: Dispatcher,
     onEvent: ((event: PushedEvent) => void) | null,
     onClose: () => void,
@@ -145,10 +145,10 @@ export class ClientConnection implements Connection, Listener {
     done: (outcome: Outcome<Name>) => void,
   ): Call {
     this.#open++;
-    const limit = this.#core.parts.limits.maxCallsPerConnection;
+    const limit = this.#core.limits.maxCallsPerConnection;
     const isFull = this.takesEvents && this.#open > limit;
-    const refusal = isFull ? tooMany("calls under way", limit) : null;
-    return this.#dispatcher.serve({ operation, params, context, done }, this, refusal);
+    const failure = isFull ? tooMany("calls under way", limit) : null;
+    return this.#dispatcher.serve({ operation, params, context, done }, this, failure);
   }
 
   attachLeases(leases: readonly string[]): void {
@@ -166,9 +166,9 @@ export class ClientConnection implements Connection, Listener {
    * Why no call may use this lease, or create one; null if it may. Calls in progress are attached
    * all the same, since their number is limited.
    */
-  leaseRefusal(lease?: string): Failure | null {
+  leaseLimitFailure(lease?: string): Failure | null {
     if (!this.takesEvents) return null;
-    const limit = this.#core.parts.limits.maxLeasesPerConnection;
+    const limit = this.#core.limits.maxLeasesPerConnection;
     if (this.#leases.size < limit || (lease !== undefined && this.#leases.has(lease))) return null;
     return tooManyLeases(limit);
   }
@@ -177,7 +177,7 @@ export class ClientConnection implements Connection, Listener {
     if (this.closed || !this.takesEvents) return;
     this.#leases.add(lease);
     if (this.#session === null && this.#lives(lease)) this.#session = lease;
-    this.#core.parts.subscriptions.attach(lease, this);
+    this.#core.subscriptions.attach(lease, this);
   }
 
   forget(lease: string): void {
@@ -207,7 +207,7 @@ export class ClientConnection implements Connection, Listener {
     const deliver = (statuses: readonly LeaseStatus[] | null): void => {
       if (!this.closed) done(statuses);
     };
-    const { outbox } = this.#core.parts;
+    const { outbox } = this.#core;
     this.#dispatcher.leaseStatuses(leases, statuses => {
       for (const { lease, ended } of statuses ?? []) if (ended !== undefined) this.#drop(lease);
       // A lease that this node learns of only with this read was ignored until now.
@@ -219,7 +219,7 @@ export class ClientConnection implements Connection, Listener {
 
   /** It had ended before it was attached, so no event would ever remove it. */
   #drop(lease: string): void {
-    this.#core.parts.subscriptions.detach(lease, this);
+    this.#core.subscriptions.detach(lease, this);
     this.forget(lease);
   }
 
@@ -234,7 +234,7 @@ export class ClientConnection implements Connection, Listener {
   }
 
   watchProgress(done: (revision: number | null, delivered: number) => void): void {
-    const { machine, watches, parts } = this.#core;
+    const { machine, watches, outbox } = this.#core;
     // Events produced so far are in the outbox already, and are sent before this.
     const resources = this.#resources.all();
     const isTold = resources.every(one => one.isUpTo?.(machine.revision) ?? true);
@@ -242,7 +242,7 @@ export class ClientConnection implements Connection, Listener {
     let delivered = watches.sentRevision;
     for (const one of resources)
       delivered = Math.min(delivered, one.deliveredRevision?.(watches.sentRevision) ?? delivered);
-    parts.outbox.post({
+    outbox.post({
       deliver: () => {
         if (!this.closed) done(revision, delivered);
       },
@@ -252,7 +252,7 @@ export class ClientConnection implements Connection, Listener {
   close(abandon: boolean): void {
     if (this.closed) return;
     this.closed = true;
-    for (const lease of this.#leases) this.#core.parts.subscriptions.detach(lease, this);
+    for (const lease of this.#leases) this.#core.subscriptions.detach(lease, this);
     this.#leases.clear();
     for (const resource of this.#resources.takeAll()) resource.connectionClosed(abandon);
     this.#onClose();
@@ -273,7 +273,7 @@ export class ClientConnection implements Connection, Listener {
    * gives no such order.
    */
   afterWrites(read: () => void): void {
-    if (this.takesEvents) this.#core.parts.proposals.afterSettled(this.lastProposal, read);
+    if (this.takesEvents) this.#core.proposals.afterSettled(this.lastProposal, read);
     else read();
   }
 
@@ -283,7 +283,7 @@ export class ClientConnection implements Connection, Listener {
   }
 
   push(event: PushedEvent): void {
-    if (this.takesEvents) this.#core.parts.outbox.post(new EventParcel(this, event));
+    if (this.takesEvents) this.#core.outbox.post(new EventParcel(this, event));
   }
 
   deliver(event: PushedEvent): void {

@@ -1,11 +1,11 @@
 /** The replica's numbers for `/metrics`, by name without the prefix. */
-import type { ReplicaContext } from "./context.js";
+import type { ReplicaCore } from "./core.js";
 import type { LeaderDuties } from "./leader-duties.js";
 import type { EntryBatcher } from "./proposals/entry-batcher.js";
 import type { Snapshots } from "./snapshots.js";
 
 export interface Counted {
-  readonly core: ReplicaContext;
+  readonly core: ReplicaCore;
   readonly batcher: EntryBatcher;
   readonly leader: LeaderDuties;
   readonly snapshots: Snapshots;
@@ -15,8 +15,8 @@ export interface Counted {
 
 export function countersOf(counted: Counted): Readonly<Record<string, number>> {
   const { core, batcher, leader, snapshots } = counted;
-  const { waits, itemWaits, watches, parts, machine, identification } = core;
-  const { proposals, reads } = parts;
+  const { waits, itemWaits, watches, machine, identification } = core;
+  const { proposals, reads, subscriptions, audit } = core;
   const { leaseClock, keepAlives } = leader;
   const { passwords } = identification;
   return {
@@ -35,8 +35,8 @@ export function countersOf(counted: Counted): Readonly<Record<string, number>> {
     lease_expiries_proposed_total: leaseClock.expiriesProposed,
     keepalive_rounds_total: keepAlives.confirmations,
     keepalives_confirmed_total: keepAlives.extended,
-    leases_attached: parts.subscriptions.size,
-    losses_pushed_total: parts.subscriptions.lost,
+    leases_attached: subscriptions.size,
+    losses_pushed_total: subscriptions.lost,
     waits: waits.size,
     item_waits: itemWaits.size,
     waits_granted_total: waits.granted,
@@ -45,10 +45,10 @@ export function countersOf(counted: Counted): Readonly<Record<string, number>> {
     snapshots_written_total: snapshots.written,
     snapshots_failed_total: snapshots.failed,
     snapshot_bytes_total: snapshots.bytes,
-    passwords_right_total: passwords.right,
+    passwords_right_total: passwords.accepted,
     passwords_wrong_total: passwords.wrong,
-    calls_denied_total: parts.audit.refused,
-    calls_would_be_denied_total: parts.audit.wouldBeDenied,
+    calls_denied_total: audit.refused,
+    calls_would_be_denied_total: audit.wouldBeDenied,
     ...prefixed(machine.counters()),
   };
 }

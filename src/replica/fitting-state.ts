@@ -12,10 +12,10 @@ const MIB = 1024 * 1024;
 /** Heap bytes for each byte of state as counted, with the indexes. */
 const HEAP_PER_BYTE = 1.3;
 /** Heap reserved for connections, waits, watches and copies; of a smaller heap a quarter. */
-const MOST_BESIDE_BYTES = 512 * MIB;
+const MAX_BESIDE_BYTES = 512 * MIB;
 /** The heap of an idle node. */
 const IDLE_BYTES = 24 * MIB;
-const LEAST_BYTES = 4 * MIB;
+const MIN_BYTES = 4 * MIB;
 /** A state that exceeds the estimate may still grow by a tenth. */
 const HEADROOM = 1.1;
 /**
@@ -39,14 +39,14 @@ export const NEVER_MEASURED: LiveHeap = { bytes: 0, collections: 0 };
 
 /** The largest state, as `maxStateBytes` counts it, that should fit a heap of that size. */
 export function stateWithin(heapBytes: number): number {
-  const beside = Math.min(MOST_BESIDE_BYTES, heapBytes / 4) + IDLE_BYTES;
+  const beside = Math.min(MAX_BESIDE_BYTES, heapBytes / 4) + IDLE_BYTES;
   const fitting = Math.floor((heapBytes - beside) / HEAP_PER_BYTE);
-  return Math.min(STATE_LIMITS.maxStateBytes, Math.max(LEAST_BYTES, fitting));
+  return Math.min(STATE_LIMITS.maxStateBytes, Math.max(MIN_BYTES, fitting));
 }
 
 /** The heap that a state of the maximum size needs. */
 export const HEAP_FOR_ALL_BYTES = Math.ceil(
-  STATE_LIMITS.maxStateBytes * HEAP_PER_BYTE + MOST_BESIDE_BYTES + IDLE_BYTES,
+  STATE_LIMITS.maxStateBytes * HEAP_PER_BYTE + MAX_BESIDE_BYTES + IDLE_BYTES,
 );
 
 export interface StateSize {
@@ -65,7 +65,7 @@ export function fittingState(
   const estimate = Math.max(stateWithin(heapBytes), headroom);
   if (live.bytes < MEASURED_FROM * heapBytes) return estimate;
   const measured = Math.floor((stateBytes * USABLE * heapBytes) / live.bytes);
-  return Math.min(estimate, Math.max(measured, LEAST_BYTES));
+  return Math.min(estimate, Math.max(measured, MIN_BYTES));
 }
 
 export const isCrowded = (heapBytes: number, { bytes }: LiveHeap): boolean =>

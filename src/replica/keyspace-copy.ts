@@ -1,7 +1,7 @@
 /** The records as of one revision, read slice by slice while the cluster goes on. */
 import type { KeyspaceView, Refusal } from "../state/index.js";
-import type { ReplicaContext } from "./context.js";
 import type { Failure, KeyspaceCopy } from "./coordinator/index.js";
+import type { ReplicaCore } from "./core.js";
 import { starting } from "./failure.js";
 import { failureOf } from "./refusals.js";
 
@@ -9,14 +9,14 @@ import { failureOf } from "./refusals.js";
 const SLICE_BYTES = 128 * 1024;
 
 export function copyKeyspace(
-  core: ReplicaContext,
+  core: ReplicaCore,
   revision: number | null,
   done: (copy: KeyspaceCopy | Failure) => void,
 ): void {
   readOwn(core, false, () => copyOf(core, revision), done);
 }
 
-function copyOf(core: ReplicaContext, revision: number | null): KeyspaceCopy | Failure {
+function copyOf(core: ReplicaCore, revision: number | null): KeyspaceCopy | Failure {
   if (core.starting) return starting();
   const { machine } = core;
   const view = machine.keyspace(revision ?? machine.revision);
@@ -33,11 +33,11 @@ const isRefusal = (view: KeyspaceView | Refusal): view is Refusal => "kind" in v
 
 /** Reads when this node has time for it, and delivers what `read` returns. */
 function readOwn<T>(
-  { parts }: ReplicaContext,
+  { outbox, reads }: ReplicaCore,
   isLong: boolean,
   read: () => T | Failure,
   done: (result: T | Failure) => void,
 ): void {
-  const deliver = (result: T | Failure): void => parts.outbox.post({ deliver: () => done(result) });
-  parts.reads.readOwn({ isLong, run: () => deliver(read()), fail: deliver });
+  const deliver = (result: T | Failure): void => outbox.post({ deliver: () => done(result) });
+  reads.readOwn({ isLong, run: () => deliver(read()), fail: deliver });
 }

@@ -7,7 +7,7 @@ import type { Term } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
 import type { Leadership, ReplicatedLog } from "../log/port/index.js";
 import { leaseEndReason, nextDeadlineMs } from "../state/index.js";
-import type { ReplicaContext } from "./context.js";
+import type { ReplicaCore } from "./core.js";
 import type { FlushScheduler } from "./flush-scheduler.js";
 import { proposeExpiry } from "./leases/expiry.js";
 import { KeepAliveService } from "./leases/keepalive-service.js";
@@ -33,7 +33,7 @@ export interface LeaderDutiesParts {
   readonly entryFormat: EntryFormat;
   readonly rpc: PeerRpc;
   /** Evaluated only once the replica is complete. */
-  readonly core: () => ReplicaContext;
+  readonly core: () => ReplicaCore;
 }
 
 export class LeaderDuties {

@@ -227,17 +227,17 @@ export class Reads {
   }
 
   #admit(task: ReadTask): boolean {
-    const refusal = this.#refusal(task.isLong === true);
-    if (refusal === null) {
+    const failure = this.#admissionFailure(task.isLong === true);
+    if (failure === null) {
       this.#pending++;
       if (task.isLong === true) this.#longPending++;
     } else {
-      task.fail(refusal);
+      task.fail(failure);
     }
-    return refusal === null;
+    return failure === null;
   }
 
-  #refusal(isLong: boolean): Failure | null {
+  #admissionFailure(isLong: boolean): Failure | null {
     const { maxPendingReads, readTimeoutMs } = this.#limits;
     if (this.#stopping) return shuttingDown();
     // It would fail anyway, but only at its time limit.

@@ -7,13 +7,12 @@ import type { LogIndex, NodeId, Term } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
 import type { Leadership, LogFailure, LogHost, SnapshotSource } from "../log/port/index.js";
 import { CommandFailure, type StateStop } from "../state/index.js";
+import { denialOfCaller } from "./access/authorize.js";
 import { UNKNOWN } from "./access/caller.js";
-import { refusalOfCaller } from "./access/judge.js";
 import { Applier } from "./applier.js";
 import { ApplyBudget } from "./apply-budget.js";
 import { assemble } from "./assembly.js";
 import { ClientConnection, type Dispatcher } from "./connection.js";
-import type { Life, Parts, ReplicaContext } from "./context.js";
 import type {
   Caller,
   Connection,
@@ -28,6 +27,7 @@ import type {
   Proof,
   StateCopy,
 } from "./coordinator/index.js";
+import type { Life, ReplicaCore } from "./core.js";
 import { countersOf } from "./counters.js";
 import { shuttingDown, starting } from "./failure.js";
 import { NEVER_MEASURED } from "./fitting-state.js";
@@ -67,8 +67,7 @@ class Running implements Replica, Coordinator, LogHost {
   readonly #clock: Clock;
   readonly #onFatal: (failure: LogFailure) => void;
   readonly #life: Life;
-  readonly #core: ReplicaContext;
-  readonly #parts: Parts;
+  readonly #core: ReplicaCore;
   readonly #scheduler: FlushScheduler;
   readonly #rpc: PeerRpc;
   readonly #batcher: EntryBatcher;
@@ -96,13 +95,12 @@ class Running implements Replica, Coordinator, LogHost {
       this.#life,
     );
     this.#core = core;
-    this.#parts = core.parts;
     this.#scheduler = scheduler;
     this.#rpc = rpc;
     this.#batcher = batcher;
     this.#forwardingServer = forwardingServer;
     this.#leader = leader;
-    const { log, limits, time } = core.parts;
+    const { log, limits, time } = core;
     this.#dispatcher = dispatcher(core);
     this.#snapshots = new Snapshots(
       log,
@@ -135,7 +133,7 @@ class Running implements Replica, Coordinator, LogHost {
     const onClose = () => {
       this.#connections--;
     };
-    const numbers = numbersRequests ? new RequestNumbers(this.#parts.random) : null;
+    const numbers = numbersRequests ? new RequestNumbers(this.#core.random) : null;
     return new ClientConnection(this.#core, this.#dispatcher, onEvent, onClose, numbers);
   }
 
@@ -152,7 +150,7 @@ class Running implements Replica, Coordinator, LogHost {
   }
 
   refusalOf(caller: Caller | null, isForAdmins = false): Failure | null {
-    return refusalOfCaller(this.#core, caller ?? UNKNOWN, isForAdmins);
+    return denialOfCaller(this.#core, caller ?? UNKNOWN, isForAdmins);
   }
 
   status(): CoordinatorStatus {
@@ -160,7 +158,7 @@ class Running implements Replica, Coordinator, LogHost {
   }
 
   position(): Position {
-    const { term, leader } = this.#parts.log.leadership();
+    const { term, leader } = this.#core.log.leadership();
     return { revision: this.#core.machine.revision, term, hasLeader: leader !== null };
   }
 
@@ -181,16 +179,16 @@ class Running implements Replica, Coordinator, LogHost {
   }
 
   probe(done: (confirmed: boolean) => void): void {
-    const probe = new Probe(this.#parts.outbox, done);
+    const probe = new Probe(this.#core.outbox, done);
     if (this.#core.starting) probe.fail(starting());
-    else this.#parts.reads.read(probe);
+    else this.#core.reads.read(probe);
   }
 
   copyState(isLocal: boolean, done: (copy: StateCopy | Failure) => void): void {
     const task = new CopyState(this.#core, done);
     if (this.#core.starting) task.fail(starting());
-    else if (isLocal) this.#parts.reads.readOwn(task);
-    else this.#parts.reads.read(task);
+    else if (isLocal) this.#core.reads.readOwn(task);
+    else this.#core.reads.read(task);
   }
 
   copyKeyspace(revision: number | null, done: (copy: KeyspaceCopy | Failure) => void): void {
@@ -198,7 +196,7 @@ class Running implements Replica, Coordinator, LogHost {
   }
 
   start(done: (failure: LogFailure | null) => void): void {
-    this.#parts.log.start(this, failure => {
+    this.#core.log.start(this, failure => {
       if (failure !== null) {
         this.#skipped.stop();
         done(failure);
@@ -206,9 +204,9 @@ class Running implements Replica, Coordinator, LogHost {
       }
       this.#skipped.started(() => {
         if (this.#life.phase === "starting") this.#life.phase = "running";
-        this.#forwardingServer.leadershipChanged(this.#parts.log.leadership());
+        this.#forwardingServer.leadershipChanged(this.#core.log.leadership());
         this.#tickedMs = this.#clock.monotonicMs();
-        this.#tickLater(this.#parts.limits.tickMs);
+        this.#tickLater(this.#core.limits.tickMs);
         done(null);
       });
     });
@@ -219,7 +217,7 @@ class Running implements Replica, Coordinator, LogHost {
       done();
       return;
     }
-    const { limits, time } = this.#parts;
+    const { limits, time } = this.#core;
     const stopWaiting = this.#clock.after(limits.lastSnapshotMs, () => this.#snapshots.abort());
     this.#snapshots.beforeStop(time.nowMs(), () => {
       stopWaiting();
@@ -229,14 +227,14 @@ class Running implements Replica, Coordinator, LogHost {
 
   stop(done: () => void): void {
     this.#life.phase = "stopping";
-    this.#parts.proposals.stop();
-    this.#parts.reads.stop();
+    this.#core.proposals.stop();
+    this.#core.reads.stop();
     this.#core.watches.stop(shuttingDown());
     this.#snapshots.abort();
-    this.#parts.log.stop(() => {
+    this.#core.log.stop(() => {
       this.#failed = true;
       this.#endCalls();
-      this.#parts.outbox.flush();
+      this.#core.outbox.flush();
       done();
     });
   }
@@ -252,7 +250,7 @@ class Running implements Replica, Coordinator, LogHost {
     const isFirst = this.#core.machine.appliedIndex === 0;
     readSnapshot(
       source,
-      this.#parts.bytes,
+      this.#core.bytes,
       () => isFirst || !this.#stateLimits.isCrowded,
       machine => {
         const before = this.#core.machine;
@@ -260,18 +258,18 @@ class Running implements Replica, Coordinator, LogHost {
         machine.skip(this.#skipped.ids);
         this.#core.machine = machine;
         this.#stateLimits.loaded();
-        this.#parts.clusterTime.applied(machine.clusterTimeMs);
+        this.#core.clusterTime.applied(machine.clusterTimeMs);
         // A node that installs a snapshot is not the leader, so fail the batch being built before
         // its commands are taken back.
         this.#batcher.appendNow();
-        this.#parts.proposals.restored();
+        this.#core.proposals.restored();
         // Before anything is sent: the entries that took rights were skipped.
-        this.#parts.rechecks.permissionsRevoked(null);
+        this.#core.rechecks.permissionsRevoked(null);
         this.#core.waits.restored();
         this.#core.itemWaits.restored();
         this.#core.grantEnds.restored();
         this.#core.watches.restored();
-        this.#parts.subscriptions.restored(before, machine);
+        this.#core.subscriptions.restored(before, machine);
         this.#scheduler.schedule();
         done();
       },
@@ -288,12 +286,12 @@ class Running implements Replica, Coordinator, LogHost {
     this.#entries++;
     this.#batcher.committed(index);
     this.#batcher.entryOf(term);
-    this.#parts.proposals.entryOf(term);
+    this.#core.proposals.entryOf(term);
     this.#applyBudget.begin();
     const { machine } = this.#core;
     const stop = this.#apply(index, payload);
     if (stop !== null) this.fatal(stopped(stop));
-    else this.#parts.clusterTime.applied(machine.clusterTimeMs);
+    else this.#core.clusterTime.applied(machine.clusterTimeMs);
     if (payload.length > 0) this.#applyBudget.spend(machine.workOfEntry);
   }
 
@@ -314,13 +312,13 @@ class Running implements Replica, Coordinator, LogHost {
   turnEnded(): void {
     // An idle node wakes up once for the ticks of both.
     const sinceMs = this.#clock.monotonicMs() - this.#tickedMs;
-    const isDue = sinceMs >= this.#parts.limits.tickMs * EARLIEST_TICK;
+    const isDue = sinceMs >= this.#core.limits.tickMs * EARLIEST_TICK;
     if (isDue && !this.#failed) this.#tick();
     this.#applyBudget.renew();
     // A batch that waited for these commits is appended before their callers are answered.
     this.#batcher.flushHeld();
     this.#core.watches.flush();
-    this.#parts.outbox.flush();
+    this.#core.outbox.flush();
   }
 
   leadershipChanged(now: Leadership): void {
@@ -329,15 +327,15 @@ class Running implements Replica, Coordinator, LogHost {
     this.#batcher.leadershipChanged();
     this.#scheduler.schedule();
     this.#forwardingServer.leadershipChanged(now);
-    this.#parts.proposals.leadershipChanged(now);
-    this.#parts.keepAlives.leadershipChanged();
-    this.#parts.remaining.leadershipChanged();
-    this.#parts.reads.leadershipChanged();
+    this.#core.proposals.leadershipChanged(now);
+    this.#core.keepAlives.leadershipChanged();
+    this.#core.remaining.leadershipChanged();
+    this.#core.reads.leadershipChanged();
     if (begins) this.#stateLimits.begin(now.term);
   }
 
   onRequest(_from: NodeId, request: Uint8Array, answer: (bytes: Uint8Array) => void): void {
-    this.#parts.reads.callArrived();
+    this.#core.reads.callArrived();
     this.#rpc.received(request, answer);
   }
 
@@ -356,28 +354,28 @@ class Running implements Replica, Coordinator, LogHost {
   /** The log has ended, and with it the ticks that would fail late calls: fail them all now. */
   #endCalls(): void {
     this.#skipped.stop();
-    this.#parts.proposals.stopped();
-    this.#parts.reads.stop();
-    this.#parts.keepAlives.stop();
-    this.#parts.remaining.stop();
+    this.#core.proposals.stopped();
+    this.#core.reads.stop();
+    this.#core.keepAlives.stop();
+    this.#core.remaining.stop();
   }
 
   #defineTurn(): void {
     this.#scheduler.define([
       // Keep-alives first: a lease that was renewed in this iteration must not expire in it.
-      () => this.#parts.keepAlives.flush(),
-      () => this.#parts.remaining.flush(),
+      () => this.#core.keepAlives.flush(),
+      () => this.#core.remaining.flush(),
       () => this.#leader.expire(),
       () => this.#core.itemWaits.flush(),
-      () => this.#parts.proposals.flush(this.#parts.time.nowMs()),
+      () => this.#core.proposals.flush(this.#core.time.nowMs()),
       () => this.#batcher.flush(),
       () => this.#leader.keepAlives.flush(),
-      () => this.#parts.reads.flush(),
-      () => this.#parts.rechecks.flush(),
+      () => this.#core.reads.flush(),
+      () => this.#core.rechecks.flush(),
       () => this.#core.watches.catchUp(),
-      () => this.#parts.outbox.flush(),
+      () => this.#core.outbox.flush(),
       // Last, so that no response waits for them.
-      () => this.#parts.reads.flushLong(),
+      () => this.#core.reads.flushLong(),
     ]);
   }
 
@@ -387,7 +385,7 @@ class Running implements Replica, Coordinator, LogHost {
   #tickLater(delayMs: number): void {
     this.#clock.after(delayMs, () => {
       if (this.#failed) return;
-      const { tickMs } = this.#parts.limits;
+      const { tickMs } = this.#core.limits;
       const isLogSilent = this.#clock.monotonicMs() - this.#tickedMs >= tickMs;
       if (isLogSilent) this.#tick();
       this.#tickLater(isLogSilent ? tickMs : tickMs * TICKS_OF_SILENCE);
@@ -396,20 +394,20 @@ class Running implements Replica, Coordinator, LogHost {
 
   #tick(): void {
     this.#tickedMs = this.#clock.monotonicMs();
-    const nowMs = this.#parts.time.nowMs();
+    const nowMs = this.#core.time.nowMs();
     this.#leader.tickLeases();
-    this.#parts.proposals.tick(nowMs);
-    this.#parts.keepAlives.tick(nowMs);
-    this.#parts.remaining.tick(nowMs);
+    this.#core.proposals.tick(nowMs);
+    this.#core.keepAlives.tick(nowMs);
+    this.#core.remaining.tick(nowMs);
     this.#leader.keepAlives.tick();
-    this.#parts.reads.tick(nowMs);
+    this.#core.reads.tick(nowMs);
     this.#core.waits.tick(nowMs);
     this.#core.itemWaits.tick(nowMs);
     this.#core.watches.tick(nowMs);
     const { identification } = this.#core;
-    this.#parts.rechecks.eachUsed(USERS_PER_TICK, caller => identification.uses(caller));
+    this.#core.rechecks.eachUsed(USERS_PER_TICK, caller => identification.uses(caller));
     this.#core.diagnosis.tick(nowMs);
-    this.#core.pages.tick(nowMs);
+    this.#core.longPolls.tick(nowMs);
     this.#leader.tick();
     this.#stateLimits.tick(this.#leader.servingTerm);
     this.#ticks++;

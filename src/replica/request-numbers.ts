@@ -8,7 +8,7 @@ import { STATE_LIMITS } from "../state/index.js";
 import type { RequestIdentity } from "./coordinator/index.js";
 
 /** For more requests at once the state would not keep the responses. */
-const MOST_OPEN = STATE_LIMITS.requestWindowPerClient / 2;
+const MAX_OPEN = STATE_LIMITS.requestWindowPerClient / 2;
 
 export class RequestNumbers {
   readonly #client: string;
@@ -27,7 +27,7 @@ export class RequestNumbers {
 
   /** For the next request; null if too many have no response yet. */
   next(): RequestIdentity | null {
-    if (this.#open.size >= MOST_OPEN) return null;
+    if (this.#open.size >= MAX_OPEN) return null;
     const number = ++this.#last;
     this.#open.add(number);
     const [low = number] = this.#open;

@@ -9,7 +9,7 @@ import type { StateMachine, StateView } from "../state/index.js";
 import type { ReplicaLimits } from "./limits.js";
 
 /** A shorter log is applied again quickly. */
-const LEAST_LOG_BYTES = 16 * 1024 * 1024;
+const MIN_LOG_BYTES = 16 * 1024 * 1024;
 /** A state of that many counted bytes takes half the time of a log of the same size. */
 const LOG_SHARE = 2;
 
@@ -72,8 +72,7 @@ export class Snapshots {
     const { bytesSinceSnapshot } = this.#log.status();
     const { stateBytes, historyBytes } = this.#machine().counters();
     const isQuicker = stateBytes + historyBytes <= LOG_SHARE * bytesSinceSnapshot;
-    if (this.#sink === null && bytesSinceSnapshot >= LEAST_LOG_BYTES && isQuicker)
-      this.#begin(nowMs);
+    if (this.#sink === null && bytesSinceSnapshot >= MIN_LOG_BYTES && isQuicker) this.#begin(nowMs);
     if (this.#sink === null) done();
     else this.#whenIdle = done;
   }

@@ -11,7 +11,7 @@
 import type { NodeId, Term } from "../base/ids.js";
 import { type CommandOf, STATE_LIMITS } from "../state/index.js";
 import { OF_CLUSTER } from "./access/caller.js";
-import type { ReplicaContext } from "./context.js";
+import type { ReplicaCore } from "./core.js";
 import { fittingState, isCrowded, type LiveHeap, NEVER_MEASURED } from "./fitting-state.js";
 import type { Method } from "./rpc/method.js";
 import { RPC } from "./rpc/wire.js";
@@ -47,7 +47,7 @@ const usualHistory = (maxStateBytes: number): number =>
   Math.min(STATE_LIMITS.historyBytes, Math.floor(maxStateBytes / HISTORY_SHARE));
 
 export class StateLimits {
-  readonly #core: ReplicaContext;
+  readonly #core: ReplicaCore;
   readonly #liveHeap: () => LiveHeap;
   /** The number of collections when `#fitting` was determined. */
   #collections = -1;
@@ -59,10 +59,10 @@ export class StateLimits {
   #ticks = 0;
   #isProposed = false;
 
-  constructor(core: ReplicaContext, liveHeap: () => LiveHeap) {
+  constructor(core: ReplicaCore, liveHeap: () => LiveHeap) {
     this.#core = core;
     this.#liveHeap = liveHeap;
-    core.parts.rpc.serve(FITTING, (_, respond) => {
+    core.rpc.serve(FITTING, (_, respond) => {
       const isKnown = !this.#isLoading && core.machine.appliedIndex > 0;
       respond(isKnown ? this.#fittingHere() : NOT_KNOWN);
     });
@@ -70,7 +70,7 @@ export class StateLimits {
 
   /** The heap is so full that there is no room for a copy of what is in it. */
   get isCrowded(): boolean {
-    return isCrowded(this.#core.parts.limits.heapBytes, this.#liveHeap());
+    return isCrowded(this.#core.limits.heapBytes, this.#liveHeap());
   }
 
   /** A snapshot is being loaded: the heap holds more than the present state, which may be empty. */
@@ -80,10 +80,10 @@ export class StateLimits {
 
   /** The state of the snapshot is in use. What was measured before does not belong to it. */
   loaded(): void {
-    const { machine, parts } = this.#core;
+    const { machine, limits } = this.#core;
     this.#isLoading = false;
     this.#collections = this.#liveHeap().collections;
-    this.#fitting = fittingState(parts.limits.heapBytes, NEVER_MEASURED, machine.counters());
+    this.#fitting = fittingState(limits.heapBytes, NEVER_MEASURED, machine.counters());
   }
 
   /** Call this when the node begins to serve. If it fails, the next leader tries again. */
@@ -91,7 +91,7 @@ export class StateLimits {
     this.#replies.clear();
     this.#ticks = 0;
     this.#isProposed = false;
-    const { historyRevisions } = this.#core.parts.limits;
+    const { historyRevisions } = this.#core.limits;
     const revisions = historyRevisions === null ? {} : { historyRevisions };
     this.#configure(term, { ...this.#limitsFor(this.#wantedBytes()), ...revisions });
   }
@@ -99,7 +99,7 @@ export class StateLimits {
   /** `term`: in which this node leads and serves; null: it does not. */
   tick(term: Term | null): void {
     this.#leads = term !== null;
-    const { heapBytes } = this.#core.parts.limits;
+    const { heapBytes } = this.#core.limits;
     if (this.#isLoading || heapBytes === Number.POSITIVE_INFINITY) return;
     // Measured at once, so that the size of the heap and that of the state belong together.
     this.#fittingHere();
@@ -110,19 +110,19 @@ export class StateLimits {
   }
 
   #fittingHere(): number {
-    const { machine, parts } = this.#core;
+    const { machine, limits } = this.#core;
     const live = this.#liveHeap();
     if (live.collections !== this.#collections) {
       this.#collections = live.collections;
       const counters = machine.counters();
       const bytes = live.bytes + (this.#leads ? 0 : counters.leases * TIMER_BYTES);
-      this.#fitting = fittingState(parts.limits.heapBytes, { ...live, bytes }, counters);
+      this.#fitting = fittingState(limits.heapBytes, { ...live, bytes }, counters);
     }
     return this.#fitting;
   }
 
   #others(): readonly NodeId[] {
-    const { log } = this.#core.parts;
+    const { log } = this.#core;
     const self = log.status().nodeId;
     return log
       .members()
@@ -131,7 +131,7 @@ export class StateLimits {
   }
 
   #ask(term: Term): void {
-    const { log, rpc } = this.#core.parts;
+    const { log, rpc } = this.#core;
     for (const id of this.#others()) {
       rpc.call(id, FITTING, "fitting", bytes => {
         if (bytes === null || bytes === NOT_KNOWN || log.leadership().term !== term) return;
@@ -142,8 +142,8 @@ export class StateLimits {
 
   /** Null: the limit stays. */
   #wantedBytes(): number | null {
-    const { machine, parts } = this.#core;
-    if (parts.limits.heapBytes === Number.POSITIVE_INFINITY) return null;
+    const { machine, limits } = this.#core;
+    if (limits.heapBytes === Number.POSITIVE_INFINITY) return null;
     const present = machine.limits.maxStateBytes;
     const others = this.#others().map(id => this.#replies.get(id) ?? present);
     const wanted = Math.min(this.#fittingHere(), ...others);
@@ -154,7 +154,7 @@ export class StateLimits {
 
   /** `wanted`: the new limit on the state; null: it stays. */
   #limitsFor(wanted: number | null): Wanted {
-    const { historyBytes } = this.#core.parts.limits;
+    const { historyBytes } = this.#core.limits;
     const maxStateBytes = wanted ?? this.#core.machine.limits.maxStateBytes;
     const state = wanted === null ? {} : { maxStateBytes, historyBytes: usualHistory(wanted) };
     if (historyBytes === null) return state;

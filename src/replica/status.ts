@@ -1,9 +1,10 @@
 /** The replica's status: that of the log and of the state, and counters for /metrics. */
-import type { ReplicaContext } from "./context.js";
-import type { CoordinatorStatus } from "./coordinator/index.js";
 
-export function statusOf(core: ReplicaContext): CoordinatorStatus {
-  const { log, life } = core.parts;
+import type { CoordinatorStatus } from "./coordinator/index.js";
+import type { ReplicaCore } from "./core.js";
+
+export function statusOf(core: ReplicaCore): CoordinatorStatus {
+  const { log, life } = core;
   const status = log.status();
   const { revision, clusterTimeMs } = core.machine;
   const members = log.members();
@@ -15,13 +16,13 @@ export function statusOf(core: ReplicaContext): CoordinatorStatus {
     revision,
     clusterTimeMs,
     state: stateOf(core),
-    isBlocked: core.parts.proposals.blockedMs > 0,
+    isBlocked: core.proposals.blockedMs > 0,
     counters: life.counters(),
   };
 }
 
-function stateOf(core: ReplicaContext): CoordinatorStatus["state"] {
-  const { log, life } = core.parts;
+function stateOf(core: ReplicaCore): CoordinatorStatus["state"] {
+  const { log, life } = core;
   if (life.phase !== "running") return life.phase;
   return log.leadership().leader === null ? "no-quorum" : "ready";
 }

@@ -10,7 +10,7 @@ import type {
   RecordView,
   EndReason as StateEndReason,
 } from "../state/index.js";
-import type { SignOfLife } from "./leases/lease-clock.js";
+import type { LastKeepAlive } from "./leases/lease-clock.js";
 
 /** To others, a cancelled wait is one that its owner released. */
 export const endReason = (reason: StateEndReason): EndReason =>
@@ -20,7 +20,11 @@ export const endReason = (reason: StateEndReason): EndReason =>
  * `clusterMs`: this node's estimate of the present cluster time. `sign`: what the leader knows of
  * its client.
  */
-export function holderOf(entry: LockRequestView, clusterMs: number, sign?: SignOfLife): Holder {
+export function holderOf(
+  entry: LockRequestView,
+  clusterMs: number,
+  lastKeepAlive?: LastKeepAlive,
+): Holder {
   const { key, token, lease, owner, labels, actor, mode, progress, asked } = entry;
   const { endsMs, shutUntilMs, progressMs } = entry;
   return {
@@ -33,7 +37,7 @@ export function holderOf(entry: LockRequestView, clusterMs: number, sign?: SignO
     ...(mode === undefined ? {} : { mode }),
     ...(progress === undefined ? {} : { progress }),
     ...(progressMs === undefined ? {} : { progressMs: Math.max(0, clusterMs - progressMs) }),
-    ...(sign === undefined ? {} : lifeOf(sign)),
+    ...(lastKeepAlive === undefined ? {} : lifeOf(lastKeepAlive)),
     ...(asked === undefined ? {} : { asked: askedOf(asked, clusterMs) }),
     ...(endsMs === undefined ? {} : { endsInMs: Math.max(0, endsMs - clusterMs) }),
     ...(shutUntilMs === undefined ? {} : { shutForMs: Math.max(0, shutUntilMs - clusterMs) }),
@@ -42,7 +46,7 @@ export function holderOf(entry: LockRequestView, clusterMs: number, sign?: SignO
 }
 
 /** `aliveMs` is absent while the leader has not heard of the client. */
-export const lifeOf = ({ ttlMs, remainingMs, silentMs, isKnown }: SignOfLife) =>
+export const lifeOf = ({ ttlMs, remainingMs, silentMs, isKnown }: LastKeepAlive) =>
   isKnown ? { ttlMs, remainingMs, aliveMs: silentMs } : { ttlMs, remainingMs };
 
 export function askedOf(

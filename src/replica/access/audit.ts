@@ -72,7 +72,7 @@ export class Audit {
   ended(operation: OperationName, params: object, caller: Caller, failure: Failure | null): void {
     const isDenied = failure !== null && DENIED.has(failure.code);
     if (isDenied) this.refused++;
-    if (isDenied) this.#tellRefusal(operation, params, caller, failure.code, failure);
+    if (isDenied) this.#logDenial(operation, params, caller, failure.code, failure);
     else if (OPERATION_TABLE[operation].audit === "audit")
       this.#sink({
         operation,
@@ -91,11 +91,11 @@ export class Audit {
   /** While rights are only reported: it is done, and would not be. */
   reported(operation: string, params: object, caller: Caller, failure: Failure): void {
     this.wouldBeDenied++;
-    this.#tellRefusal(operation, params, caller, "WOULD_BE_DENIED", failure);
+    this.#logDenial(operation, params, caller, "WOULD_BE_DENIED", failure);
   }
 
   /** Somebody who is refused asks again, perhaps a thousand times a second. */
-  #tellRefusal(
+  #logDenial(
     operation: string,
     params: object,
     caller: Caller,

@@ -25,15 +25,13 @@ import { Sessions } from "./sessions.js";
 
 type Done = (caller: Caller) => void;
 
-/** What it uses of the replica's context. */
-export interface IdentificationContext {
+/** What it uses of the replica's core. */
+export interface IdentificationCore {
   readonly machine: StateMachine;
-  readonly parts: {
-    readonly secrets: Secrets;
-    readonly time: NodeTime;
-    readonly log: Pick<ReplicatedLog, "leadership">;
-    readonly reads: Pick<Reads, "read">;
-  };
+  readonly secrets: Secrets;
+  readonly time: NodeTime;
+  readonly log: Pick<ReplicatedLog, "leadership">;
+  readonly reads: Pick<Reads, "read">;
   clusterNowMs(): number;
   propose(command: Command, identity: null, proposer: Proposer, repeatable: true): Failure | null;
 }
@@ -53,7 +51,7 @@ const noSuchName = (name: string): Failure =>
   unknown("certificate", `there is no user ${name}, as which the certificate names the client`);
 
 export class Identification {
-  readonly #core: IdentificationContext;
+  readonly #core: IdentificationCore;
   /** Hash of the token in this node's data directory; "": there is none. */
   readonly #localAdmin: string;
   /** Once this node had all that was committed: that rights are off is no relic any more. */
@@ -63,8 +61,8 @@ export class Identification {
   readonly passwords: Passwords;
   readonly sessions: Sessions;
 
-  constructor(core: IdentificationContext, localAdminToken: string | null) {
-    const { secrets, time } = core.parts;
+  constructor(core: IdentificationCore, localAdminToken: string | null) {
+    const { secrets, time } = core;
     this.#core = core;
     this.#localAdmin = localAdminToken === null ? "" : secrets.digest(localAdminToken);
     const access = () => core.machine.access;
@@ -110,7 +108,7 @@ export class Identification {
   }
 
   #byToken(token: string, address: string, done: Done): void {
-    const hash = this.#core.parts.secrets.digest(token);
+    const hash = this.#core.secrets.digest(token);
     if (hash === this.#localAdmin) {
       done(localAdminAt(address));
       return;
@@ -153,7 +151,7 @@ export class Identification {
    * not even get the node's status, which says why. It is identified again with its next call.
    */
   #whenCaughtUp(run: () => void, fail: (failure: Failure) => void): void {
-    const { log, reads } = this.#core.parts;
+    const { log, reads } = this.#core;
     if (log.leadership().leader === null) fail(unavailable("the login was not checked", null));
     else reads.read({ run, fail });
   }

@@ -12,15 +12,15 @@ import type { Access, User } from "../../state/index.js";
 import type { Failure } from "../coordinator/index.js";
 
 const KNOWN_FOR_MS = 300_000;
-const MOST_KNOWN = 10_000;
-const MOST_OF_ADDRESS = 4;
-const MOST = 256;
+const MAX_KNOWN = 10_000;
+const MAX_OF_ADDRESS = 4;
+const MAX_OPEN_CHECKS = 256;
 /** Logins that share a check with others. */
-const MOST_SHARING = 20_000;
+const MAX_SHARING = 20_000;
 const FIRST_PAUSE_MS = 1_000;
 const LONGEST_PAUSE_MS = 60_000;
 const FORGET_AFTER_MS = 600_000;
-const MOST_PAUSES = 10_000;
+const MAX_PAUSES = 10_000;
 
 export interface PasswordPorts {
   readonly secrets: Secrets;
@@ -82,7 +82,7 @@ export class Passwords {
   #sharing = 0;
   #isBusy = false;
   /** For /metrics. */
-  right = 0;
+  accepted = 0;
   wrong = 0;
 
   constructor(ports: PasswordPorts) {
@@ -99,7 +99,7 @@ export class Passwords {
       return;
     }
     const id = this.#ports.secrets.digest(`${this.#salt} ${login.user}\0${login.password}`);
-    const equal = this.#sharing < MOST_SHARING ? this.#open.get(id) : undefined;
+    const equal = this.#sharing < MAX_SHARING ? this.#open.get(id) : undefined;
     const refused = this.#pauseOf(login) ?? (equal === undefined ? this.#full(login) : null);
     const { address } = login;
     if (refused !== null) {
@@ -131,7 +131,7 @@ export class Passwords {
 
   #full({ address }: Login): Failure | null {
     const ofAddress = this.#waiting.get(address)?.length ?? 0;
-    if (ofAddress < MOST_OF_ADDRESS && this.#count < MOST) return null;
+    if (ofAddress < MAX_OF_ADDRESS && this.#count < MAX_OPEN_CHECKS) return null;
     return tooMany("too many passwords wait to be checked on this node", FIRST_PAUSE_MS);
   }
 
@@ -195,15 +195,15 @@ export class Passwords {
     const isRecent = before !== undefined && before.untilMs + FORGET_AFTER_MS > nowMs;
     const lengthMs = isRecent ? Math.min(2 * before.lengthMs, LONGEST_PAUSE_MS) : FIRST_PAUSE_MS;
     this.#pauses.delete(pair);
-    putLast(this.#pauses, pair, { untilMs: nowMs + lengthMs, lengthMs }, MOST_PAUSES);
+    putLast(this.#pauses, pair, { untilMs: nowMs + lengthMs, lengthMs }, MAX_PAUSES);
   }
 
   #remember(user: User, { login, askers }: Check): void {
-    this.right++;
+    this.accepted++;
     for (const { address } of askers) this.#pauses.delete(pairOf(login.user, address));
     const digest = this.#digest(user, login);
     this.#known.delete(digest);
-    putLast(this.#known, digest, this.#ports.nowMs() + KNOWN_FOR_MS, MOST_KNOWN);
+    putLast(this.#known, digest, this.#ports.nowMs() + KNOWN_FOR_MS, MAX_KNOWN);
   }
 
   #close(check: Check): void {

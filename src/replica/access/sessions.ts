@@ -7,7 +7,7 @@ import type { Access, User } from "../../state/index.js";
 import type { Failure } from "../coordinator/index.js";
 import { isFailure } from "../failure.js";
 
-const MOST = 10_000;
+const MAX_SESSIONS = 10_000;
 
 export interface Opened {
   readonly token: string;
@@ -62,7 +62,7 @@ export class Sessions {
 
   #remember(passwordId: number, opened: Opened): void {
     this.#opened.delete(passwordId);
-    const [oldest] = this.#opened.size < MOST ? [] : this.#opened.keys();
+    const [oldest] = this.#opened.size < MAX_SESSIONS ? [] : this.#opened.keys();
     if (oldest !== undefined) this.#opened.delete(oldest);
     this.#opened.set(passwordId, opened);
   }

@@ -7,7 +7,11 @@ import type { Bytes } from "../../base/ports.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
 import type { StateMachine } from "../../state/index.js";
 import type { FindingCount } from "../coordinator/index.js";
-import { ASKS_SINCE_FORMAT, type SignsOfLife, type SilentLease } from "../leases/signs-of-life.js";
+import {
+  ASKS_SINCE_FORMAT,
+  type LastKeepAlives,
+  type SilentLease,
+} from "../leases/last-keepalives.js";
 import type { Reads } from "../reads.js";
 import type { PeerRpc } from "../rpc/peer-rpc.js";
 import type { ClusterTime, NodeTime } from "../time.js";
@@ -15,7 +19,7 @@ import type { ItemWaits } from "../waits/item-waits.js";
 import { byUrgency, FINDING_CODES, type Finding, type Moment, SEVERITIES } from "./finding.js";
 import { type ClusterView, clusterFindings } from "./member-findings.js";
 import { MemberWatch } from "./member-watch.js";
-import { MOST_WORKERS, NODE_REPORT, type NodeHealth, type NodeReport } from "./node-report.js";
+import { MAX_WORKERS, NODE_REPORT, type NodeHealth, type NodeReport } from "./node-report.js";
 import { type Survey, takeSurvey } from "./survey.js";
 
 const FRESH_MS = 1_000;
@@ -24,21 +28,19 @@ const REST = 20;
 /** So long other members have to answer. */
 const ANSWERS_WITHIN_MS = 300;
 /** Steps of a survey in one event-loop iteration, if they take no longer than this. */
-const MOST_STEPS = 20;
+const MAX_STEPS = 20;
 const SLICE_MS = 3;
 
-interface DiagnosisContext {
+interface DiagnosisCore {
   readonly machine: StateMachine;
   readonly itemWaits: ItemWaits;
-  readonly parts: {
-    readonly log: ReplicatedLog;
-    readonly bytes: Bytes;
-    readonly time: NodeTime;
-    readonly clusterTime: ClusterTime;
-    readonly reads: Reads;
-    readonly proposals: { readonly blockedMs: number };
-    readonly signs: SignsOfLife;
-  };
+  readonly log: ReplicatedLog;
+  readonly bytes: Bytes;
+  readonly time: NodeTime;
+  readonly clusterTime: ClusterTime;
+  readonly reads: Reads;
+  readonly proposals: { readonly blockedMs: number };
+  readonly lastKeepAlives: LastKeepAlives;
 }
 
 export interface Diagnosed extends Survey {
@@ -66,8 +68,7 @@ class Answers {
 }
 
 export class Diagnosis {
-  readonly #core: DiagnosisContext;
-  readonly #parts: DiagnosisContext["parts"];
+  readonly #core: DiagnosisCore;
   readonly #rpc: PeerRpc;
   readonly #health: () => NodeHealth;
   readonly #members: MemberWatch;
@@ -78,12 +79,11 @@ export class Diagnosis {
   #waiting: Done[] = [];
   #answers: Answers | null = null;
 
-  constructor(core: DiagnosisContext, rpc: PeerRpc, health: () => NodeHealth = () => ({})) {
+  constructor(core: DiagnosisCore, rpc: PeerRpc, health: () => NodeHealth = () => ({})) {
     this.#core = core;
-    this.#parts = core.parts;
     this.#rpc = rpc;
     this.#health = health;
-    this.#members = new MemberWatch(core.parts.log);
+    this.#members = new MemberWatch(core.log);
     rpc.serve(NODE_REPORT, (_, respond) => respond(this.#report()));
   }
 
@@ -113,7 +113,7 @@ export class Diagnosis {
 
   /** Calls `done` once, perhaps at once. */
   latest(done: Done): void {
-    const nowMs = this.#parts.time.nowMs();
+    const nowMs = this.#core.time.nowMs();
     if (this.#last !== null && nowMs - this.#last.takenMs < this.#freshMs) {
       done(this.#last);
       return;
@@ -123,7 +123,7 @@ export class Diagnosis {
   }
 
   moment(): Moment {
-    const { bytes, clusterTime, time } = this.#parts;
+    const { bytes, clusterTime, time } = this.#core;
     const isQuiet = this.#core.machine.quietForMs > 0;
     return { bytes, nowMs: clusterTime.estimateMs(), wallMs: time.wallMs(), isQuiet };
   }
@@ -145,7 +145,7 @@ export class Diagnosis {
 
   /** Present while no leader is known: how long that is so. */
   lastKnown(): { readonly lastKnown?: { readonly sinceMs: number } } {
-    const sinceMs = this.#members.leaderlessMs(this.#parts.time.nowMs());
+    const sinceMs = this.#members.leaderlessMs(this.#core.time.nowMs());
     return sinceMs === 0 ? {} : { lastKnown: { sinceMs } };
   }
 
@@ -155,18 +155,18 @@ export class Diagnosis {
   }
 
   #clusterWith(reports: ReadonlyMap<NodeId, NodeReport>, reportedMs: number): ClusterView {
-    return this.#members.view(this.#parts.time.nowMs(), reportedMs, reports);
+    return this.#members.view(this.#core.time.nowMs(), reportedMs, reports);
   }
 
   #report(): NodeReport {
     const { appliedIndex } = this.#core.machine;
-    const workers = this.#core.itemWaits.workers(MOST_WORKERS);
-    const { blockedMs } = this.#parts.proposals;
+    const workers = this.#core.itemWaits.workers(MAX_WORKERS);
+    const { blockedMs } = this.#core.proposals;
     return { ...this.#health(), appliedIndex, blockedMs, workers };
   }
 
   #ask(nowMs: number): void {
-    const { log, signs } = this.#parts;
+    const { log, lastKeepAlives } = this.#core;
     const answers = new Answers(nowMs, nowMs + ANSWERS_WITHIN_MS);
     this.#answers = answers;
     const { nodeId, peers } = log.status();
@@ -183,7 +183,7 @@ export class Diagnosis {
         if (report !== null) answers.reports.set(id, report);
         came();
       });
-    signs.silent(leases => {
+    lastKeepAlives.silent(leases => {
       answers.silent = leases ?? [];
       came();
     });
@@ -206,11 +206,11 @@ export class Diagnosis {
 
   /** As a long read, so that everything else goes first. */
   #continue(steps: ReturnType<typeof takeSurvey>, answers: Answers, moment: Moment): void {
-    const { reads, time } = this.#parts;
+    const { reads, time } = this.#core;
     const run = (): void => {
       const beginMs = time.nowMs();
       const endMs = beginMs + SLICE_MS;
-      for (let made = 0; made < MOST_STEPS && time.nowMs() <= endMs; made++) {
+      for (let made = 0; made < MAX_STEPS && time.nowMs() <= endMs; made++) {
         const next = steps.next();
         if (next.done !== true) continue;
         const { reportedMs } = answers;

@@ -11,7 +11,7 @@ import {
   scanLocks,
   viewWorkQueue,
 } from "../../state/index.js";
-import type { SignOfLife } from "../leases/lease-clock.js";
+import type { LastKeepAlive } from "../leases/lease-clock.js";
 import { byUrgency, command, type Finding, type Moment, needsPerson } from "./finding.js";
 import { silentHolder } from "./lock-findings.js";
 import { similarNames } from "./names.js";
@@ -23,7 +23,7 @@ import { shownText } from "./words.js";
 type Explained = ResultOf<"diagnosis.explain">;
 export type Use = Explained["uses"][number];
 
-export interface ExplainContext {
+export interface ExplainSources {
   readonly machine: StateMachine;
   readonly diagnosis: { moment(): Moment; clusterFindings(): Finding[] };
   quietForMs(): number;
@@ -33,11 +33,11 @@ export interface Question {
   readonly name: string;
   readonly diagnosed: Survey;
   /** Of the holder, by lease. */
-  readonly signs: ReadonlyMap<string, SignOfLife>;
+  readonly lastKeepAlives: ReadonlyMap<string, LastKeepAlive>;
   readonly sees: (subject: { readonly kind: string; readonly name: string }) => boolean;
 }
 
-export function explain(core: ExplainContext, question: Question): Explained {
+export function explain(core: ExplainSources, question: Question): Explained {
   const { name, diagnosed, sees } = question;
   const { machine } = core;
   const moment = core.diagnosis.moment();
@@ -77,10 +77,14 @@ export function explain(core: ExplainContext, question: Question): Explained {
 
 const usesText = (uses: readonly Use[]): string => uses.map(({ state }) => state).join(" ");
 
-function usesOf(machine: StateMachine, moment: Moment, { name, diagnosed, signs }: Question) {
+function usesOf(
+  machine: StateMachine,
+  moment: Moment,
+  { name, diagnosed, lastKeepAlives }: Question,
+) {
   const workers = diagnosed.workers.get(name);
   const uses = [
-    lockUse(machine, moment, name, signs),
+    lockUse(machine, moment, name, lastKeepAlives),
     queueUse(moment, viewWorkQueue(machine.state, name), workers),
     jobUse(moment, listSlotRuns(machine.state, name, null, 2).runs) ?? returnedRun(machine, name),
   ];
@@ -102,12 +106,14 @@ function returnedRun(machine: StateMachine, name: string): Use | null {
 function ownFindings(
   machine: StateMachine,
   moment: Moment,
-  { name, diagnosed, signs }: Question,
+  { name, diagnosed, lastKeepAlives }: Question,
 ): Finding[] {
   const facts = lockFacts(machine.state, name);
-  const sign = signs.get(facts.holder?.lease ?? "");
-  const isSilent = sign !== undefined && sign.silentMs >= sign.ttlMs / 2;
-  const ofLock = isSilent ? silentHolder(moment, facts, sign) : lockFinding(machine, moment, facts);
+  const lastKeepAlive = lastKeepAlives.get(facts.holder?.lease ?? "");
+  const isSilent = lastKeepAlive !== undefined && lastKeepAlive.silentMs >= lastKeepAlive.ttlMs / 2;
+  const ofLock = isSilent
+    ? silentHolder(moment, facts, lastKeepAlive)
+    : lockFinding(machine, moment, facts);
   const surveyed = diagnosed.findings.filter(
     one => one.code === "holder-silent" && one.name === name && one.key !== ofLock?.key,
   );

@@ -14,7 +14,7 @@ const FEWEST_RUNS = 4;
 export const RUNS_LOOKED_AT = 9;
 /** A run may begin late: by a part of the usual time between two, and by this at least. */
 const LATE_PART = 0.25;
-const LATE_AT_LEAST_MS = 60_000;
+const MIN_LATE_MS = 60_000;
 /** After so many missed runs the job was probably given up. */
 const GIVEN_UP = 10;
 
@@ -58,7 +58,7 @@ function lateRun(moment: Moment, name: string, runs: readonly SlotRun[]): Findin
     return null;
   const dueMs = last.slot + gapMs;
   const lateMs = moment.wallMs - dueMs;
-  if (lateMs < Math.max(LATE_AT_LEAST_MS, gapMs * LATE_PART)) return null;
+  if (lateMs < Math.max(MIN_LATE_MS, gapMs * LATE_PART)) return null;
   const missed = Math.floor(lateMs / gapMs);
   const times = missed > 0 ? `, and ${missed} more since` : "";
   return {

@@ -1,7 +1,7 @@
 /** Findings about locks and elections. */
 import { formatDuration } from "holdfast-protocol";
 import type { LockFacts } from "../../state/index.js";
-import type { SignOfLife } from "../leases/lease-clock.js";
+import type { LastKeepAlive } from "../leases/lease-clock.js";
 import { command, type Finding, type Moment } from "./finding.js";
 import { othersWait, ownerText, shownText } from "./words.js";
 
@@ -51,19 +51,24 @@ const grantOf = ({ holder }: Held): readonly [option: string, value: string] =>
     : ["--token", String(holder.createRevision)];
 
 /** `sign`: of a holder that has been silent for half of its TTL. */
-export function silentHolder(moment: Moment, facts: LockFacts, sign: SignOfLife): Finding | null {
+export function silentHolder(
+  moment: Moment,
+  facts: LockFacts,
+  lastKeepAlive: LastKeepAlive,
+): Finding | null {
   if (!isHeld(facts)) return null;
   const { waits, who, ...about } = subject(moment, facts);
-  const atLeast = sign.isKnown ? "" : "at least ";
-  const silence = `no sign of life for ${atLeast}${formatDuration(sign.silentMs)}`;
-  const end = `its lease ends in ${formatDuration(sign.remainingMs)}`;
+  const atLeast = lastKeepAlive.isKnown ? "" : "at least ";
+  const silence = `no sign of life for ${atLeast}${formatDuration(lastKeepAlive.silentMs)}`;
+  const end = `its lease ends in ${formatDuration(lastKeepAlive.remainingMs)}`;
   return {
     ...about,
     code: "holder-silent",
     // Nobody needs to act if it passes soon, or if nobody wants the lock.
-    severity: about.waitingCount > 0 && sign.remainingMs > MINUTE / 2 ? "warning" : "notice",
+    severity:
+      about.waitingCount > 0 && lastKeepAlive.remainingMs > MINUTE / 2 ? "warning" : "notice",
     cause: `${who} is probably dead: ${silence}, and ${end}.${waits}`,
-    sinceMs: sign.silentMs,
+    sinceMs: lastKeepAlive.silentMs,
     advice:
       "Check that its process has ended, then break the grant; or wait until the lease has ended.",
     action: "break",

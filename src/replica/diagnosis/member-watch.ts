@@ -10,7 +10,7 @@ import type { NodeReport } from "./node-report.js";
 const LOOK_EVERY_MS = 250;
 const SAMPLE_EVERY_MS = 1_000;
 /** Longer lags are shown as this. */
-const MOST_SAMPLES = 300;
+const MAX_SAMPLES = 300;
 
 /** How much of the log this node had applied at a time. */
 interface Sample {
@@ -47,7 +47,7 @@ export class MemberWatch {
     const isSoon = last !== undefined && now.atMs - last.atMs < SAMPLE_EVERY_MS;
     if (isSoon || last?.appliedIndex === now.appliedIndex) return;
     this.#samples.push(now);
-    if (this.#samples.length > 2 * MOST_SAMPLES) this.#samples = this.#samples.slice(-MOST_SAMPLES);
+    if (this.#samples.length > 2 * MAX_SAMPLES) this.#samples = this.#samples.slice(-MAX_SAMPLES);
   }
 
   /** For how long a member has lacked an entry that is applied here; 0: it has all known ones. */

@@ -8,9 +8,9 @@ type Match = ResultOf<"diagnosis.find">["matches"][number];
 type Sees = (subject: Match) => boolean;
 
 /** So many names are compared letter by letter with one that nobody uses. */
-const MOST_COMPARED = 2_000;
+const MAX_COMPARED = 2_000;
 const LONGEST_COMPARED = 64;
-const MOST_SIMILAR = 5;
+const MAX_SIMILAR = 5;
 
 function* names({ others, locks, free }: Survey): Generator<Match> {
   yield* others;
@@ -42,7 +42,7 @@ export function similarNames(survey: Survey, wrong: string, sees: Sees): Match[]
   for (const match of names(survey)) {
     const name = match.name.slice(0, LONGEST_COMPARED).toLowerCase();
     const isPart = wanted.length > 2 && (name.includes(wanted) || wanted.includes(name));
-    const isAlike = compared < MOST_COMPARED && Math.abs(name.length - wanted.length) <= bound;
+    const isAlike = compared < MAX_COMPARED && Math.abs(name.length - wanted.length) <= bound;
     // Hidden names must not use up the comparisons: the result would depend on them.
     if (!(isPart || isAlike) || !sees(match)) continue;
     if (!isPart) compared++;
@@ -52,8 +52,8 @@ export function similarNames(survey: Survey, wrong: string, sees: Sees): Match[]
       one => one.far < far || (one.far === far && one.match.name.length <= match.name.length),
     );
     best.splice(place + 1, 0, { match, far });
-    if (best.length > MOST_SIMILAR) best.pop();
-    bound = best[MOST_SIMILAR - 1]?.far ?? bound;
+    if (best.length > MAX_SIMILAR) best.pop();
+    bound = best[MAX_SIMILAR - 1]?.far ?? bound;
   }
   return best.map(({ match }) => match);
 }

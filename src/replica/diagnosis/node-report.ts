@@ -34,7 +34,7 @@ export interface NodeReport extends NodeHealth {
 }
 
 /** More are not told of. */
-export const MOST_WORKERS = 2_000;
+export const MAX_WORKERS = 2_000;
 const TEXT = 4_096;
 const COUNTED = ["freeDiskBytes", "heapUsedBytes", "heapLimitBytes"] as const;
 
@@ -68,7 +68,7 @@ function readReport(from: Reader): NodeReport {
   for (let left = from.items("certificates", 16); left > 0; left--)
     certificateEnds[from.string("purpose", TEXT)] = from.count("endMs");
   const workers: WaitingWorker[] = [];
-  for (let left = from.items("workers", MOST_WORKERS); left > 0; left--)
+  for (let left = from.items("workers", MAX_WORKERS); left > 0; left--)
     workers.push({
       queue: from.string("queue", TEXT),
       lease: from.string("lease", TEXT),

@@ -1,6 +1,6 @@
 /** A worker that has items of a queue and shows no sign of life. */
 import { formatDuration } from "holdfast-protocol";
-import type { SignOfLife } from "../leases/lease-clock.js";
+import type { LastKeepAlive } from "../leases/lease-clock.js";
 import { command, type Finding, type Moment } from "./finding.js";
 import { ownerText, plural } from "./words.js";
 
@@ -8,9 +8,14 @@ const SOON_MS = 30_000;
 
 export function silentWorker(
   moment: Moment,
-  { queue, items, owner, sign }: { queue: string; items: number; owner: string; sign: SignOfLife },
+  {
+    queue,
+    items,
+    owner,
+    lastKeepAlive,
+  }: { queue: string; items: number; owner: string; lastKeepAlive: LastKeepAlive },
 ): Finding {
-  const { silentMs, remainingMs, isKnown } = sign;
+  const { silentMs, remainingMs, isKnown } = lastKeepAlive;
   const who = owner === "" ? "A worker" : ownerText(moment.bytes, owner, "");
   const silence = `${isKnown ? "" : "at least "}${formatDuration(silentMs)}`;
   return {

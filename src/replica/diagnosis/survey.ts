@@ -16,7 +16,7 @@ import {
   usualHoldMs,
   type WorkQueueView,
 } from "../../state/index.js";
-import type { SilentLease } from "../leases/signs-of-life.js";
+import type { SilentLease } from "../leases/last-keepalives.js";
 import { byUrgency, type Finding, type Moment } from "./finding.js";
 import { jobFindings, RUNS_LOOKED_AT } from "./job-findings.js";
 import { isElection, longWait, mayWaitLong, silentHolder, stuckProgress } from "./lock-findings.js";
@@ -28,15 +28,15 @@ import { silentWorker } from "./silent-worker.js";
 const LOCKS_A_STEP = 100;
 const OTHERS_A_STEP = 20;
 /** How much is looked at at all. */
-const MOST_LOCKS = 100_000;
-const MOST_OTHERS = 20_000;
-const MOST_FINDINGS = 5_000;
+const MAX_LOCKS = 100_000;
+const MAX_OTHERS = 20_000;
+const MAX_FINDINGS = 5_000;
 /** Locks for which nobody waits: beyond this many they are left out of the list. */
-const MOST_IDLE = 20_000;
+const MAX_IDLE = 20_000;
 /** Free locks whose last holders are remembered: only searches find them. */
-const MOST_FREE = 20_000;
-const MOST_DEAD = 100;
-const MOST_HELD = 100;
+const MAX_FREE = 20_000;
+const MAX_DEAD = 100;
+const MAX_HELD = 100;
 
 export interface LockRow {
   readonly name: string;
@@ -89,7 +89,7 @@ class Collected {
 
   add(finding: Finding | null): void {
     if (finding === null) return;
-    if (this.findings.length < MOST_FINDINGS) this.findings.push(finding);
+    if (this.findings.length < MAX_FINDINGS) this.findings.push(finding);
     else this.isPartial = true;
   }
 
@@ -125,28 +125,32 @@ export function* takeSurvey(input: SurveyInput): Generator<void, Survey, undefin
 }
 
 function* silentLeases({ machine, moment, silent }: SurveyInput, all: Collected) {
-  for (const sign of silent) {
+  for (const lastKeepAlive of silent) {
     const queues = new Map<string, number>();
-    for (const { request, name, isHeld } of holdingsOf(machine().state, sign.lease, MOST_HELD)) {
+    for (const { request, name, isHeld } of holdingsOf(
+      machine().state,
+      lastKeepAlive.lease,
+      MAX_HELD,
+    )) {
       if (!isHeld) continue;
       if (request === null) queues.set(name, (queues.get(name) ?? 0) + 1);
       else {
         const lock = request.request.name;
         all.explained.add(lock);
         const facts = { ...lockFacts(machine().state, lock), holder: request };
-        all.add(silentHolder(moment, facts, sign));
+        all.add(silentHolder(moment, facts, lastKeepAlive));
       }
     }
-    const owner = machine().state.leases.get(sign.lease)?.owner ?? "";
+    const owner = machine().state.leases.get(lastKeepAlive.lease)?.owner ?? "";
     for (const [queue, items] of queues)
-      all.add(silentWorker(moment, { queue, items, owner, sign }));
+      all.add(silentWorker(moment, { queue, items, owner, lastKeepAlive }));
     yield;
   }
 }
 
 function* locks({ machine, moment }: SurveyInput, all: Collected) {
   let after: string | null = "";
-  for (let seen = 0; after !== null && seen < MOST_LOCKS; seen += LOCKS_A_STEP) {
+  for (let seen = 0; after !== null && seen < MAX_LOCKS; seen += LOCKS_A_STEP) {
     after = scanLocks(machine().state, after, LOCKS_A_STEP, facts =>
       lock(machine(), moment, facts, all),
     );
@@ -158,7 +162,7 @@ function* locks({ machine, moment }: SurveyInput, all: Collected) {
 function lock(machine: StateMachine, moment: Moment, facts: LockFacts, all: Collected): void {
   const { name, waiter, holder, holderCount, waiterCount } = facts;
   if (holderCount + waiterCount === 0) {
-    if (all.free.length < MOST_FREE) all.free.push(name);
+    if (all.free.length < MAX_FREE) all.free.push(name);
     return;
   }
   const isAwaited = waiterCount > 0;
@@ -169,7 +173,7 @@ function lock(machine: StateMachine, moment: Moment, facts: LockFacts, all: Coll
     heldSinceMs: holder?.request?.grantedMs ?? Number.POSITIVE_INFINITY,
   };
   if (isAwaited) all.awaited.push(row);
-  else if (all.idle.length < MOST_IDLE) all.idle.push(row);
+  else if (all.idle.length < MAX_IDLE) all.idle.push(row);
   else all.isPartial = true;
   if (holderCount === 0 || all.explained.has(name)) return;
   all.add(lockFinding(machine, moment, facts));
@@ -195,13 +199,13 @@ function* workers({ machine, waiting }: SurveyInput, all: Collected) {
     if (!(all.workers.get(queue)?.has(lease) ?? false))
       all.worker(queue, lease, machine().state.leases.get(lease)?.owner ?? "");
     if (++seen % LOCKS_A_STEP === 0) yield;
-    if (seen >= MOST_LOCKS) break;
+    if (seen >= MAX_LOCKS) break;
   }
 }
 
 function* queues({ machine, moment }: SurveyInput, all: Collected) {
   let after = "";
-  for (let seen = 0; seen < MOST_OTHERS; seen += OTHERS_A_STEP) {
+  for (let seen = 0; seen < MAX_OTHERS; seen += OTHERS_A_STEP) {
     const { queues: found, more } = listWorkQueues(machine().state, "", after, OTHERS_A_STEP);
     for (const queue of found) {
       all.others.push({ kind: "queue", name: queue.name });
@@ -221,7 +225,7 @@ export function findingsOfQueue(
 ): Finding[] {
   const { name, counts, settings } = queue;
   const mayBlock = counts.dead > 0 && settings.blockOnDead;
-  const dead = mayBlock ? listQueueItems(machine.state, name, 0, MOST_DEAD, true).items : [];
+  const dead = mayBlock ? listQueueItems(machine.state, name, 0, MAX_DEAD, true).items : [];
   return queueFindings(
     moment,
     queue,
@@ -231,7 +235,7 @@ export function findingsOfQueue(
 
 function* jobs({ machine, moment }: SurveyInput, all: Collected) {
   let after = "";
-  for (let seen = 0; seen < MOST_OTHERS; seen += OTHERS_A_STEP) {
+  for (let seen = 0; seen < MAX_OTHERS; seen += OTHERS_A_STEP) {
     const { jobs: found, more } = listJobs(machine().state, "", after, OTHERS_A_STEP);
     for (const { name } of found) {
       all.others.push({ kind: "job", name });

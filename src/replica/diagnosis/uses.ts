@@ -7,7 +7,7 @@ import {
   type StateMachine,
   type WorkQueueView,
 } from "../../state/index.js";
-import type { SignOfLife } from "../leases/lease-clock.js";
+import type { LastKeepAlive } from "../leases/lease-clock.js";
 import type { Moment } from "./finding.js";
 import { isElection, waitOf } from "./lock-findings.js";
 import { isTime, timeText } from "./runs.js";
@@ -20,7 +20,7 @@ export function lockUse(
   machine: StateMachine,
   moment: Moment,
   name: string,
-  signs: ReadonlyMap<string, SignOfLife>,
+  lastKeepAlives: ReadonlyMap<string, LastKeepAlive>,
 ): Use | null {
   const facts = lockFacts(machine.state, name);
   const { holder, holderCount, waiterCount } = facts;
@@ -34,7 +34,7 @@ export function lockUse(
     const who = ownerText(moment.bytes, holder.request.owner, holder.lease);
     const heldFor = formatDuration(moment.nowMs - holder.request.grantedMs);
     const more = holderCount > 1 ? ` and ${holderCount - 1} more` : "";
-    const life = signText(signs.get(holder.lease));
+    const life = keepAliveText(lastKeepAlives.get(holder.lease));
     return { kind, state: `It is ${verb} by ${who}${more} for ${heldFor}${life}.${waits}` };
   }
   if (holderCount > 0)
@@ -49,11 +49,11 @@ export function lockUse(
 }
 
 /** `, last sign of life 3 s ago`; "" if nothing is known. */
-function signText(sign: SignOfLife | undefined): string {
-  if (sign === undefined) return "";
-  const ends = `its lease has ${formatDuration(sign.remainingMs)} left`;
-  return sign.isKnown
-    ? `, last sign of life ${formatDuration(sign.silentMs)} ago, ${ends}`
+function keepAliveText(lastKeepAlive: LastKeepAlive | undefined): string {
+  if (lastKeepAlive === undefined) return "";
+  const ends = `its lease has ${formatDuration(lastKeepAlive.remainingMs)} left`;
+  return lastKeepAlive.isKnown
+    ? `, last sign of life ${formatDuration(lastKeepAlive.silentMs)} ago, ${ends}`
     : `, ${ends}`;
 }
 

@@ -11,7 +11,7 @@ export const othersWait = (count: number): string => (count === 1 ? "1 waits" : 
 export const plural = (count: number, one: string): string =>
   `${count} ${one}${count === 1 ? "" : "s"}`;
 
-const MOST_SHOWN = 200;
+const MAX_SHOWN = 200;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: the range is ASCII.
 const BEYOND_ASCII = /[^\u0000-\u007f]/g;
 /** Bytes within a character of UTF-8, but not its first one. */
@@ -19,9 +19,9 @@ const isInner = (text: string, at: number): boolean => (text.charCodeAt(at) & 0x
 
 /** Texts of users within a sentence, which must stay UTF-8: other bytes are shown as `?`. */
 export function shownText(bytes: Bytes, text: string): string {
-  let end = MOST_SHOWN;
+  let end = MAX_SHOWN;
   while (end > 0 && isInner(text, end)) end--;
-  const short = text.length <= MOST_SHOWN ? text : `${text.slice(0, end)}...`;
+  const short = text.length <= MAX_SHOWN ? text : `${text.slice(0, end)}...`;
   return bytes.utf8Decode(short) === null ? short.replace(BEYOND_ASCII, "?") : short;
 }
 

@@ -1,8 +1,8 @@
 /** The expiry of leases as a command. Valid only in the term of the leader whose timers ran out. */
 
 import { OF_CLUSTER } from "../access/caller.js";
-import type { ReplicaContext } from "../context.js";
 import type { Failure } from "../coordinator/index.js";
+import type { ReplicaCore } from "../core.js";
 import type { Proposer } from "../proposals/proposal.js";
 import type { ProposeExpiry } from "./lease-clock.js";
 
@@ -25,7 +25,7 @@ class Expiry implements Proposer {
 
 /** `core` is evaluated only when a lease is due. */
 export const proposeExpiry =
-  (core: () => ReplicaContext): ProposeExpiry =>
+  (core: () => ReplicaCore): ProposeExpiry =>
   (leases, term, done) => {
     const asOfIndex = core().machine.appliedIndex;
     const command = { kind: "lease.expire", leases, asOfIndex } as const;

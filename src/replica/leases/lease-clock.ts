@@ -43,7 +43,7 @@ class LeaseTimer implements Heard {
 }
 
 /** What the leader knows of a lease's client. */
-export interface SignOfLife {
+export interface LastKeepAlive {
   readonly ttlMs: number;
   readonly remainingMs: number;
   /** For how long the client has been silent; at least so long if `isKnown` is false. */
@@ -208,22 +208,22 @@ export class LeaseClock {
   }
 
   /** Undefined: there is no such lease. */
-  signOfLife(id: string): SignOfLife | undefined {
+  lastKeepAlive(id: string): LastKeepAlive | undefined {
     const timer = this.#timerOf(id);
     if (timer === undefined) return undefined;
     this.#look();
-    return this.#signOf(timer);
+    return this.#lastKeepAliveOf(timer);
   }
 
   /**
    * Visits all leases that have a timer. They may change meanwhile, so the walk can be done in
    * several steps.
    */
-  *signsOfLife(): Generator<readonly [id: string, sign: SignOfLife], void, undefined> {
-    for (const [id, timer] of this.#timers) yield [id, this.#signOf(timer)];
+  *lastKeepAlives(): Generator<readonly [id: string, sign: LastKeepAlive], void, undefined> {
+    for (const [id, timer] of this.#timers) yield [id, this.#lastKeepAliveOf(timer)];
   }
 
-  #signOf(timer: LeaseTimer): SignOfLife {
+  #lastKeepAliveOf(timer: LeaseTimer): LastKeepAlive {
     return {
       ttlMs: timer.ttlMs,
       remainingMs: timer.expiring ? 0 : Math.max(0, this.#leftMs(timer)),

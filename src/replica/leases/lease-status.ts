@@ -4,15 +4,15 @@
  */
 
 import { leaseEndReason } from "../../state/index.js";
-import type { ReplicaContext } from "../context.js";
 import type { LeaseStatus } from "../coordinator/index.js";
+import type { ReplicaCore } from "../core.js";
 import { linearizable } from "../operations/call.js";
 import { withRemaining } from "../operations/lease.js";
 import { endReason } from "../views.js";
 
 /** In the given order; null: no leader could answer in time. */
 export function reportLeaseStatus(
-  core: ReplicaContext,
+  core: ReplicaCore,
   leases: readonly string[],
   done: (standings: readonly LeaseStatus[] | null) => void,
 ): void {
@@ -35,7 +35,7 @@ export function reportLeaseStatus(
   });
 }
 
-function standingOf({ machine }: ReplicaContext, lease: string): LeaseStatus {
+function standingOf({ machine }: ReplicaCore, lease: string): LeaseStatus {
   if (machine.state.leases.get(lease) !== undefined) return { lease };
   return {
     lease,

@@ -15,7 +15,7 @@ import {
   verbsOf,
 } from "../../state/index.js";
 import { OF_CLUSTER } from "../access/caller.js";
-import { admin, anyUser } from "../access/operation-rights.js";
+import { admin, anyUser } from "../access/operation-permissions.js";
 import type { Opened } from "../access/sessions.js";
 import type { Caller, Failure } from "../coordinator/index.js";
 import { invalid, isFailure } from "../failure.js";
@@ -90,7 +90,7 @@ const withPassword =
         call.succeed({ changed: result.changed } as ResultOf<Name>),
       );
     if (password === undefined) propose("");
-    else call.core.parts.secrets.hashPassword(password, propose);
+    else call.core.secrets.hashPassword(password, propose);
   };
 
 export const addUser = withPassword("user.add");
@@ -147,7 +147,7 @@ export const createToken: Handler<"token.create"> = (call, params) => {
     call.fail(noName());
     return;
   }
-  const { secrets } = core.parts;
+  const { secrets } = core;
   const token = TOKEN_PREFIX + secrets.draw();
   const hash = secrets.digest(token);
   const wanted = { kind: "token.create", user, hash, label, ttlMs, passwordId: 0 } as const;
@@ -177,7 +177,7 @@ function openSession(
   { name: user, passwordId }: User,
   done: (result: Opened | Failure) => void,
 ): void {
-  const { secrets } = core.parts;
+  const { secrets } = core;
   const token = SESSION_PREFIX + secrets.draw();
   const hash = secrets.digest(token);
   const fields = { user, hash, label: "", ttlMs: SESSION_TTL_MS, passwordId };
@@ -317,18 +317,18 @@ export const ACCESS_OPERATIONS: Operations<"auth" | "user" | "role" | "token"> =
   "user.password": inLog(setPassword),
   "user.grant": inLog(grantRole),
   "user.revoke": inLog(revokeRole),
-  "user.get": needing(({ user }, rights) => rights.sees(user), getUser),
+  "user.get": needing(({ user }, permissions) => permissions.sees(user), getUser),
   "user.list": needing(admin, listUsers),
   "role.add": inLog(addRole),
   "role.remove": inLog(removeRole),
   "role.grant": inLog(permit),
   "role.revoke": inLog(forbid),
-  "role.get": needing(({ role }, rights) => rights.has(role), getRole),
+  "role.get": needing(({ role }, permissions) => permissions.has(role), getRole),
   "role.list": needing(admin, listRoles),
   "token.create": inLog(createToken),
   "token.revoke": inLog(revokeToken),
   "token.list": needing(
-    ({ user }, rights) => (user === undefined ? null : rights.sees(user)),
+    ({ user }, permissions) => (user === undefined ? null : permissions.sees(user)),
     listTokens,
   ),
 };

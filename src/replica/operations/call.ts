@@ -9,12 +9,12 @@ import {
   type ResultOf,
 } from "holdfast-protocol";
 import type { Command, CommandResult, Refusal } from "../../state/index.js";
+import { denialOfCall } from "../access/authorize.js";
 import { UNKNOWN } from "../access/caller.js";
-import { refusalOfCall } from "../access/judge.js";
-import type { Right } from "../access/operation-rights.js";
+import type { PermissionCheck } from "../access/operation-permissions.js";
 import type { CallRequest, ClientConnection } from "../connection.js";
-import type { ReplicaContext } from "../context.js";
 import type { Call, CallContext, Caller, Failure, Outcome } from "../coordinator/index.js";
+import type { ReplicaCore } from "../core.js";
 import { isFailure } from "../failure.js";
 import { identityOf } from "../identity.js";
 import type { OutboxItem } from "../outbox.js";
@@ -23,26 +23,26 @@ import type { ReadTask } from "../reads.js";
 import { failureOf } from "../refusals.js";
 
 export class PendingCall<Name extends OperationName> implements Call, OutboxItem {
-  readonly core: ReplicaContext;
+  readonly core: ReplicaCore;
   readonly connection: ClientConnection;
   readonly operation: Name;
   readonly params: ParamsOf<Name>;
   readonly context: CallContext;
   readonly caller: Caller;
-  readonly right: Right<Name>;
+  readonly permission: PermissionCheck<Name>;
   readonly #done: (outcome: Outcome<Name>) => void;
   #outcome: Outcome<Name> | null = null;
   onCancel: (() => void) | null = null;
 
   constructor(
-    core: ReplicaContext,
+    core: ReplicaCore,
     connection: ClientConnection,
     request: CallRequest<Name>,
-    right: Right<Name>,
+    permission: PermissionCheck<Name>,
   ) {
     const { operation, params, context, done } = request;
     this.core = core;
-    this.right = right;
+    this.permission = permission;
     this.connection = connection;
     this.operation = operation;
     this.params = params;
@@ -65,7 +65,7 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
 
   /** Why the caller may not have this now; null: it may. */
   denied(): Failure | null {
-    return this.core.machine.access.mode === "on" ? refusalOfCall(this) : null;
+    return this.core.machine.access.mode === "on" ? denialOfCall(this) : null;
   }
 
   fail(failure: Failure): void {
@@ -79,9 +79,9 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
   finish(outcome: Outcome<Name>): void {
     if (this.#outcome !== null) return;
     this.#outcome = outcome;
-    const { audit } = this.core.parts;
+    const { audit } = this.core;
     audit.ended(this.operation, this.params, this.caller, outcome.ok ? null : outcome.failure);
-    this.core.parts.outbox.post(this);
+    this.core.outbox.post(this);
   }
 
   deliver(): void {
@@ -194,15 +194,15 @@ class Read implements ReadTask {
  * ReadTask}.
  */
 export function linearizable(call: Fallible, read: () => void, isLong = false): void {
-  call.core.parts.reads.read(new Read(call, read, isLong));
+  call.core.reads.read(new Read(call, read, isLong));
 }
 
 /** As {@link linearizable}, or with `consistency: "serializable"` on this node's present state. */
 export function withState(call: Fallible, params: object, read: () => void, isLong = false): void {
   const { consistency } = params as { readonly consistency?: string };
   const task = new Read(call, read, isLong);
-  if (consistency !== "serializable") call.core.parts.reads.read(task);
-  else call.core.parts.reads.readOwn(task);
+  if (consistency !== "serializable") call.core.reads.read(task);
+  else call.core.reads.readOwn(task);
 }
 
 /** An operation that only reads the state. `isLong`: whether it may take a millisecond or more. */

@@ -11,9 +11,9 @@ import {
   lockFacts,
   type QueuePosition,
 } from "../../state/index.js";
-import { anyUser } from "../access/operation-rights.js";
+import { anyUser } from "../access/operation-permissions.js";
 import { invalid } from "../failure.js";
-import type { SignOfLife } from "../leases/lease-clock.js";
+import type { LastKeepAlive } from "../leases/lease-clock.js";
 import { lifeOf } from "../views.js";
 import { type Handler, type PendingCall, withState } from "./call.js";
 import { type Sees, seenBy, withSurvey } from "./diagnosis.js";
@@ -23,10 +23,10 @@ type Client = ResultOf<"client.list">["clients"][number];
 type Tie = Client["holds"][number];
 
 const DEFAULT_SHOWN = 100;
-const MOST_TIES = 100;
+const MAX_TIES = 100;
 /** So many leases are looked at for one page, and so many keys on them: some milliseconds. */
-const MOST_LOOKED_AT = 10_000;
-const MOST_KEYS = 100_000;
+const MAX_LOOKED_AT = 10_000;
+const MAX_KEYS = 100_000;
 const STEP = 500;
 
 interface Found {
@@ -70,7 +70,7 @@ class Ties {
   of(lease: LeaseView): Found {
     const { core } = this.#call;
     const nowMs = core.clusterNowMs();
-    const all = holdingsOf(core.machine.state, lease.id, MOST_TIES);
+    const all = holdingsOf(core.machine.state, lease.id, MAX_TIES);
     const tieOf = (one: Holding): Tie => ({
       kind: kindOf(one),
       name: one.name,
@@ -103,25 +103,28 @@ export const list: Handler<"client.list"> = (call, params) =>
       return;
     }
     const { clients, ...place } = page;
-    core.parts.signs.of(
+    core.lastKeepAlives.of(
       clients.map(({ lease }) => lease.id),
-      signs =>
+      lastKeepAlives =>
         call.succeed({
-          clients: clients.map(one => clientOf(one, signs.get(one.lease.id))),
+          clients: clients.map(one => clientOf(one, lastKeepAlives.get(one.lease.id))),
           ...place,
           ...core.diagnosis.lastKnown(),
         }),
     );
   });
 
-function clientOf({ lease, holds, waits }: Found, sign: SignOfLife | undefined): Client {
+function clientOf(
+  { lease, holds, waits }: Found,
+  lastKeepAlive: LastKeepAlive | undefined,
+): Client {
   const { id, owner, labels, ttlMs } = lease;
   return {
     lease: id,
     ttlMs,
     ...(owner === undefined || owner === "" ? {} : { owner }),
     ...(labels === undefined ? {} : { labels }),
-    ...(sign === undefined ? {} : lifeOf(sign)),
+    ...(lastKeepAlive === undefined ? {} : lifeOf(lastKeepAlive)),
     holds,
     waits,
   };
@@ -137,10 +140,10 @@ function pageOfAll(call: PendingCall<"client.list">, params: Params, ties: Ties)
   const clients: Found[] = [];
   let next = after;
   let keys = 0;
-  for (let looked = 0; looked < MOST_LOOKED_AT; looked += STEP) {
+  for (let looked = 0; looked < MAX_LOOKED_AT; looked += STEP) {
     const { leases, more } = listLeases(machine.state, next, STEP);
     for (const { lease, keyCount } of leases) {
-      if (clients.length >= limit || keys > MOST_KEYS) return { clients, more: true, next };
+      if (clients.length >= limit || keys > MAX_KEYS) return { clients, more: true, next };
       keys += keyCount;
       next = lease.id;
       if (!(lease.owner ?? "").toLowerCase().includes(wanted)) continue;
@@ -160,7 +163,7 @@ function pageOfLock(call: PendingCall<"client.list">, params: Params, ties: Ties
   const { name = "", after = "", limit = DEFAULT_SHOWN } = params;
   if (!seenBy(call)({ kind: "lock", name })) return { clients: [], more: false };
   const { machine } = call.core;
-  const places = leasesInQueue(machine.state, name, MOST_LOOKED_AT);
+  const places = leasesInQueue(machine.state, name, MAX_LOOKED_AT);
   const from = after === "" ? FIRST : (placeOf(after) ?? places.get(after));
   if (from === undefined) return null;
   const clients: Found[] = [];
@@ -206,9 +209,9 @@ export const listElections: Handler<"election.list"> = (call, params) =>
     const shown = found.slice(0, limit);
     const answer = (): void => {
       const leases = shown.map(name => firstHolder(core.machine.state, name)?.lease ?? "");
-      core.parts.signs.of(leases, signs =>
+      core.lastKeepAlives.of(leases, lastKeepAlives =>
         call.succeed({
-          elections: shown.map(name => electionOf(call, name, signs)),
+          elections: shown.map(name => electionOf(call, name, lastKeepAlives)),
           more: found.length > limit,
           ...core.diagnosis.lastKnown(),
         }),
@@ -220,19 +223,19 @@ export const listElections: Handler<"election.list"> = (call, params) =>
 function electionOf(
   { core }: PendingCall<"election.list">,
   name: string,
-  signs: ReadonlyMap<string, SignOfLife>,
+  lastKeepAlives: ReadonlyMap<string, LastKeepAlive>,
 ): ResultOf<"election.list">["elections"][number] {
   const head = firstHolder(core.machine.state, name);
   const candidateCount = lockFacts(core.machine.state, name).waiterCount;
   if (head === undefined) return { name, candidateCount };
   const { owner, value, sinceMs, lease } = head;
-  const sign = signs.get(lease);
+  const lastKeepAlive = lastKeepAlives.get(lease);
   return {
     name,
     ...(owner === undefined ? {} : { owner }),
     value,
     sinceMs: Math.max(0, core.clusterNowMs() - sinceMs),
-    ...(sign?.isKnown === true ? { aliveMs: sign.silentMs } : {}),
+    ...(lastKeepAlive?.isKnown === true ? { aliveMs: lastKeepAlive.silentMs } : {}),
     candidateCount,
   };
 }

@@ -4,9 +4,9 @@
  */
 
 import { formatNodeId } from "../../base/ids.js";
-import { admin, anyUser } from "../access/operation-rights.js";
-import type { ReplicaContext } from "../context.js";
+import { admin, anyUser } from "../access/operation-permissions.js";
 import type { CoordinatorStatus, Failure } from "../coordinator/index.js";
+import type { ReplicaCore } from "../core.js";
 import { invalid, notUpgraded, notUpgradedFor, shuttingDown } from "../failure.js";
 import { needsNewestMembers } from "../members/codec.js";
 import { askMember, type StatusView } from "../members/member-status.js";
@@ -16,14 +16,14 @@ import { statusOf } from "../status.js";
 import type { Handler, PendingCall } from "./call.js";
 import { needing, type Operations } from "./operation.js";
 
-const membersOf = ({ parts: { log, bytes } }: ReplicaContext) =>
+const membersOf = ({ log, bytes }: ReplicaCore) =>
   log.members().map(member => viewOf(member, bytes));
 
 /** The coordinator's `status`. */
 export const statusHandler =
-  (status: (core: ReplicaContext) => CoordinatorStatus): Handler<"cluster.status"> =>
+  (status: (core: ReplicaCore) => CoordinatorStatus): Handler<"cluster.status"> =>
   (call, { member: wanted }) => {
-    const { log, bytes, rpc } = call.core.parts;
+    const { log, bytes, rpc } = call.core;
     const own = statusView(call.core, status(call.core));
     if (wanted === undefined || wanted === own.nodeId) return call.succeed(own);
     const members = log.members();
@@ -35,8 +35,8 @@ export const statusHandler =
     });
   };
 
-export function statusView(core: ReplicaContext, now: CoordinatorStatus): StatusView {
-  const { bytes, version } = core.parts;
+export function statusView(core: ReplicaCore, now: CoordinatorStatus): StatusView {
+  const { bytes, version } = core;
   return {
     clusterId: now.clusterId,
     nodeId: formatNodeId(now.nodeId),
@@ -60,8 +60,8 @@ export const members: Handler<"cluster.members"> = call =>
 type ChangeName = "cluster.add" | "cluster.promote" | "cluster.remove" | "cluster.update";
 
 /** Responses of these are not stored, so an idempotency key would have no effect: it is refused. */
-function refusalOf({ core, context, operation }: Refusable): Failure | null {
-  if (core.parts.life.phase === "stopping") return shuttingDown();
+function changeFailure({ core, context, operation }: Refusable): Failure | null {
+  if (core.life.phase === "stopping") return shuttingDown();
   if (context.idempotencyKey === undefined) return null;
   const message = `no answers of ${operation} are kept; leave the key out, and look at the members`;
   return invalid("Idempotency-Key", `${message} when an answer was lost`);
@@ -76,12 +76,12 @@ function request(
   wanted: MemberRequest,
   succeed: (reply: Extract<MemberReply, { ok: true }>) => void,
 ): void {
-  const refusal = refusalOf(call);
-  if (refusal !== null) {
-    call.fail(refusal);
+  const failure = changeFailure(call);
+  if (failure !== null) {
+    call.fail(failure);
     return;
   }
-  call.core.parts.members.request(wanted, reply => {
+  call.core.members.request(wanted, reply => {
     if (reply.ok) succeed(reply);
     else call.fail(reply.failure);
   });

@@ -7,7 +7,7 @@ import {
   permissionsOf,
   type Refusal,
 } from "../../state/index.js";
-import { anyUser, seeing } from "../access/operation-rights.js";
+import { anyUser, seeing } from "../access/operation-permissions.js";
 import type { Diagnosed } from "../diagnosis/diagnosis.js";
 import { explain } from "../diagnosis/explain.js";
 import type { Finding } from "../diagnosis/finding.js";
@@ -33,17 +33,17 @@ function limitsOf({
 }: Pick<AnyCall, "core" | "caller">): Permissions | Refusal | null {
   const { machine } = core;
   if (machine.access.mode !== "on") return null;
-  const rights = permissionsOf(machine.state, caller);
-  return isRefusal(rights) || !rights.hasAll ? rights : null;
+  const permissions = permissionsOf(machine.state, caller);
+  return isRefusal(permissions) || !permissions.hasAll ? permissions : null;
 }
 
 /** Members are shown to every user, as `cluster.members` does. */
 export function seenBy(call: Pick<AnyCall, "core" | "caller">): Sees {
-  const rights = limitsOf(call);
-  if (rights === null) return () => true;
-  if (isRefusal(rights)) return () => false;
+  const permissions = limitsOf(call);
+  if (permissions === null) return () => true;
+  if (isRefusal(permissions)) return () => false;
   return ({ kind, name }) =>
-    kind === "cluster" || kind === "member" || rights.name(NEED.see, name) === null;
+    kind === "cluster" || kind === "member" || permissions.name(NEED.see, name) === null;
 }
 
 /** Reads a page of a list by name. With `onlyVisible` it omits what the caller may not see. */
@@ -53,9 +53,9 @@ export function pageFor<Item extends { readonly name: string }>(
   read: (place: Place) => Page<Item>,
 ): Page<Item> {
   if (onlyVisible !== true) return read(place);
-  const rights = limitsOf(call);
-  if (rights !== null && isRefusal(rights)) return { items: [], more: false };
-  return visiblePage(place, rights, read);
+  const permissions = limitsOf(call);
+  if (permissions !== null && isRefusal(permissions)) return { items: [], more: false };
+  return visiblePage(place, permissions, read);
 }
 
 /** Runs `read` on this node's state, once quick calls have had their turn. */
@@ -81,7 +81,7 @@ export const list: Handler<"diagnosis.list"> = (call, { limit = DEFAULT_SHOWN })
       findings: seen.slice(0, limit),
       total: seen.length,
       cluster: reserveOf(core.diagnosis.cluster()),
-      checkedMs: Math.max(0, core.parts.time.nowMs() - takenMs),
+      checkedMs: Math.max(0, core.time.nowMs() - takenMs),
       ...(isPartial ? { isPartial } : {}),
       ...core.diagnosis.lastKnown(),
     });
@@ -91,9 +91,9 @@ export const explainName: Handler<"diagnosis.explain"> = (call, { name }) =>
   withSurvey(call, diagnosed => {
     const { core } = call;
     // The leader's replies for many calls may arrive together, so the search waits its turn again.
-    core.parts.signs.of(leasesOf(call, name), signs =>
+    core.lastKeepAlives.of(leasesOf(call, name), lastKeepAlives =>
       asLongRead(call, () => {
-        const found = explain(core, { name, diagnosed, signs, sees: seenBy(call) });
+        const found = explain(core, { name, diagnosed, lastKeepAlives, sees: seenBy(call) });
         call.succeed({ ...found, ...core.diagnosis.lastKnown() });
       }),
     );

@@ -1,10 +1,10 @@
 /** Finds the function that serves the operation of a received call. */
 
 import { OPERATION_TABLE, type OperationName } from "holdfast-protocol";
-import { refusalOfCall } from "../access/judge.js";
-import { isJudgedOnce } from "../access/operation-rights.js";
+import { denialOfCall } from "../access/authorize.js";
+import { isCheckedOnlyOnce } from "../access/operation-permissions.js";
 import type { Dispatcher } from "../connection.js";
-import type { ReplicaContext } from "../context.js";
+import type { ReplicaCore } from "../core.js";
 import { starting } from "../failure.js";
 import { reportLeaseStatus } from "../leases/lease-status.js";
 import { linearizable, PendingCall } from "./call.js";
@@ -22,29 +22,32 @@ function admit<Name extends OperationName>(call: PendingCall<Name>, run: () => v
     return;
   }
   call.core.identification.uses(call.caller);
-  const refused = refusalOfCall(call);
+  const refused = denialOfCall(call);
   const isEnforced = access.mode === "on";
-  if (refused === null && !(isEnforced && isJudgedOnce(call.operation, call.params, machine))) {
+  if (
+    refused === null &&
+    !(isEnforced && isCheckedOnlyOnce(call.operation, call.params, machine))
+  ) {
     run();
     return;
   }
   linearizable(call, () => {
     if (call.connection.closed) return;
-    const still = refusalOfCall(call);
+    const still = denialOfCall(call);
     if (still === null) run();
     else call.fail(still);
   });
 }
 
-export const dispatcher = (core: ReplicaContext): Dispatcher => ({
-  serve(request, connection, refusal) {
+export const dispatcher = (core: ReplicaCore): Dispatcher => ({
+  serve(request, connection, failure) {
     const { operation, params } = request;
-    const { run, right } = OPERATIONS[operation];
-    const call = new PendingCall(core, connection, request, right);
-    const { reads, proposals } = core.parts;
+    const { run, permission } = OPERATIONS[operation];
+    const call = new PendingCall(core, connection, request, permission);
+    const { reads, proposals } = core;
     const { nextNumber } = proposals;
     reads.callArrived();
-    if (refusal !== null) call.fail(refusal);
+    if (failure !== null) call.fail(failure);
     // A node may need hours to start (it waits for other members): refuse instead of keeping calls.
     else if (core.starting && OPERATION_TABLE[operation].needs !== "startup") call.fail(starting());
     else admit(call, () => run(call, params));

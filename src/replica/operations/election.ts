@@ -1,6 +1,6 @@
 /** Elections: locks whose holder publishes a value. Campaigns wait as in waits/acquire.ts. */
 import { firstHolder } from "../../state/index.js";
-import { anyUser, seeing } from "../access/operation-rights.js";
+import { anyUser, seeing } from "../access/operation-permissions.js";
 import { leaderOf } from "../views.js";
 import { campaign } from "../waits/acquire-operations.js";
 import { startObserving } from "../watch/observer.js";

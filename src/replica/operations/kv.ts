@@ -14,7 +14,7 @@ import {
   readKey,
   type StateMachine,
 } from "../../state/index.js";
-import { readingRange } from "../access/operation-rights.js";
+import { readingRange } from "../access/operation-permissions.js";
 import type { Failure } from "../coordinator/index.js";
 import { invalid } from "../failure.js";
 import { recordOf } from "../views.js";

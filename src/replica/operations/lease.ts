@@ -11,9 +11,9 @@ import {
   listLeaseKeys,
   listLeases,
 } from "../../state/index.js";
-import { admin, eachLease } from "../access/operation-rights.js";
-import type { ReplicaContext } from "../context.js";
+import { admin, eachLease } from "../access/operation-permissions.js";
 import type { Caller, Failure } from "../coordinator/index.js";
+import type { ReplicaCore } from "../core.js";
 import { overloaded, unavailable } from "../failure.js";
 import { given } from "../given.js";
 import { identityOf } from "../identity.js";
@@ -40,7 +40,7 @@ class LeaseGrant implements Proposer {
   constructor(call: PendingCall<"lease.grant">, params: ParamsOf<"lease.grant">) {
     this.#call = call;
     this.#params = params;
-    this.#arrivedMs = call.core.parts.time.nowMs();
+    this.#arrivedMs = call.core.time.nowMs();
   }
 
   get caller(): Caller {
@@ -50,7 +50,7 @@ class LeaseGrant implements Proposer {
   start(): void {
     const { ttlMs, lease, owner, labels } = this.#params;
     const { core, context, connection } = this.#call;
-    const full = connection.leaseRefusal(lease);
+    const full = connection.leaseLimitFailure(lease);
     if (full !== null) {
       this.#call.fail(full);
       return;
@@ -81,7 +81,7 @@ class LeaseGrant implements Proposer {
     // The request was repeated and the lease has ended since: no event would report that.
     if (call.core.machine.state.leases.get(lease) !== undefined) call.connection.attach(lease);
     if (call.core.justGranted === lease) {
-      call.core.parts.subscriptions.extended(lease, this.#arrivedMs);
+      call.core.subscriptions.extended(lease, this.#arrivedMs);
       this.#answer(lease, ttlMs, ttlMs);
       return;
     }
@@ -112,11 +112,11 @@ class KeepAlive implements LeaseWaiter {
     this.#call = call;
     this.#params = params;
     this.#leases = "leases" in params ? params.leases : [params.lease];
-    this.#arrivedMs = call.core.parts.time.nowMs();
+    this.#arrivedMs = call.core.time.nowMs();
   }
 
   start(): void {
-    const { keepAlives, limits } = this.#call.core.parts;
+    const { keepAlives, limits } = this.#call.core;
     if (!keepAlives.request(this.#leases, this)) {
       this.#call.fail(overloaded("keep-alives", limits.maxPendingKeepAlives));
     }
@@ -128,7 +128,7 @@ class KeepAlive implements LeaseWaiter {
       return;
     }
     const { stamp } = this.#params;
-    const { subscriptions } = this.#call.core.parts;
+    const { subscriptions } = this.#call.core;
     for (let i = 0; i < replies.length; i++) {
       const lease = this.#leases[i];
       if (lease !== undefined && typeof replies[i] === "number") {
@@ -210,7 +210,7 @@ export function withRemaining(
   leases: readonly string[],
   use: (remainingMs: readonly number[]) => void,
 ): void {
-  const { remaining, limits } = call.core.parts;
+  const { remaining, limits } = call.core;
   const waiter = new Remaining(failure => call.fail(failure), use);
   if (!remaining.request(leases, waiter)) {
     call.fail(overloaded("questions about leases", limits.maxPendingKeepAlives));
@@ -219,7 +219,7 @@ export function withRemaining(
 
 /** The remaining time of one lease; 0 if the leader cannot be asked. */
 export function askTimeLeft(
-  core: ReplicaContext,
+  core: ReplicaCore,
   lease: string,
   use: (remainingMs: number) => void,
 ): void {
@@ -231,12 +231,12 @@ export function askTimeLeft(
  * counted from when it was requested, at `sinceMs`. null: the claim is on an existing lease.
  */
 export function withTimeLeft(
-  core: ReplicaContext,
+  core: ReplicaCore,
   { lease, ttlMs }: { readonly lease: string; readonly ttlMs: number },
   sinceMs: number | null,
   use: (remainingMs: number) => void,
 ): void {
-  const { subscriptions, time } = core.parts;
+  const { subscriptions, time } = core;
   const nowMs = time.nowMs();
   const known =
     sinceMs !== null && core.justGranted === lease
@@ -291,6 +291,6 @@ export const LEASE_OPERATIONS: Operations<"lease"> = {
   "lease.grant": inLog(grant),
   "lease.keepalive": needing(eachLease, keepAlive),
   "lease.revoke": inLog(revoke),
-  "lease.get": needing(({ lease }, rights) => rights.lease(lease), get),
+  "lease.get": needing(({ lease }, permissions) => permissions.lease(lease), get),
   "lease.list": needing(admin, list),
 };

@@ -9,7 +9,7 @@
  */
 
 import { isOfNode, type OperationName, type ParamsOf, type ResultOf } from "holdfast-protocol";
-import { anyUser } from "../access/operation-rights.js";
+import { anyUser } from "../access/operation-permissions.js";
 import type { ConnectionResource } from "../connection-resources.js";
 import type { Outcome } from "../coordinator/index.js";
 import { resultVersion } from "../diagnosis/result-version.js";
@@ -33,17 +33,17 @@ class Live implements ConnectionResource {
   constructor(call: PendingCall<"live.next">, reads: readonly Read[]) {
     this.#call = call;
     this.#reads = reads;
-    const { pages, parts } = call.core;
-    const nowMs = parts.time.nowMs();
-    this.#endMs = nowMs + pages.refreshMs;
+    const { longPolls, time } = call.core;
+    const nowMs = time.nowMs();
+    this.#endMs = nowMs + longPolls.refreshMs;
     const isFirst = reads.some(({ version }) => version === undefined);
-    this.#nextMs = isFirst ? nowMs : nowMs + pages.everyMs;
+    this.#nextMs = isFirst ? nowMs : nowMs + longPolls.everyMs;
   }
 
   start(): void {
     const { connection, core } = this.#call;
-    if (!core.pages.enter(this)) {
-      this.#call.fail(overloaded("pages", core.pages.most));
+    if (!core.longPolls.enter(this)) {
+      this.#call.fail(overloaded("pages", core.longPolls.max));
       return;
     }
     connection.join(this);
@@ -51,17 +51,17 @@ class Live implements ConnectionResource {
       this.#leave();
       this.#call.fail({ code: "CANCELLED", message: "the call was cancelled" });
     };
-    this.tick(core.parts.time.nowMs());
+    this.tick(core.time.nowMs());
   }
 
   connectionClosed(): void {
-    this.#call.core.pages.leave(this);
+    this.#call.core.longPolls.leave(this);
   }
 
   tick(nowMs: number): void {
     if (this.#isReading || nowMs < this.#nextMs) return;
-    const { machine, pages } = this.#call.core;
-    this.#nextMs = nowMs + pages.everyMs;
+    const { machine, longPolls } = this.#call.core;
+    this.#nextMs = nowMs + longPolls.everyMs;
     const isOver = nowMs >= this.#endMs;
     if (!isOver && machine.appliedIndex === this.#appliedIndex) return;
     this.#appliedIndex = machine.appliedIndex;
@@ -93,7 +93,7 @@ class Live implements ConnectionResource {
 
   #leave(): void {
     this.#call.onCancel = null;
-    this.#call.core.pages.leave(this);
+    this.#call.core.longPolls.leave(this);
     this.#call.connection.leave(this);
   }
 }

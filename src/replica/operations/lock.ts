@@ -15,11 +15,11 @@ import {
   type PastEntry,
   type ReleasedResult,
 } from "../../state/index.js";
-import { seeing, seeingGrant, seeingList } from "../access/operation-rights.js";
-import type { ReplicaContext } from "../context.js";
+import { seeing, seeingGrant, seeingList } from "../access/operation-permissions.js";
 import type { Failure } from "../coordinator/index.js";
+import type { ReplicaCore } from "../core.js";
 import { given } from "../given.js";
-import type { SignOfLife } from "../leases/lease-clock.js";
+import type { LastKeepAlive } from "../leases/lease-clock.js";
 import { askedOf, endReason, holderOf, saidBy } from "../views.js";
 import { acquire, awaitRequest } from "../waits/acquire-operations.js";
 import { breakGrant } from "../waits/break.js";
@@ -130,13 +130,13 @@ export const inspect: Handler<"lock.inspect"> = (call, params) => {
     const { revision } = core.machine;
     const now = core.clusterNowMs();
     const quietForMs = core.quietForMs();
-    withSigns(core, [...queue.holders, ...queue.waiters], signs =>
+    withLastKeepAlives(core, [...queue.holders, ...queue.waiters], lastKeepAlives =>
       call.succeed({
         name,
         rule: { ...queue.rule },
-        holders: holdersOf(core, queue.holders, signs),
+        holders: holdersOf(core, queue.holders, lastKeepAlives),
         holderCount: queue.holderCount,
-        waiters: holdersOf(core, queue.waiters, signs),
+        waiters: holdersOf(core, queue.waiters, lastKeepAlives),
         waiterCount: queue.waiterCount,
         recent: queue.recent.map(past => transitionOf(past, now)),
         ignored: queue.ignored,
@@ -149,18 +149,18 @@ export const inspect: Handler<"lock.inspect"> = (call, params) => {
   withState(call, params, read, isLongList(params));
 };
 
-type Signs = ReadonlyMap<string, SignOfLife>;
+type KeepAliveReport = ReadonlyMap<string, LastKeepAlive>;
 
 /** Of so many clients the leader is asked. */
-const MOST_SIGNS = 200;
+const MAX_LAST_KEEP_ALIVES = 200;
 
-function withSigns(
-  { parts }: ReplicaContext,
+function withLastKeepAlives(
+  { lastKeepAlives }: ReplicaCore,
   requests: readonly LockRequestView[],
-  use: (signs: Signs) => void,
+  use: (lastKeepAlives: KeepAliveReport) => void,
 ): void {
-  parts.signs.of(
-    requests.slice(0, MOST_SIGNS).map(({ lease }) => lease),
+  lastKeepAlives.of(
+    requests.slice(0, MAX_LAST_KEEP_ALIVES).map(({ lease }) => lease),
     use,
   );
 }
@@ -191,11 +191,11 @@ function answerList(
   const { core } = call;
   const { revision } = core.machine;
   const holders = queues.flatMap(queue => queue.holders.slice(0, 1));
-  withSigns(core, holders, signs => {
+  withLastKeepAlives(core, holders, lastKeepAlives => {
     const locks = queues.map(queue => ({
       name: queue.name,
       rule: { ...queue.rule },
-      holders: holdersOf(core, queue.holders, signs),
+      holders: holdersOf(core, queue.holders, lastKeepAlives),
       holderCount: queue.holderCount,
       waiterCount: queue.waiterCount,
       ...waitingOf(core, queue),
@@ -204,7 +204,7 @@ function answerList(
   });
 }
 
-function waitingOf(core: ReplicaContext, { name, waiterCount }: ListedQueue) {
+function waitingOf(core: ReplicaCore, { name, waiterCount }: ListedQueue) {
   const enteredMs =
     waiterCount === 0 ? null : lockFacts(core.machine.state, name).waiter?.request?.enteredMs;
   return enteredMs == null ? {} : { waitingMs: Math.max(0, core.clusterNowMs() - enteredMs) };
@@ -232,12 +232,12 @@ function listByWait(call: PendingCall<"lock.list">, params: ParamsOf<"lock.list"
 }
 
 function holdersOf(
-  core: ReplicaContext,
+  core: ReplicaCore,
   entries: readonly LockRequestView[],
-  signs: Signs,
+  lastKeepAlives: KeepAliveReport,
 ): Holder[] {
   const now = core.clusterNowMs();
-  return entries.map(entry => holderOf(entry, now, signs.get(entry.lease)));
+  return entries.map(entry => holderOf(entry, now, lastKeepAlives.get(entry.lease)));
 }
 
 function transitionOf(past: PastEntry, nowMs: number) {
@@ -256,7 +256,10 @@ function transitionOf(past: PastEntry, nowMs: number) {
 
 export const LOCK_OPERATIONS: Operations<"lock"> = {
   "lock.acquire": inLog(acquire),
-  "lock.wait": needing(({ key }, rights) => rights.grant(NEED.lock, { key }), awaitRequest),
+  "lock.wait": needing(
+    ({ key }, permissions) => permissions.grant(NEED.lock, { key }),
+    awaitRequest,
+  ),
   "lock.release": inLog(release),
   "lock.check": needing(seeingGrant, check),
   "lock.inspect": needing(seeing, inspect),

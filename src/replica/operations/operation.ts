@@ -1,11 +1,11 @@
 /** An operation as this node serves it: each group of operations has a table of them. */
 import type { OperationName } from "holdfast-protocol";
-import type { Right } from "../access/operation-rights.js";
+import type { PermissionCheck } from "../access/operation-permissions.js";
 import type { Handler } from "./call.js";
 
 export interface Operation<Name extends OperationName> {
   readonly run: Handler<Name>;
-  readonly right: Right<Name>;
+  readonly permission: PermissionCheck<Name>;
 }
 
 /** Those of some groups. One that is missing does not compile. */
@@ -19,11 +19,11 @@ export type Operations<Group extends string> = {
  */
 export const inLog = <Name extends OperationName>(run: Handler<Name>): Operation<Name> => ({
   run,
-  right: () => null,
+  permission: () => null,
 });
 
 /** One that is no command, with the right that it needs. */
 export const needing = <Name extends OperationName>(
-  right: Right<Name>,
+  permission: PermissionCheck<Name>,
   run: Handler<Name>,
-): Operation<Name> => ({ run, right });
+): Operation<Name> => ({ run, permission });

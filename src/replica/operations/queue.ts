@@ -15,9 +15,9 @@ import {
   viewWorkQueue,
   type WorkQueueView,
 } from "../../state/index.js";
-import { seeing, seeingAll, seeingList } from "../access/operation-rights.js";
-import type { ReplicaContext } from "../context.js";
+import { seeing, seeingAll, seeingList } from "../access/operation-permissions.js";
 import type { Caller, Failure } from "../coordinator/index.js";
+import type { ReplicaCore } from "../core.js";
 import type { Workers } from "../diagnosis/survey.js";
 import { overloaded, unavailable } from "../failure.js";
 import { given } from "../given.js";
@@ -78,7 +78,7 @@ class Extension implements Proposer, LeaseWaiter {
 
   constructor(call: PendingCall<"queue.extend">) {
     this.#call = call;
-    this.#arrivedMs = call.core.parts.time.nowMs();
+    this.#arrivedMs = call.core.time.nowMs();
   }
 
   get caller(): Caller {
@@ -95,7 +95,7 @@ class Extension implements Proposer, LeaseWaiter {
       return;
     }
     this.#lease = result.lease;
-    const { keepAlives, limits } = this.#call.core.parts;
+    const { keepAlives, limits } = this.#call.core;
     if (!keepAlives.request([result.lease], this))
       this.#call.fail(overloaded("keep-alives", limits.maxPendingKeepAlives));
   }
@@ -111,7 +111,7 @@ class Extension implements Proposer, LeaseWaiter {
     } else if (typeof ttlMs === "string") {
       this.#call.fail(leaseEnded(this.#lease, ttlMs));
     } else {
-      this.#call.core.parts.subscriptions.extended(this.#lease, this.#arrivedMs);
+      this.#call.core.subscriptions.extended(this.#lease, this.#arrivedMs);
       this.#call.succeed({ ttlMs, remainingMs: ttlMs });
     }
   }
@@ -236,7 +236,7 @@ export const items = reading<"queue.items">(
 );
 
 function viewOf(
-  core: ReplicaContext,
+  core: ReplicaCore,
   { name, settings, pause, counts, oldestMs, readySinceMs }: WorkQueueView,
   workers: WorkersByQueue | null = null,
 ): ResultOf<"queue.inspect"> {
@@ -253,24 +253,24 @@ function viewOf(
 }
 
 /** So many owners are named. */
-const MOST_OWNERS = 20;
+const MAX_OWNERS = 20;
 
 function workersView(workers: Workers = new Map()) {
   const owners = [...new Set(workers.values())].filter(owner => owner !== "");
-  return { workerCount: workers.size, workers: owners.sort().slice(0, MOST_OWNERS) };
+  return { workerCount: workers.size, workers: owners.sort().slice(0, MAX_OWNERS) };
 }
 
 /** So many queues have metrics of their own: the first ones by name. */
 const MEASURED_QUEUES = 100;
 
-export const queueMetrics = (core: ReplicaContext): readonly ResultOf<"queue.inspect">[] =>
+export const queueMetrics = (core: ReplicaCore): readonly ResultOf<"queue.inspect">[] =>
   listWorkQueues(core.machine.state, "", "", MEASURED_QUEUES).queues.map(queue =>
     viewOf(core, queue),
   );
 
 const numbersView = ({ sequence, first, last }: ItemNumbers) => ({ name: sequence, first, last });
 
-function itemView(core: ReplicaContext, item: QueueItem): ResultOf<"queue.items">["items"][number] {
+function itemView(core: ReplicaCore, item: QueueItem): ResultOf<"queue.items">["items"][number] {
   const nowMs = core.clusterNowMs();
   const { id, value, group, attempt, error, lease, dueMs, numbers } = item;
   const owner = lease === "" ? "" : (core.machine.state.leases.get(lease)?.owner ?? "");
@@ -297,7 +297,7 @@ export const QUEUE_OPERATIONS: Operations<"queue" | "sequence"> = {
   "queue.nack": inLog(nack),
   "queue.inspect": needing(seeing, inspect),
   "queue.list": needing(seeingList, list),
-  "queue.items": needing(({ name }, rights) => rights.name(NEED.read, name), items),
+  "queue.items": needing(({ name }, permissions) => permissions.name(NEED.read, name), items),
   "queue.requeue": inLog(requeue),
   "queue.purge": inLog(purge),
   "queue.configure": inLog(configure),

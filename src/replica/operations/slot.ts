@@ -9,7 +9,7 @@ import {
   NEED,
   type SlotRun,
 } from "../../state/index.js";
-import { seeingList } from "../access/operation-rights.js";
+import { seeingList } from "../access/operation-permissions.js";
 import type { ClientConnection } from "../connection.js";
 import type { Caller, Failure } from "../coordinator/index.js";
 import { given } from "../given.js";
@@ -37,7 +37,7 @@ class Claim implements Proposer {
   constructor(call: PendingCall<"slot.claim">, params: ParamsOf<"slot.claim">) {
     this.#call = call;
     this.#params = params;
-    this.#arrivedMs = call.core.parts.time.nowMs();
+    this.#arrivedMs = call.core.time.nowMs();
   }
 
   get connection(): ClientConnection {
@@ -51,7 +51,7 @@ class Claim implements Proposer {
   start(): void {
     const { core, context, connection } = this.#call;
     const { lease, ttlMs = 0, ...fields } = this.#params;
-    const full = connection.leaseRefusal(lease);
+    const full = connection.leaseLimitFailure(lease);
     if (full !== null) {
       this.#call.fail(full);
       return;
@@ -181,7 +181,7 @@ function runOf(run: SlotRun): ResultOf<"slot.list">["runs"][number] {
 export const SLOT_OPERATIONS: Operations<"slot"> = {
   "slot.claim": inLog(claim),
   "slot.finish": inLog(finish),
-  "slot.list": needing(({ job }, rights) => rights.name(NEED.see, job), list),
+  "slot.list": needing(({ job }, permissions) => permissions.name(NEED.see, job), list),
   "slot.jobs": needing(seeingList, jobs),
   "slot.forget": inLog(forget),
 };

@@ -21,9 +21,9 @@ import {
   type TxnStep,
   type TxnStepResult,
 } from "../../state/index.js";
-import { refusalOfCommand } from "../access/judge.js";
-import type { ReplicaContext } from "../context.js";
+import { denialOfCommand } from "../access/authorize.js";
 import type { Failure } from "../coordinator/index.js";
+import type { ReplicaCore } from "../core.js";
 import { invalid } from "../failure.js";
 import { type Handler, isFailure, isRefusal, reading, SHORT_PAGE, writing } from "./call.js";
 import { deleteResult, isLongRange, keep, putResult, queryOf, rangeResult } from "./kv.js";
@@ -70,7 +70,7 @@ const read = reading<"kv.txn">((call, params) => {
   const { core } = call;
   const command = commandOf(params, core);
   if (isFailure(command)) return command;
-  const refused = refusalOfCommand(call, command);
+  const refused = denialOfCommand(call, command);
   if (refused !== null) return refused;
   const result = core.machine.readTxn(command);
   return isRefusal(result) ? result : txnResult(result, params);
@@ -89,7 +89,7 @@ function isLongTxn({ compare = [], success = [], failure = [] }: TxnBranches): b
 const isOneKey = ({ prefix, rangeEnd, toEnd }: SpanFields): boolean =>
   prefix === undefined && rangeEnd === undefined && toEnd !== true;
 
-type LeaseSource = Pick<ReplicaContext, "drawLease">;
+type LeaseSource = Pick<ReplicaCore, "drawLease">;
 
 function commandOf(params: ParamsOf<"kv.txn">, core: LeaseSource): TxnCommand | Failure {
   // Members would read hundreds of thousands of steps from the log, only to refuse them.

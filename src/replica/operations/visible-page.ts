@@ -22,7 +22,7 @@ const STEP = 100;
 /** `rights` is null if the caller may see everything. */
 export function visiblePage<Item extends { readonly name: string }>(
   { after, limit }: Place,
-  rights: Permissions | null,
+  permissions: Permissions | null,
   read: (place: Place) => Page<Item>,
 ): Page<Item> {
   const items: Item[] = [];
@@ -30,17 +30,17 @@ export function visiblePage<Item extends { readonly name: string }>(
   for (let position = after; ; ) {
     const page = read({ after: position, limit: STEP });
     for (const item of page.items) {
-      if (rights !== null && rights.name(NEED.see, item.name) !== null) continue;
+      if (permissions !== null && permissions.name(NEED.see, item.name) !== null) continue;
       if (items.length >= limit) return { items, more: true, next: items.at(-1)?.name ?? after };
       items.push(item);
     }
     const last = page.items.at(-1)?.name;
     if (!page.more || last === undefined) return { items, more: false };
-    if (rights === null || rights.key(NEED.see, last) === null) {
+    if (permissions === null || permissions.key(NEED.see, last) === null) {
       position = last;
       continue;
     }
-    starts ??= rights.rangeStarts(NEED.see).flatMap(firstNames).sort().reverse();
+    starts ??= permissions.rangeStarts(NEED.see).flatMap(firstNames).sort().reverse();
     let start = starts.at(-1);
     for (; start !== undefined && start <= last; start = starts.at(-1)) starts.pop();
     if (start === undefined) return { items, more: false };

@@ -94,7 +94,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   }
 
   /** Why a command of this size would be refused now; null: it would not. */
-  refusal(length: number): Failure | null {
+  admissionFailure(length: number): Failure | null {
     if (this.#stopping) return shuttingDown();
     if (this.pending >= this.#limits.maxPendingProposals) {
       return overloaded("commands", this.#limits.maxPendingProposals);

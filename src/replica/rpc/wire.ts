@@ -13,7 +13,7 @@ export const RPC = {
   /** Nodes of 0.2.0 do not answer it. */
   skipped: 7,
   /** Nodes before entry format 4 do not answer these. */
-  signsOfLife: 8,
+  lastKeepAlives: 8,
   silentLeases: 9,
   nodeReport: 10,
   /** Nodes of 0.2.0 and before do not answer these. */

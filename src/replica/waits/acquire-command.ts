@@ -1,8 +1,8 @@
 /** The parameters of an acquire: their check, and the command that they become. */
 import type { ParamsOf } from "holdfast-protocol";
 import type { AcquireCommand } from "../../state/index.js";
-import type { ReplicaContext } from "../context.js";
 import type { Failure } from "../coordinator/index.js";
+import type { ReplicaCore } from "../core.js";
 import { invalid } from "../failure.js";
 import { given } from "../given.js";
 
@@ -12,7 +12,7 @@ export type AcquireParams = ParamsOf<"lock.acquire"> &
 /** The only name, or the first of several. */
 export const firstName = ({ name, names }: AcquireParams): string => name ?? names?.[0] ?? "";
 
-export function acquireCommand(core: ReplicaContext, params: AcquireParams): AcquireCommand {
+export function acquireCommand(core: ReplicaCore, params: AcquireParams): AcquireCommand {
   const { lease, ttlMs, waitMs, value, owner, labels, actor, names, mode, permits } = params;
   return {
     kind: "lock.acquire",

@@ -3,7 +3,7 @@
  * the log already, and begins by reading its status.
  */
 import { checkGrant, lockNameOf, requestPosition, requestStatus } from "../../state/index.js";
-import type { ReplicaContext } from "../context.js";
+import type { ReplicaCore } from "../core.js";
 import { identityOf } from "../identity.js";
 import { type Handler, linearizable } from "../operations/call.js";
 import type { Proposer } from "../proposals/proposal.js";
@@ -32,7 +32,7 @@ function propose(call: AcquireCall, params: AcquireParams, proposer: Proposer): 
 }
 
 /** A request that this node knows needs no read: it may have been made here a moment ago. */
-function find(core: ReplicaContext, key: string, proposer: Proposer): void {
+function find(core: ReplicaCore, key: string, proposer: Proposer): void {
   const { machine } = core;
   if (requestPosition(machine.state, key) !== undefined) {
     proposer.applied(requestStatus(machine.state, key));

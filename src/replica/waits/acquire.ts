@@ -58,7 +58,7 @@ import {
   waitTimedOut,
 } from "./acquire-failures.js";
 import type { Waiter } from "./pending-waits.js";
-import { waitRefusal } from "./refusal.js";
+import { waitFailure } from "./wait-failure.js";
 
 /** Both operations have the same results. */
 export type AcquireCall = Pick<
@@ -102,7 +102,7 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
     this.#call = call;
     this.#params = params;
     this.waiterId = call.core.waits.nextWaiterId();
-    this.#startedMs = call.core.parts.time.nowMs();
+    this.#startedMs = call.core.time.nowMs();
     const { waitMs = 0, pollMs } = params;
     this.#waitUntilMs = waitMs < 0 ? FOREVER : this.#startedMs + waitMs;
     this.#pollAtMs = pollMs === undefined ? FOREVER : this.#startedMs + pollMs;
@@ -119,7 +119,7 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
   /** `begin` leads to a result for `applied` or `failed`. */
   start(begin: (acquire: this) => void): void {
     const { core, connection } = this.#call;
-    const refused = waitRefusal(this.#call, this.#params, "lock requests", core.waits.size);
+    const refused = waitFailure(this.#call, this.#params, "lock requests", core.waits.size);
     if (refused !== null) {
       this.#call.fail(refused);
       return;
@@ -164,10 +164,10 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
     this.#phase = { at: "granted", grant };
     this.#call.onCancel = null;
     connection.attach(grant.lease);
-    const nowMs = core.parts.time.nowMs();
+    const nowMs = core.time.nowMs();
     const known = this.#hasOwnLease
       ? this.#fullTimeLeft(grant, nowMs, before)
-      : core.parts.subscriptions.remainingMs(grant.lease, grant.ttlMs, nowMs);
+      : core.subscriptions.remainingMs(grant.lease, grant.ttlMs, nowMs);
     if (known !== null && known >= this.#enoughMs) this.#answer(grant, known);
     else this.#askRemaining(grant);
   }
@@ -184,7 +184,7 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
   #fullTimeLeft(grant: Grant, nowMs: number, before: Phase): number | null {
     const { core } = this.#call;
     if (core.justGranted !== grant.lease) return null;
-    if (core.parts.log.leadership().serving) return grant.ttlMs;
+    if (core.log.leadership().serving) return grant.ttlMs;
     if (before.at !== "proposed") return null;
     return Math.max(0, grant.ttlMs - (nowMs - this.#startedMs));
   }
@@ -289,7 +289,7 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
     // It is measured in the state's cluster time: this node's estimate of the present may be far
     // ahead of it.
     const waitedMs = Math.max(0, core.machine.clusterTimeMs - result.enteredMs);
-    const nowMs = core.parts.time.nowMs();
+    const nowMs = core.time.nowMs();
     this.#waitUntilMs = Math.min(this.#waitUntilMs, nowMs + this.#waitMs - waitedMs);
     const isLeft = connection.closed && cancel === null;
     if (isLeft && context.idempotencyKey === undefined) {

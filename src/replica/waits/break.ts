@@ -52,8 +52,8 @@ class Break implements Proposer, GrantEndWaiter, ConnectionResource, Rechecked {
       this.#propose(0);
       return;
     }
-    const { grantEnds, parts } = this.#call.core;
-    const { maxPlaces } = parts.limits;
+    const { grantEnds, limits } = this.#call.core;
+    const { maxPlaces } = limits;
     if (grantEnds.size >= maxPlaces) {
       this.#call.fail(overloaded("breaks", maxPlaces));
       return;
@@ -115,7 +115,7 @@ class Break implements Proposer, GrantEndWaiter, ConnectionResource, Rechecked {
       const { key, endsMs } = result.pending;
       this.#key = key;
       connection.join(this);
-      core.parts.rechecks.add(this);
+      core.rechecks.add(this);
       this.#call.onCancel = () => this.#waitNoMore(endsMs);
       core.grantEnds.wait(key, endsMs, this);
     }
@@ -125,7 +125,7 @@ class Break implements Proposer, GrantEndWaiter, ConnectionResource, Rechecked {
   #waitNoMore(endsMs: number): void {
     const { core, connection } = this.#call;
     if (this.#key !== null) core.grantEnds.leave(this.#key, this);
-    core.parts.rechecks.delete(this);
+    core.rechecks.delete(this);
     connection.leave(this);
     const breaksInMs = Math.max(0, endsMs - core.clusterNowMs());
     this.#call.succeed({ broken: false, breaksInMs });
@@ -137,7 +137,7 @@ class Break implements Proposer, GrantEndWaiter, ConnectionResource, Rechecked {
 
   grantEnded(reason: EndReason): void {
     const { connection, core } = this.#call;
-    core.parts.rechecks.delete(this);
+    core.rechecks.delete(this);
     connection.leave(this);
     if (reason === "broken") this.#call.succeed({ broken: true });
     else this.#call.succeed({ broken: false, ended: { reason: endReason(reason) } });
@@ -148,7 +148,7 @@ class Break implements Proposer, GrantEndWaiter, ConnectionResource, Rechecked {
 
   connectionClosed(): void {
     const { core } = this.#call;
-    core.parts.rechecks.delete(this);
+    core.rechecks.delete(this);
     if (this.#key !== null) core.grantEnds.leave(this.#key, this);
   }
 }

@@ -40,7 +40,7 @@ import { type Handler, type PendingCall, unexpectedResult } from "../operations/
 import { withTimeLeft } from "../operations/lease.js";
 import type { Proposer } from "../proposals/proposal.js";
 import type { ItemWaiter } from "./item-waits.js";
-import { waitRefusal } from "./refusal.js";
+import { waitFailure } from "./wait-failure.js";
 
 const FOREVER = Number.POSITIVE_INFINITY;
 /** The items return to their queue. */
@@ -73,7 +73,7 @@ class Claim implements Proposer, ItemWaiter, ConnectionResource {
     this.waiterId = call.core.waits.nextWaiterId();
     const { waitMs = 0 } = params;
     this.#isLast = waitMs === 0;
-    this.#waitUntilMs = waitMs < 0 ? FOREVER : call.core.parts.time.nowMs() + waitMs;
+    this.#waitUntilMs = waitMs < 0 ? FOREVER : call.core.time.nowMs() + waitMs;
   }
 
   get connection(): ClientConnection {
@@ -86,7 +86,7 @@ class Claim implements Proposer, ItemWaiter, ConnectionResource {
 
   start(): void {
     const { core, connection } = this.#call;
-    const refused = waitRefusal(this.#call, this.#params, "claims", core.itemWaits.size);
+    const refused = waitFailure(this.#call, this.#params, "claims", core.itemWaits.size);
     if (refused !== null) {
       this.#call.fail(refused);
       return;
@@ -154,8 +154,8 @@ class Claim implements Proposer, ItemWaiter, ConnectionResource {
   recheck(): void {
     const { itemWaits, machine } = this.#call.core;
     if (this.#phase !== "waiting" || machine.access.mode !== "on") return;
-    const rights = permissionsOf(machine.state, this.caller);
-    const refusal = "kind" in rights ? rights : rights.name(NEED.work, this.queue);
+    const permissions = permissionsOf(machine.state, this.caller);
+    const refusal = "kind" in permissions ? permissions : permissions.name(NEED.work, this.queue);
     if (refusal === null) return;
     itemWaits.leave(this);
     this.#refuse(refusal);
@@ -170,7 +170,7 @@ class Claim implements Proposer, ItemWaiter, ConnectionResource {
     const { core, context, connection } = this.#call;
     const { name, lease, ttlMs = 0, owner } = this.#params;
     this.#phase = "claiming";
-    this.#proposedMs = core.parts.time.nowMs();
+    this.#proposedMs = core.time.nowMs();
     const refused = core.propose(
       {
         kind: "queue.claim",
@@ -199,7 +199,7 @@ class Claim implements Proposer, ItemWaiter, ConnectionResource {
       this.#finish();
     } else if (this.#isLast) {
       this.#answerNone();
-    } else if (this.#isCancelled || core.parts.time.nowMs() >= this.#waitUntilMs) {
+    } else if (this.#isCancelled || core.time.nowMs() >= this.#waitUntilMs) {
       this.due();
     } else {
       this.#phase = "waiting";

@@ -20,9 +20,9 @@ export interface ItemWaiter extends Rechecked {
   due(): void;
 }
 
-interface ItemWaitsContext {
+interface ItemWaitsCore {
   readonly machine: StateMachine;
-  readonly parts: { readonly rechecks: Rechecks };
+  readonly rechecks: Rechecks;
 }
 
 class Waiting {
@@ -33,14 +33,14 @@ class Waiting {
 }
 
 export class ItemWaits {
-  readonly #core: ItemWaitsContext;
+  readonly #core: ItemWaitsCore;
   readonly #schedule: () => void;
   readonly #queues = new Map<string, Waiting>();
   readonly #waiters = new Map<number, ItemWaiter>();
   readonly #due = new DeadlineHeap<number>();
   readonly #changed = new Set<string>();
 
-  constructor(core: ItemWaitsContext, schedule: () => void) {
+  constructor(core: ItemWaitsCore, schedule: () => void) {
     this.#core = core;
     this.#schedule = schedule;
   }
@@ -63,7 +63,7 @@ export class ItemWaits {
   enter(waiter: ItemWaiter, dueMs: number): void {
     const { waiterId, queue } = waiter;
     this.#waiters.set(waiterId, waiter);
-    this.#core.parts.rechecks.add(waiter);
+    this.#core.rechecks.add(waiter);
     this.#waitingFor(queue).waiters.set(waiterId, waiterId);
     if (dueMs !== Number.POSITIVE_INFINITY) this.#due.set(waiterId, dueMs);
   }
@@ -71,7 +71,7 @@ export class ItemWaits {
   leave(waiter: ItemWaiter): void {
     const { waiterId, queue } = waiter;
     if (!this.#waiters.delete(waiterId)) return;
-    this.#core.parts.rechecks.delete(waiter);
+    this.#core.rechecks.delete(waiter);
     this.#due.delete(waiterId);
     this.#queues.get(queue)?.waiters.delete(waiterId);
     this.#forgetIfEmpty(queue);

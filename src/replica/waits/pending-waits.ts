@@ -47,16 +47,14 @@ import type { Proposer } from "../proposals/proposal.js";
 import type { NodeTime } from "../time.js";
 import { Positions } from "./positions.js";
 
-/** What this module uses of the replica's context. */
-export interface WaitsContext {
+/** What this module uses of the replica's core. */
+export interface WaitsCore {
   readonly machine: StateMachine;
-  readonly parts: {
-    readonly limits: ReplicaLimits;
-    readonly time: NodeTime;
-    readonly keepAlives: LeaseRpc;
-    readonly rechecks: Rechecks;
-  };
-  /** For commands that may be applied twice without harm; see ReplicaContext. */
+  readonly limits: ReplicaLimits;
+  readonly time: NodeTime;
+  readonly keepAlives: LeaseRpc;
+  readonly rechecks: Rechecks;
+  /** For commands that may be applied twice without harm; see ReplicaCore. */
   propose(command: Command, identity: null, proposer: Proposer, repeatable: true): Failure | null;
 }
 
@@ -107,7 +105,7 @@ class PendingWait implements LeaseWaiter {
 }
 
 export class PendingWaits {
-  readonly #core: WaitsContext;
+  readonly #core: WaitsCore;
   readonly #byKey = new Map<string, PendingWait>();
   readonly #waiters = new Map<number, Waiter>();
   readonly #due = new DeadlineHeap<number>();
@@ -120,7 +118,7 @@ export class PendingWaits {
   #reportPositionsAtMs = 0;
   granted = 0;
 
-  constructor(core: WaitsContext) {
+  constructor(core: WaitsCore) {
     this.#core = core;
   }
 
@@ -144,7 +142,7 @@ export class PendingWaits {
     wait.isUnwanted = false;
     wait.waiters.push(waiter);
     this.#waiters.set(waiter.waiterId, waiter);
-    this.#core.parts.rechecks.add(waiter);
+    this.#core.rechecks.add(waiter);
     if (waiter.wantsPosition) this.#positions.add(wait);
     this.setDue(waiter, dueMs);
   }
@@ -254,7 +252,7 @@ export class PendingWaits {
     if (this.#byKey.get(wait.key) !== wait) return;
     for (const waiter of this.#dismiss(wait)) waiter.cancelFailed(failure);
     if (wait.hasOwnLease && !wait.isUnwanted) this.#remove(wait);
-    else this.#cancelDue.set(wait.key, this.#core.parts.time.nowMs() + AGAIN_MS);
+    else this.#cancelDue.set(wait.key, this.#core.time.nowMs() + AGAIN_MS);
   }
 
   /** The state was replaced: checks every wait again. */
@@ -276,7 +274,7 @@ export class PendingWaits {
     const overdue = (): string | undefined => this.#releaseDue.popDue(nowMs);
     for (let key = overdue(); key !== undefined; key = overdue()) this.release(key);
     if (nowMs >= this.#reportPositionsAtMs && this.#positions.queues > 0) {
-      this.#reportPositionsAtMs = nowMs + this.#core.parts.limits.positionEventMs;
+      this.#reportPositionsAtMs = nowMs + this.#core.limits.positionEventMs;
       this.#reportPositions();
     }
   }
@@ -301,20 +299,20 @@ export class PendingWaits {
   }
 
   #releaseAgain(key: string, failure: Failure | null): void {
-    if (failure !== null) this.#releaseDue.set(key, this.#core.parts.time.nowMs() + AGAIN_MS);
+    if (failure !== null) this.#releaseDue.set(key, this.#core.time.nowMs() + AGAIN_MS);
   }
 
   #keepAlive(wait: PendingWait): void {
-    this.#core.parts.keepAlives.request([wait.lease], wait);
-    const nowMs = this.#core.parts.time.nowMs();
+    this.#core.keepAlives.request([wait.lease], wait);
+    const nowMs = this.#core.time.nowMs();
     this.#keepAliveDue.set(wait.key, nowMs + Math.floor(wait.ttlMs / 3));
   }
 
   #reportPositions(): void {
-    const { machine, parts } = this.#core;
+    const { machine, limits } = this.#core;
     this.#positions.eachNear(
       key => requestPosition(machine.state, key),
-      parts.limits.maxPositionEvents,
+      limits.maxPositionEvents,
       (wait, position) => {
         for (const waiter of wait.waiters) {
           if (waiter.wantsPosition) waiter.reportPosition(position);
@@ -365,7 +363,7 @@ export class PendingWaits {
 
   #forget(waiter: Waiter): void {
     this.#waiters.delete(waiter.waiterId);
-    this.#core.parts.rechecks.delete(waiter);
+    this.#core.rechecks.delete(waiter);
     this.#due.delete(waiter.waiterId);
   }
 }

@@ -36,19 +36,17 @@ const STEP = 16;
 /** How many ended streams are taken out of the indexes in one iteration: about 2 ms. */
 const REMOVED_PER_TURN = 500;
 
-/** What this module uses of the replica's context. */
-export interface WatchContext {
+/** What this module uses of the replica's core. */
+export interface WatchCore {
   readonly machine: StateMachine;
-  readonly parts: {
-    readonly limits: ReplicaLimits;
-    readonly time: NodeTime;
-    readonly rechecks: Rechecks;
-  };
+  readonly limits: ReplicaLimits;
+  readonly time: NodeTime;
+  readonly rechecks: Rechecks;
   clusterNowMs(): number;
 }
 
 export class WatchHub {
-  readonly #core: WatchContext;
+  readonly #core: WatchCore;
   readonly #wake: () => void;
   readonly #live: FanOut;
   readonly #streams = new Map<number, WatchStream>();
@@ -67,10 +65,10 @@ export class WatchHub {
   #revision = 1;
   sent = 0;
 
-  constructor(core: WatchContext, wake: () => void) {
+  constructor(core: WatchCore, wake: () => void) {
     this.#core = core;
     this.#wake = wake;
-    this.#live = new FanOut(core.parts.limits.watchPendingBytes, stream => {
+    this.#live = new FanOut(core.limits.watchPendingBytes, stream => {
       this.#rewind(stream);
       this.#enqueue(stream);
     });
@@ -95,15 +93,15 @@ export class WatchHub {
 
   /** Adds a stream, which begins at its `nextRevision`. */
   add(stream: WatchStream): void {
-    const { machine, parts } = this.#core;
+    const { machine, rechecks, time, limits } = this.#core;
     const behind = stream.nextRevision <= machine.revision;
     stream.number = this.#next++;
     this.#streams.set(stream.number, stream);
     stream.connection.watches++;
     stream.connection.join(stream);
-    parts.rechecks.add(stream);
-    stream.sentAtMs = parts.time.nowMs();
-    this.#progress.set(stream.number, stream.sentAtMs + parts.limits.watchProgressMs);
+    rechecks.add(stream);
+    stream.sentAtMs = time.nowMs();
+    this.#progress.set(stream.number, stream.sentAtMs + limits.watchProgressMs);
     if (behind) this.#enqueue(stream);
     else this.#goLive(stream);
   }
@@ -129,7 +127,7 @@ export class WatchHub {
       if (stream === undefined) return;
       this.#streams.delete(stream.number);
       this.#progress.delete(stream.number);
-      this.#core.parts.rechecks.delete(stream);
+      this.#core.rechecks.delete(stream);
       this.#live.remove(stream);
     }
     if (this.#ended.length > 0) this.#wake();
@@ -154,7 +152,7 @@ export class WatchHub {
 
   /** Every stream encodes its own events, so streams beyond a limit wait for a later iteration. */
   #sendTouched(): void {
-    const { watchTurnEvents, watchTurnBytes } = this.#core.parts.limits;
+    const { watchTurnEvents, watchTurnBytes } = this.#core.limits;
     let events = 0;
     let bytes = 0;
     while (events < watchTurnEvents && bytes < watchTurnBytes) {
@@ -172,7 +170,7 @@ export class WatchHub {
   catchUp(): void {
     if (this.#live.hasTouched) this.#sendTouched();
     this.#removeEnded();
-    const { watchTurnBytes } = this.#core.parts.limits;
+    const { watchTurnBytes } = this.#core.limits;
     this.#catchUpBytes = Math.max(0, this.#catchUpBytes - watchTurnBytes);
     const slices = Math.min(SLICES_PER_TURN, this.#behind.length);
     let looks = 0;
@@ -211,7 +209,7 @@ export class WatchHub {
   }
 
   tick(nowMs: number): void {
-    const { watchProgressMs } = this.#core.parts.limits;
+    const { watchProgressMs } = this.#core.limits;
     for (let n = this.#progress.popDue(nowMs); n !== undefined; n = this.#progress.popDue(nowMs)) {
       const stream = this.#streams.get(n);
       if (stream === undefined || stream.ended) continue;
@@ -234,7 +232,7 @@ export class WatchHub {
 
   /** Nothing is sent to a caller that has lost the right to it, however little time ago. */
   #isRefused(stream: WatchStream): boolean {
-    if (this.#core.parts.rechecks.isDue(stream.caller)) stream.recheck();
+    if (this.#core.rechecks.isDue(stream.caller)) stream.recheck();
     return stream.ended;
   }
 
@@ -255,7 +253,7 @@ export class WatchHub {
     const last = changes[changes.length - 1];
     if (last === undefined) return;
     this.sent += changes.length;
-    stream.sentAtMs = this.#core.parts.time.nowMs();
+    stream.sentAtMs = this.#core.time.nowMs();
     stream.nextRevision = last.revision + 1;
     stream.changed(changes);
   }
@@ -299,7 +297,7 @@ export class WatchHub {
       stream.end(failureOf(cursor, this.#core.clusterNowMs()));
       return 0;
     }
-    const { watchSliceEvents, watchSliceBytes } = this.#core.parts.limits;
+    const { watchSliceEvents, watchSliceBytes } = this.#core.limits;
     const first = cursor.looks;
     let events = 0;
     let bytes = 0;

@@ -15,7 +15,7 @@ import {
   requestStatus,
 } from "../../state/index.js";
 import type { ClientConnection } from "../connection.js";
-import type { ReplicaContext } from "../context.js";
+import type { ReplicaCore } from "../core.js";
 import type { Handler } from "../operations/call.js";
 import { leaderOf } from "../views.js";
 import { startStream } from "./start.js";
@@ -29,7 +29,7 @@ interface LeaderChange {
 }
 
 class Observer extends WatchStream {
-  readonly #core: ReplicaContext;
+  readonly #core: ReplicaCore;
   readonly #name: string;
   /** Events before this revision are not sent. */
   readonly #from: number;
@@ -40,7 +40,7 @@ class Observer extends WatchStream {
   override followsGrants = true;
 
   constructor(
-    core: ReplicaContext,
+    core: ReplicaCore,
     connection: ClientConnection,
     name: string,
     id: number,

@@ -14,7 +14,7 @@ type StreamCall = Pick<
 
 /** Why no further stream is accepted; null: it is. */
 function full(call: StreamCall): Failure | null {
-  const { limits } = call.core.parts;
+  const { limits } = call.core;
   const perConnection = call.connection.watches >= limits.maxWatchersPerConnection;
   if (!perConnection && call.core.watches.size < limits.maxWatchers) return null;
   const limit = perConnection ? limits.maxWatchersPerConnection : limits.maxWatchers;
@@ -57,7 +57,7 @@ function begun(call: StreamCall, from: number, make: (nextRevision: number) => W
   const { revision } = call.core.machine;
   const stream = make(from > 0 ? from : revision + 1);
   stream.caller = call.caller;
-  stream.refusal = () => call.denied();
+  stream.denial = () => call.denied();
   const failure = call.core.watches.check(stream);
   if (failure !== null) {
     call.onCancel = null;

@@ -57,7 +57,7 @@ export abstract class WatchStream implements ConnectionResource, Rechecked {
   /** Set before the hub has it. */
   caller: Caller = UNKNOWN;
   /** Why its caller may not watch this any more; null: it may. */
-  refusal: () => Failure | null = () => null;
+  denial: () => Failure | null = () => null;
   ended = false;
   before: ConnectionResource | null = null;
   after: ConnectionResource | null = null;
@@ -96,7 +96,7 @@ export abstract class WatchStream implements ConnectionResource, Rechecked {
   }
 
   recheck(): void {
-    const refused = this.ended ? null : this.refusal();
+    const refused = this.ended ? null : this.denial();
     if (refused !== null) this.end(refused);
   }
 

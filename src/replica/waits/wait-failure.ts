@@ -4,13 +4,13 @@ import { overloaded } from "../failure.js";
 import type { PendingCall } from "../operations/call.js";
 
 /** `waiting`: how many wait at this node already. */
-export function waitRefusal(
+export function waitFailure(
   { core, connection }: Pick<PendingCall<"lock.acquire">, "core" | "connection">,
   { waitMs = 0, lease }: { readonly waitMs?: number; readonly lease?: string },
   what: string,
   waiting: number,
 ): Failure | null {
-  const { maxPlaces } = core.parts.limits;
+  const { maxPlaces } = core.limits;
   if (waitMs !== 0 && waiting >= maxPlaces) return overloaded(what, maxPlaces);
-  return connection.leaseRefusal(lease);
+  return connection.leaseLimitFailure(lease);
 }

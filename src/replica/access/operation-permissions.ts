@@ -14,27 +14,32 @@ import {
 import { isFailure } from "../failure.js";
 import { type SpanFields, spanOf } from "../operations/spans.js";
 
-export type Right<Name extends OperationName> = (
+export type PermissionCheck<Name extends OperationName> = (
   params: ParamsOf<Name>,
-  rights: Permissions,
+  permissions: Permissions,
 ) => Refusal | null;
 
 /** What every user may. */
 export const anyUser = (): null => null;
-export const admin = (_params: unknown, rights: Permissions): Refusal | null => rights.admin();
+export const admin = (_params: unknown, permissions: Permissions): Refusal | null =>
+  permissions.admin();
 
 /** Params that name no range are refused as such by the operation itself. */
-export const readingRange = (fields: SpanFields, rights: Permissions): Refusal | null => {
+export const readingRange = (fields: SpanFields, permissions: Permissions): Refusal | null => {
   const span = spanOf(fields);
-  return isFailure(span) ? null : rights.read(span);
+  return isFailure(span) ? null : permissions.read(span);
 };
 
-export const seeing = ({ name }: { readonly name: string }, rights: Permissions): Refusal | null =>
-  rights.name(NEED.see, name);
+export const seeing = (
+  { name }: { readonly name: string },
+  permissions: Permissions,
+): Refusal | null => permissions.name(NEED.see, name);
 
 /** A list is shown whole or not at all. */
-export const seeingAll = ({ prefix = "" }: { readonly prefix?: string }, rights: Permissions) =>
-  rights.span(NEED.see, spanOf({ prefix }) as KeySpan);
+export const seeingAll = (
+  { prefix = "" }: { readonly prefix?: string },
+  permissions: Permissions,
+) => permissions.span(NEED.see, spanOf({ prefix }) as KeySpan);
 
 interface Listing {
   readonly prefix?: string;
@@ -43,16 +48,16 @@ interface Listing {
 }
 
 /** A list that leaves out what the caller may not see is for every user. */
-export const seeingList = (list: Listing, rights: Permissions): Refusal | null =>
-  list.onlyVisible === true || list.orderBy === "wait" ? null : seeingAll(list, rights);
+export const seeingList = (list: Listing, permissions: Permissions): Refusal | null =>
+  list.onlyVisible === true || list.orderBy === "wait" ? null : seeingAll(list, permissions);
 
-export const seeingGrant = (grant: GrantRef, rights: Permissions): Refusal | null =>
-  rights.grant(NEED.see, grant);
+export const seeingGrant = (grant: GrantRef, permissions: Permissions): Refusal | null =>
+  permissions.grant(NEED.see, grant);
 
 /** Of a keep-alive. */
-export const eachLease = (params: object, rights: Permissions): Refusal | null => {
+export const eachLease = (params: object, permissions: Permissions): Refusal | null => {
   for (const lease of leasesOf(params)) {
-    const refused = rights.lease(lease);
+    const refused = permissions.lease(lease);
     if (refused !== null) return refused;
   }
   return null;
@@ -62,7 +67,7 @@ export const eachLease = (params: object, rights: Permissions): Refusal | null =
  * Nothing judges these again after this, so what is committed anywhere must be known first: changes
  * of members, and keep-alives of leases that are not known here yet.
  */
-export function isJudgedOnce(
+export function isCheckedOnlyOnce(
   operation: OperationName,
   params: object,
   machine: StateMachine,

@@ -12,30 +12,31 @@ import {
   permissionsOf,
   type Refusal,
 } from "../../state/index.js";
-import type { ReplicaContext } from "../context.js";
 import type { Caller, Failure } from "../coordinator/index.js";
+import type { ReplicaCore } from "../core.js";
 import { failureOf } from "../refusals.js";
-import { leasesOf, type Right } from "./operation-rights.js";
+import { leasesOf, type PermissionCheck } from "./operation-permissions.js";
 
 /** A call, as far as it matters here. */
-export interface Judged {
-  readonly core: ReplicaContext;
+export interface CheckedCall {
+  readonly core: ReplicaCore;
   readonly caller: Caller;
   readonly operation: OperationName;
   readonly params: object;
-  readonly right: Right<never>;
+  readonly permission: PermissionCheck<never>;
 }
 
 /**
  * Why it must not be served now; null: it may. While rights are only reported, it is reported here.
  */
-export function refusalOfCall(call: Judged): Failure | null {
+export function denialOfCall(call: CheckedCall): Failure | null {
   const { core, caller, operation, params } = call;
   const { machine } = core;
   if (machine.access.mode === "off" || OPERATION_TABLE[operation].access === "open") return null;
   if (keepsFromBefore(call)) return null;
-  const rights = permissionsOf(machine.state, caller);
-  const refused = "kind" in rights ? rights : call.right(params as never, rights);
+  const permissions = permissionsOf(machine.state, caller);
+  const refused =
+    "kind" in permissions ? permissions : call.permission(params as never, permissions);
   return judged(call, refused);
 }
 
@@ -43,7 +44,7 @@ export function refusalOfCall(call: Judged): Failure | null {
  * Clients that were there before rights were enforced have a minute to log in, or to finish their
  * work. Otherwise all their leases would end as soon as somebody enables this too early.
  */
-function keepsFromBefore({ core, caller, operation, params }: Judged): boolean {
+function keepsFromBefore({ core, caller, operation, params }: CheckedCall): boolean {
   const { machine } = core;
   if (operation !== "lease.keepalive" || caller.user !== NOBODY.user) return false;
   if (machine.access.mode !== "on") return false;
@@ -52,36 +53,36 @@ function keepsFromBefore({ core, caller, operation, params }: Judged): boolean {
 }
 
 /** The same of a command that is answered without the log. */
-export function refusalOfCommand(call: Judged, command: Command): Failure | null {
+export function denialOfCommand(call: CheckedCall, command: Command): Failure | null {
   const { machine } = call.core;
   if (machine.access.mode === "off") return null;
   return judged(call, checkPermission(machine.state, call.caller, command));
 }
 
 /** Of a client that asks for something which is no operation, and which every user may. */
-export function refusalOfCaller(
-  core: ReplicaContext,
+export function denialOfCaller(
+  core: ReplicaCore,
   caller: Caller,
   isForAdmins: boolean,
 ): Failure | null {
   const { machine } = core;
   if (machine.access.mode !== "on") return null;
-  const rights = permissionsOf(machine.state, caller);
-  const refused = "kind" in rights ? rights : isForAdmins ? rights.admin() : null;
+  const permissions = permissionsOf(machine.state, caller);
+  const refused = "kind" in permissions ? permissions : isForAdmins ? permissions.admin() : null;
   return refused === null ? null : failureFor(core, caller, refused);
 }
 
-function judged(call: Judged, refused: Refusal | null): Failure | null {
+function judged(call: CheckedCall, refused: Refusal | null): Failure | null {
   const { core, caller, operation, params } = call;
   if (refused === null) return null;
   const failure = failureFor(core, caller, refused);
   if (core.machine.access.mode === "on") return failure;
-  core.parts.audit.reported(operation, params, caller, failure);
+  core.audit.reported(operation, params, caller, failure);
   return null;
 }
 
 /** Whose credentials were refused gets the reason for that. */
-const failureFor = (core: ReplicaContext, caller: Caller, refused: Refusal): Failure =>
+const failureFor = (core: ReplicaCore, caller: Caller, refused: Refusal): Failure =>
   refused.code === "NOT_AUTHENTICATED" && caller.failure !== undefined
     ? caller.failure
     : failureOf(refused, core.clusterNowMs());

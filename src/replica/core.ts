@@ -1,10 +1,10 @@
 /**
- * Context shared by the parts of this module: the state machine, the log, proposals and reads, the
- * clocks. Created by replica.ts; operations and calls get nothing else. Installing a snapshot
- * replaces the state machine, so always read it from here.
+ * The core is what the parts of this module share: the state machine, the log, proposals, reads and
+ * the clocks. assembly.ts creates it. Installing a snapshot replaces the state machine, so always
+ * read the machine from the core.
  *
  * No file that this one imports may import it: test/tidy checks that `src/replica` has no import
- * cycle. A part that needs the context declares the few fields that it uses (`WaitsContext`).
+ * cycle. A part that needs the core declares the few fields that it uses (`WaitsCore`).
  */
 import { AssertionError } from "../base/assert.js";
 import type { Writer } from "../base/codec.js";
@@ -26,11 +26,11 @@ import type { Identification } from "./access/identification.js";
 import type { Rechecks } from "./access/rechecks.js";
 import type { Caller, Failure } from "./coordinator/index.js";
 import type { Diagnosis } from "./diagnosis/diagnosis.js";
-import { Pages } from "./diagnosis/pages.js";
+import { LongPolls } from "./diagnosis/long-polls.js";
 import { notUpgraded, notUpgradedFor, unavailable } from "./failure.js";
+import type { LastKeepAlives } from "./leases/last-keepalives.js";
 import type { LeaseRpc } from "./leases/lease-rpc.js";
 import type { LeaseSubscriptions } from "./leases/lease-subscriptions.js";
-import type { SignsOfLife } from "./leases/signs-of-life.js";
 import type { ReplicaLimits } from "./limits.js";
 import { LockMetrics } from "./lock-metrics.js";
 import type { MembershipService } from "./members/membership-service.js";
@@ -46,47 +46,49 @@ import type { ItemWaits } from "./waits/item-waits.js";
 import type { PendingWaits } from "./waits/pending-waits.js";
 import type { WatchHub } from "./watch/hub.js";
 
-/** Of an operation that older members do not have at all. */
-const isOfNew = ({ kind }: Command): boolean => /^(queue|sequence|access)\./.test(kind);
-
 /** What only replica.ts knows of this node, and keeps up to date. */
 export interface Life {
   phase: "starting" | "running" | "stopping";
   readonly counters: () => Readonly<Record<string, number>>;
 }
 
-export interface Parts {
-  readonly boot: number;
-  readonly version: string;
-  readonly log: ReplicatedLog;
-  readonly limits: ReplicaLimits;
-  readonly random: Random;
-  readonly bytes: Bytes;
-  readonly scratch: Writer;
-  readonly time: NodeTime;
-  readonly clusterTime: ClusterTime;
-  readonly outbox: Outbox;
-  readonly proposals: Proposals;
-  readonly reads: Reads;
-  readonly keepAlives: LeaseRpc;
-  readonly remaining: LeaseRpc;
-  readonly signs: SignsOfLife;
-  readonly subscriptions: LeaseSubscriptions;
-  readonly members: MembershipService;
-  readonly rpc: PeerRpc;
-  readonly secrets: Secrets;
-  readonly audit: Audit;
-  readonly rechecks: Rechecks;
-  readonly life: Life;
+/** The parts that exist before the core does. Each becomes a field of the core. */
+class IndependentParts {
+  readonly boot!: number;
+  readonly version!: string;
+  readonly log!: ReplicatedLog;
+  readonly limits!: ReplicaLimits;
+  readonly random!: Random;
+  readonly bytes!: Bytes;
+  readonly scratch!: Writer;
+  readonly time!: NodeTime;
+  readonly clusterTime!: ClusterTime;
+  readonly outbox!: Outbox;
+  readonly proposals!: Proposals;
+  readonly reads!: Reads;
+  readonly keepAlives!: LeaseRpc;
+  readonly remaining!: LeaseRpc;
+  readonly lastKeepAlives!: LastKeepAlives;
+  readonly subscriptions!: LeaseSubscriptions;
+  readonly members!: MembershipService;
+  readonly rpc!: PeerRpc;
+  readonly secrets!: Secrets;
+  readonly audit!: Audit;
+  readonly rechecks!: Rechecks;
+  readonly life!: Life;
+
+  constructor(parts: IndependentParts) {
+    Object.assign(this, parts);
+  }
 }
 
-/** Creates the parts that need the context themselves, and so cannot be imported here. */
-interface PartsWithContext {
-  waits(context: ReplicaContext): PendingWaits;
-  itemWaits(context: ReplicaContext): ItemWaits;
-  watches(context: ReplicaContext): WatchHub;
-  identification(context: ReplicaContext): Identification;
-  diagnosis(context: ReplicaContext): Diagnosis;
+/** Creates the parts that need the core themselves, and so cannot be imported here. */
+interface DependentParts {
+  waits(core: ReplicaCore): PendingWaits;
+  itemWaits(core: ReplicaCore): ItemWaits;
+  watches(core: ReplicaCore): WatchHub;
+  identification(core: ReplicaCore): Identification;
+  diagnosis(core: ReplicaCore): Diagnosis;
 }
 
 const invalidCommand = (kind: string, why: string): Failure => ({
@@ -94,8 +96,7 @@ const invalidCommand = (kind: string, why: string): Failure => ({
   message: `${kind} cannot be written to the log (${why}): a bug of this node, please report it`,
 });
 
-export class ReplicaContext {
-  readonly parts: Parts;
+export class ReplicaCore extends IndependentParts {
   readonly waits: PendingWaits;
   readonly itemWaits: ItemWaits;
   readonly grantEnds: GrantEndWaiters;
@@ -103,7 +104,7 @@ export class ReplicaContext {
   readonly watches: WatchHub;
   readonly identification: Identification;
   readonly diagnosis: Diagnosis;
-  readonly pages = new Pages();
+  readonly longPolls = new LongPolls();
   machine: StateMachine;
   /**
    * The lease that the command being applied has granted, or has granted a lock to; "" between
@@ -112,8 +113,8 @@ export class ReplicaContext {
    */
   justGranted = "";
 
-  constructor(parts: Parts, machine: StateMachine, create: PartsWithContext) {
-    this.parts = parts;
+  constructor(parts: IndependentParts, machine: StateMachine, create: DependentParts) {
+    super(parts);
     this.machine = machine;
     this.waits = create.waits(this);
     this.itemWaits = create.itemWaits(this);
@@ -126,7 +127,7 @@ export class ReplicaContext {
 
   /** The log has not started: reads and proposals are not possible, perhaps for hours. */
   get starting(): boolean {
-    return this.parts.life.phase === "starting";
+    return this.life.phase === "starting";
   }
 
   /** After a restore, how much longer nothing is granted; otherwise 0. */
@@ -138,7 +139,7 @@ export class ReplicaContext {
 
   /** This node's estimate of the present cluster time: for display. */
   clusterNowMs(): number {
-    return this.parts.clusterTime.estimateMs();
+    return this.clusterTime.estimateMs();
   }
 
   /**
@@ -153,7 +154,7 @@ export class ReplicaContext {
     repeatable: boolean = identity !== null,
     onlyInTerm: Term | null = null,
   ): Failure | null {
-    const { proposals, boot, scratch, time } = this.parts;
+    const { proposals, boot, scratch, time } = this;
     const newer = newerOption(command, this.machine.entryFormat);
     if (newer !== null) return this.#notYet(command, newer);
     const { caller = UNKNOWN } = proposer;
@@ -170,16 +171,16 @@ export class ReplicaContext {
       if (proposer.caller === undefined || !(error instanceof AssertionError)) throw error;
       return invalidCommand(command.kind, error.message);
     }
-    const refusal = proposals.refusal(encoded.length);
-    if (refusal !== null) return refusal;
+    const failure = proposals.admissionFailure(encoded.length);
+    if (failure !== null) return failure;
     proposals.propose(encoded, proposer, repeatable, onlyInTerm, time.nowMs());
     return null;
   }
 
   /** Before a leader is known, this node may only not have learned yet what all members read. */
   #notYet(command: Command, newer: string): Failure {
-    if (this.parts.log.leadership().leader === null) return unavailable(newer, null);
-    return isOfNew(command) ? notUpgradedFor(newer) : notUpgraded(newer);
+    if (this.log.leadership().leader === null) return unavailable(newer, null);
+    return newer === command.kind ? notUpgradedFor(newer) : notUpgraded(newer);
   }
 
   /** Whether the command would be refused if rights were enforced. */
@@ -187,7 +188,7 @@ export class ReplicaContext {
     const refused = checkPermission(this.machine.state, caller, command);
     if (refused === null) return;
     const failure = failureOf(refused, this.clusterNowMs());
-    this.parts.audit.reported(command.kind, command, caller, failure);
+    this.audit.reported(command.kind, command, caller, failure);
   }
 
   /**
@@ -197,7 +198,7 @@ export class ReplicaContext {
    * again; the same request gets no other id, since its first result is stored.
    */
   drawLease(): string {
-    const { random } = this.parts;
+    const { random } = this;
     for (;;) {
       const id = (random.below(2 ** 21) * 2 ** 32 + random.below(2 ** 32)).toString(16);
       if (id !== "0" && this.machine.state.leases.get(id) === undefined) return id;

@@ -10,29 +10,32 @@ import type { StateMachine } from "../../state/index.js";
 import type { Method } from "../rpc/method.js";
 import type { PeerRpc } from "../rpc/peer-rpc.js";
 import { RPC } from "../rpc/wire.js";
-import type { LeaseClock, SignOfLife } from "./lease-clock.js";
+import type { LastKeepAlive, LeaseClock } from "./lease-clock.js";
 
 /** More leases than these are not asked for in one request. */
-const MOST = 1_000;
+const MAX_LEASES = 1_000;
 /** This many leases are visited in one event-loop iteration. */
 const SLICE = 20_000;
 const LEASE_BYTES = 16;
 
 /** A lease whose client has been silent for half of the TTL, or longer. */
-export interface SilentLease extends SignOfLife {
+export interface SilentLease extends LastKeepAlive {
   readonly lease: string;
 }
 
-type Signs = readonly (SignOfLife | null)[] | null;
+type KeepAliveReport = readonly (LastKeepAlive | null)[] | null;
 
-function writeSign(to: Writer, { ttlMs, remainingMs, silentMs, isKnown }: SignOfLife): void {
+function writeLastKeepAlive(
+  to: Writer,
+  { ttlMs, remainingMs, silentMs, isKnown }: LastKeepAlive,
+): void {
   to.count(ttlMs);
   to.count(remainingMs);
   to.count(silentMs);
   to.boolean(isKnown);
 }
 
-function readSign(from: Reader): SignOfLife {
+function readLastKeepAlive(from: Reader): LastKeepAlive {
   return {
     ttlMs: from.count("ttlMs"),
     remainingMs: from.count("remainingMs"),
@@ -42,8 +45,8 @@ function readSign(from: Reader): SignOfLife {
 }
 
 /** In the order of the leases; null in place of one that has ended. */
-const SIGNS: Method<readonly string[], Signs> = {
-  code: RPC.signsOfLife,
+const LAST_KEEP_ALIVES: Method<readonly string[], KeepAliveReport> = {
+  code: RPC.lastKeepAlives,
   isUrgent: false,
   writeRequest: (to, leases) => {
     to.count(leases.length);
@@ -51,24 +54,24 @@ const SIGNS: Method<readonly string[], Signs> = {
   },
   readRequest: from => {
     const leases: string[] = [];
-    for (let left = from.items("leases", MOST); left > 0; left--)
+    for (let left = from.items("leases", MAX_LEASES); left > 0; left--)
       leases.push(from.string("lease", LEASE_BYTES));
     return leases;
   },
-  writeReply: (to, signs) => {
-    to.boolean(signs !== null);
-    to.count(signs?.length ?? 0);
-    for (const sign of signs ?? []) {
-      to.boolean(sign !== null);
-      if (sign !== null) writeSign(to, sign);
+  writeReply: (to, lastKeepAlives) => {
+    to.boolean(lastKeepAlives !== null);
+    to.count(lastKeepAlives?.length ?? 0);
+    for (const lastKeepAlive of lastKeepAlives ?? []) {
+      to.boolean(lastKeepAlive !== null);
+      if (lastKeepAlive !== null) writeLastKeepAlive(to, lastKeepAlive);
     }
   },
   readReply: from => {
     const serves = from.boolean("serves");
-    const signs: (SignOfLife | null)[] = [];
-    for (let left = from.items("signs", MOST); left > 0; left--)
-      signs.push(from.boolean("lives") ? readSign(from) : null);
-    return serves ? signs : null;
+    const lastKeepAlives: (LastKeepAlive | null)[] = [];
+    for (let left = from.items("signs", MAX_LEASES); left > 0; left--)
+      lastKeepAlives.push(from.boolean("lives") ? readLastKeepAlive(from) : null);
+    return serves ? lastKeepAlives : null;
   },
 };
 
@@ -84,19 +87,19 @@ const SILENT: Method<"silent", Silent> = {
     to.count(leases?.length ?? 0);
     for (const one of leases ?? []) {
       to.string(one.lease);
-      writeSign(to, one);
+      writeLastKeepAlive(to, one);
     }
   },
   readReply: from => {
     const serves = from.boolean("serves");
     const leases: SilentLease[] = [];
-    for (let left = from.items("leases", MOST); left > 0; left--)
-      leases.push({ lease: from.string("lease", LEASE_BYTES), ...readSign(from) });
+    for (let left = from.items("leases", MAX_LEASES); left > 0; left--)
+      leases.push({ lease: from.string("lease", LEASE_BYTES), ...readLastKeepAlive(from) });
     return serves ? leases : null;
   },
 };
 
-export interface SignsOfLifeParts {
+export interface LastKeepAlivesParts {
   readonly rpc: PeerRpc;
   readonly log: Pick<ReplicatedLog, "leadership">;
   readonly clock: Clock;
@@ -108,16 +111,16 @@ export interface SignsOfLifeParts {
 /** Since this entry format all members know these requests. Others would never answer. */
 export const ASKS_SINCE_FORMAT = 4;
 
-export class SignsOfLife {
-  readonly #parts: SignsOfLifeParts;
+export class LastKeepAlives {
+  readonly #parts: LastKeepAlivesParts;
   /** Wait for the walk over all leases that is under way; null: there is none. */
   #asking: ((leases: Silent) => void)[] | null = null;
 
-  constructor(parts: SignsOfLifeParts) {
+  constructor(parts: LastKeepAlivesParts) {
     this.#parts = parts;
     const { rpc, leases } = parts;
-    rpc.serve(SIGNS, (asked, respond) =>
-      respond(this.#serves ? asked.map(lease => leases.signOfLife(lease) ?? null) : null),
+    rpc.serve(LAST_KEEP_ALIVES, (asked, respond) =>
+      respond(this.#serves ? asked.map(lease => leases.lastKeepAlive(lease) ?? null) : null),
     );
     rpc.serve(SILENT, (_, respond) => this.#findSilent(respond));
   }
@@ -132,20 +135,27 @@ export class SignsOfLife {
   }
 
   /** Calls `done` once, perhaps at once, with the signs by lease, as far as they are known. */
-  of(leases: readonly string[], done: (signs: ReadonlyMap<string, SignOfLife>) => void): void {
-    const asked = [...new Set(leases)].filter(lease => lease !== "").slice(0, MOST);
-    const found = new Map<string, SignOfLife>();
-    const answered = (signs: Signs): void => {
+  of(
+    leases: readonly string[],
+    done: (lastKeepAlives: ReadonlyMap<string, LastKeepAlive>) => void,
+  ): void {
+    const asked = [...new Set(leases)].filter(lease => lease !== "").slice(0, MAX_LEASES);
+    const found = new Map<string, LastKeepAlive>();
+    const answered = (lastKeepAlives: KeepAliveReport): void => {
       asked.forEach((lease, at) => {
-        const sign = signs?.[at] ?? null;
-        if (sign !== null) found.set(lease, sign);
+        const lastKeepAlive = lastKeepAlives?.[at] ?? null;
+        if (lastKeepAlive !== null) found.set(lease, lastKeepAlive);
       });
       done(found);
     };
     const isSent =
       asked.length > 0 &&
       this.#isUnderstood &&
-      this.#parts.rpc.callLeader<readonly string[], Signs>(SIGNS, asked, answered);
+      this.#parts.rpc.callLeader<readonly string[], KeepAliveReport>(
+        LAST_KEEP_ALIVES,
+        asked,
+        answered,
+      );
     if (!isSent) done(found);
   }
 
@@ -166,20 +176,21 @@ export class SignsOfLife {
       return;
     }
     this.#asking = [respond];
-    this.#walk(this.#parts.leases.signsOfLife(), []);
+    this.#walk(this.#parts.leases.lastKeepAlives(), []);
   }
 
-  #walk(all: ReturnType<LeaseClock["signsOfLife"]>, silent: SilentLease[]): void {
-    for (let visited = 0; visited < SLICE && silent.length < MOST; visited++) {
+  #walk(all: ReturnType<LeaseClock["lastKeepAlives"]>, silent: SilentLease[]): void {
+    for (let visited = 0; visited < SLICE && silent.length < MAX_LEASES; visited++) {
       const next = all.next();
       if (next.done === true) {
         this.#answer(silent);
         return;
       }
-      const [lease, sign] = next.value;
-      if (sign.silentMs >= sign.ttlMs / 2) silent.push({ lease, ...sign });
+      const [lease, lastKeepAlive] = next.value;
+      if (lastKeepAlive.silentMs >= lastKeepAlive.ttlMs / 2)
+        silent.push({ lease, ...lastKeepAlive });
     }
-    if (silent.length >= MOST) this.#answer(silent);
+    if (silent.length >= MAX_LEASES) this.#answer(silent);
     else this.#parts.clock.after(0, () => this.#walk(all, silent));
   }
 
