@@ -1,4 +1,4 @@
-# The command and the server, without npm's tree: both are bundled.
+# An image with the command and the server. Both are bundled, so it needs no node_modules.
 #
 #   docker build --file deploy/Dockerfile --tag holdfast .
 #   docker run --rm --network host holdfast status
@@ -15,7 +15,7 @@ RUN ln -s /opt/holdfast/dist/cjs/holdfast.cjs /usr/local/bin/holdfast \
 USER node
 WORKDIR /var/lib/holdfast
 VOLUME /var/lib/holdfast
-# A node listens beyond loopback only with HOLDFAST_INSECURE=true as well.
+# To listen beyond loopback without TLS, a node also needs HOLDFAST_INSECURE=true.
 ENV NODE_ENV=production \
   HOLDFAST_DATA_DIR=/var/lib/holdfast/data \
   HOLDFAST_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 \

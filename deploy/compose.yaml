@@ -1,9 +1,9 @@
-# Three nodes on one machine, to try things out and for tests of your own services:
+# Three nodes on one machine, for trying Holdfast and for testing your own services:
 #
 #   docker compose --file deploy/compose.yaml up --build --wait
 #
-# Programs and the command on this machine find them without settings. One machine is one failure:
-# in production each node has a machine of its own.
+# Clients on this machine find the nodes without any configuration. The cluster does not survive the
+# loss of the machine, so in production, run each node on a separate machine.
 name: holdfast
 
 x-node: &node
@@ -25,7 +25,7 @@ x-node: &node
     start_period: 60s
 
 x-environment: &environment
-  # The containers' network keeps strangers out: there is no TLS and no access control.
+  # There is no TLS or access control. Only the container network keeps other clients out.
   HOLDFAST_INSECURE: "true"
   HOLDFAST_INITIAL_CLUSTER: n1=http://n1:2380,n2=http://n2:2380,n3=http://n3:2380
 
@@ -35,7 +35,7 @@ services:
     environment:
       <<: *environment
       HOLDFAST_NAME: n1
-      # For other services of this network.
+      # The address for other services on this network.
       HOLDFAST_ADVERTISE_CLIENT_URLS: http://n1:2379
     volumes: ["n1:/var/lib/holdfast"]
     ports: ["127.0.0.1:2379:2379"]

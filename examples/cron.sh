@@ -1,18 +1,19 @@
 #!/usr/bin/env bash
 #
-# A cron job for every machine of a fleet that runs on one of them at a time. Needs bash 5 and curl.
+# A cron job that is installed on many machines but runs on only one at a time. Requires bash 5 and
+# curl.
 #
 #   cron.sh NAME COMMAND [ARGUMENT...]
 #
 #   */5 * * * *  cron.sh jobs/report /usr/local/bin/report
 #
-# The lock is NAME. COMMAND finds HOLDFAST_LOCK_KEY and HOLDFAST_FENCING_TOKEN in its environment;
-# the resource that it writes to should refuse tokens lower than the highest it has seen. After a
-# success the key "last/NAME" has the time and the token.
+# NAME is the name of the lock. COMMAND receives the environment variables HOLDFAST_LOCK_KEY and
+# HOLDFAST_FENCING_TOKEN. The resource that it writes to should reject tokens lower than the highest
+# it has seen. After a successful run, the key "last/NAME" holds the time and the token.
 #
-# Exits with COMMAND's own code, or: 2 usage; 4 refused; 120 not acquired within WAIT_MS; 121 the
-# lock was lost and COMMAND was stopped; 122 unknown whether the lock was acquired; 123 no node
-# answered.
+# Exits with the exit code of COMMAND, or with 2 for a usage error, 4 if the request was rejected,
+# 120 if the lock was not acquired within WAIT_MS, 121 if the lock was lost and COMMAND was stopped,
+# 122 if it is unknown whether the lock was acquired, and 123 if no node responded.
 
 set -u
 
@@ -23,26 +24,27 @@ fi
 
 name=$1
 shift
-ttl_ms=${TTL_MS:-15000}    # others get the lock so long after this machine has died
-wait_ms=${WAIT_MS:-60000}  # how long to wait in the lock queue; 0: not at all
-poll_ms=${POLL_MS:-5000}   # the longest wait of one request; well below ttl_ms
+ttl_ms=${TTL_MS:-15000}    # the lock is released this long after this machine crashes
+wait_ms=${WAIT_MS:-60000}  # how long to wait in the lock queue (0 does not wait)
+poll_ms=${POLL_MS:-5000}   # the longest wait per request, which must be well below ttl_ms
 IFS=', ' read -ra endpoints <<<"${HOLDFAST_ENDPOINTS:-http://127.0.0.1:2379,http://127.0.0.1:22379,http://127.0.0.1:32379}"
 
-# The Idempotency-Key of this attempt: a repeated request takes effect once, on any node.
+# The Idempotency-Key of this attempt, so that a retried request takes effect only once.
 attempt="${HOSTNAME:-host}-$$-$EPOCHREALTIME"
 
 say() { printf '%s: %s\n' "$name" "$*" >&2; }
 
 now_ms() { REPLY=$((${EPOCHREALTIME//[^0-9]/} / 1000)); }
 
-# Sleeps so many milliseconds without starting a process.
+# Sleeps for the given number of milliseconds without starting a process.
 nap_ms() { seconds "$1" && read -rt "$REPLY" -u "$nothing" || :; }
 exec {nothing}<> <(:)
 
 seconds() { printf -v REPLY '%d.%03d' $(($1 / 1000)) $(($1 % 1000)); }
 
 # call TIMEOUT_MS METHOD PATH [CURL OPTION...]: one request.
-# Sets $status (000: no answer) and $body. With no answer, the next call goes to the next endpoint.
+# Sets $status and $body. If there is no response, $status is 000 and the next call uses the next
+# endpoint.
 status=000 body='' at=0
 call() {
   local method=$2 path=$3 out
@@ -55,15 +57,16 @@ call() {
   if [[ $status == 000 || $status == 503 ]]; then at=$(((at + 1) % ${#endpoints[@]})); fi
 }
 
-# field NAME: sets $REPLY to a field of $body, a number or a text without quotes.
+# field NAME: sets $REPLY to a number or an unquoted string from $body.
 field() {
   if [[ $body =~ \"$1\":\"?([^\",}]*) ]]; then REPLY=${BASH_REMATCH[1]}; else REPLY=''; fi
 }
 
 # ---- 1. Acquire ------------------------------------------------------------------------------
-# 202 means: still waiting, repeat the request. Under the same key it keeps its position, at any
-# node, if the next request comes within one TTL. So it also outlives this script, and others would
-# wait for nobody: whoever gives up ends its lease. The first 202 comes at once, and names it.
+# Status 202 means that the request is still waiting and must be sent again. With the same key, it
+# keeps its position on any node, provided that the next request arrives within one TTL. It could
+# therefore outlive this script and block other clients, so the script revokes its lease when it
+# gives up. The first 202 arrives immediately and contains the lease ID.
 
 lease=''
 leave() { [[ -n $lease ]] && call 2000 POST /v1/lease/revoke --data "{\"lease\":\"$lease\"}"; }
@@ -90,11 +93,11 @@ while :; do
     409)
       field message
       say "$REPLY"
-      lease='' # it has ended with the wait
+      lease='' # the lease ended together with the wait
       exit 120
       ;;
     000 | 503 | 504)
-      # No response, no leader, or a lost response: repeat the request under the same key.
+      # There was no response or no leader, so retry the request with the same key.
       now_ms
       if ((REPLY > give_up_ms)); then
         say "no node answered within ${wait_ms} ms; a queued request ends by itself after ${ttl_ms} ms"
@@ -115,8 +118,9 @@ field lease && lease=$REPLY
 say "acquired with token $token"
 
 # ---- 2. Renew the lease ----------------------------------------------------------------------
-# The lock is certain for 0.99 TTL after a successful keep-alive was sent. COMMAND is stopped a
-# fifth of the TTL earlier. bash has only the wall clock; if that is set, the token still protects.
+# The lock is guaranteed for 0.99 TTL after a successful keep-alive was sent, and COMMAND is stopped
+# a fifth of the TTL before that. bash has only the wall clock, but if that clock is adjusted, the
+# fencing token still protects the resource.
 
 release() {
   [[ -n ${keeper:-} ]] && kill "$keeper" 2>/dev/null
@@ -127,7 +131,8 @@ release() {
 }
 trap release EXIT
 
-# keep_alive: 0 and $certain_until_ms if the lease was renewed, 1 if it has ended, 2 if unknown.
+# Returns 0 and sets $certain_until_ms if the lease was renewed, 1 if it has ended, or 2 if the
+# result is unknown.
 keep_alive() {
   now_ms
   local sent_ms=$REPLY
@@ -194,8 +199,8 @@ while :; do # a signal interrupts wait; the command may still be running
 done
 
 # ---- 4. Record the success, if the lock is still held ----------------------------------------
-# The cluster checks and writes in one step, so a machine that was asleep here cannot overwrite the
-# record of the next one.
+# The cluster checks the lock and writes atomically, so a machine that was suspended here cannot
+# overwrite the next holder's record.
 
 if ((code == 0)); then
   call 5000 PUT "/v1/kv/last/$name?heldBy=$name&token=$token" --data "$EPOCHSECONDS token $token"

@@ -1,5 +1,5 @@
-// Makes the page of a node (src/ui) in dist/cjs/ui: its program as one file, with its libraries, and
-// everything compressed once, as nodes serve it.
+// Builds the web UI (src/ui) into dist/cjs/ui. The code and its libraries become one file, and all
+// files are compressed ahead of time, in the form that nodes serve.
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
@@ -30,7 +30,7 @@ export async function makePage(root) {
       write: false,
       lib: { entry: join(source, "main.tsx"), formats: ["es"], fileName: () => "page.js" },
       license: { fileName: "LICENSES.md" },
-      // Browsers since 2024, as `light-dark()` in the styles.
+      // The styles use `light-dark()`, so browsers from 2024 on are required anyway.
       target: "es2022",
       rolldownOptions: { output: { minify: true } },
       copyPublicDir: false,
@@ -40,7 +40,7 @@ export async function makePage(root) {
     writeFileSync(join(output, `${name}.gz`), gzipSync(content, { level: 9 }));
   for (const { fileName, code, source: text } of files) pack(fileName, code ?? text);
   const plain = name => readFileSync(join(source, name), "utf8");
-  // Comments and the space at the beginning of lines.
+  // Strip comments and indentation.
   pack("page.css", plain("page.css").replace(/\/\*.*?\*\/|^\s+/gms, ""));
   for (const name of ["page.html", "icon.svg"]) pack(name, plain(name));
 }

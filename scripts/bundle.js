@@ -1,10 +1,10 @@
-// Makes what the packages hold: `holdfast` in dist/{cjs,client}, `holdfast-client` in dist/{esm,
-// cjs,standalone} of its own folder. Each is whole: the libraries are within it, in the versions
-// that the lock file names. So installing one brings no other package along and runs no install
-// script, and what runs is what was tested. Made from the sources, not from the compiler's output,
-// and only when one of them is newer.
+// Builds the contents of the packages: `holdfast` in dist/{cjs,client}, and `holdfast-client` in
+// dist/{esm,cjs,standalone} of its own folder. Each package bundles its libraries, in the versions
+// from the lock file. Installing it therefore adds no other packages and runs no install script,
+// and users run exactly what was tested. The bundles are built from the sources, not from the
+// compiler's output, and only if a source has changed.
 //
-// `node scripts/bundle.js command` makes the programs alone, for `npm start`.
+// `node scripts/bundle.js command` builds only the programs, for `npm start`.
 import { spawnSync } from "node:child_process";
 import {
   chmodSync,
@@ -28,7 +28,7 @@ const CLIENT = "clients/typescript";
 const COMMAND = "dist/cjs/holdfast.cjs";
 
 const SERVER = { index: "src/server/index.ts", testing: "src/testing/index.ts" };
-/** With what is started and not imported. */
+/** The entry points, including those that are spawned instead of imported. */
 const PROGRAMS = {
   ...SERVER,
   holdfast: "src/cli/main.ts",
@@ -37,7 +37,7 @@ const PROGRAMS = {
   "socket-thread": "src/server/socket-thread.ts",
   watchdog: "src/cli/held/watchdog.ts",
 };
-/** Empty without git, as in a packed folder or an image. */
+/** Returns the commit hash, or "" if git is unavailable, as in a packed folder or an image. */
 const commit = () => {
   const { stdout } = spawnSync("git", ["rev-parse", "--short", "HEAD"], { cwd: ROOT });
   return String(stdout ?? "").trim();
@@ -45,7 +45,7 @@ const commit = () => {
 const FOR_NODE = { index: `${CLIENT}/node/index.ts`, redlock: `${CLIENT}/redlock/index.ts` };
 const FOR_BROWSERS = { browser: `${CLIENT}/browser/index.ts` };
 
-/** When the newest of the files below `path` changed that are not made of others. */
+/** Returns the latest modification time of the files below `path`, ignoring generated files. */
 function changedMs(path) {
   const status = statSync(path);
   if (!status.isDirectory()) return status.mtimeMs;
@@ -53,7 +53,7 @@ function changedMs(path) {
   return Math.max(0, ...inner.map(name => changedMs(join(path, name))));
 }
 
-/** The paths between our programs, as they lie beside each other here. */
+/** Rewrites the paths by which the programs find each other, because the bundles share a folder. */
 const PROGRAM_PATHS = {
   'new URL("../server/main.js"': 'new URL("./node.cjs"',
   'new URL("../server/offline/main.js"': 'new URL("./offline.cjs"',
@@ -68,7 +68,9 @@ const programPaths = {
       : null,
 };
 
-/** A fifth of the server's code, and never called: see `noSchemas` in src/api/http/server.ts. */
+/**
+ * These are a fifth of the server's code and never run. See `noSchemas` in src/api/http/server.ts.
+ */
 const COMPILERS = /node_modules\/@fastify\/(ajv|fast-json-stringify)-compiler\//;
 const withoutCompilers = {
   name: "without-compilers",
@@ -76,8 +78,8 @@ const withoutCompilers = {
 };
 
 /**
- * Switches of ws. The client gains nothing by its optional native packages, and webpack warns of
- * packages that are not there.
+ * Disables the optional native packages of ws. The client gains nothing from them, and webpack
+ * warns if they are missing.
  */
 const WITHOUT_NATIVE_PARTS = {
   "process.env.WS_NO_BUFFER_UTIL": "true",
@@ -85,14 +87,14 @@ const WITHOUT_NATIVE_PARTS = {
 };
 
 /**
- * Modules of Node that CommonJS libraries require become imports. Otherwise the file would make a
- * `require` of its own from `import.meta.url`, which is undefined after esbuild has made CommonJS of
- * it, and the program would not start.
+ * Turns each `require` of a Node module in a CommonJS library into an import. Otherwise the bundle
+ * would create its own `require` from `import.meta.url`, which is undefined after esbuild converts
+ * the bundle to CommonJS, and the program would not start.
  */
 const importedBuiltins = async () =>
   (await import("vite")).esmExternalRequirePlugin({ external: [/^node:/, ...builtinModules] });
 
-/** Made for Node unless `platform` is "browser"; the names of the files that were written. */
+/** Bundles for Node, unless `platform` is "browser". Returns the names of the written files. */
 async function bundle(
   inputs,
   folder,
@@ -109,13 +111,14 @@ async function bundle(
     define: { HOLDFAST_COMMIT: JSON.stringify(commit()), ...define },
     resolve: {
       conditions,
-      // Its plain JavaScript: the entry for Node looks for a native part, which is not taken along.
+      // Use the plain JavaScript entry, because the Node entry loads a native addon that is not
+      // bundled.
       alias: [{ find: /^msgpackr$/, replacement: join(ROOT, "node_modules/msgpackr/index.js") }],
     },
     ssr: {
       target: platform === "browser" ? "webworker" : "node",
       noExternal: true,
-      external: ["bufferutil", "utf-8-validate"], // ws takes them where a program has them
+      external: ["bufferutil", "utf-8-validate"], // ws uses these if they are installed.
       resolve: { conditions },
     },
     build: {
@@ -143,12 +146,12 @@ async function bundle(
   return output.map(({ fileName }) => fileName);
 }
 
-/** People copy the file, so it carries the licences of all that is in it. */
+/** Users copy this file, so it includes the licences of everything in it. */
 const NOTICE = `/*! holdfast-client, Apache-2.0. Contains msgpackr:
 ${readFileSync(join(ROOT, "node_modules/msgpackr/LICENSE"), "utf8").trim()}
 */`;
 
-/** The client for browsers as one file, for pages without a bundler: `holdfast-client/standalone`. */
+/** Builds `holdfast-client/standalone`, a single file for web pages that use no bundler. */
 async function standalone() {
   const { build } = await import("vite");
   await build({
@@ -165,7 +168,7 @@ async function standalone() {
         fileName: () => "holdfast-client.js",
       },
       target: "es2022",
-      // As a library vite would leave it half done, for a bundler to finish.
+      // In library mode, vite would leave the minification to a later bundler.
       rolldownOptions: { output: { minify: true, postBanner: NOTICE } },
       sourcemap: true,
       copyPublicDir: false,
@@ -179,13 +182,13 @@ function keepOnly(folder, names) {
     if (!names.includes(name)) rmSync(join(ROOT, folder, name), { recursive: true });
 }
 
-/** Files in it are CommonJS, and so are the types, which carry no `c` in their names. */
+/** Marks a folder as CommonJS, which also covers its `.d.ts` files. */
 const writeKind = folder =>
   writeFileSync(join(ROOT, folder, "package.json"), '{ "type": "commonjs" }\n');
 
 /**
- * Where an installed package has its command. npm links those of dependencies alone, and here the
- * package is the project itself. On Windows that takes more than a link: `npx holdfast` works.
+ * Links the command into node_modules/.bin, which npm does only for dependencies. On Windows a link
+ * is not enough, but `npx holdfast` works there anyway.
  */
 function linkCommand() {
   const link = join(ROOT, "node_modules/.bin/holdfast");
@@ -194,7 +197,7 @@ function linkCommand() {
   symlinkSync(`../../${COMMAND}`, link);
 }
 
-/** As CommonJS, which Node loads quicker: a short command is little else than loading. */
+/** Builds the programs as CommonJS, which Node loads faster. Loading dominates a short command. */
 async function makePrograms() {
   const names = await bundle(PROGRAMS, "dist/cjs", { format: "cjs" });
   keepOnly("dist/cjs", [...names, "types", "ui"]);
@@ -203,7 +206,7 @@ async function makePrograms() {
   linkCommand();
 }
 
-/** The types of what `holdfast` offers to programs. Modules import the same CommonJS by name. */
+/** Builds the types of the `holdfast` package. ES modules import the same CommonJS code by name. */
 function makeTypes() {
   declare(ROOT, [{ folder: "dist/cjs/types", entries: Object.values(SERVER) }]);
 }
@@ -225,7 +228,7 @@ async function makeClient() {
     [esm, cjs].map(folder => ({ folder: `${folder}/types`, entries })),
   );
   writeKind(cjs);
-  // `holdfast` offers the client as well, for those who install it alone.
+  // `holdfast` includes the client too, for users who install only that package.
   rmSync(join(ROOT, "dist/client"), { recursive: true, force: true });
   for (const part of ["esm", "cjs", "standalone"])
     cpSync(join(ROOT, CLIENT, "dist", part), join(ROOT, "dist/client", part), { recursive: true });

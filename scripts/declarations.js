@@ -1,6 +1,6 @@
-// The types of the packages, for those who program against them: what the compiler declares of each
-// entry and of all that it names. They name each other by relative paths alone, so that every
-// version and every setting of the compiler finds them, and no type of a library is needed.
+// Builds the published types, which are the declarations of each entry point and everything it
+// references. They import each other only by relative paths, so that they resolve with any compiler
+// version and settings, and they need no types from other libraries.
 import { execFileSync } from "node:child_process";
 import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, posix } from "node:path";
@@ -11,14 +11,14 @@ const OWN = {
   "holdfast-protocol/schemas": "src/protocol/schemas/index.js",
   "holdfast-client": "clients/typescript/node/index.js",
 };
-/** What they take for granted of the platform, for compilers that know none. */
+/** Declares the platform globals that the types use, for projects that do not define them. */
 const GLOBALS = "globals.d.ts";
 const SPECIFIER = /(\bfrom |\bimport\(|^import )"([^"]+)"/gm;
 
 const sourceOf = path => path.replace(/\.js$/, ".ts");
 const declarationOf = path => path.replace(/\.[jt]s$/, ".d.ts");
 
-/** Checks nothing, which is what `tsc -b` is for: this only writes down what is declared. */
+/** Emits declarations without type checking, which `tsc -b` does separately. */
 function compile(root, folder, entries) {
   const settings = {
     extends: join(root, "tsconfig.base.json"),
@@ -45,7 +45,9 @@ function compile(root, folder, entries) {
   execFileSync(process.execPath, [compiler, "-p", folder], { stdio: "inherit" });
 }
 
-/** `text` of the declaration at `path`, its imports made relative; `wanted` gets what they name. */
+/**
+ * Returns the declaration `text` with relative imports, and adds the imported paths to `wanted`.
+ */
 function relocated(text, path, wanted) {
   return text.replace(SPECIFIER, (whole, before, name) => {
     const isRelative = name.startsWith(".");
@@ -58,8 +60,8 @@ function relocated(text, path, wanted) {
 }
 
 /**
- * Makes each folder of `packages` anew, a list of folders and their entries (paths from the root),
- * with the declarations of the entries and of every module that these name.
+ * Recreates each folder in `packages`, a list of folders and their entry points (relative to the
+ * root). A folder gets the declarations of its entry points and of every module that they import.
  */
 export function declare(root, packages) {
   const all = join(root, "dist/declarations");
@@ -69,14 +71,14 @@ export function declare(root, packages) {
     rmSync(join(root, folder), { recursive: true, force: true });
     const wanted = new Set(entries.map(declarationOf));
     mkdirSync(join(root, folder), { recursive: true });
-    // Grows while it is walked.
+    // The set grows during the iteration.
     for (const path of wanted) {
       const text = relocated(readFileSync(join(all, path), "utf8"), path, wanted);
       const globals = posix.relative(posix.dirname(path), GLOBALS);
       mkdirSync(join(root, folder, posix.dirname(path)), { recursive: true });
       writeFileSync(join(root, folder, path), `/// <reference path="${globals}" />\n${text}`);
     }
-    // Last, so that an interrupted build is continued.
+    // Written last, so that an interrupted build does not count as complete.
     copyFileSync(join(root, "scripts", GLOBALS), join(root, folder, GLOBALS));
   }
   rmSync(all, { recursive: true, force: true });

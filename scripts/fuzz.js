@@ -1,5 +1,5 @@
-// `npm run fuzz`: loads the tests' TypeScript through vite, as the tests themselves do, and hands
-// it the command line. test/fuzz/README.md tells what it is for.
+// `npm run fuzz` loads the fuzzer's TypeScript through vite, as the tests do, and passes it the
+// command line. See test/fuzz/README.md.
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -8,7 +8,7 @@ import { createServer } from "vite";
 const root = fileURLToPath(new URL("..", import.meta.url));
 const conditions = ["holdfast-source", "module", "node", "development|production"];
 
-/** `./x.js` means x.ts, even where stray compiler output lies beside it. */
+/** Resolves `./x.js` to x.ts, even if stray compiler output is next to the source. */
 const sourceFirst = {
   name: "source-first",
   enforce: "pre",

@@ -1,7 +1,7 @@
 /**
- * Comes with the published types: the names in them that a program's compiler may not know, since
- * it has neither the library of a browser nor that of Node, or one of before 2023. Where it knows
- * them, these add nothing.
+ * Ships with the published types. It declares the globals that they use, for projects whose
+ * compiler has neither the DOM nor the Node library, or a library from before 2023. If the globals
+ * are already declared, this file has no effect.
  */
 interface SymbolConstructor {
   readonly asyncDispose: unique symbol;

@@ -1,12 +1,12 @@
-// Builds the packages wherever npm is about to use them: after `npm ci` in a checkout, before
-// `npm pack`, and in the clone that `npm install git+…` makes. The scripts are called `postprepare`
-// and `prepack`, since npm asks the user who installs a package whether its `prepare` may run.
+// Builds the packages whenever npm is about to use them: after `npm ci` in a checkout, before `npm
+// pack`, and in the clone that `npm install git+…` creates. It runs as `postprepare` and `prepack`,
+// because npm asks users for permission before it runs a package's `prepare` script.
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
-/** What was said to `npm pack` is not meant for `npm ci`. */
+/** Options of `npm pack` that must not be passed on to `npm ci`. */
 const FOR_PACK = /^npm_config_(workspaces?|json|dry_run|pack_destination)$/i;
 
 function install() {
@@ -22,5 +22,5 @@ function install() {
 
 if (existsSync(new URL("../node_modules/vite", import.meta.url))) await import("./bundle.js");
 else if (process.env.npm_lifecycle_event === "prepack") install();
-// `npm ci --omit=dev` brings nothing to build with, and asks for nothing to be built.
+// `npm ci --omit=dev` installs no build tools, and no build is expected.
 else console.error("holdfast: not built, since the development dependencies were left out");

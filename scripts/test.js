@@ -1,6 +1,6 @@
-// `npm test`: builds, lints and runs every test, then says `N passed, N failed` alone on the last
-// line. Ends with a status other than 0 when any step failed. Each step that is not a test counts
-// as one test, so that a broken build cannot hide behind passing tests.
+// `npm test` builds, lints and runs every test, then prints `N passed, N failed` as its last line.
+// It exits with a non-zero status if any step failed. Each step that is not a test counts as one
+// test, so that a broken build cannot hide behind passing tests.
 import { spawn, spawnSync } from "node:child_process";
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,7 +11,7 @@ const root = fileURLToPath(new URL("..", import.meta.url));
 const bin = name => join(root, "node_modules", ".bin", name);
 let passed = 0;
 let failed = 0;
-/** What failed and why, said again at the end: logs are often kept by their last lines only. */
+/** The failures are repeated at the end, because CI often keeps only the last lines of a log. */
 const failures = [];
 
 function run(title, command, args, env = process.env) {
@@ -43,7 +43,7 @@ function step(title, command, args) {
   countStep(title, run(title, command, args));
 }
 
-/** Runs on what the steps leave of the processor; says what it said when it is awaited. */
+/** Runs a step in the background at low priority, and prints its output when it is awaited. */
 function beside(title, command, args) {
   const startedMs = Date.now();
   const directory = mkdtempSync(join(tmpdir(), "holdfast-test-"));
@@ -65,7 +65,7 @@ function beside(title, command, args) {
   });
 }
 
-/** Counts vitest's own report: tests, and files that could not even be loaded. */
+/** Adds the results from vitest's report, including files that failed to load. */
 function count(title, report) {
   const { testResults } = JSON.parse(readFileSync(report, "utf8"));
   const before = failed;
@@ -110,7 +110,7 @@ function countJunit(title, report) {
   return failed - before;
 }
 
-/** The client for Python, where `.ci/run` or a developer has made an environment for it. */
+/** Tests the Python client, if `.ci/run` or a developer has created its virtual environment. */
 function pythonTests() {
   const bin = join(root, "clients/python/.venv/bin");
   if (!existsSync(join(bin, "pytest"))) {
@@ -166,7 +166,7 @@ const ON_NODE_24 = ["small-heap", "etcd-unit", "bad-input", "orderly-stop", "tls
   name => `test/e2e/${name}.test.ts`,
 );
 
-// In .ci/run: the long tests, and the simulator's own command.
+// Set by .ci/run, to add the long tests and the simulator.
 const isWhole = process.env.CI_WHOLE === "1";
 
 step("build", "npm", ["run", "--silent", "build"]);

@@ -1,4 +1,4 @@
-// A reporter for vitest: keeps the errors that belong to no test, which its JSON report leaves out.
+// A vitest reporter that records errors outside of any test, which the JSON report omits.
 import { writeFileSync } from "node:fs";
 
 export default class Unhandled {

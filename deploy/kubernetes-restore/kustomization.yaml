@@ -1,5 +1,5 @@
-# The nodes' pods with their volumes, but without a node in them: for `holdfast backup restore`. See
-# docs/operating/backup.md.
+# Runs the nodes' pods with their volumes but without starting the nodes, so that you can run
+# `holdfast backup restore` in them. See docs/operating/backup.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

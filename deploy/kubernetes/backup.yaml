@@ -1,5 +1,5 @@
-# A backup every hour, into a volume of its own: the files of a week, by day and hour. Copy them to
-# another place. How they are restored is in docs/operating/backup.md.
+# Saves an hourly backup to a separate volume. Files are named by weekday and hour, so one week is
+# kept. Copy them off the cluster as well. To restore one, see docs/operating/backup.md.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -28,7 +28,7 @@ spec:
         metadata:
           labels:
             app.kubernetes.io/name: holdfast-backup
-            # By which network-policy.yaml lets it in.
+            # network-policy.yaml admits pods with this label.
             holdfast-client: "true"
         spec:
           restartPolicy: Never
@@ -51,7 +51,7 @@ spec:
                   holdfast backup verify "$file"
               env:
                 - { name: HOLDFAST_ENDPOINTS, value: "http://holdfast:2379" }
-                # To verify it takes as much memory as a node has.
+                # Verifying a backup needs as much memory as running a node.
                 - { name: NODE_OPTIONS, value: --max-old-space-size=1536 }
               resources:
                 requests: { cpu: 100m, memory: 256Mi }

@@ -5,9 +5,9 @@ resources:
   - services.yaml
   - statefulset.yaml
   - network-policy.yaml
-  - backup.yaml # leave it out if you back up in another way
+  - backup.yaml # Omit this if you take backups in another way.
 images:
-  # Where your cluster gets the image of deploy/Dockerfile.
+  # Set this to the location of the image that you built from deploy/Dockerfile.
   - name: holdfast
     newName: registry.example.com/holdfast
     newTag: 0.4.0

@@ -1,5 +1,5 @@
-# Nodes talk to nodes; clients are the pods of this namespace with the label holdfast-client.
-# It counts only where the cluster's network plugin enforces policies.
+# Allows traffic between the nodes, and from pods in this namespace that have the label
+# holdfast-client. It takes effect only if the cluster's network plugin enforces policies.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,4 +1,4 @@
-# For clients: http://holdfast:2379 is any node that is ready.
+# The service for clients. http://holdfast:2379 reaches any node that is ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -9,7 +9,7 @@ spec:
   ports:
     - { name: client, port: 2379, targetPort: client }
 ---
-# Gives each node a name: holdfast-0.holdfast-nodes and so on.
+# Gives each node a DNS name, such as holdfast-0.holdfast-nodes.
 apiVersion: v1
 kind: Service
 metadata:
@@ -17,7 +17,7 @@ metadata:
   labels: { app.kubernetes.io/name: holdfast }
 spec:
   clusterIP: None
-  # Nodes are ready once they have found each other, so they must be found before.
+  # Nodes become ready only after they find each other, so their names must resolve earlier.
   publishNotReadyAddresses: true
   selector: { app.kubernetes.io/name: holdfast }
   ports:

@@ -5,9 +5,9 @@ metadata:
   labels: { app.kubernetes.io/name: holdfast }
 spec:
   serviceName: holdfast-nodes
-  # Another number of replicas needs `holdfast member add` as well.
+  # Changing the number of replicas also requires `holdfast member add` or `member remove`.
   replicas: 3
-  # By default the second pod starts when the first is ready, which needs the second.
+  # By default the second pod waits until the first is ready, but readiness needs a quorum.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app.kubernetes.io/name: holdfast }
@@ -27,7 +27,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       affinity:
         podAntiAffinity:
-          # Two nodes on one machine are lost together, and with them the majority.
+          # If two nodes shared a machine, its failure would cost the cluster its quorum.
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
@@ -45,11 +45,11 @@ spec:
               value: http://$(HOLDFAST_NAME).holdfast-nodes:2379
             - name: POD_NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
-            # The names of both services, short and long.
+            # The short and fully qualified names of both services.
             - name: HOLDFAST_ALLOWED_HOSTS
               value: >-
                 holdfast,holdfast.$(POD_NAMESPACE),*.holdfast-nodes,*.holdfast-nodes.$(POD_NAMESPACE),*.svc,*.svc.cluster.local
-            # See network-policy.yaml: there is no TLS and no access control.
+            # There is no TLS or access control. Only network-policy.yaml restricts access.
             - name: HOLDFAST_INSECURE
               value: "true"
             # About three quarters of the memory limit.
@@ -66,7 +66,7 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 2
-          # Not /health: without a majority all nodes fail it, and restarts do not bring one back.
+          # Do not use /health. It fails on all nodes without a quorum, and restarts do not help.
           livenessProbe:
             httpGet: { path: /version, port: client }
             periodSeconds: 10
@@ -84,7 +84,7 @@ spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 10Gi } }
 ---
-# Drains take one node at a time.
+# Allows a drain to evict only one Holdfast node at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

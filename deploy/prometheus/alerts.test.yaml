@@ -80,15 +80,15 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: holdfast-eu, instance: n1 }
             exp_annotations:
-              summary: n1 has 90% of the connections that it takes
-              description: Further clients will be refused. See "Open files" in docs/reference/limits.md.
+              summary: n1 has 90% of its maximum number of connections
+              description: At the limit, new connections are rejected. See "Open files" in docs/reference/limits.md.
       - eval_time: 19m
         alertname: HoldfastDiskNearlyFull
         exp_alerts:
           - exp_labels: { severity: critical, job: holdfast-eu, instance: n1 }
             exp_annotations:
               summary: the data disk of n1 has 100MiB left
-              description: The next snapshot may not fit. When the log finds no space, the node stops.
+              description: The next snapshot may not fit. The node exits if there is no space for its log.
 
   - name: a work queue with too few workers
     interval: 30s

@@ -1,14 +1,14 @@
-# Alerts of Holdfast clusters, for rule_files of prometheus.yml. Each cluster is a job of its own whose
-# name begins with "holdfast":
+# Alerts for Holdfast clusters. List this file under rule_files in prometheus.yml, and scrape each
+# cluster as a separate job whose name begins with "holdfast":
 #
 #   scrape_configs:
 #     - job_name: holdfast
 #       scrape_interval: 15s
 #       static_configs:
 #         - targets: ["10.0.0.1:2379", "10.0.0.2:2379", "10.0.0.3:2379"]
-#       # scheme: https                              # with certificates;
-#       # tls_config: { ca_file: FILE }              # the CA that signed them
-#       # authorization: { credentials_file: FILE }  # a token, once there are users
+#       # scheme: https                              # if the nodes use TLS
+#       # tls_config: { ca_file: FILE }              # the CA of their certificates
+#       # authorization: { credentials_file: FILE }  # a token, if access control is enabled
 #
 # For remedies, see docs/operating/troubleshooting.md.
 groups:
@@ -19,31 +19,31 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: One more loss may cost the majority.
+          summary: "{{ $labels.instance }} is not responding"
+          description: One more failure may cost the cluster its quorum.
 
       - alert: HoldfastNoLeader
         expr: holdfast_has_leader == 0
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} knows no leader"
-          description: It is cut off, or there is no majority. It serves no writes.
+          summary: "{{ $labels.instance }} has no leader"
+          description: The node is partitioned or the cluster has no quorum, so writes to this node fail.
 
       - alert: HoldfastMemberUnreachable
         expr: holdfast_peers_connected < holdfast_peers
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} does not reach all other members"
-          description: One more loss may cost the majority.
+          summary: "{{ $labels.instance }} cannot reach all other members"
+          description: One more failure may cost the cluster its quorum.
 
       - alert: HoldfastManyElections
         expr: max by (job) (changes(holdfast_term[1h])) > 5
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} elections in an hour"
-          description: A slow disk, an overloaded processor or a bad network.
+          description: Check for a slow disk, an overloaded CPU or an unreliable network.
 
       - alert: HoldfastSlowDisk
         expr: histogram_quantile(0.99, rate(holdfast_disk_sync_duration_seconds_bucket{job=~"holdfast.*"}[5m])) > 0.1
@@ -51,22 +51,22 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "writes to the disk of {{ $labels.instance }} take {{ $value | humanizeDuration }}"
-          description: Every write of a client waits for the disks of a majority.
+          description: Slow disks delay clients, because every write must reach the disks of a majority.
 
       - alert: HoldfastLagging
         expr: holdfast_commit_index - holdfast_applied_index > 10000
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} does not keep up with the log"
+          summary: "{{ $labels.instance }} is falling behind in applying the log"
 
       - alert: HoldfastStateNearlyFull
         expr: max by (job) (holdfast_state_state_bytes / holdfast_state_max_state_bytes) > 0.8
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "the state has {{ $value | humanizePercentage }} of what it may have"
-          description: Beyond it, commands that add data get STATE_FULL.
+          summary: "the state is at {{ $value | humanizePercentage }} of its size limit"
+          description: At the limit, requests that add data fail with STATE_FULL.
 
       - alert: HoldfastHeapNearlyFull
         expr: >-
@@ -76,7 +76,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its heap"
-          description: The process would end. Give all nodes more --max-old-space-size.
+          description: The process crashes if its heap fills up. Raise --max-old-space-size on all nodes.
 
       - alert: HoldfastDiskNearlyFull
         expr: holdfast_disk_free_bytes < 2 * holdfast_state_state_bytes + 512 * 1024 * 1024
@@ -84,31 +84,31 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "the data disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left"
-          description: The next snapshot may not fit. When the log finds no space, the node stops.
+          description: The next snapshot may not fit. The node exits if there is no space for its log.
 
       - alert: HoldfastSnapshotsFail
         expr: increase(holdfast_snapshots_failed_total[1h]) > 0
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} cannot write snapshots"
-          description: Its log grows until the disk is full.
+          description: Without snapshots, the log grows until the disk is full.
 
       - alert: HoldfastEventLoopLag
         expr: nodejs_eventloop_lag_p99_seconds{job=~"holdfast.*"} > 0.2
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} reacts {{ $value | humanizeDuration }} late"
-          description: That is close to an election timeout.
+          summary: "the event loop of {{ $labels.instance }} lags by {{ $value | humanizeDuration }}"
+          description: A lag this long is close to the election timeout.
 
       - alert: HoldfastCertificateExpires
         expr: holdfast_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: { severity: warning }
         annotations:
           summary: >-
-            the {{ $labels.kind }} certificate of {{ $labels.instance }} ends in
+            the {{ $labels.kind }} certificate of {{ $labels.instance }} expires in
             {{ $value | humanizeDuration }}
-          description: Clients or members will be refused. The new file is used without a restart.
+          description: Connections will fail once it expires. Replace the file; no restart is needed.
 
       - alert: HoldfastManyConnections
         expr: >-
@@ -118,23 +118,23 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: >-
-            {{ $labels.instance }} has {{ $value | humanizePercentage }} of the connections that it takes
-          description: Further clients will be refused. See "Open files" in docs/reference/limits.md.
+            {{ $labels.instance }} has {{ $value | humanizePercentage }} of its maximum number of connections
+          description: At the limit, new connections are rejected. See "Open files" in docs/reference/limits.md.
 
       - alert: HoldfastHoldersDie
         expr: sum by (job, prefix) (increase(holdfast_lock_ends_total{reason="expired"}[10m])) > 10
         labels: { severity: info }
         annotations:
           summary: "{{ $value | humanize }} leases of {{ $labels.prefix }} expired in 10 minutes"
-          description: Holders of these locks die or stall.
+          description: The holders of these locks are crashing or stalling.
 
       - alert: HoldfastNeedsPerson
         expr: max by (job, code) (holdfast_findings{severity!="notice"}) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Something needs a person: {{ $labels.code }}"
-          description: holdfast why says what it is, and what to do.
+          summary: "A problem needs attention: {{ $labels.code }}"
+          description: Run holdfast why to see the cause and the remedy.
 
       - alert: HoldfastItemsWait
         expr: max by (job, queue) (holdfast_queue_waiting_seconds) > 300
@@ -150,4 +150,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "dead items in work queues: {{ $value }}"
-          description: They failed too often and are not tried again. holdfast queue list shows where.
+          description: These items have used up their attempts. Run holdfast queue list to find their queues.

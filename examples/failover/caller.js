@@ -1,10 +1,11 @@
 /**
- * Calls a service again and again, whichever of its instances lives.
+ * Calls a service repeatedly, using whichever instance is alive.
  *
  *   node examples/failover/caller.js
  *
- * All callers use the instance that was registered first, and the next one when it is gone. An
- * instance that has died is listed for a moment longer, so a request that fails goes to the next.
+ * All callers use the instance that registered first, and move to the next when it disappears. A
+ * crashed instance stays listed until its lease expires, so a failed request is retried on the next
+ * instance.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { connect } from "holdfast/client";
@@ -14,7 +15,7 @@ const hf = connect();
 const greeter = hf.registry("greeter");
 const instances = await greeter.members();
 
-/** The first answer. */
+/** Returns the first successful response. */
 async function call() {
   for (const { value } of instances.list) {
     try {

@@ -1,10 +1,10 @@
 /**
- * An instance of a service that others find by its name.
+ * One instance of a service that callers find by name.
  *
  *   node examples/failover/instance.js --name a
  *
- * Start several, and caller.js. It is listed while it lives: when it is stopped others know at
- * once, when it is killed after `--ttl-ms`.
+ * Start several instances, and then caller.js. An instance is listed while it is alive. It is
+ * removed immediately when it shuts down, or after `--ttl-ms` when it is killed.
  */
 import { createServer } from "node:http";
 import { parseArgs } from "node:util";
@@ -28,7 +28,7 @@ const registration = await hf
 console.log(`${values.name}: ready`);
 
 process.once("SIGTERM", async () => {
-  await registration.end(); // first, so that nobody begins a request to it any more
+  await registration.end(); // Deregister first, so that callers stop sending requests.
   server.close();
   await hf.close();
 });

@@ -1,17 +1,18 @@
 /**
- * Writes an invoice into PostgreSQL for each order, with numbers that have no gap.
+ * Writes an invoice to PostgreSQL for each order, with gapless invoice numbers.
  *
  *   createdb shop && export PGDATABASE=shop
  *   node examples/invoices/biller.js
  *   npx holdfast queue push billing '{"order":"a7","amount":120}'
  *
- * Start several, and kill or suspend them as you like.
+ * Start several billers, and kill or suspend them at any time. The results remain correct:
  *
- *   no gap         The number belongs to the item. If this process dies after it has drawn a
- *                  number, the next one that gets the item gets the same number.
- *   no duplicate   `order_id` is unique: a second attempt writes the same row again.
- *   no late write  The row keeps the token of the claim that wrote it. A process that was suspended
- *                  and wakes has a lower token than the one that did its work, and changes nothing.
+ * - There are no gaps. The number belongs to the item, so if this process dies after allocating it,
+ *   the next process that claims the item gets the same number.
+ * - There are no duplicates. `order_id` is unique, so a second attempt writes the same row again.
+ * - There are no late writes. The row stores the fencing token of the claim that wrote it. A
+ *   process that resumes after a suspension has a lower token than its successor, so its write has
+ *   no effect.
  */
 import { setTimeout as pause } from "node:timers/promises";
 import { parseArgs } from "node:util";

@@ -1,5 +1,5 @@
 /**
- * Orders something for each customer, and waits until all is done.
+ * Places orders for each customer, and waits until all of them have been processed.
  *
  *   node examples/orders/shop.js --orders 20 ada grace edsger
  */
@@ -15,8 +15,7 @@ const orders = hf.queue("orders");
 for (let number = 1; number <= Number(values.orders); number++) {
   for (const customer of customers) {
     const id = `${customer}-${number}`;
-    // `dedupeKey`: if this program is run again after a crash, what was ordered is not ordered
-    // again.
+    // `dedupeKey` prevents duplicate orders if this program is run again after a crash.
     await orders.push({ id, customer, amount: number }, { group: customer, dedupeKey: id });
   }
 }

@@ -1,13 +1,13 @@
 /**
- * Works on the orders of a shop.
+ * Processes the orders of a shop.
  *
  *   node examples/orders/worker.js --name w1
  *
- * Start several, and order something with shop.js. Kill them as you like: orders of one customer
- * are always done one after another, in the order in which they came, and each counts once.
+ * Start several workers, and place orders with shop.js. You can kill workers at any time. A
+ * customer's orders are always processed one at a time, in order, and each is counted once.
  *
  *   --name w1       name of this worker (default: host and process)
- *   --ttl-ms 15000  others get the orders of a dead worker so long after it has died
+ *   --ttl-ms 15000  time after which a crashed worker's orders go to other workers
  */
 import { hostname } from "node:os";
 import { setTimeout as pause } from "node:timers/promises";
@@ -33,7 +33,7 @@ const { values } = parseArgs({
  */
 
 const hf = connect(undefined, { owner: values.name });
-/** Fires on SIGTERM: no new orders. */
+/** Aborted on SIGTERM, after which no new orders are claimed. */
 const stop = new AbortController();
 for (const signal of ["SIGTERM", "SIGINT"]) process.once(signal, () => stop.abort());
 
@@ -41,14 +41,14 @@ for (const signal of ["SIGTERM", "SIGINT"]) process.once(signal, () => stop.abor
 async function handle(item) {
   const { id, customer, amount } = item.value;
   const key = `accounts/${customer}`;
-  // Nobody else writes this account now: the orders of a customer are a group.
+  // No other worker can write this account now, because a customer's orders form a group.
   const entry = await hf.kv.get(key, { signal: item.signal });
   /** @type {Account} */
   const account = entry === null ? { total: 0, orders: [] } : JSON.parse(entry.value);
-  await pause(20, undefined, { signal: item.signal }); // in place of packing a parcel
+  await pause(20, undefined, { signal: item.signal }); // Simulates packing a parcel.
   const value = JSON.stringify({ total: account.total + amount, orders: [...account.orders, id] });
-  // The account is written and the order ends in one step. If this worker has lost the order
-  // meanwhile, neither happens.
+  // The account is written and the order is acknowledged atomically. If this worker has lost the
+  // order in the meantime, neither happens.
   await item.ack({ put: [{ key, value }] });
   console.log(`${values.name}: ${id} is done (attempt ${item.attempt})`);
 }

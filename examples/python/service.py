@@ -1,9 +1,9 @@
-"""A service in asyncio, of which several instances run.
+"""An asyncio service that runs as several instances.
 
     python3 examples/python/service.py --name a
 
-All of them answer for the configuration below ``conf/``; one of them leads and counts, and another
-one goes on counting when it dies.
+Every instance follows the configuration under ``conf/``. The leader increments a counter, and
+another instance takes over if the leader dies.
 """
 
 import argparse
@@ -28,12 +28,12 @@ async def main():
         conf = await hf.kv.live("conf/")
 
         async def count(leadership):
-            """It is cancelled when this instance leads no more."""
+            """Runs until this instance loses the leadership, which cancels it."""
             entry = await hf.kv.get("counter")
             number = int(entry.value) if entry else 0
             while True:
                 number += int(conf.get("step", "1"))
-                # Refused by the cluster if somebody else leads by now.
+                # The cluster rejects this write if another instance has become the leader.
                 await hf.kv.put("counter", str(number), held_by=leadership)
                 print(f"{args.name}: {number}", flush=True)
                 await asyncio.sleep(0.1)

@@ -1,8 +1,8 @@
-"""Works on the orders of a shop, as ../orders/worker.js does, and together with it.
+"""Processes the orders of a shop. It can run alongside ../orders/worker.js.
 
     python3 examples/python/worker.py --name w1
 
---ttl 15: others get the order of a dead worker so many seconds after it has died.
+--ttl is the number of seconds after which a crashed worker's order goes to another worker.
 """
 
 import argparse
@@ -22,20 +22,20 @@ args = options.parse_args()
 logging.basicConfig(level=logging.WARNING)
 stop = threading.Event()
 for number in (signal.SIGTERM, signal.SIGINT):
-    signal.signal(number, lambda *_: stop.set())  # The order at hand is finished.
+    signal.signal(number, lambda *_: stop.set())  # The current order is finished first.
 
 
 def handle(item):
     order = item.value
     key = f"accounts/{order['customer']}"
-    # Nobody else writes this account now: the orders of a customer are a group.
+    # No other worker can write this account now, because a customer's orders form a group.
     entry = hf.kv.get(key)
     account = json.loads(entry.value) if entry else {"total": 0, "orders": []}
     account["total"] += order["amount"]
     account["orders"].append(order["id"])
-    item.check()  # For work that lasts, again and again.
+    item.check()  # Call this regularly during long-running work.
     print(f"{args.name}: {order['id']} is ready (attempt {item.attempt})", flush=True)
-    # Written together with the end of the item, or not at all.
+    # The account is written and the item is acknowledged atomically.
     item.ack({key: json.dumps(account)})
 
 

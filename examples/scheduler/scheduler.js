@@ -1,30 +1,31 @@
 /**
- * A job that runs once every tick, on one of several machines.
+ * A job that runs once per tick, on one of several machines.
  *
  *   node examples/scheduler/scheduler.js sales --every 10s
  *
- * Start as many replicas as you like, on any machine. One of them runs each tick, and if it dies,
- * another one takes over. The job itself is in report.js.
+ * Start any number of replicas, on any machines. One of them runs each tick, and if it dies,
+ * another takes over. The job itself is in report.js.
  *
- *   --every 10s             how long a tick is; ticks are multiples of it since 1970, in UTC
- *   --late 10m              how long a missed tick can still be run (default: ten ticks), by the
- *                           cluster's wall clock
- *   --on-abandon reclaim    what happens to a run whose process died or was stopped: see below
- *   --name web1             name of this replica in `holdfast who` (default: host and process)
- *   --grace 10s             how long the current run may continue after SIGTERM
- *   --ttl 15s               others take over a run so long after its replica has died
+ *   --every 10s           interval between ticks, counted from the Unix epoch in UTC
+ *   --late 10m            how long a missed tick can still be run, by the cluster's wall clock
+ *                         (default: ten ticks)
+ *   --on-abandon reclaim  what happens to a run whose process died or was stopped (see below)
+ *   --name web1           name of this replica in `holdfast who` (default: host and process)
+ *   --grace 10s           how long the current run may continue after SIGTERM
+ *   --ttl 15s             time after which another replica takes over a crashed replica's run
  *
- * One replica at a time can *claim* a tick, and a tick that is done or has failed is over. How
- * often the job *runs* cannot be exact, since a process can die between work and record:
+ * Only one replica at a time can *claim* a tick, and a tick that is done or has failed cannot be
+ * claimed again. The job cannot be guaranteed to *run* exactly once, because a process can die
+ * between doing the work and recording it. There are two choices:
  *
- *   reclaim (the default)   at least once. An abandoned run is claimed again, so the job must be
- *                           repeatable: see the end of report.js.
- *   close                   at most once. An abandoned run is over, and may not have happened.
+ * - With `reclaim` (the default), the job runs at least once. An abandoned run is claimed again, so
+ *   the job must be idempotent (see the end of report.js).
+ * - With `close`, the job runs at most once. An abandoned run is closed, even if it did no work.
  *
- * A run that throws has failed, and the next tick is the next try. A replica runs one tick at a
- * time; others may run later ticks meanwhile. If runs must not overlap, take a lock inside the run.
- * The machines' clocks must agree to less than a tick. A replica survives failures of the cluster,
- * but ends with 1 if it finds no cluster when it starts.
+ * A run that throws has failed, and the job is next attempted at the following tick. A replica runs
+ * one tick at a time, but other replicas may run later ticks concurrently. If runs must not
+ * overlap, acquire a lock inside the run. The machines' clocks must differ by less than one tick. A
+ * replica survives cluster outages, but exits with 1 if the cluster is unreachable at startup.
  */
 import { EventEmitter, on } from "node:events";
 import { hostname } from "node:os";
@@ -35,7 +36,7 @@ import { report } from "./report.js";
 
 const UNITS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
 
-/** "10s" in milliseconds. @param {string} text */
+/** Converts a duration such as "10s" to milliseconds. @param {string} text */
 function milliseconds(text) {
   const [, count, unit] = /^(\d+)(ms|s|m|h)$/.exec(text) ?? [];
   if (unit === undefined) throw new Error(`${text} is no duration like 500ms, 10s, 5m or 1h`);
@@ -63,9 +64,9 @@ if (onAbandon !== "reclaim" && onAbandon !== "close")
 const hf = connect(undefined, { owner: values.name, ttlMs: milliseconds(values.ttl) });
 const schedule = hf.schedule(job, { onAbandon, lateMs });
 
-/** Fires on SIGTERM: no more claims. */
+/** Aborted on SIGTERM, after which no more ticks are claimed. */
 const stop = new AbortController();
-/** Fires when the current run has used up its time to end. */
+/** Aborted when the current run has used up its grace period. */
 const cut = new AbortController();
 
 for (const signal of ["SIGTERM", "SIGINT"]) {
@@ -76,11 +77,11 @@ for (const signal of ["SIGTERM", "SIGINT"]) {
   });
 }
 
-/** Ticks to claim: from the clock, and when a claim of another replica has ended. */
+/** Emits the ticks to claim, when their time comes and when another replica's claim ends. */
 const due = new EventEmitter();
 const ticks = on(due, "tick", { signal: stop.signal });
 
-/** @param {number} ms The first tick at or after it. */
+/** Returns the first tick at or after `ms`. @param {number} ms */
 const tickFrom = ms => Math.ceil(ms / everyMs) * everyMs;
 /** @param {number} tick */
 const named = tick => `${job} of ${new Date(tick).toISOString()}`;
@@ -91,7 +92,7 @@ const say = text => console.log(`${values.name}: ${text}`);
 async function keepTime() {
   for (let tick = tickFrom(Date.now()); ; tick += everyMs) {
     for (let leftMs = tick - Date.now(); leftMs > 0; leftMs = tick - Date.now()) {
-      // In pieces, since somebody may correct the wall clock meanwhile.
+      // Sleep in short steps, because the wall clock may be adjusted in the meantime.
       await pause(Math.min(leftMs, 60_000), undefined, { signal: stop.signal });
     }
     due.emit("tick", tick);
@@ -99,8 +100,8 @@ async function keepTime() {
 }
 
 /**
- * Emits the past ticks that may still be claimed, then every tick whose claim ends. Some are over:
- * the cluster knows which, and refuses them.
+ * Emits the past ticks that may still be claimed, and then every tick whose claim ends. Some of
+ * these ticks have finished, and the cluster rejects claims for them.
  */
 async function followClaims() {
   const { signal } = stop;
@@ -119,19 +120,19 @@ async function followClaims() {
         if (kind === "delete") due.emit("tick", Number(key.split("/").at(-2)));
       }
     } catch (error) {
-      // Disconnected for so long that the history is gone: start again.
+      // The watch was disconnected for longer than the history lasts, so start again.
       if (!(error instanceof HoldfastError && error.code === "HISTORY_GONE")) throw error;
     }
   }
 }
 
-/** The first tick of this job ever: no earlier one was missed. */
+/** Returns the job's very first tick. Earlier ticks do not count as missed. */
 async function firstTick() {
   const key = `${job}.since`;
   const since = await hf.kv.get(key, { signal: stop.signal });
   if (since !== null) return Number(since.value);
   const now = tickFrom(Date.now() - everyMs + 1);
-  // Two replicas that start together may both write, nearly the same.
+  // Two replicas that start together may both write, but their values are nearly equal.
   await hf.kv.put(key, String(now), { signal: stop.signal });
   return now;
 }
@@ -162,7 +163,7 @@ async function attempt(tick) {
  */
 async function run(claim, tick) {
   say(`${named(tick)} begins (token ${claim.token})`);
-  // The run must stop at this signal: it was lost, or this process has to end.
+  // The run must stop if the claim is lost or this process has to exit.
   const signal = AbortSignal.any([claim.signal, cut.signal]);
   try {
     const note = await report({ hf, job, tick, claim, signal });
@@ -173,7 +174,7 @@ async function run(claim, tick) {
     else if (cut.signal.aborted) say(`${named(tick)} is left to another`);
     else await failed(claim, tick, error);
   } finally {
-    // Without an outcome the run is now abandoned; with one this changes nothing.
+    // This abandons the run if no outcome was recorded, and otherwise has no effect.
     await claim.release().catch(() => say("not released; the claim ends with the lease"));
   }
 }
@@ -201,5 +202,5 @@ const all = [work(), keepTime(), followClaims()].map(endless =>
   }),
 );
 await Promise.all(all);
-await hf.close(); // releases the claim at once
+await hf.close(); // Releases the claim immediately.
 say("stopped");

@@ -38,7 +38,7 @@ test("a worker that froze writes nothing when it wakes", async () => {
 test("a worker that runs keeps the lock for as long as its work takes", async () => {
   const slow = cluster.connect();
   await writeReport(slow, async () => {
-    await cluster.advance(600_000); // ten minutes, in a moment
+    await cluster.advance(600_000); // Ten simulated minutes pass instantly.
     return "slow";
   });
   expect((await slow.kv.get("report"))?.value).toBe("slow");

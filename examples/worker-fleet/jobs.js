@@ -1,11 +1,11 @@
 /**
  * The processes of the fleet communicate only through these keys:
  *
- *   fleet/jobs/<number>     one job. The client that orders it appends the key, the leader adds a
- *                           worker, and that worker the result. Each write is conditional on the
- *                           revision that was read, so each step happens once.
- *   fleet/workers/<name>    a live worker. The key is deleted when its process's lease ends.
- *   fleet/leader            the election.
+ * - `fleet/jobs/<number>` is one job. A client appends the key, the leader assigns a worker, and
+ *   that worker adds the result. Each write is conditional on the revision that was read, so each
+ *   step happens once.
+ * - `fleet/workers/<name>` is a live worker. The key is deleted with the worker's lease.
+ * - `fleet/leader` is the election.
  */
 import { HoldfastError } from "holdfast/client";
 
@@ -29,7 +29,7 @@ export const ELECTION = "fleet/leader";
 /** @param {Entry} entry @returns {Job} */
 export const jobOf = entry => JSON.parse(entry.value);
 
-/** Jobs in the order in which they were ordered. @param {Entry} a @param {Entry} b */
+/** Sorts jobs by the time of submission. @param {Entry} a @param {Entry} b */
 export const byKey = (a, b) => (a.key < b.key ? -1 : 1);
 
 /**
@@ -43,7 +43,7 @@ export const byKey = (a, b) => (a.key < b.key ? -1 : 1);
  */
 export async function* follow(hf, prefix, signal) {
   for (;;) {
-    // The list has everything up to this revision, the watch reports every later change.
+    // The list includes everything up to this revision, and the watch reports later changes.
     const { revision } = await hf.cluster.status({ signal });
     /** @type {Map<string, Entry>} */
     const entries = new Map();
@@ -60,7 +60,7 @@ export async function* follow(hf, prefix, signal) {
         yield entries;
       }
     } catch (error) {
-      // Disconnected for so long that the history is gone: read everything again.
+      // The watch was disconnected for longer than the history lasts, so read everything again.
       if (!(error instanceof HoldfastError && error.code === "HISTORY_GONE")) throw error;
     }
   }

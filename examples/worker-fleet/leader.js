@@ -1,13 +1,13 @@
 /**
- * The leader gives jobs to workers, and gives the jobs of dead workers to others.
+ * The leader assigns jobs to workers, and reassigns the jobs of dead workers.
  *
- * It writes with `heldBy: leadership`. If it was frozen and another one leads when it wakes, the
- * cluster refuses its writes.
+ * It writes with `heldBy: leadership`, so the cluster rejects its writes if it was frozen and
+ * another process has become the leader.
  */
 import { HoldfastError } from "holdfast/client";
 import { byKey, ELECTION, follow, JOBS, jobOf, WORKERS } from "./jobs.js";
 
-/** The most jobs that a worker has at a time. */
+/** The maximum number of jobs that are assigned to one worker. */
 const AHEAD = 2;
 
 /**
@@ -17,7 +17,7 @@ const AHEAD = 2;
  * @param {import("holdfast/client").Client} hf
  * @param {import("holdfast/client").Leadership} leadership
  * @param {AbortSignal} stop
- * @param {number} version Of this program.
+ * @param {number} version The version of this program.
  */
 export async function lead(hf, leadership, stop, version) {
   const leave = AbortSignal.any([stop, leadership.yieldSignal]);
@@ -70,17 +70,17 @@ async function assign(hf, leadership, fleet, entry, worker) {
   const guard = { ifRevision: entry.modRevision, heldBy: leadership };
   try {
     const { revision } = await hf.kv.put(entry.key, value, guard);
-    // Before the watch reports it.
+    // Update the local copy without waiting for the watch.
     fleet.set(entry.key, { ...entry, value, modRevision: revision });
   } catch (error) {
-    // Changed or deleted meanwhile: the watch will report it.
+    // The job was changed or deleted in the meantime, which the watch will report.
     if (!(error instanceof HoldfastError && error.code === "CONDITION_FAILED")) throw error;
   }
 }
 
 /**
- * Hands over to a candidate of a newer version if there is one. So leadership moves once in a
- * rolling update, not to a process that is about to be stopped.
+ * Hands over to a candidate with a newer version, if there is one. Leadership then moves only once
+ * during a rolling update, instead of passing to processes that are about to be stopped.
  *
  * @param {import("holdfast/client").Client} hf
  * @param {import("holdfast/client").Leadership} leadership

@@ -1,5 +1,5 @@
 /**
- * Orders a job, waits for its result, and deletes the job.
+ * Submits a job, waits for its result, and deletes the job.
  *
  *   node examples/worker-fleet/order.js how many words are these
  */
@@ -10,7 +10,7 @@ const hf = connect();
 const work = process.argv.slice(2).join(" ");
 const { key, revision } = await hf.kv.append(JOBS, JSON.stringify({ work }));
 for await (const change of hf.kv.watch({ key, from: revision })) {
-  if (change.kind === "delete") break; // somebody else deleted it
+  if (change.kind === "delete") break; // Another client deleted the job.
   const { worker, result } = jobOf(change);
   if (result === undefined) {
     console.error(worker === undefined ? `${key} is ordered` : `${worker} has it`);

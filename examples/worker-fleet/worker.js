@@ -1,24 +1,23 @@
 /**
- * A worker of a fleet that elects its leader.
+ * A worker in a fleet that elects its own leader.
  *
  *   node examples/worker-fleet/worker.js --name w1
  *
- * Start several, and order jobs with order.js. Each worker does the jobs that it is given. One of
- * them is elected and distributes the jobs (leader.js). All state is in the cluster (jobs.js), so
- * any process may be killed at any time:
+ * Start several workers, and submit jobs with order.js. One worker is elected and assigns the jobs
+ * (leader.js). All state is in the cluster (jobs.js), so any process may be killed at any time:
  *
- *   a worker is killed      its key is deleted with its lease, and others get its jobs
- *   the leader is killed    the next candidate leads when the lease has expired
- *   the leader gets SIGTERM it hands over first: the next candidate leads at once
- *   `npx holdfast yield fleet/leader --reason update`
- *                           the same, but the process continues, as a worker and a candidate
+ * - If a worker is killed, its key is deleted with its lease and its jobs are reassigned.
+ * - If the leader is killed, the next candidate takes over when the lease expires.
+ * - If the leader gets SIGTERM, it hands over to the next candidate immediately.
+ * - After `npx holdfast yield fleet/leader --reason update`, the leader also hands over, but
+ *   continues as a worker and a candidate.
  *
- * A job is given to one worker at a time, and its result is written once. But the work may happen
- * twice, if a worker dies or is disconnected: so it must be repeatable.
+ * A job is assigned to one worker at a time, and its result is written once. The work itself may
+ * happen twice if a worker dies or is disconnected, so it must be idempotent.
  *
  *   --name w1       name of this worker (default: host and process)
- *   --version 2     version of this program; a leader hands over to a newer one if it can
- *   --ttl-ms 15000  others take over so long after a process has died
+ *   --version 2     version of this program; a leader prefers to hand over to a newer version
+ *   --ttl-ms 15000  time after which other processes take over from a crashed process
  */
 import { hostname } from "node:os";
 import { setTimeout as pause } from "node:timers/promises";
@@ -47,9 +46,9 @@ const say = text => console.log(`${name}: ${text}`);
 
 /** How long the current job may continue after SIGTERM. */
 const GRACE_MS = 10_000;
-/** Fires on SIGTERM: no new jobs. */
+/** Aborted on SIGTERM, after which no new jobs are started. */
 const stop = new AbortController();
-/** Fires when the current job has used up its time. */
+/** Aborted when the current job has used up its grace period. */
 const cut = new AbortController();
 
 for (const signal of ["SIGTERM", "SIGINT"]) {
@@ -87,7 +86,7 @@ async function work() {
       jobs.set(first.key, await write(first, result));
     }
   } catch (error) {
-    throw session.aborted ? session.reason : error; // the cause, not a consequence
+    throw session.aborted ? session.reason : error; // Report the root cause.
   }
 }
 
@@ -113,10 +112,10 @@ async function resultOf(job, signal) {
 }
 
 /**
- * Put your own work here. This one counts words, a tenth of a second each.
+ * Replace this with your own work. The example counts words, taking 100 ms for each.
  *
  * @param {import("./jobs.js").Job} job
- * @param {AbortSignal} signal Fires when the job is lost: stop at once.
+ * @param {AbortSignal} signal Aborted if the job is lost. Stop immediately then.
  */
 async function perform({ work: text }, signal) {
   const words = text.split(/\s+/).filter(word => word !== "");
@@ -138,7 +137,7 @@ async function write(entry, result) {
 }
 
 /**
- * Repeats `task` if it ended because of a lost lock or a failure of the cluster.
+ * Restarts `task` if it fails because of a lost lock or a cluster outage.
  *
  * @param {() => Promise<void>} task
  */
@@ -166,5 +165,5 @@ const all = [stand, work].map(task =>
   }),
 );
 await Promise.all(all);
-await hf.close(); // deletes its key and leaves the election at once
+await hf.close(); // Deletes the worker's key and leaves the election immediately.
 say("has stopped");

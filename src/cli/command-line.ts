@@ -3,7 +3,7 @@
  * be a command to run.
  */
 
-/** The options of all commands; true: with a value. */
+/** The options that all commands share. The value says whether the option takes an argument. */
 const COMMON: ReadonlyMap<string, boolean> = new Map([
   ["--endpoints", true],
   ["--timeout", true],
@@ -25,10 +25,15 @@ const WATCH_VALUES: ReadonlySet<string> = new Set([
   ...[...COMMON].flatMap(([option, hasValue]) => (hasValue ? [option] : [])),
   "--from",
 ]);
-/** Commands that run another one, which follows `--`. Elsewhere `--` only ends the options. */
+/**
+ * Commands that run the command after `--`. For all others, `--` only marks the end of the options.
+ */
 const RUNNERS: ReadonlySet<string | undefined> = new Set(["lock", "elect", "once"]);
 
-/** As in `etcdctl --endpoints URL member list`: moves options before the command behind it. */
+/**
+ * Moves options that precede the command behind it, so that `--endpoints URL member list` works as
+ * it does in etcdctl.
+ */
 export function withOptionsLast(argv: readonly string[]): readonly string[] {
   const path: string[] = [];
   const options: string[] = [];
@@ -68,7 +73,7 @@ function hasKey(words: readonly string[]): boolean {
 }
 
 export interface CommandLine {
-  /** For commander. */
+  /** The arguments that commander parses. */
   readonly own: readonly string[];
   /** The command to run. */
   readonly afterDashes: readonly string[];

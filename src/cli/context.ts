@@ -18,7 +18,7 @@ export interface CommonOptions {
 export interface Context {
   readonly client: Client;
   readonly json: boolean;
-  /** False: no leader is known, so reads show the last known state of one node. */
+  /** False if no leader is known, in which case reads return the last known state of one node. */
   readonly isCurrent: boolean;
   /** Prints one or more lines to stdout. */
   print(text: string): void;
@@ -28,29 +28,35 @@ export interface Context {
   say(text: string): void;
 }
 
-/** How a command differs from the default. */
+/** The ways in which a command's behaviour differs from the default. */
 export interface Manner extends Pick<ConnectOptions, "ttlMs" | "marginMs" | "owner"> {
   readonly codeOf?: (error: HoldfastError) => number;
   readonly usageCode?: number;
-  /** It asks a single node for its own status, so it needs no quorum. */
+  /** The command queries individual nodes, so it does not wait for a quorum. */
   readonly asksNodes?: boolean;
-  /** For one call with its retries, instead of {@link DEFAULT_TIMEOUT_MS} or `--timeout`. */
+  /** Time limit for one call, including retries. Overrides `--timeout`. */
   readonly callWithinMs?: number;
-  /** Without a quorum it shows the last known state, and exits with {@link EXIT.unreachable}. */
+  /**
+   * Without a quorum, the command shows the last known state and exits with {@link
+   * EXIT.unreachable}.
+   */
   readonly showsLastKnown?: boolean;
   /** How long to wait for a quorum, instead of {@link DEFAULT_TIMEOUT_MS}. */
   readonly patienceMs?: number;
-  /** Called when that wait begins; the result is called at its end. */
+  /**
+   * Called when the wait for a quorum begins. The returned function is called when the wait is
+   * over.
+   */
   onWaitingForCluster?(client: Client): () => void;
-  /** Instead of {@link reportError}, if stdout belongs to CMD. */
+  /** Replaces {@link reportError} for commands whose stdout belongs to CMD. */
   reportError?(error: HoldfastError): void;
 }
 
-/** For one call with its retries. */
+/** The default time limit for one call, including retries. */
 export const DEFAULT_TIMEOUT_MS = 5_000;
 /**
- * How long commands that run CMD wait for the cluster, before CMD and after it: a restart or an
- * election must not cost a job its run, nor have finished work done again.
+ * How long commands that run CMD wait for the cluster, both before and after CMD runs. A restart or
+ * an election must not cause a job to be skipped or finished work to be repeated.
  */
 export const PATIENCE_MS = 30_000;
 /** The pause between two attempts to reach a cluster that refuses connections. */
@@ -77,8 +83,8 @@ function makeClient(options: CommonOptions, manner: Manner): Client {
 const pauseMs = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms));
 
 /**
- * The client may give up early, for example if every node refuses connections. A command with more
- * time continues to try: a cluster that is being restarted looks the same.
+ * The client may give up early, for example if every node refuses connections. This function keeps
+ * trying until the limit, because a cluster that is restarting looks the same.
  */
 async function readyWithin(client: Client, limitMs: number): Promise<void> {
   const endsAtMs = performance.now() + limitMs;
@@ -95,8 +101,8 @@ async function readyWithin(client: Client, limitMs: number): Promise<void> {
 }
 
 /**
- * Waits for a quorum before any other request. What was never sent has no unknown outcome, so
- * without a quorum the result is "nothing was applied".
+ * Waits for a quorum before sending any other request. A request that was never sent cannot have an
+ * unknown outcome, so without a quorum the command can report that nothing was applied.
  */
 async function quorum(client: Client, manner: Manner): Promise<void> {
   const stop = manner.onWaitingForCluster?.(client);
@@ -106,17 +112,18 @@ async function quorum(client: Client, manner: Manner): Promise<void> {
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
     const { code, details } = error;
-    const message = error.message.replace(/^[a-z]+\.[a-z]+: /, ""); // how readiness was asked for
+    // Drop the name of the probing operation.
+    const message = error.message.replace(/^[a-z]+\.[a-z]+: /, "");
     throw new HoldfastError({ code, message, details, retryable: true, cause: error });
   } finally {
     stop?.();
   }
 }
 
-/** An election takes less time. */
+/** How long to wait for a leader. A normal election is faster. */
 const LEADERLESS_MS = 2_000;
 
-/** False: a node answers, but for a while none of them knows a leader. */
+/** Returns false if nodes respond but none of them knows a leader for `LEADERLESS_MS`. */
 async function hasLeader(client: Client, manner: Manner): Promise<boolean> {
   let timer: NodeJS.Timeout | undefined;
   let stop = (): void => {};
@@ -129,13 +136,16 @@ async function hasLeader(client: Client, manner: Manner): Promise<boolean> {
   try {
     return await Promise.race([found, lost]);
   } finally {
-    found.catch(() => {}); // the client is closed while this still waits
+    found.catch(() => {}); // The client may be closed while this is still pending.
     clearTimeout(timer);
     stop();
   }
 }
 
-/** `act` prints only once it has read all: it runs again if there is no majority. */
+/**
+ * Runs `act`, falling back to the last known state if there is no quorum. Because `act` may run
+ * twice, it must not print until it has read everything.
+ */
 async function orLastKnown(
   context: Context,
   manner: Manner,
@@ -154,11 +164,11 @@ async function orLastKnown(
   } catch (error) {
     throw failure ?? error;
   }
-  say("no majority: this is the last known state, which may have changed");
+  say("the cluster has no quorum; this is the last known state and may be out of date");
   return EXIT.unreachable;
 }
 
-/** An error in the form of the HTTP API. */
+/** Converts an error to the JSON form that the HTTP API uses. */
 export function errorDocument({
   code,
   message,
@@ -170,11 +180,11 @@ export function errorDocument({
   return { error: { code, message, retryable, outcome, requestId, details } };
 }
 
-/** An error in the arguments. */
+/** Creates the error for invalid arguments. */
 export const misuseError = (message: string): HoldfastError =>
   new HoldfastError({ code: "INVALID_PARAMETER", message });
 
-/** Prints the error, for people or for programs. */
+/** Prints the error to stderr, and with --json also to stdout. */
 function reportError(error: HoldfastError, json: boolean): void {
   say(`${error.message}${hintOfLogin(error)}`);
   if (json) printJson(errorDocument(error));

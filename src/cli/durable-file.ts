@@ -1,6 +1,6 @@
 /**
- * Files that are complete whenever they have their name: the content goes into a file beside, which
- * is renamed once it is on disk.
+ * Writes files atomically. The content goes to a temporary file in the same directory, which is
+ * renamed once it is on disk.
  */
 import { randomBytes } from "node:crypto";
 import { createWriteStream } from "node:fs";
@@ -17,15 +17,15 @@ export class FileError extends Error {
 }
 
 /**
- * `write` writes all content and ends the stream. If it rejects, `path` stays as it was, and this
- * rejects with the same error. Only the file's owner can read it.
+ * `write` must write all content and end the stream. If it rejects, `path` is left unchanged and
+ * the error is passed on. The file is readable only by its owner.
  */
 export async function writeDurably<Result>(
   path: string,
   write: (into: Writable) => Promise<Result>,
 ): Promise<Result> {
   await removeAbandoned(path).catch(() => {});
-  // A name of its own: several hosts may write the same file of a shared directory.
+  // Use a unique name, because several hosts may write the same file in a shared directory.
   const part = `${path}.${randomBytes(4).toString("hex")}.part`;
   try {
     const result = await write(createWriteStream(part, { mode: 0o600, flush: true }));
@@ -49,7 +49,7 @@ async function removeAbandoned(path: string): Promise<void> {
   }
 }
 
-/** So that the name survives a crash of the machine, where the file system can do that. */
+/** Makes the rename survive a machine crash, if the file system supports it. */
 async function syncDirectory(directory: string): Promise<void> {
   const handle = await open(directory, "r").catch(() => null);
   await handle?.sync().catch(() => {});

@@ -1,6 +1,6 @@
 /**
- * Reads of locks that also work without a majority: then they show what one node knows, which is
- * better than nothing for people who look why everything stands still.
+ * Lock queries that also work without a quorum. They then return the last known state of one node,
+ * which helps an operator to investigate an outage.
  */
 import type { Client, Holder, LockInfo, LockSummary } from "holdfast-client";
 import type { WireResultOf } from "holdfast-protocol";
@@ -9,7 +9,7 @@ import { textOf } from "./output/table.js";
 
 export const LAST_KNOWN: Manner = { showsLastKnown: true };
 
-/** For requests: which state is read. */
+/** Returns the request parameters that select the current or the last known state. */
 export const consistencyOf = (isCurrent: boolean) =>
   isCurrent ? {} : ({ consistency: "serializable" } as const);
 

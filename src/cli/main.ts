@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * The `holdfast` command. Loads as little as possible: loading takes most of a short command's
- * time, and a node should handle its first signal soon.
+ * The entry point of the `holdfast` command. It loads as little as possible, because loading takes
+ * most of a short command's time and delays a node's signal handlers.
  */
 import { withOptionsLast } from "./command-line.js";
 import { enableCompileCache } from "./compile-cache.js";

@@ -1,27 +1,29 @@
 /**
- * The status of a member other than the one that answers. A password or token goes only to the
- * nodes that the user has named: the addresses of the others come from the cluster, and may be
- * plain HTTP, or behind a tunnel something else on this machine.
+ * Fetches the status of another member. Passwords and tokens are sent only to endpoints that the
+ * user specified. Other addresses come from the cluster, and may use plain HTTP or, through a
+ * tunnel, lead to an unrelated service on this machine.
  */
 import { type Client, type ClusterStatus, connect, HoldfastError } from "holdfast-client";
 import { DEFAULT_ENDPOINTS, parseEndpoint } from "holdfast-protocol";
 import type { ClusterMember } from "./commands/member.js";
 
 export interface AskedMember {
-  /** As the user gave them. */
+  /** The endpoints as the user specified them. */
   readonly endpoints: string | undefined;
   readonly timeoutMs: number;
 }
 
 type Variables = Readonly<Record<string, string | undefined>>;
 
-/** One form for each spelling of the same place. */
+/** Normalizes an endpoint, so that different spellings compare as equal. */
 function placeOf(endpoint: string): string | null {
   const parsed = parseEndpoint(endpoint.trim());
   return parsed && `${parsed.isSecure ? "https" : "http"}://${parsed.authority}`;
 }
 
-/** Whether nothing secret would be sent there that the user has not meant for it. */
+/**
+ * Whether connecting is safe, because there are no credentials or the user specified this endpoint.
+ */
 export function mayConnect(url: string, endpoints = "", variables: Variables = process.env) {
   const { HOLDFAST_USER: user, HOLDFAST_PASSWORD: password } = variables;
   const { HOLDFAST_AUTH_TOKEN: token, HOLDFAST_AUTH_TOKEN_FILE: file } = variables;
@@ -34,17 +36,21 @@ export function mayConnect(url: string, endpoints = "", variables: Variables = p
 async function throughNode(client: Client, member: string, timeoutMs: number) {
   try {
     const status = await client.call("cluster.status", { member }, { timeoutMs });
-    return status as ClusterStatus; // names of nodes are text
+    return status as ClusterStatus; // Node names are always text.
   } catch (error) {
     if (!(error instanceof HoldfastError) || error.code !== "INVALID_PARAMETER") throw error;
     const message =
-      "the node that was asked is of 0.2.0 and cannot ask this member: name this member in --endpoints";
+      "the connected node runs 0.2.0 and cannot query this member; " +
+      "add the member to --endpoints";
     const details = { isNotAsked: true };
     throw new HoldfastError({ code: "UNAVAILABLE", message, details, cause: error });
   }
 }
 
-/** Asks the member itself, or else the node that `client` is connected to. Rejects as a call does. */
+/**
+ * Queries the member directly if that is safe, and otherwise through the node that `client` is
+ * connected to.
+ */
 export async function statusFrom(
   client: Client,
   { id, clientUrls: [url = ""] }: ClusterMember,

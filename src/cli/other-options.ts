@@ -1,33 +1,33 @@
 /**
- * Options that users of etcdctl and flock type out of habit, and what to use here. The commands of
- * other tools are in docs/guides/shell.md.
+ * Advice for options that users of etcdctl and flock may type out of habit. docs/guides/shell.md
+ * maps the commands of those tools.
  */
 
-const ETCDCTL = "etcdctl can do this, with the same endpoints";
+const ETCDCTL = "use etcdctl with the same endpoints for this";
 const JSON_OUTPUT = "use --json";
 const TIMEOUT = "use --timeout";
 
 const OPTIONS: Readonly<Record<string, string>> = {
   "-w": JSON_OUTPUT,
   "--write-out": JSON_OUTPUT,
-  "--print-value-only": "leave it out: get prints the value alone",
+  "--print-value-only": "omit it, because get prints only the value",
   "--consistency": "use --serializable",
-  "--rev": "watch has --from; for reading an old revision use etcdctl, with the same endpoints",
+  "--rev": "use --from with watch; to read an old revision, use etcdctl with the same endpoints",
   "--from-key": ETCDCTL,
   "--prev-kv": ETCDCTL,
   "--command-timeout": TIMEOUT,
   "--dial-timeout": TIMEOUT,
-  "--insecure-transport": "endpoints that begin with http:// or https:// say it",
+  "--insecure-transport": "begin the endpoints with http:// or https:// instead",
   "--insecure-skip-tls-verify": "use --cacert with the CA's certificate",
-  "--interactive": "the transaction is JSON, in a file or on standard input",
-  "-i": "the transaction is JSON, in a file or on standard input",
+  "--interactive": "pass the transaction as JSON, in a file or on standard input",
+  "-i": "pass the transaction as JSON, in a file or on standard input",
 };
 
 const TRY = "use --try";
-const EXCLUSIVE = "leave it out: a lock is exclusive unless --shared is given";
-/** Commands with one argument, and then the command to run. */
+const EXCLUSIVE = "omit it, because locks are exclusive unless you use --shared";
+/** Matches the error that results from omitting `--` before the command to run. */
 const UNMARKED = /too many arguments for '(once|elect|watch|work)'/;
-const BEHIND = "the command to run belongs behind --, as in holdfast lock jobs/42 -- ./job.sh";
+const BEHIND = "put the command to run after --, as in holdfast lock jobs/42 -- ./job.sh";
 
 /** Options of flock, for commands that run another one. */
 const FLOCK_OPTIONS: Readonly<Record<string, string>> = {
@@ -40,10 +40,10 @@ const FLOCK_OPTIONS: Readonly<Record<string, string>> = {
   "-e": EXCLUSIVE,
   "--exclusive": EXCLUSIVE,
   "-E": "use --conflict-exit-code",
-  "-c": "the command to run belongs behind --, as in -- sh -c 'one; two'",
+  "-c": "put the command to run after --, as in -- sh -c 'one; two'",
 };
 
-/** Adds what to type instead to commander's message. `isRunner`: the command runs another one. */
+/** Appends advice to commander's message. `isRunner` is true for commands that run CMD. */
 export function withAdvice(message: string, isRunner: boolean): string {
   const [, option = ""] = /unknown option '(--?[\w-]+)/.exec(message) ?? [];
   const options = isRunner && Object.hasOwn(FLOCK_OPTIONS, option) ? FLOCK_OPTIONS : OPTIONS;

@@ -8,8 +8,8 @@ interface Page<Item> {
 }
 
 /**
- * All items. The last name of a page begins the next one as it came: as text, bytes that are not
- * UTF-8 would be another name, and the list might never end.
+ * Reads all pages. The last name of a page is passed back unchanged as the cursor. Converting it to
+ * text would alter bytes that are not UTF-8, and the listing might never finish.
  */
 export async function allPages<Item>(
   read: (place: { readonly after?: Name }) => Promise<Page<Item>>,

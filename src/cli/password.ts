@@ -1,4 +1,4 @@
-/** Prompts for passwords, which are not shown. Only where a terminal or a pipe can answer. */
+/** Reads passwords from a terminal without echo, or from a pipe, and checks other credentials. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
@@ -25,7 +25,7 @@ export async function firstLine(input: AsyncIterable<Buffer>): Promise<string> {
   return line;
 }
 
-/** One line of standard input, which a terminal does not show. */
+/** Reads one line from standard input without echoing it. */
 function readHidden(question: string): Promise<string> {
   const { stdin, stderr } = process;
   if (stdin.isTTY !== true) return firstLine(stdin);
@@ -49,20 +49,22 @@ function readHidden(question: string): Promise<string> {
 const noPassword = (message: string): HoldfastError =>
   new HoldfastError({ code: "INVALID_PARAMETER", message, details: { parameter: "password" } });
 
-/** Typed twice at a terminal, since the input is not shown. Otherwise a line of stdin. */
+/** Reads a new password. At a terminal it must be typed twice, because it is not echoed. */
 export async function newPassword(user: string): Promise<string> {
-  const password = await readHidden(`New password of ${user}: `);
+  const password = await readHidden(`New password for ${user}: `);
   if (password === "") throw noPassword("a password cannot be empty");
   if (process.stdin.isTTY !== true) return password;
-  if ((await readHidden("Once more: ")) === password) return password;
-  throw noPassword("the passwords are not the same: nothing was changed");
+  if ((await readHidden("Repeat the password: ")) === password) return password;
+  throw noPassword("the passwords do not match; nothing was changed");
 }
 
 const readToken = (file: string): string => tokenText(file, readFileSync(file));
 
 export const readPem = (file: string): string => pemText(file, readFileSync(file));
 
-/** The client reads the file at each connection, and takes a failure for one that passes. */
+/**
+ * Fails early if the token file is unreadable. The client would treat that as temporary and retry.
+ */
 function checkTokenFile({ HOLDFAST_AUTH_TOKEN: token, HOLDFAST_AUTH_TOKEN_FILE: file }: Variables) {
   if (token || !file) return;
   try {
@@ -73,7 +75,10 @@ function checkTokenFile({ HOLDFAST_AUTH_TOKEN: token, HOLDFAST_AUTH_TOKEN_FILE: 
   }
 }
 
-/** Nodes would see a client that shows a certificate without its key, and ask it to try again. */
+/**
+ * Fails early if the key does not match the certificate. The client would otherwise keep retrying
+ * the handshake.
+ */
 function checkCertificate({ HOLDFAST_CERT: cert, HOLDFAST_KEY: key = cert }: Variables): void {
   if (!cert || !key) return;
   let problem: string | null = null;
@@ -91,7 +96,7 @@ function checkCertificate({ HOLDFAST_CERT: cert, HOLDFAST_KEY: key = cert }: Var
 /** Secrets that come from a file, as in Kubernetes, include its line ending and BOM. */
 const withoutLineEnd = (text: string): string => text.replace(/^\ufeff|[\r\n]+$/g, "");
 
-/** Asks for the password of `--user NAME`, and takes `NAME:PASSWORD` apart. */
+/** Prompts for the password of `--user NAME`, or splits `NAME:PASSWORD`. */
 export async function completeLogin(): Promise<void> {
   const { env } = process;
   checkTokenFile(env);
@@ -105,19 +110,22 @@ export async function completeLogin(): Promise<void> {
     env.HOLDFAST_USER = user.slice(0, colon);
     env.HOLDFAST_PASSWORD = user.slice(colon + 1);
   } else if (env.HOLDFAST_PASSWORD === undefined && process.stdin.isTTY === true) {
-    env.HOLDFAST_PASSWORD = await readHidden(`Password of ${user}: `);
+    env.HOLDFAST_PASSWORD = await readHidden(`Password for ${user}: `);
   }
 }
 
-/** To be added to a refusal: it speaks of a wrong password, also if there was none. */
+/**
+ * Returns a hint for NOT_AUTHENTICATED, whose message reports a wrong password even if none was
+ * given.
+ */
 export function hintOfLogin({ code }: HoldfastError): string {
   const { HOLDFAST_USER: user, HOLDFAST_PASSWORD: password } = process.env;
   const { HOLDFAST_AUTH_TOKEN: token, HOLDFAST_AUTH_TOKEN_FILE: file } = process.env;
   if (code !== "NOT_AUTHENTICATED" || !user || password || token || file) return "";
-  return " (none was given: use --password or HOLDFAST_PASSWORD)";
+  return " (no password was given; use --password or HOLDFAST_PASSWORD)";
 }
 
-/** As HTTP's header of that name; undefined: nothing was given. */
+/** Returns the value of the Authorization header, or undefined if there are no credentials. */
 export function authorizationIn(variables: Variables): string | undefined {
   const { HOLDFAST_AUTH_TOKEN_FILE: file, HOLDFAST_USER: user } = variables;
   const { HOLDFAST_PASSWORD: password = "" } = variables;

@@ -6,7 +6,7 @@ import { withAdvice } from "./other-options.js";
 import { EXIT, HELD_EXIT } from "./output/exit-codes.js";
 import { columnsOf, wrap } from "./output/terminal.js";
 
-/** For commander: a duration as milliseconds. */
+/** Parses a duration into milliseconds. */
 export function durationMs(text: string): number {
   const ms = parseDuration(text);
   if (ms !== null) return ms;
@@ -14,11 +14,13 @@ export function durationMs(text: string): number {
   throw new InvalidArgumentError(
     isBare
       ? `it needs a unit: "${text}s" or "${text}ms".`
-      : 'write it like "500ms", "30s" or "5m".',
+      : 'use a duration such as "500ms", "30s" or "5m".',
   );
 }
 
-/** For commander: {@link durationMs} with limits, which error messages show in readable form. */
+/**
+ * Returns a parser for a duration within limits. The limits are text so that errors can quote them.
+ */
 export const durationWithin =
   (least: string, most: string) =>
   (text: string): number => {
@@ -30,23 +32,23 @@ export const durationWithin =
 /** A lease's TTL, and the time for a holder to release. */
 export const ttlMs = durationWithin("1s", "24h");
 export const graceMs = durationWithin("0", "24h");
-/** A bounded wait: 2^31 milliseconds, rounded down. */
+/** The longest wait is 2^31 milliseconds, rounded down to whole hours. */
 export const waitMs = durationWithin("0", "596h");
 
-/** For commander: a timeout of 0 would allow nothing. */
+/** Parses a timeout, which must be greater than 0. */
 export function timeoutMs(text: string): number {
   const ms = durationMs(text);
   if (ms === 0) throw new InvalidArgumentError("it must be more than 0.");
   return ms;
 }
 
-/** For commander: at least one endpoint; the client checks them. */
+/** Requires at least one endpoint. The client validates the endpoints themselves. */
 export function endpoints(text: string): string {
   if (text.split(",").some(one => one.trim() !== "")) return text;
-  throw new InvalidArgumentError("name at least one node, like 127.0.0.1:2379.");
+  throw new InvalidArgumentError("specify at least one node, such as 127.0.0.1:2379.");
 }
 
-/** For commander: a whole number, 0 or more. */
+/** Parses a non-negative integer. */
 export function wholeNumber(text: string): number {
   const value = Number(text);
   if (!/^\d+$/.test(text) || !Number.isSafeInteger(value)) {
@@ -61,7 +63,7 @@ function isJsonAsked(): boolean {
   return process.argv.slice(2, dashes < 0 ? undefined : dashes).includes("--json");
 }
 
-/** Reports usage errors to programs, where they expect errors. */
+/** Prints a usage error as JSON, on the stream where programs expect errors. */
 function writeMisuse({ code, message }: CommanderError, isRunner: boolean): void {
   const text = code === "commander.help" ? "a command is missing" : message.replace(/^error: /, "");
   const document = errorDocument(misuseError(text));
@@ -70,8 +72,8 @@ function writeMisuse({ code, message }: CommanderError, isRunner: boolean): void
 }
 
 /**
- * Usage errors of `command` end the program; help and version are no errors. A runner is a command
- * that runs another one: its stdout belongs to CMD, and with --json its stderr has JSON lines.
+ * Makes usage errors of `command` exit with the right code. A runner is a command that runs CMD.
+ * Its stdout belongs to CMD, so with --json it writes JSON lines to stderr.
  */
 export function withUsageCode(command: Command, isRunner = false): Command {
   const isJson = isJsonAsked();
@@ -102,15 +104,10 @@ export function familyCommand(
 const PROOFS = [
   ["user", "name", "HOLDFAST_USER", "user name, or NAME:PASSWORD"],
   ["password", "text", "HOLDFAST_PASSWORD", "password (default: prompt for it)"],
-  ["auth-token", "token", "HOLDFAST_AUTH_TOKEN", "an API token, in place of --user"],
-  [
-    "cacert",
-    "file",
-    "HOLDFAST_CACERT",
-    "certificates of the CAs that signed the nodes' (for https://)",
-  ],
-  ["cert", "file", "HOLDFAST_CERT", "certificate to show to the nodes"],
-  ["key", "file", "HOLDFAST_KEY", "its private key (default: the one in --cert's file)"],
+  ["auth-token", "token", "HOLDFAST_AUTH_TOKEN", "API token to use instead of --user"],
+  ["cacert", "file", "HOLDFAST_CACERT", "CA certificates for verifying https:// endpoints"],
+  ["cert", "file", "HOLDFAST_CERT", "client certificate to present to the nodes"],
+  ["key", "file", "HOLDFAST_KEY", "private key for --cert (default: read from the --cert file)"],
 ] as const;
 
 /**
@@ -126,7 +123,7 @@ function withProofs(command: Command): Command {
       const name = flag === "auth-token" ? "authToken" : flag;
       const given: unknown = command.getOptionValue(name);
       if (typeof given === "string") process.env[variable] = given;
-      // What is typed counts more than a variable for the same.
+      // An explicit --user takes precedence over a token in the environment.
       if (flag === "user" && command.getOptionValueSource(name) === "cli")
         for (const token of ["HOLDFAST_AUTH_TOKEN", "HOLDFAST_AUTH_TOKEN_FILE"])
           process.env[token] = "";
@@ -135,7 +132,7 @@ function withProofs(command: Command): Command {
 }
 
 /** Options that all these commands have, and their heading in the help. */
-const SHARED = "For every command:";
+const SHARED = "Common options:";
 
 /** Shows a command's own options first. */
 class CommandHelp extends Help {
@@ -156,20 +153,20 @@ class CommandHelp extends Help {
 export function clusterCommand(name: string, description: string, isRunner = false): Command {
   const timeout = isRunner
     ? "how long to wait for the cluster before CMD runs (default: --wait, or 30s)"
-    : "time limit for one call with its retries (default 5s)";
+    : "time limit for each request, including retries (default 5s)";
   const command = withUsageCode(new Command(name), isRunner);
   command.createHelp = () => Object.assign(new CommandHelp(), command.configureHelp());
   command.optionsGroup(SHARED);
   withProofs(command)
     .description(description)
     .addOption(
-      new Option("--endpoints <urls>", "URLs of the nodes, separated by commas")
+      new Option("--endpoints <urls>", "comma-separated URLs of the nodes")
         .argParser(endpoints)
         .env("HOLDFAST_ENDPOINTS"),
     )
-    .option("--json", "print JSON, for programs")
+    .option("--json", "print the output as JSON")
     .addOption(new Option("--timeout <duration>", timeout).argParser(timeoutMs))
-    .showHelpAfterError("(--help after the command lists its options)");
+    .showHelpAfterError("(add --help to list the command's options)");
   return command.optionsGroup("Options:");
 }
 

@@ -1,4 +1,4 @@
-/** Runs one command, from its arguments to its exit code, and loads no other. */
+/** Loads and runs one command, and sets the exit code. */
 import { readFileSync } from "node:fs";
 import { Command } from "commander";
 import { buildVersion } from "holdfast-protocol";
@@ -11,10 +11,11 @@ const version = (): string =>
   buildVersion(readFileSync(new URL("../../package.json", import.meta.url), "utf8"));
 
 const HELP = `
-Every command takes --endpoints, --timeout and --json, before or after its name.
-Durations have their unit: 500ms, 30s, 5m, 1h30m, 1d.`;
+Commands that connect to a cluster accept --endpoints, --timeout and --json,
+before or after the command name.
+Durations require a unit, as in 500ms, 30s, 5m, 1h30m or 1d.`;
 
-/** Users of other tools type these; commander would propose `lease`. */
+/** Users of other tools may try these commands, for which commander would suggest `lease`. */
 const RELEASE = ["release", "unlock"] as const;
 
 function noRelease(name: string): Command {
@@ -22,8 +23,8 @@ function noRelease(name: string): Command {
   command.allowUnknownOption().allowExcessArguments();
   return command.action(() => {
     command.error(
-      `error: there is no command ${name}. A lock is released when the CMD of holdfast lock ends. ` +
-        "To get it from its holder: holdfast yield NAME, or holdfast break NAME",
+      `error: there is no command ${name}. holdfast lock releases its lock when CMD exits. ` +
+        "To get a lock from another holder, use holdfast yield NAME or holdfast break NAME",
     );
   });
 }
@@ -35,13 +36,13 @@ async function program(name: string, afterDashes: readonly string[]): Promise<Co
     )
     .version(version())
     .commandsGroup(OTHERS)
-    .helpCommand(true) // in that group
+    .helpCommand(true) // List `help` in that group.
     .enablePositionalOptions()
     .showHelpAfterError("(holdfast --help lists the commands)")
     .addHelpText("after", HELP);
   for (const make of await commandsFor(name)) holdfast.addCommand(make(afterDashes));
   for (const other of RELEASE) holdfast.addCommand(noRelease(other), { hidden: true });
-  // Only for the help: main.ts handles `serve` before.
+  // Declared only for the help, because main.ts handles `serve` itself.
   holdfast
     .command("serve")
     .helpGroup(CLUSTER)
@@ -51,9 +52,9 @@ async function program(name: string, afterDashes: readonly string[]): Promise<Co
 
 export async function run(argv: readonly string[]): Promise<void> {
   process.stdout.on("error", endWithOutput);
-  // An unreadable stderr must not stop the process: CMD may be running.
+  // A closed stderr must not crash this process, because CMD may be running.
   process.stderr.on("error", () => {});
-  // Empty counts as not set, which is the usual intention.
+  // Treat an empty variable as unset.
   if (process.env.HOLDFAST_ENDPOINTS === "") delete process.env.HOLDFAST_ENDPOINTS;
   const { own, afterDashes } = split(argv);
   const holdfast = await program(own[0] ?? "", afterDashes);

@@ -1,13 +1,16 @@
 /**
- * The path of the server's program. `dev` starts it in separate processes; `serve` replaces itself
- * by it, so that a node is one process, with its own signals and exit code.
+ * The path of the server program. `dev` starts it in separate processes. `serve` runs it in this
+ * process, so that signals and the exit code belong to the node itself.
  */
 import Module from "node:module";
 import { fileURLToPath } from "node:url";
 
 export const SERVER_PROGRAM = fileURLToPath(new URL("../server/main.js", import.meta.url));
 
-/** Commands for the files of a node that does not run: they know its formats, as the node does. */
+/**
+ * The program for commands that work on a node's files. It is part of the server, which knows their
+ * formats.
+ */
 const OFFLINE_PROGRAM = fileURLToPath(new URL("../server/offline/main.js", import.meta.url));
 
 /**
@@ -16,7 +19,7 @@ const OFFLINE_PROGRAM = fileURLToPath(new URL("../server/offline/main.js", impor
  */
 export const becomeServer = (flags: readonly string[]): void => become(SERVER_PROGRAM, flags);
 
-/** The same for `backup verify`, `backup restore` and `config`. */
+/** Runs `backup verify`, `backup restore` or `config` as this process's main program. */
 export const becomeOffline = (words: readonly string[]): void => become(OFFLINE_PROGRAM, words);
 
 export const isOffline = ([family = "", member = ""]: readonly string[]): boolean =>

@@ -1,6 +1,6 @@
 /**
- * Signals that end a command. `nohup` starts a program that ignores SIGHUP; Node resets that when
- * it starts, so it is recognized by what else `nohup` does.
+ * Handles the signals that terminate a command. `nohup` makes a program ignore SIGHUP, but Node
+ * resets that at startup, so `nohup` has to be detected by its other effects.
  */
 import { readFileSync } from "node:fs";
 import { constants } from "node:os";
@@ -15,7 +15,7 @@ function fieldOf(path: string, field: RegExp): string | undefined {
   try {
     return field.exec(readFileSync(path, "latin1"))?.[1];
   } catch {
-    return undefined; // no /proc, or gone
+    return undefined; // There is no /proc, or the process has exited.
   }
 }
 
@@ -33,27 +33,30 @@ function isIgnoredByParent(): boolean {
 
 let isIgnored: boolean | null = null;
 
-/** Must first be called while the parent lives, which may end with the terminal. */
+/**
+ * The first call must happen while the parent is alive, because the parent may exit with the
+ * terminal.
+ */
 export function isHangupIgnored(): boolean {
   isIgnored ??=
     /(?:^|\/)nohup$/.test(process.env[STARTED] ?? "") || isInputUnreadable() || isIgnoredByParent();
   return isIgnored;
 }
 
-/** From now on SIGHUP does not end this process, if it was started like that. */
+/** Keeps ignoring SIGHUP if this process was started with SIGHUP ignored. */
 export function surviveHangup(): void {
   if (isHangupIgnored()) process.on("SIGHUP", () => {});
 }
 
-/** The signals that end this process while it has nothing to complete. */
+/** The signals that ask this process to exit. */
 export const endingSignals = (): readonly ("SIGINT" | "SIGTERM" | "SIGHUP")[] =>
   isHangupIgnored() ? ["SIGINT", "SIGTERM"] : ["SIGINT", "SIGTERM", "SIGHUP"];
 
 type Ending = ReturnType<typeof endingSignals>[number];
 
 /**
- * Signals before CMD runs: they end the wait, CMD is not started, and a lock acquired meanwhile is
- * released. Once CMD runs, held/child.ts handles signals.
+ * Handles signals that arrive before CMD starts. They cancel the wait, prevent CMD from starting,
+ * and release a lock that was acquired in the meantime. Once CMD runs, held/child.ts takes over.
  */
 export class Interruption {
   readonly #controller = new AbortController();
@@ -77,7 +80,7 @@ export class Interruption {
     return this.#controller.signal;
   }
 
-  /** 128 + the first signal; null: none has come. */
+  /** 128 + the number of the first signal, or null if no signal has arrived. */
   get exitCode(): number | null {
     return this.#exitCode;
   }

@@ -13,8 +13,8 @@ export function isSupported(version: string): boolean {
 export function refuseOldNode(version: string): void {
   if (isSupported(version)) return;
   process.stderr.write(
-    `holdfast: this is Node ${version}; it needs 20.19 or newer, and of Node 22 at least 22.2 ` +
-      "(except 22.7, which encodes strings incorrectly)\n",
+    `holdfast: Node ${version} is not supported; use Node 20.19 or later 20.x, or 22.2 or ` +
+      "later (except 22.7, which encodes strings incorrectly)\n",
   );
   process.exit(2);
 }

@@ -5,7 +5,7 @@ import type { Endpoint } from "./configuration.js";
 
 type Interfaces = ReturnType<typeof networkInterfaces>;
 
-/** Means all addresses of this machine. Cannot be dialled. */
+/** Whether the host stands for all addresses of this machine. Such an address cannot be dialled. */
 export const isWildcard = (host: string): boolean => host === "0.0.0.0" || host === "::";
 
 /** `host` or, for a wildcard, the first address of this machine that others may reach. */
@@ -39,7 +39,7 @@ export async function listenAddresses(
   return Promise.all(endpoints.map(listen));
 }
 
-/** The addresses of the name that this machine has: IPv6 may be switched off. */
+/** Returns those addresses of `host` that exist on this machine, where IPv6 may be disabled. */
 async function present(host: string): Promise<readonly string[]> {
   const found = await lookup(host, { all: true }).catch(() => []);
   const own = Object.values(networkInterfaces()).flatMap(one => one ?? []);

@@ -1,6 +1,6 @@
 /**
- * The audit log: a JSON line for each event. A file is appended to, and readable by the node's user
- * alone. What cannot be written is reported in the node's own log, once until it can again.
+ * The audit log has one JSON line per event. The file is opened for appending and is readable only
+ * by the node's user. A write failure is reported in the node's log, once per outage.
  */
 import { closeSync, fstatSync, openSync, writeSync } from "node:fs";
 import type { AuditEvent } from "../replica/coordinator/index.js";
@@ -12,7 +12,7 @@ import { nodeBytes } from "./ports/index.js";
 
 export interface AuditLog {
   write(event: AuditEvent): void;
-  /** Waits a moment for what is not written yet. */
+  /** Waits briefly for pending lines to be written. */
   close(): Promise<void>;
 }
 
@@ -44,7 +44,7 @@ function lineOf(node: string, event: AuditEvent): string {
 
 type Where = Pick<Configuration, "name" | "auditLog">;
 
-/** To a file, to standard output (`-`), or to nowhere. */
+/** Opens the audit log, which goes to a file, to standard output (`-`) or nowhere. */
 export function openAuditLog({ name, auditLog: target }: Where, logger: NodeLogger): AuditLog {
   if (target === null) return { write: () => {}, close: async () => {} };
   const fd = target === "-" ? null : opened(target);
@@ -53,8 +53,8 @@ export function openAuditLog({ name, auditLog: target }: Where, logger: NodeLogg
     writeNow,
     {
       failed: error =>
-        logger.error({ file: target }, `the audit log cannot be written: ${error.message}`),
-      dropped: count => logger.error({ dropped: count }, "lines of the audit log were dropped"),
+        logger.error({ file: target }, `cannot write the audit log: ${error.message}`),
+      dropped: count => logger.error({ dropped: count }, "audit log lines were dropped"),
     },
     fileWriterTo(fd ?? 1),
   );

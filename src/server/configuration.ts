@@ -1,6 +1,6 @@
 /**
- * Flags to a checked configuration. Every refusal is a ConfigurationError that names the flag,
- * what was wrong with it, and what to give instead. Reads no file and opens nothing.
+ * Converts flags to a validated configuration, without any I/O. Every ConfigurationError names the
+ * flag, the problem and the remedy.
  */
 import { isIP } from "node:net";
 import { parseDuration } from "holdfast-protocol";
@@ -13,15 +13,16 @@ import { clientTls, type PeerTlsSettings, peerTls, type TlsSettings } from "./tl
 
 export { ConfigurationError };
 
-/** A socket to listen on or to reach; `url` as the operator wrote it. */
+/** An address to listen on or to connect to. */
 export interface Endpoint {
   /**
-   * Unknown clients reach it: those of other machines are served only while rights are enforced.
+   * The endpoint is reachable by unauthenticated clients, so remote clients are served only while
+   * access control is enabled.
    */
   readonly requiresAccessControl?: boolean;
   readonly url: string;
   readonly host: string;
-  /** 0 … 65535; 0 means any free port, and is allowed for listening only. */
+  /** 0 to 65535. Port 0 selects any free port, and is allowed only for listening. */
   readonly port: number;
 }
 
@@ -36,46 +37,49 @@ export interface Configuration {
   readonly listenPeer: readonly Endpoint[];
   readonly advertisePeerUrls: readonly string[];
   readonly listenClient: readonly Endpoint[];
-  /** Empty: the URLs listened on, once their ports are known. */
+  /** If empty, the listen URLs are advertised once their ports are known. */
   readonly advertiseClientUrls: readonly string[];
   /** Listeners that serve only metrics and health. */
   readonly listenMetrics?: readonly Endpoint[];
-  /** Ascending by name; holds this member. */
+  /** Sorted by name, and including this member. */
   readonly initialCluster: readonly InitialMember[];
   readonly initialClusterState: "new" | "existing";
   readonly token: string;
   readonly allowedOrigins: readonly string[];
   readonly allowedHosts: readonly string[];
-  /** Null: clients speak without TLS. */
+  /** Null if the client port does not use TLS. */
   readonly clientTls: TlsSettings | null;
-  /** Null: members speak without TLS. */
+  /** Null if the peer port does not use TLS. */
   readonly peerTls: PeerTlsSettings | null;
-  /** Log written between two snapshots, 65,536 … 2^34; default 2^26. */
+  /** The bytes of log between two snapshots, from 65,536 to 2^34. The default is 2^26. */
   readonly snapshotAfterBytes: number;
-  /** How much history the cluster keeps, while this node leads; null: as it is. */
+  /** How much history the cluster keeps while this node is the leader. Null leaves it unchanged. */
   readonly historyBytes: number | null;
   readonly historyRevisions: number | null;
-  /** How many threads own the clients' sockets; none if null or absent. */
+  /** The number of threads that handle client sockets. Null or absent means none. */
   readonly socketThreads?: number | null;
   /** Whether the main thread may wait for small writes of the log. */
   readonly blockingWrites?: boolean;
   readonly logLevel: string;
-  /** Its cluster has lost its majority for good: this member goes on alone. */
+  /** Continue as a cluster of one, because the quorum is permanently lost. */
   readonly forceNewCluster: boolean;
-  /** After a forced start; null: as long as the longest lease with a lock or an item. */
+  /**
+   * How long no locks are granted after a forced start. Null means the longest TTL of any lease
+   * that holds a lock or an item.
+   */
   readonly quietMs: number | null;
-  /** Commands of the log that are not applied, as the member that failed on them has named them. */
+  /** The IDs of log commands to skip, as printed by the member that crashed on them. */
   readonly skipCommands?: readonly string[];
-  /** A file, or `-`; null: there is none. */
+  /** A file name, `-` for standard output, or null for no audit log. */
   readonly auditLog: string | null;
   readonly supervised: boolean;
 }
 
 const DEFAULT_PEER_URL = "http://127.0.0.1:2380";
 const DEFAULT_CLIENT_URL = "http://127.0.0.1:2379";
-/** The limit of the handshake between members. */
+/** The maximum number of URLs that fit in the handshake between members. */
 const MAX_URLS = 16;
-/** The part for texts of the 4 KiB that a node may send before it is admitted. */
+/** A node may send 4 KiB before it is admitted, and this much of that is available for text. */
 const MAX_HELLO_TEXT_BYTES = 3_600;
 const DEFAULT_TOKEN = "holdfast-cluster";
 const SNAPSHOT_AFTER_BYTES = { least: 65_536, usual: 67_108_864, most: 17_179_869_184 } as const;
@@ -93,28 +97,28 @@ function splitList(text: string): string[] {
 }
 
 /**
- * Flags with URLs that clients use. In those of members the scheme does not count, and is always
- * written as http: they are in the cluster's id, and a cluster may move to TLS.
+ * The flags that contain client URLs. Peer URLs are always normalized to http, because they are
+ * part of the cluster ID, which must not change when a cluster migrates to TLS.
  */
 const CLIENT_FLAGS: ReadonlySet<string> = new Set(["listen-client-urls", "advertise-client-urls"]);
 
 export const isSecure = ({ url }: Pick<Endpoint, "url">): boolean => url.startsWith("https:");
 
-/** `url` as an endpoint, or a refusal that names `flag`. */
+/** Parses `url`, or throws a ConfigurationError that names `flag`. */
 function parseEndpoint(flag: string, url: string): Endpoint {
   let parsed: URL;
   try {
     parsed = new URL(url);
   } catch {
-    return refuse(flag, `"${url}" is not a URL; write it like http://127.0.0.1:2379`);
+    return refuse(flag, `"${url}" is not a URL; use the form http://127.0.0.1:2379`);
   }
   const { protocol } = parsed;
   if (protocol !== "http:" && protocol !== "https:")
     return refuse(flag, `"${url}" must begin with http:// or https://`);
   if (parsed.pathname !== "/" || parsed.search !== "" || parsed.username !== "") {
-    return refuse(flag, `"${url}" must be a host and a port only, like http://127.0.0.1:2379`);
+    return refuse(flag, `"${url}" must contain only a host and a port, like http://127.0.0.1:2379`);
   }
-  // The scheme's own port, written or not, is none to the parser.
+  // Check the text, because the URL parser drops the scheme's default port.
   if (!/:\d+\/?$/.test(url)) {
     return refuse(flag, `"${url}" needs a port, like http://${parsed.hostname}:2379`);
   }
@@ -127,8 +131,9 @@ function parseEndpoint(flag: string, url: string): Endpoint {
 
 function endpoints(flag: string, text: string): readonly Endpoint[] {
   const list = splitList(text).map(url => parseEndpoint(flag, url));
-  if (list.length === 0) refuse(flag, "is empty; give at least one URL");
-  if (list.length > MAX_URLS) refuse(flag, `names ${list.length} URLs, ${MAX_URLS} are allowed`);
+  if (list.length === 0) refuse(flag, "is empty; specify at least one URL");
+  if (list.length > MAX_URLS)
+    refuse(flag, `lists ${list.length} URLs, but at most ${MAX_URLS} are allowed`);
   return list;
 }
 
@@ -147,16 +152,17 @@ function refuseOpenListening(
   const exposed = list.find(endpoint => !isLoopback(endpoint.host) && !isGuarded(endpoint));
   if (exposed === undefined || isOn("insecure", flags.insecure)) return;
   const how = CLIENT_FLAGS.has(flag)
-    ? "Use TLS (https://, --cert-file and --key-file), and users or certificates for clients"
-    : "Give the members certificates (--peer-cert-file, --peer-key-file, --peer-trusted-ca-file)";
+    ? "Use TLS (https://, --cert-file and --key-file) with access control " +
+      "or client certificates"
+    : "Use peer certificates (--peer-cert-file, --peer-key-file, --peer-trusted-ca-file)";
   refuse(
     flag,
-    `${exposed.url} can be used by everybody who reaches it. ${how}, listen on 127.0.0.1, or add ` +
-      "--insecure if the network itself protects against unknown clients",
+    `${exposed.url} would be open to anyone who can reach it. ${how}, listen on 127.0.0.1, ` +
+      "or add --insecure if the network is trusted",
   );
 }
 
-/** Checks the port for clients. */
+/** Validates the TLS settings of the client port. */
 function checkTls(
   settings: TlsSettings | null,
   listen: readonly Endpoint[],
@@ -165,11 +171,12 @@ function checkTls(
   const secure = listen.find(isSecure);
   if (settings === null && secure !== undefined)
     refuse("listen-client-urls", `${secure.url} needs --cert-file and --key-file, or --auto-tls`);
-  // Browsers send a certificate for whatever page asks.
+  // A browser presents its client certificate regardless of which site makes the request.
   if (settings?.trustedCaFile != null && origins.includes("*"))
     refuse(
       "allowed-origins",
-      "* would let every web page use its visitors' certificates: name the origins",
+      "* would let any website use its visitors' client certificates; " +
+        "list the origins instead",
     );
 }
 
@@ -195,27 +202,31 @@ function parseInitialCluster(text: string): readonly InitialMember[] {
   const urls = new Map<string, string[]>();
   for (const part of splitList(text)) {
     const at = part.indexOf("=");
-    if (at <= 0) refuse("initial-cluster", `"${part}" must be written name=http://host:port`);
+    if (at <= 0) refuse("initial-cluster", `"${part}" must have the form name=http://host:port`);
     const name = part.slice(0, at);
     const { url, port } = parseEndpoint("initial-cluster", part.slice(at + 1));
-    if (port === 0) refuse("initial-cluster", `"${part}" needs a port that others can dial`);
+    if (port === 0)
+      refuse("initial-cluster", `"${part}" needs a fixed port that other members can connect to`);
     const known = urls.get(name);
     if (known === undefined) urls.set(name, [url]);
     else known.push(url);
   }
   const open = urls.size > 1 ? [...urls].find(([, list]) => list.some(isOfWildcard)) : undefined;
   if (open !== undefined) {
-    refuse("initial-cluster", `${open[0]}=${open[1]} cannot be dialled: name the member's host`);
+    refuse(
+      "initial-cluster",
+      `${open[0]}=${open[1]} is a wildcard address; specify the member's host`,
+    );
   }
   const seen = new Set<string>();
   for (const url of [...urls.values()].flat()) {
-    if (seen.has(url)) refuse("initial-cluster", `${url} is named twice`);
+    if (seen.has(url)) refuse("initial-cluster", `${url} is listed twice`);
     seen.add(url);
   }
   return [...urls.keys()].sort().map(name => ({ name, peerUrls: urls.get(name) ?? [] }));
 }
 
-/** An address of this machine in place of a wildcard. */
+/** Returns the URL with a wildcard host replaced by an address of this machine. */
 const reachable = ({ host, port, url }: Endpoint): string => {
   if (!isWildcard(host)) return url;
   const own = dialable(host);
@@ -236,7 +247,7 @@ function advertisedPeerUrls(flags: Flags, name: string, listen: readonly Endpoin
   return urls?.map(url => parseEndpoint("initial-cluster", url)) ?? listen;
 }
 
-/** Shown to people, and sent to clients, which use no other addresses. */
+/** The client URLs that the cluster reports. Clients use no other addresses for this member. */
 function advertisedClientUrls(flags: Flags, listen: readonly Endpoint[]): readonly string[] {
   const { advertiseClientUrls: given } = flags;
   const urls = given === undefined ? listen : endpoints("advertise-client-urls", given);
@@ -254,16 +265,17 @@ function initialCluster(
   const own = members.find(member => member.name === name);
   if (own === undefined) {
     const names = members.map(member => member.name).join(", ");
-    return refuse("initial-cluster", `names ${names}, but this member is --name ${name}`);
+    return refuse("initial-cluster", `lists ${names}, but this member is --name ${name}`);
   }
   if ([...own.peerUrls].sort().join() !== [...advertised].sort().join()) {
-    // It has moved. It sends the others its new address, and the flag may stay as it was.
+    // The member has moved. It announces its new address to the others, so the flag need not
+    // change.
     if (isMember)
       return members.map(member => (member === own ? { name, peerUrls: advertised } : member));
     refuse(
       "initial-cluster",
-      `gives ${name} the URL ${own.peerUrls.join(",")}, but --initial-advertise-peer-urls ` +
-        `(or --listen-peer-urls) says ${advertised.join(",")}; they must be the same`,
+      `lists ${name} at ${own.peerUrls.join(",")}, but --initial-advertise-peer-urls (or ` +
+        `--listen-peer-urls) is ${advertised.join(",")}; they must be the same`,
     );
   }
   return members;
@@ -287,7 +299,7 @@ interface Bounds {
   readonly most: number;
 }
 
-/** Null: it was not given. */
+/** Parses an integer within bounds. Returns null if the flag was not given. */
 function whole(
   flag: string,
   text: string | undefined,
@@ -311,7 +323,10 @@ function skipCommands(flags: Flags): readonly string[] {
   const ids = splitList(flags.skipCommand ?? "");
   const wrong = ids.find(id => entryOfSkipped(id) === null);
   if (wrong !== undefined)
-    refuse("skip-command", `"${wrong}" must be as the member that ended has printed it`);
+    refuse(
+      "skip-command",
+      `"${wrong}" is not a command ID; copy it from the crashed member's last message`,
+    );
   return ids;
 }
 
@@ -334,8 +349,8 @@ function storedSizes(
 }
 
 /**
- * Throws ConfigurationError; otherwise everything in the result is checked and complete.
- * `holdsMember`: whether a member has been started on that data directory before.
+ * Returns a complete, validated configuration, or throws ConfigurationError. `holdsMember` reports
+ * whether a member has already been started in a data directory.
  */
 export function configurationFrom(
   flags: Flags,
@@ -345,9 +360,9 @@ export function configurationFrom(
   const name = checkedName(flags);
   const where = flags.discovery ?? flags.discoveryEndpoints ?? flags.discoverySrv;
   if (where !== undefined)
-    refuse("discovery", `${where} was not asked yet: await discovered(flags) does that first`);
+    refuse("discovery", `${where} has not been queried; await discovered(flags) first`);
   const dataDirectory = flags.dataDir ?? `${name}.holdfast`;
-  if (dataDirectory === "") refuse("data-dir", "is empty: name a directory, or leave it out");
+  if (dataDirectory === "") refuse("data-dir", "is empty; specify a directory or omit the flag");
   const listenPeer = endpoints("listen-peer-urls", flags.listenPeerUrls ?? DEFAULT_PEER_URL);
   const listenClient = endpoints(
     "listen-client-urls",
@@ -381,7 +396,7 @@ export function configurationFrom(
   if (hello > MAX_HELLO_TEXT_BYTES) {
     refuse(
       "initial-advertise-peer-urls",
-      `with --initial-cluster-token these are ${hello} bytes, ${MAX_HELLO_TEXT_BYTES} are allowed`,
+      `these URLs and --initial-cluster-token exceed ${MAX_HELLO_TEXT_BYTES} bytes (${hello})`,
     );
   }
   const state = flags.initialClusterState ?? "new";

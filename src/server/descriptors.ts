@@ -1,27 +1,27 @@
 /**
- * How many clients may be connected at once, given the process's limit of file descriptors: each
- * connection takes one, and a log that cannot open its next file stops the node. Node raises the
- * soft limit to the hard one at its start, so the value read here is final. Linux only, from /proc;
- * elsewhere it is unknown and there is no limit.
+ * Derives the limit on client connections from the limit on file descriptors. Each connection uses
+ * a descriptor, and the node stops if its log cannot open the next file. Node raises the soft limit
+ * to the hard limit at startup, so the value read here is final. The limit is read from /proc, so
+ * none is applied on systems other than Linux.
  */
 import { readFileSync } from "node:fs";
 import { SHARED_LIMITS } from "../base/limits.js";
 import { PEER_LIMITS } from "../peer/contract.js";
 
-/** For Node itself (some 25), the log, its snapshots and the listeners. */
+/** Descriptors for Node itself (about 25), the log, snapshots and listeners. */
 const OWN = 64;
 /** One connection to and one from each other member, and the streams of snapshots. */
 const PEERS = 2 * SHARED_LIMITS.maxMembers + 2;
-/** Never available to clients. */
+/** The number of descriptors that are never available to clients. */
 export const RESERVED = OWN + PEERS + PEER_LIMITS.maxUnknownConnections;
 
 /** A socket thread has an event loop of its own, and its listening sockets. */
 const PER_THREAD = 8;
 
-/** However small the limit, an operator can connect. */
+/** The minimum number of connections, so that an operator can always connect. */
 const LEAST = 16;
 
-/** The soft limit on open files in the text of /proc/<pid>/limits; null if unlimited or absent. */
+/** Extracts the soft limit on open files from /proc/<pid>/limits. Returns null if there is none. */
 export function openFilesIn(limits: string): number | null {
   const soft = /^Max open files +(\d+) /m.exec(limits)?.[1];
   return soft === undefined ? null : Number(soft);
@@ -31,11 +31,14 @@ export function descriptorsAllowed(): number | null {
   try {
     return openFilesIn(readFileSync("/proc/self/limits", "latin1"));
   } catch {
-    return null; // no /proc here
+    return null; // This system has no /proc.
   }
 }
 
-/** Null: the configured limits apply, `wanted` in all. `threads`: how many socket threads run. */
+/**
+ * Returns the maximum number of client connections, or null if all `wanted` connections fit.
+ * `threads` is the number of socket threads.
+ */
 export function connectionsWithin(
   allowed: number | null,
   wanted: number,

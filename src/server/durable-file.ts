@@ -3,8 +3,8 @@ import { closeSync, fsyncSync, openSync, renameSync, writeFileSync } from "node:
 import { dirname } from "node:path";
 
 /**
- * After a crash of the machine there is the whole file, or the former one: the content is on disk
- * before it gets its name, and the name when this returns. Only the node's own user can read it.
+ * Replaces a file atomically, so that a machine crash leaves either the old or the new content. The
+ * file is durable when this returns, and is readable only by the node's user.
  */
 export function writeDurably(path: string, content: string): void {
   const part = `${path}.new`;

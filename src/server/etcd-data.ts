@@ -1,6 +1,6 @@
 /**
- * Holdfast cannot read etcd's files. A node that was started in etcd's place would be ready and
- * empty, and clients would take the missing keys and locks for the truth.
+ * Holdfast cannot read etcd's files. A node that replaced etcd in place would start empty and
+ * report itself ready, and clients would conclude that their keys and locks do not exist.
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 /**
- * The flags of etcd 3.4 to 3.7 that a node does not have. Most have no meaning here and are
- * ignored, and some have an equivalent. A flag is rejected if ignoring it would leave the node less
+ * The flags of etcd 3.4 to 3.7 that Holdfast does not have. Most are ignored, and some are
+ * translated to an equivalent. A flag is rejected if ignoring it would leave the node less
  * protected than its operator believes, or would give it another role. Flags with the same meaning
  * in both programs are in flags.ts.
  */
@@ -9,12 +9,12 @@ import type { Flags } from "./flag-values.js";
 
 const TIMING = "the timing is fixed";
 const LIMITS = "the limits are fixed";
-const LOG = "the log is JSON lines on standard output";
-const ALWAYS = "it is always so";
-const OWN = "this is about etcd's own program";
-const HISTORY = "--history-revisions and --history-bytes say how much history is kept";
+const LOG = "the log is always written to standard output as JSON lines";
+const ALWAYS = "this is always the case";
+const OWN = "this applies only to etcd's implementation";
+const HISTORY = "use --history-revisions and --history-bytes to limit the history";
 const NO_PROXY = "a node never acts as a proxy";
-const LOG_LEVEL = "--log-level selects what is logged";
+const LOG_LEVEL = "use --log-level";
 const NO_GATEWAY_CLIENT = "a node does not connect to its own client port";
 const CHECKS_STAY = "certificate checks cannot be relaxed";
 
@@ -25,16 +25,17 @@ const IGNORED: Readonly<Record<string, string>> = {
   "initial-election-tick-advance": TIMING,
   "watch-progress-notify-interval": TIMING,
   "quota-backend-bytes":
-    "the state may have 2 GiB, or what fits the heap: NODE_OPTIONS=--max-old-space-size=MIB",
+    "the state is limited to 2 GiB or to what fits in the heap, set with " +
+    "NODE_OPTIONS=--max-old-space-size=MIB",
   "max-request-bytes": LIMITS,
   "max-txn-ops": LIMITS,
   "max-concurrent-streams": LIMITS,
   "auto-compaction-mode": HISTORY,
   "auto-compaction-retention": HISTORY,
   "compaction-batch-limit": HISTORY,
-  "snapshot-count": "--snapshot-after-bytes says when a snapshot is made",
-  "max-snapshots": "old files are removed",
-  "max-wals": "old files are removed",
+  "snapshot-count": "use --snapshot-after-bytes",
+  "max-snapshots": "old files are removed automatically",
+  "max-wals": "old files are removed automatically",
   "wal-dir": "the log is in --data-dir",
   logger: LOG,
   "log-outputs": LOG,
@@ -45,13 +46,13 @@ const IGNORED: Readonly<Record<string, string>> = {
   "enable-grpc-gateway": ALWAYS,
   "pre-vote": ALWAYS,
   "strict-reconfig-check": ALWAYS,
-  metrics: "/metrics has all of them",
+  metrics: "/metrics always reports all metrics",
   "enable-pprof": "Node has its own profiler",
-  "auth-token": "tokens need no setting",
-  "auth-token-ttl": "tokens need no setting",
-  "bcrypt-cost": "it is fixed",
-  "host-whitelist": "--allowed-hosts names further hosts",
-  cors: "--allowed-origins names the origins",
+  "auth-token": "tokens need no configuration",
+  "auth-token-ttl": "tokens need no configuration",
+  "bcrypt-cost": "the password hashing cost is fixed",
+  "host-whitelist": "use --allowed-hosts",
+  cors: "use --allowed-origins",
   "feature-gates": OWN,
   "backend-batch-interval": OWN,
   "backend-batch-limit": OWN,
@@ -95,13 +96,16 @@ const IGNORED: Readonly<Record<string, string>> = {
   "discovery-insecure-skip-tls-verify": CHECKS_STAY,
 };
 
-/** Their names change from release to release. */
+/** Families of ignored flags, whose exact names change between etcd releases. */
 const IGNORED_FAMILIES = /^(experimental|grpc-keepalive|distributed-tracing)-[a-z0-9-]+$/;
 
 interface Unsupported {
   /** What to do instead. */
   readonly advice: string;
-  /** The values, besides the empty one, that ask for what a node does anyway. */
+  /**
+   * Values that are accepted, besides the empty string, because they describe what a node does
+   * anyway.
+   */
   readonly harmless?: RegExp;
 }
 
@@ -109,7 +113,9 @@ const ONE_PEER_CERTIFICATE: Unsupported = {
   advice: "a member uses --peer-cert-file in both directions, so issue it for both usages",
 };
 const DISCOVERY_LOGIN: Unsupported = {
-  advice: "discovery cannot log in this way; list the members in --initial-cluster",
+  advice:
+    "discovery does not support this authentication method; list the members in " +
+    "--initial-cluster",
 };
 
 const UNSUPPORTED: Readonly<Record<string, Unsupported>> = {
@@ -148,7 +154,7 @@ export function rejectUnsupported({ ofEtcd = {} }: Flags): void {
   for (const [name, value] of Object.entries(ofEtcd)) {
     const rule = unsupported(name);
     if (rule !== undefined && value !== "" && rule.harmless?.test(value) !== true)
-      refuse(name, `this setting of etcd is not supported: ${rule.advice}`);
+      refuse(name, `this etcd setting is not supported; ${rule.advice}`);
   }
 }
 
@@ -157,19 +163,19 @@ function whyIgnored(name: string): string | null {
   return IGNORED_FAMILIES.test(name) ? OWN : null;
 }
 
-/** Whether etcd has this flag, given without dashes, and a node does not. */
+/** Whether a flag, named without dashes, exists in etcd but not in Holdfast. */
 export const isEtcdOnly = (name: string): boolean =>
   whyIgnored(name) !== null || unsupported(name) !== undefined;
 
-/** `--name=value`, and with one dash, as Go's programs take it. */
+/** Extracts the name of a flag. Go programs also accept flags with a single dash. */
 const nameOf = (word: string): string => /^--?([a-z][a-z0-9-]+)(=|$)/.exec(word)?.[1] ?? "";
 
-/** The flags among the words that only etcd has. */
+/** Returns the etcd-only flags among the arguments. */
 export const etcdOnlyIn = (words: readonly string[]): readonly string[] => [
   ...new Set(words.map(nameOf).filter(isEtcdOnly)),
 ];
 
-/** Flags with one dash get their second one. */
+/** Rewrites known single-dash flags to use two dashes. */
 export const withTwoDashes = (words: readonly string[], known: readonly string[]): string[] =>
   words.map(word => {
     const name = nameOf(word);
@@ -179,7 +185,7 @@ export const withTwoDashes = (words: readonly string[], known: readonly string[]
 
 const LEAST_REVISIONS = 1_000;
 
-/** The equivalents of what was given for etcd; flags of this program take precedence. */
+/** Translates etcd flags to their Holdfast equivalents. Explicit Holdfast flags take precedence. */
 export function equivalentsOf({ ofEtcd = {} }: Flags): Flags {
   const { "auto-compaction-mode": mode, "auto-compaction-retention": retention = "" } = ofEtcd;
   const { cors = "", "host-whitelist": hosts = "*" } = ofEtcd;
@@ -192,14 +198,14 @@ export function equivalentsOf({ ofEtcd = {} }: Flags): Flags {
   };
 }
 
-/** Which of etcd's flags an equivalent stands for. */
+/** The etcd flags that each equivalent replaces. */
 const TAKEN_BY: Readonly<Record<string, readonly string[]>> = {
   historyRevisions: ["auto-compaction-mode", "auto-compaction-retention"],
   allowedOrigins: ["cors"],
   allowedHosts: ["host-whitelist"],
 };
 
-/** One line for the log; null: nothing is ignored. */
+/** Returns a log message that lists the ignored flags, or null if there are none. */
 export function describeIgnored(flags: Flags): string | null {
   const taken = Object.keys(equivalentsOf(flags)).flatMap(field => TAKEN_BY[field] ?? []);
   const ignored = Object.keys(flags.ofEtcd ?? {}).filter(name => !taken.includes(name));
@@ -210,5 +216,5 @@ export function describeIgnored(flags: Flags): string | null {
     byReason.set(why, [...(byReason.get(why) ?? []), `--${name}`]);
   }
   const parts = [...byReason].map(([why, all]) => `${all.join(", ")} (${why})`);
-  return `flags of etcd are ignored: ${parts.join("; ")}`;
+  return `ignoring etcd flags: ${parts.join("; ")}`;
 }

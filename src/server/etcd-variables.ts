@@ -1,6 +1,6 @@
 /**
- * Reads `ETCD_*` variables, in which the units of etcd's packages keep all settings. Only flags
- * that etcd has are read this way: `ETCD_INSECURE` is not `--insecure`.
+ * Reads `ETCD_*` variables, which the systemd units of etcd's packages use for all settings. Only
+ * flags that etcd has are read this way, so `ETCD_INSECURE` does not set `--insecure`.
  */
 import { isEtcdOnly } from "./etcd-flags.js";
 import { type Flags, fieldOf } from "./flags.js";

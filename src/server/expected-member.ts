@@ -1,8 +1,8 @@
 /**
- * Protects against a member that has lost its disk, and is started with flags that name it alone:
- * it would make a cluster of its own, and grant locks that others hold. The other members still
- * dial its address, at least once a second. So before the first start on an empty directory the
- * port for members is open for a moment: a node that a cluster expects there makes no other one.
+ * Guards against a member that has lost its disk and is restarted with flags that list only itself.
+ * It would form a separate cluster and grant locks that are already held. The other members still
+ * dial its address at least once a second. So before its first start on an empty directory, a node
+ * listens briefly on its peer port, and fails to start if an existing cluster connects.
  */
 import { DecodeError } from "../base/codec.js";
 import type { Address, Connection, Listener, Network } from "../base/network.js";
@@ -12,10 +12,10 @@ import { decodeHello } from "../peer/hello.js";
 import { type Configuration, ConfigurationError, isLoopback } from "./configuration.js";
 import { nodeBytes, nodeChecksum } from "./ports/index.js";
 
-/** Members wait for a connection for a second, and as long between two attempts. */
+/** Members wait up to a second for a connection, and another second between attempts. */
 const LISTEN_MS = 2_500;
 
-/** The identity of the first member that connects; null: none does within the time. */
+/** Resolves with the identity of the first member that connects, or null if none does in time. */
 export function expectedBy(
   network: Network,
   addresses: readonly Address[],
@@ -49,7 +49,8 @@ export function expectedBy(
     };
     for (const address of addresses)
       network.listen(address, accepted, (_error, listener) => {
-        // If the port is taken, the log reports it, with the process that has it.
+        // If the port is in use, the replicated log fails on it later and the error names the
+        // owner.
         if (listener === null) return;
         if (isOver) listener.close(() => {});
         else listeners.push(listener);
@@ -57,7 +58,9 @@ export function expectedBy(
   });
 }
 
-/** Other connections are ignored. The other side gets no answer, and tries again. */
+/**
+ * Reads a member's hello and ignores any other traffic. The member gets no response and retries.
+ */
 function readHello(
   connection: Connection,
   found: (peer: PeerIdentity) => void,
@@ -83,7 +86,10 @@ function readHello(
   });
 }
 
-/** Rejects with ConfigurationError. `holdsMember`: the data directory is one's already. */
+/**
+ * Rejects with ConfigurationError if a cluster expects a member at this address. `holdsMember` is
+ * true if the data directory already belongs to a member.
+ */
 export async function refuseIfExpected(
   configuration: Configuration,
   network: Network,
@@ -97,9 +103,10 @@ export async function refuseIfExpected(
   const peer = await expectedBy(network, open, LISTEN_MS);
   if (peer === null) return;
   throw new ConfigurationError(
-    `--initial-cluster: names ${name} alone, and ${dataDirectory} is empty, but ${peer.name} of ` +
-      `cluster ${peer.clusterId} has a member at this address. If that one has lost its disk, mount ` +
-      "it, or remove the member and add it again (holdfast member remove, holdfast member add). If " +
-      "it is to be a cluster of its own, give it another port in --listen-peer-urls",
+    `--initial-cluster: lists only ${name}, and ${dataDirectory} is empty, but ${peer.name} ` +
+      `of cluster ${peer.clusterId} expects a member at this address. If that member has lost ` +
+      "its disk, mount the disk, or remove the member and add it again (holdfast member " +
+      "remove, holdfast member add). To start a separate cluster, choose another port in " +
+      "--listen-peer-urls",
   );
 }

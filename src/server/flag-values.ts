@@ -1,4 +1,4 @@
-/** The flags of a node as given. Text only: configuration.ts checks it. */
+/** The flags of a node as unvalidated text. configuration.ts validates them. */
 
 /** The given flags; absent if neither flag nor variable was set. */
 export interface Flags {
@@ -40,7 +40,7 @@ export interface Flags {
   readonly auditLog?: string;
   readonly logLevel?: string;
   readonly configFile?: string;
-  // True without a value; their variables, like a value, are texts that say so or not.
+  // These switches are `true` if given without a value, and otherwise text such as "false".
   readonly clientCertAuth?: boolean | string;
   readonly peerClientCertAuth?: boolean | string;
   readonly autoTls?: boolean | string;
@@ -48,8 +48,10 @@ export interface Flags {
   readonly blockingWrites?: boolean | string;
   readonly insecure?: boolean | string;
   readonly forceNewCluster?: boolean | string;
-  /** Flags of etcd that mean nothing here, by name: etcd-flags.ts. */
+  /** The flags that only etcd has, by name. See etcd-flags.ts. */
   readonly ofEtcd?: Readonly<Record<string, string>>;
-  /** Set by `holdfast dev`: SIGINT is the parent's to handle, and its going away ends the node. */
+  /**
+   * Set by `holdfast dev`. The node leaves SIGINT to its parent, and stops when the parent exits.
+   */
   readonly supervised?: boolean;
 }

@@ -1,7 +1,6 @@
 /**
- * The flags of `holdfast serve`: etcd's names, `--flag=value` or `--flag value`, each also as an
- * environment variable (`--data-dir` is `HOLDFAST_DATA_DIR`). Text only: configuration.ts checks
- * it.
+ * The flags of `holdfast serve`, which use etcd's names. Each also has an environment variable,
+ * such as `HOLDFAST_DATA_DIR` for `--data-dir`. configuration.ts validates the values.
  */
 import { Command, Option } from "commander";
 import { etcdOnlyIn, withTwoDashes } from "./etcd-flags.js";
@@ -10,23 +9,25 @@ import type { Flags } from "./flag-values.js";
 export type { Flags };
 
 const VALUE_FLAGS: readonly (readonly [flag: string, value: string, says: string])[] = [
-  ["name", "name", 'this member\'s name (default "default")'],
-  ["data-dir", "dir", "where the log and snapshots live (default <name>.holdfast)"],
+  ["name", "name", 'name of this member (default "default")'],
+  ["data-dir", "dir", "directory for the log and snapshots (default <name>.holdfast)"],
   [
     "listen-peer-urls",
     "urls",
-    "where other members reach this one (default http://127.0.0.1:2380)",
+    "URLs to listen on for other members (default http://127.0.0.1:2380)",
   ],
   [
     "initial-advertise-peer-urls",
     "urls",
-    "peer URLs that the other members dial (default: those listened on; for 0.0.0.0 this machine's address)",
+    "peer URLs that other members connect to (default: the listen URLs, with 0.0.0.0 " +
+      "replaced by this machine's address)",
   ],
-  ["listen-client-urls", "urls", "where clients reach this one (default http://127.0.0.1:2379)"],
+  ["listen-client-urls", "urls", "URLs to listen on for clients (default http://127.0.0.1:2379)"],
   [
     "advertise-client-urls",
     "urls",
-    "client URLs that clients are given (default: those listened on; for 0.0.0.0 this machine's address)",
+    "client URLs to advertise (default: the listen URLs, with 0.0.0.0 replaced by this " +
+      "machine's address)",
   ],
   [
     "listen-metrics-urls",
@@ -36,112 +37,130 @@ const VALUE_FLAGS: readonly (readonly [flag: string, value: string, says: string
   [
     "initial-cluster",
     "n1=url,n2=url",
-    "the members with their peer URLs: all first ones, or those to join (default: this one alone)",
+    "names and peer URLs of all members of the new cluster, or of the cluster to join " +
+      "(default: only this member)",
   ],
   [
     "initial-cluster-state",
     "new|existing",
-    "whether the cluster is being made now, or this member was added to it (default new)",
+    "whether to create a new cluster or join an existing one (default new)",
   ],
   [
     "initial-cluster-token",
     "text",
-    "shared by the members of one cluster; keeps nodes of other clusters out",
+    "text that all members of a cluster share, which keeps out nodes of other clusters",
   ],
+  ["discovery", "url", "etcd v2 discovery URL, used instead of --initial-cluster"],
   [
-    "discovery",
-    "url",
-    "in place of --initial-cluster: the URL by which the first members find each other",
+    "discovery-endpoints",
+    "urls",
+    "endpoints of an etcd v3 discovery service, used instead of --initial-cluster",
   ],
-  ["discovery-endpoints", "urls", "the same with the v3 API: clusters that know the token"],
-  ["discovery-token", "token", "for --discovery-endpoints"],
+  ["discovery-token", "token", "token that identifies the cluster at --discovery-endpoints"],
   [
     "discovery-srv",
     "domain",
-    "in place of --initial-cluster: the whole name of the domain with the members' records",
+    "fully qualified domain whose SRV records list the members, used instead of " +
+      "--initial-cluster",
   ],
-  ["discovery-srv-name", "name", "ends the records' names: _etcd-server-<name>._tcp"],
-  ["allowed-origins", "origins", "web origins whose pages may talk to this node, or *"],
-  ["allowed-hosts", "hosts", "further host names that clients may address this node by"],
+  ["discovery-srv-name", "name", "suffix of the SRV service name, as in _etcd-server-<name>._tcp"],
+  ["allowed-origins", "origins", "origins that browsers may send requests from, or *"],
+  ["allowed-hosts", "hosts", "additional host names that clients may use for this node"],
   [
     "snapshot-after-bytes",
     "bytes",
-    "log written between two snapshots, 65536 to 2^34 (default 67108864)",
+    "take a snapshot after this many bytes of log, 65536 to 2^34 (default 67108864)",
   ],
   [
     "history-bytes",
     "bytes",
-    "how much of past changes can be read and watched, 1048576 to 2^32, up to a quarter of the state's limit (default 67108864)",
+    "maximum size of the history kept for reads and watches, 1048576 to 2^32, capped at a " +
+      "quarter of the state limit (default 67108864)",
   ],
   [
     "history-revisions",
     "revisions",
-    "the same by revisions, whichever is less, 1000 to 10^9 (default 100000)",
+    "maximum number of revisions in the history, 1000 to 10^9 (default 100000)",
   ],
   [
     "quiet-time",
     "duration",
-    "after --force-new-cluster: for so long nothing is granted (default: the longest lease of a lock or item, 1m at least)",
+    "how long no locks are granted after --force-new-cluster (default: the longest lease of " +
+      "any lock or item, at least 1m)",
   ],
   [
     "skip-command",
     "ids",
-    "when a command ends every member: skip it, as the last message of the member says",
+    "skip log commands that crash a majority of the members; follow the instructions in the " +
+      "crash message",
   ],
-  ["socket-threads", "number", "threads for the connections of clients, 0 to 16 (default 0)"],
+  [
+    "socket-threads",
+    "number",
+    "number of threads that handle client connections, 0 to 16 (default 0)",
+  ],
   ["log-level", "level", "trace, debug, info, warn, error or silent (default info)"],
   [
     "audit-log",
     "file",
-    "a JSON line for each change of rights, members and settings, each lock that was broken, and what was refused; - is standard output",
+    "file (- for stdout) that records denied requests, broken locks, and changes to " +
+      "permissions, members and settings as JSON lines",
   ],
-  ["cert-file", "file", "certificate (PEM) that clients are shown at https:// URLs"],
-  ["key-file", "file", "its private key"],
-  ["trusted-ca-file", "file", "serve only clients with a certificate of the CAs in this file"],
-  ["client-crl-file", "file", "revoked certificates of clients: a list (CRL) of each of these CAs"],
-  ["peer-cert-file", "file", "certificate that this member shows to the others"],
-  ["peer-key-file", "file", "its private key"],
-  ["peer-trusted-ca-file", "file", "the CAs of the members: others are refused"],
-  ["peer-crl-file", "file", "revoked certificates of members: a list (CRL) of each of these CAs"],
+  ["cert-file", "file", "server certificate (PEM) for https:// client URLs"],
+  ["key-file", "file", "private key for --cert-file"],
+  ["trusted-ca-file", "file", "require client certificates signed by a CA in this file"],
   [
-    "peer-cert-allowed-cn",
-    "names",
-    "accept members' certificates of these CAs only with one of these common names",
+    "client-crl-file",
+    "file",
+    "revocation lists (CRLs) for client certificates, one for each trusted CA",
   ],
+  ["peer-cert-file", "file", "certificate that this member presents to other members"],
+  ["peer-key-file", "file", "private key for --peer-cert-file"],
+  ["peer-trusted-ca-file", "file", "require peer certificates signed by a CA in this file"],
+  [
+    "peer-crl-file",
+    "file",
+    "revocation lists (CRLs) for peer certificates, one for each trusted CA",
+  ],
+  ["peer-cert-allowed-cn", "names", "accept only peer certificates with one of these common names"],
   [
     "peer-tls",
     "prefer|require",
-    "prefer: also members without TLS, while a cluster moves to it (default require, with --peer-cert-file)",
+    "use prefer to also allow members without TLS during a migration (default require, if " +
+      "--peer-cert-file is set)",
   ],
-  ["cipher-suites", "names", "for TLS 1.2, by their names in Go (default: those of Node)"],
+  [
+    "cipher-suites",
+    "names",
+    "TLS 1.2 cipher suites, using their Go names (default: Node's defaults)",
+  ],
   ["tls-min-version", "version", "TLS1.2 or TLS1.3 (default TLS1.2)"],
   [
     "config-file",
     "file",
-    "these flags as YAML, by their names; flags and HOLDFAST_ variables take precedence",
+    "YAML file of flag names and values; flags and HOLDFAST_ variables take precedence",
   ],
 ];
 
-/** On or off. */
+/** The boolean flags. */
 const SWITCHES: readonly (readonly [flag: string, says: string])[] = [
-  ["client-cert-auth", "require certificates of clients: follows from --trusted-ca-file"],
-  ["peer-client-cert-auth", "always on: members must have certificates if this one has"],
-  [
-    "auto-tls",
-    "make a certificate for clients, in the data directory, if --cert-file is not given",
-  ],
+  ["client-cert-auth", "require client certificates (implied by --trusted-ca-file)"],
+  ["peer-client-cert-auth", "require peer certificates (always on with --peer-cert-file)"],
+  ["auto-tls", "generate a server certificate in the data directory if --cert-file is not set"],
   [
     "peer-auto-tls",
-    "encrypt the traffic between members without --peer-cert-file. Anybody could still be a member",
+    "encrypt peer traffic with a generated certificate, without authenticating members",
   ],
   [
     "blocking-writes",
-    "write small batches of the log on the main thread: lower latency on a fast disk, but a disk that stalls then also stops keep-alives",
+    "write small log batches on the main thread, which lowers latency on a fast disk but " +
+      "delays keep-alives if the disk stalls",
   ],
-  ["insecure", "allow everybody who reaches a port beyond loopback to use it"],
+  ["insecure", "allow unauthenticated access on addresses other than loopback"],
   [
     "force-new-cluster",
-    "when a majority is lost for good: go on alone with this member's data. For one start only",
+    "continue as a cluster of one with this member's data after the quorum is permanently " +
+      "lost; applies to one start only",
   ],
 ];
 
@@ -151,14 +170,14 @@ export function environmentName(flag: string): string {
 
 export const FLAG_NAMES: readonly string[] = [...VALUE_FLAGS, ...SWITCHES].map(([flag]) => flag);
 
-/** `data-dir` is `dataDir` among the {@link Flags}. */
+/** Converts a flag name such as `data-dir` to its field in {@link Flags}, `dataDir`. */
 export const fieldOf = (flag: string): string =>
   flag.replace(/-(.)/g, (_all, letter: string) => letter.toUpperCase());
 
-/** For all flags. */
+/** The environment variables of all flags. */
 export const environmentNames = (): readonly string[] => FLAG_NAMES.map(environmentName);
 
-/** One of them for another command, with its variable. */
+/** Creates the option for a flag, with its environment variable. Other commands use this too. */
 export function optionOf(name: string): Option {
   const found = VALUE_FLAGS.find(([flag]) => flag === name);
   if (found === undefined) throw new Error(`there is no flag ${name}`);
@@ -166,7 +185,7 @@ export function optionOf(name: string): Option {
   return new Option(`--${flag} <${value}>`, says).env(environmentName(flag));
 }
 
-/** Parses the words of the command line: also those of a unit that was written for etcd. */
+/** Parses the command line, which may have been written for etcd. */
 export function parseServe(words: readonly string[], act: (flags: Flags) => void): void {
   const ignored = etcdOnlyIn(words);
   const command = serveCommand(flags => act(withoutIgnored(flags, ignored)));
@@ -185,10 +204,12 @@ function withoutIgnored(flags: Flags, ignored: readonly string[]): Flags {
   return { ...rest, ofEtcd };
 }
 
-/** The command that parses them; `act` gets what was given. Usage errors exit with 2. */
+/**
+ * Creates the `serve` command, which passes the parsed flags to `act`. Usage errors exit with 2.
+ */
 export function serveCommand(act: (flags: Flags) => void): Command {
   const command = new Command("holdfast serve")
-    .description("Run one node. With no flags: a durable single node on loopback.")
+    .description("Run one node. Without flags, it runs a durable single-node cluster on loopback.")
     .allowExcessArguments(false)
     .exitOverride(error => process.exit(error.exitCode === 0 ? 0 : 2))
     .showHelpAfterError("(holdfast serve --help lists the flags)");

@@ -1,10 +1,11 @@
 /**
- * `--force-new-cluster` counts for one start, but may stay in a unit or Compose file. At the next
- * restart it would throw out the members that were added meanwhile. So the data directory has a
- * file from the first start with the flag until one without it, and meanwhile the flag is ignored.
+ * `--force-new-cluster` applies to one start, but may be left in a systemd unit or Compose file. At
+ * the next restart it would remove all members that were added in the meantime. So a marker file
+ * exists from the first start with the flag until a start without it, and the flag is ignored while
+ * the file exists.
  *
- * The file is written when this member is alone already, and before others can be added: after a
- * crash in between, the flag has nothing to do at the next start.
+ * The file is written after this member has become the only one and before others can be added.
+ * After a crash in between, applying the flag again is harmless.
  */
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -13,7 +14,7 @@ import type { NodeLogger } from "./logger.js";
 
 const FILE = "forced-new-cluster";
 
-/** Whether this start is the one that the flag is for. Says so if it is not. */
+/** Whether the flag applies to this start. Logs a warning if the flag is set but ignored. */
 export function isForcedNow(
   dataDirectory: string,
   hasFlag: boolean,
@@ -21,13 +22,14 @@ export function isForcedNow(
 ): boolean {
   if (!hasFlag || !existsSync(join(dataDirectory, FILE))) return hasFlag;
   logger.warn(
-    "--force-new-cluster is ignored, since an earlier start has done it: take it away. If a " +
-      "majority is lost once more, start this node once without it, and then with it",
+    "--force-new-cluster is ignored because an earlier start already applied it; remove the " +
+      "flag. If the quorum is lost again, start this node once without the flag " +
+      "and then with it",
   );
   return false;
 }
 
-/** Call it when the directory is this node's. */
+/** Creates or removes the marker file. The caller must hold the lock on the data directory. */
 export function noteForced(dataDirectory: string, hasFlag: boolean): void {
   const path = join(dataDirectory, FILE);
   if (!hasFlag) rmSync(path, { force: true });

@@ -13,10 +13,9 @@ function optionMib(name: string, options: string): number {
 }
 
 /**
- * V8 does not report the size of its semi-spaces. It derives the default from the machine's memory:
- * at most 16 MiB up to Node 22, 64 MiB in Node 24 and 32 MiB in Node 26. A semi-space is assumed to
- * have the largest size that it can have, but no more than a 16th of the limit, which shrinks with
- * it.
+ * V8 does not report the size of its semi-spaces, and derives the default from the machine's
+ * memory: at most 16 MiB up to Node 22, 64 MiB in Node 24 and 32 MiB in Node 26. This assumes the
+ * largest possible size, capped at a 16th of the heap limit, because both shrink with the memory.
  */
 const defaultSemiSpaceBytes = (limitBytes: number, nodeMajor: number): number =>
   nodeMajor <= 22 ? 16 * MIB : Math.min(64 * MIB, limitBytes / 16);
@@ -40,46 +39,51 @@ export function heapBytes(): number {
   return Math.floor(heapForState(getHeapStatistics().heap_size_limit, options, nodeMajor));
 }
 
-/** For the log at the start; null: all that a cluster may hold fits. */
+/** Returns advice to log at startup, or null if the largest possible state fits in the heap. */
 export function heapAdvice(heap: number): string | null {
   const fitting = stateWithin(heap);
   if (fitting >= STATE_LIMITS.maxStateBytes) return null;
   const mib = (bytes: number): number => Math.floor(bytes / MIB);
   return (
-    `the heap of ${mib(heap)} MiB holds a state of about ${mib(fitting)} MiB: past that, the ` +
-    `cluster refuses writes (STATE_FULL). For the most, ${mib(STATE_LIMITS.maxStateBytes)} MiB, ` +
-    `start every node with NODE_OPTIONS=--max-old-space-size=${mib(HEAP_FOR_ALL_BYTES) + 1}`
+    `the heap of ${mib(heap)} MiB holds about ${mib(fitting)} MiB of state, after which ` +
+    `writes fail with STATE_FULL. To allow the maximum of ${mib(STATE_LIMITS.maxStateBytes)} ` +
+    "MiB, start every node with " +
+    `NODE_OPTIONS=--max-old-space-size=${mib(HEAP_FOR_ALL_BYTES) + 1}`
   );
 }
 
-/** Buffers, sockets, code, and the end of the log. */
+/** Memory outside the heap, for buffers, sockets, code and the tail of the log. */
 const BESIDE_HEAP_BYTES = 200 * MIB;
 
 /**
- * For the log at the start of a process that may be killed for its memory before its heap is full;
- * null: there is no such limit, or it is large enough. `memoryBytes`: that of the container.
+ * Returns a warning if the container's memory limit, `memoryBytes`, could kill the process before
+ * its heap is full. Returns null if there is no limit or it is large enough.
  */
 export function containerAdvice(heapLimitBytes: number, memoryBytes: number): string | null {
   const needed = heapLimitBytes + BESIDE_HEAP_BYTES;
   if (memoryBytes === 0 || needed <= memoryBytes) return null;
   const mib = (bytes: number): number => Math.ceil(bytes / MIB);
   return (
-    `this process may use ${mib(memoryBytes)} MiB of memory, and can need ${mib(needed)}: it can ` +
-    "be killed before writes are refused (STATE_FULL). Raise the limit, or lower " +
-    "--max-old-space-size in NODE_OPTIONS"
+    `this process is limited to ${mib(memoryBytes)} MiB of memory but may need ` +
+    `${mib(needed)} MiB, so it could be killed before writes fail with STATE_FULL. Raise the ` +
+    "limit, or lower --max-old-space-size in NODE_OPTIONS"
   );
 }
 
-/** From this share on V8 collects garbage most of the time, and may end the process. */
+/** Above this fraction of the heap, V8 spends most of its time collecting garbage and may abort. */
 const NEARLY_FULL = 0.9;
 
-/** `liveBytes`: in use after a full garbage collection. Null: there is room. */
+/**
+ * Returns a warning if the heap is nearly full. `liveBytes` is the usage after a full garbage
+ * collection.
+ */
 export function fullHeapWarning(heap: number, liveBytes: number): string | null {
   if (liveBytes <= NEARLY_FULL * heap) return null;
   const mib = Math.floor(heap / MIB);
   return (
-    `the heap of ${mib} MiB is nearly full. If V8 ends this process ("heap out of memory"), it ` +
-    `will do so at each start: give it more with NODE_OPTIONS=--max-old-space-size=${2 * mib}`
+    `the heap of ${mib} MiB is nearly full. If this process crashes with "heap out of ` +
+    'memory", it will crash again at every start; increase the heap with ' +
+    `NODE_OPTIONS=--max-old-space-size=${2 * mib}`
   );
 }
 

@@ -1,7 +1,8 @@
 /**
- * Administrator access for the operator of a node: a token in its data directory, generated at each
- * start, that only the node's own user can read. It is valid on this node only, for all operations:
- * a user who can read it could change the data as well. So a lost password needs no restart.
+ * Gives the operator of a node administrator access, so that recovering from a lost password needs
+ * no restart. A token is generated at each start and stored in the data directory, readable only by
+ * the node's user. It permits all operations, on this node only. That grants nothing new, because
+ * whoever can read the token could also change the data files.
  */
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,7 +12,9 @@ const FILE = "admin-token";
 
 export const drawLocalAdminToken = (): string => `hfa_${nodeSecrets.draw()}`;
 
-/** Call it when the directory is this node's: another one may still use the former token. */
+/**
+ * The caller must hold the lock on the data directory, or it could replace a running node's token.
+ */
 export function writeLocalAdminToken(dataDirectory: string, token: string): void {
   const path = join(dataDirectory, FILE);
   rmSync(path, { force: true });

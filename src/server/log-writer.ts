@@ -1,9 +1,11 @@
 /**
- * Writes lines to an open file descriptor without ever blocking the process: the log on stdout, and
- * last words on stderr. If a pipe is not read, a disk is full or a terminal is stopped, lines wait
- * in memory up to a limit; those beyond it are dropped and counted. A regular file cannot be
- * written without blocking, and even a write to the page cache waits for a disk that stalls. So
- * lines for a file go through the thread pool, and only `flush` writes them on the main thread.
+ * Writes lines to a file descriptor without blocking the process. It is used for the log on stdout
+ * and for the final message on stderr. If a pipe is not being read, a disk is full or a terminal is
+ * stopped, lines are buffered up to a limit, and further lines are dropped and counted.
+ *
+ * Writes to a regular file always block, and even a write to the page cache waits for a stalled
+ * disk. Lines for a file therefore go through the thread pool, and only `flush` writes them on the
+ * main thread.
  */
 import * as fs from "node:fs";
 
@@ -28,7 +30,7 @@ export interface LogWriterEvents {
   dropped(count: number): void;
 }
 
-/** Waiting lines, in bytes: some thousand lines. */
+/** The size of the buffer, which holds a few thousand lines. */
 export const MAX_WAITING_BYTES = 1024 * 1024;
 const FULL_RETRY_MS = 50;
 const FAILED_RETRY_MS = 1_000;
@@ -40,7 +42,7 @@ export class LogWriter {
   readonly #writeNow: WriteNow;
   readonly #events: LogWriterEvents;
   readonly #writeLater: WriteLater | null;
-  /** Waiting lines in order; of the first one, the part that is not written yet. */
+  /** The buffered lines in order. The first entry may be the remainder of a partly written line. */
   readonly #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
   #dropped = 0;
@@ -62,8 +64,8 @@ export class LogWriter {
   }
 
   /**
-   * `line` ends with a line feed. Without `writeLater` it is written when this returns, unless
-   * others wait.
+   * `line` must end with a line feed. Without `writeLater`, it is written immediately unless
+   * earlier lines are still buffered.
    */
   write(line: string): void {
     const bytes = Buffer.from(line);
@@ -87,7 +89,8 @@ export class LogWriter {
     const writeLater = this.#writeLater;
     if (writeLater === null) this.flush();
     else if (!this.#isScheduled && !this.#isWriting) {
-      // Not at once: if the process exits in this iteration, `flush` writes the lines in order.
+      // Defer the write, so that `flush` keeps the lines in order if the process exits in this
+      // iteration.
       this.#isScheduled = true;
       setImmediate(() => this.#writeInBackground(writeLater));
     }
@@ -124,8 +127,8 @@ export class LogWriter {
   }
 
   /**
-   * A last attempt to write what waits: resolves when all is written, on an error, or after the
-   * time.
+   * Makes a final attempt to write the buffer. Resolves when it is empty, on an error, or after
+   * `withinMs`.
    */
   async written(withinMs: number): Promise<void> {
     const limit = performance.now() + withinMs;
@@ -143,7 +146,7 @@ export class LogWriter {
       this.#waitingBytes -= count;
       if (count < line.length) {
         this.#waiting[0] = line.subarray(count);
-        // Written partly: the next attempt returns the reason.
+        // After a partial write, the next attempt reports the reason.
         if (count === 0) return;
       } else {
         this.#waiting.shift();
@@ -170,7 +173,7 @@ export class LogWriter {
     }
   }
 
-  /** With half of the buffer free there is space for the line that says so. */
+  /** Waits until half of the buffer is free, so that there is room for the report itself. */
   #reportDropped(): void {
     if (this.#dropped === 0 || this.#waitingBytes > MAX_WAITING_BYTES / 2) return;
     const count = this.#dropped;
@@ -180,17 +183,17 @@ export class LogWriter {
 }
 
 /**
- * How to write to 1 or 2 without blocking. Where /proc allows it, a pipe or terminal is opened
- * anew: O_NONBLOCK on our own descriptor would apply to other processes that write to the same one.
- * Otherwise (a socket, another user's pipe) Node's stream sets it, as in any program that uses it,
- * and resets it at exit. Another user's terminal is left as it is, and may block.
+ * Returns a non-blocking writer for stdout or stderr. Where /proc allows it, a pipe or terminal is
+ * reopened, because setting O_NONBLOCK on the inherited descriptor would affect other processes
+ * that share it. For a socket or another user's pipe, Node's stream sets the flag, as it does in
+ * any program, and resets it at exit. Another user's terminal is left unchanged and may block.
  */
 export function writerTo(fd: 1 | 2): WriteNow {
   const to = fs.fstatSync(fd).isFile() ? fd : openedAnew(fd);
   return bytes => fs.writeSync(to, bytes);
 }
 
-/** How to write to `fd` through the thread pool; null unless it is a regular file. */
+/** Returns a writer that uses the thread pool, or null if `fd` is not a regular file. */
 export function fileWriterTo(fd: number): WriteLater | null {
   return fs.fstatSync(fd).isFile() ? (bytes, done) => fs.write(fd, bytes, done) : null;
 }

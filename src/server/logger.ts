@@ -1,6 +1,6 @@
 /**
- * The part of a logger that a node uses; pino's loggers have it. Declared here, so that programs
- * that embed a node do not need a library's types.
+ * The part of pino's logger interface that a node uses. It is declared here so that programs that
+ * embed a node do not need pino's types.
  */
 export interface NodeLogger {
   level: string;

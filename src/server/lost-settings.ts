@@ -1,7 +1,7 @@
 /**
- * A node without settings starts a cluster of one. If its settings were lost, each machine of the
- * intended cluster would do so, and they would all grant the same locks. So a first start without
- * a list of members is rejected if there is evidence that settings are missing.
+ * A node without settings starts a cluster of one. If the settings were lost, every machine of the
+ * intended cluster would do so, and they would all grant the same locks. A first start without a
+ * list of members is therefore rejected if there is evidence that settings are missing.
  */
 import { nearest } from "../api/calls/similar.js";
 import { ConfigurationError } from "./configuration-error.js";

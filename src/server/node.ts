@@ -52,7 +52,7 @@ import { type Certificates, endOf } from "./tls/certificates.js";
 import { clientCertificates } from "./tls/client-port.js";
 import { peerNetwork } from "./tls/peer-port.js";
 
-/** A node that cannot start or continue: why, and what to do. */
+/** The reason why a node cannot start or continue. The message says what to do. */
 export class NodeFailure extends Error {
   override readonly name = "NodeFailure";
   readonly code: string;
@@ -78,8 +78,8 @@ export const VERSION: string = buildVersion(
 );
 
 /**
- * The log needs directories that can be synced, which Windows does not support. Deno reports errors
- * of files in another way, and Bun's server does not accept connections of etcd's clients.
+ * The log must sync directories, which Windows does not support. Deno reports file errors
+ * differently, and Bun's server does not accept connections from etcd clients.
  */
 export function checkPlatform({
   platform,
@@ -88,15 +88,16 @@ export function checkPlatform({
   for (const [runtime, name] of Object.entries({ bun: "Bun", deno: "Deno" }))
     if (runtime in versions)
       throw new ConfigurationError(
-        `a node runs on Node.js, not on ${name}; clients and the other commands run on both`,
+        `the server requires Node.js and cannot run on ${name}; the client and the other ` +
+          "commands work on both",
       );
   // The command checks this too, but a program that embeds a node does not pass through it.
   if (versions.node.startsWith("22.7."))
     throw new ConfigurationError("Node 22.7 encodes strings incorrectly; use Node 22.8 or later");
   if (platform !== "win32") return;
   throw new ConfigurationError(
-    "a node runs on Linux and macOS. On Windows start it in WSL 2 or in a Linux container; " +
-      "clients and the other commands run on Windows itself",
+    "the server runs only on Linux and macOS. On Windows, start it in WSL 2 or a Linux " +
+      "container; the client and the other commands run natively",
   );
 }
 
@@ -108,8 +109,8 @@ async function prepareDirectory(configuration: Configuration): Promise<void> {
   });
   if (error === null) return;
   throw new ConfigurationError(
-    `--data-dir: ${path} cannot be used as a directory: ${error.message}. ` +
-      "Name one that this process may write to, such as a mounted volume",
+    `--data-dir: ${path} cannot be used as a directory: ${error.message}. Specify a ` +
+      "directory that this process can write to, such as a mounted volume",
   );
 }
 
@@ -153,7 +154,7 @@ const apiTls = ({ clientTls }: Configuration, { current }: Certificates): ApiTls
   requiresClientCertificate: clientTls?.trustedCaFile != null,
 });
 
-/** Set once, at the start: later the log has better information. */
+/** Computes the limit on client connections once, at startup, and warns if it is reduced. */
 function boundOfSockets(listeners: number, threads: number, logger: NodeLogger): number | null {
   const descriptors = descriptorsAllowed();
   const wanted = API_LIMITS.maxConnections * listeners;
@@ -161,9 +162,9 @@ function boundOfSockets(listeners: number, threads: number, logger: NodeLogger):
   if (connections !== null)
     logger.warn(
       { connections, descriptors },
-      `limit of ${connections} client connections, since this process may ` +
-        `have ${descriptors} files open: for more, set LimitNOFILE= in the systemd unit or ` +
-        "ulimit -n in the shell that starts it",
+      `client connections are limited to ${connections} because this process can open only ` +
+        `${descriptors} files; to allow more, raise LimitNOFILE= in the systemd unit or ulimit ` +
+        "-n in the shell",
     );
   return connections;
 }
@@ -186,7 +187,7 @@ function listenFailure(error: unknown, configuration: Configuration): unknown {
   return taken(flag, url, owner);
 }
 
-/** The same for peers: the log reports the failure, and the process is found here. */
+/** Like `listenFailure`, for the peer port, whose failure is reported by the replicated log. */
 function peerListenFailure(error: unknown, configuration: Configuration): unknown {
   if (!(error instanceof NodeFailure) || error.code !== "LISTEN_FAILED") return error;
   for (const { url, port } of configuration.listenPeer) {
@@ -202,7 +203,10 @@ function taken(flag: string, url: string, owner: string): ConfigurationError {
   );
 }
 
-/** For clients and for members. Rejects if a cluster has a member here that this node is not. */
+/**
+ * Prepares the client certificates and the peer network. Rejects if an existing cluster expects a
+ * different member at this address.
+ */
 async function openNetworks(configuration: Configuration, logger: NodeLogger) {
   const certificates = clientCertificates(configuration, logger);
   const peers = peerNetwork(configuration, logger);
@@ -217,7 +221,7 @@ async function openNetworks(configuration: Configuration, logger: NodeLogger) {
   return { certificates, peers };
 }
 
-/** `failed` may come before the replica has started: its snapshot or its log cannot be read. */
+/** `failed` may resolve before the replica has started, if its snapshot or log cannot be read. */
 function startReplica(replica: Replica, failed: Promise<NodeFailure>): Promise<void> {
   return new Promise((resolve, reject) => {
     void failed.then(reject);
@@ -226,9 +230,9 @@ function startReplica(replica: Replica, failed: Promise<NodeFailure>): Promise<v
 }
 
 /**
- * Resolves when the node has started; it may still wait for others (`/readyz` shows that). One that
- * joins an existing cluster waits here until a member knows it. Rejects with ConfigurationError or
- * {@link NodeFailure}, and leaves nothing open then.
+ * Resolves when the node has started, although it may still be waiting for other members (see
+ * `/readyz`). A node that joins an existing cluster resolves only once a member recognizes it. On
+ * failure, it closes everything and rejects with ConfigurationError or {@link NodeFailure}.
  */
 export async function startNode(
   configuration: Configuration,
@@ -315,7 +319,7 @@ export async function startNode(
   return { clientUrls, failed, stop };
 }
 
-/** Calls `refused`, and throws the reason, if one of them cannot be opened. */
+/** Opens the skip records and the audit log. On failure, calls `refused` and rethrows. */
 function filesOf(configuration: Configuration, logger: NodeLogger, refused: () => void) {
   try {
     const skipping = {
@@ -330,7 +334,7 @@ function filesOf(configuration: Configuration, logger: NodeLogger, refused: () =
   }
 }
 
-/** Which threads have them, and how many there may be. */
+/** Determines the socket threads and the limit on client connections. */
 function clientSockets(configuration: Configuration, listeners: number, logger: NodeLogger) {
   const threads = socketThreads(configuration.socketThreads ?? 0);
   const maxSockets = boundOfSockets(listeners, threads?.count ?? 0, logger);
@@ -370,8 +374,8 @@ async function listenersOf({ listenClient, listenMetrics = [] }: Configuration) 
 }
 
 /**
- * A last snapshot is written while everything is served. The API is closed after the replica, so
- * that the last results still reach their callers.
+ * The final snapshot is written while requests are still being served. The API is closed after the
+ * replica, so that the last results still reach their callers.
  */
 async function stopInOrder(api: Api, replica: Replica): Promise<void> {
   await new Promise<void>(resolve => replica.prepareStop(resolve));

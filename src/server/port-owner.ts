@@ -29,11 +29,14 @@ function holdsSocket(pid: string, inodes: ReadonlySet<string>): boolean {
       return inode !== undefined && inodes.has(inode);
     });
   } catch {
-    return false; // ended meanwhile, or another user's
+    return false; // The process has exited or belongs to another user.
   }
 }
 
-/** The program's name. `comm` has that of its first thread, which newer Nodes call MainThread. */
+/**
+ * Returns the program's name. `comm` holds the name of the first thread, which newer versions of
+ * Node call MainThread.
+ */
 function commandOf(pid: string): string {
   const [program = ""] = readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0");
   return basename(program) || readFileSync(`/proc/${pid}/comm`, "utf8").trim();
@@ -48,6 +51,6 @@ export function portOwner(port: number): string | null {
     if (pid === undefined) return null;
     return `"${commandOf(pid)}" (pid ${pid})`;
   } catch {
-    return null; // no /proc here
+    return null; // This system has no /proc.
   }
 }

@@ -25,7 +25,7 @@ import { dropEmpty } from "./variables.js";
 
 const EXIT = { stopped: 0, cannotGoOn: 1, refused: 4 } as const;
 
-/** Restarting it unchanged would fail again. */
+/** Failures that would recur if the node were restarted unchanged. */
 const REFUSED: readonly string[] = [
   "CONFIGURATION",
   "LISTEN_FAILED",
@@ -34,15 +34,15 @@ const REFUSED: readonly string[] = [
 ];
 
 /**
- * Slow readers get the last lines; readers that have stopped reading must not keep the process
- * here.
+ * Long enough for a slow reader to get the last lines, but a stalled reader must not delay the
+ * exit.
  */
 const WRITTEN_WITHIN_MS = 100;
 
-/** Set when the node cannot continue: the exit code, whatever else happens then. */
+/** Set when the node cannot continue. It overrides any later exit code. */
 let failedWith: number | null = null;
 
-/** Whether the reason for that has been printed. */
+/** Whether the reason for the exit has been printed. */
 let hasSaidWhy = false;
 
 let logger: Logger | null = null;
@@ -53,10 +53,10 @@ const out = new LogWriter(
   writerTo(1),
   {
     failed: error => {
-      if (hasSaidWhy) return; // the reason for an end stays the last line
-      errors.write(`holdfast: the log cannot be written, and is tried again: ${error.message}\n`);
+      if (hasSaidWhy) return; // The reason for the exit must remain the last line.
+      errors.write(`holdfast: cannot write the log, will retry: ${error.message}\n`);
     },
-    dropped: count => logger?.error({ dropped: count }, "lines of this log were dropped"),
+    dropped: count => logger?.error({ dropped: count }, "log lines were dropped"),
   },
   fileWriterTo(1),
 );
@@ -88,29 +88,31 @@ async function exitWith(error: unknown): Promise<never> {
   if (error instanceof NodeFailure) {
     return exitSaying(`${error.code}: ${error.message}`, codeOf(error));
   }
-  throw error; // a bug of ours: with its stack trace
+  throw error; // An unexpected error is a bug, so keep its stack trace.
 }
 
 const codeOf = ({ code }: NodeFailure): number =>
   REFUSED.includes(code) ? EXIT.refused : EXIT.cannotGoOn;
 
 /**
- * `running` is null until the node has started: one that waits to join has no leadership to
+ * `running` returns null until the node has started. Before that, there is no leadership to
  * transfer.
  */
 function stopOnSignals(running: () => RunningNode | null, supervised: boolean): void {
   let isStopping = false;
   const stop = async (signal?: string): Promise<void> => {
-    if (isStopping) process.exit(failedWith ?? EXIT.cannotGoOn); // a second signal does not wait
+    // A second signal exits immediately.
+    if (isStopping) process.exit(failedWith ?? EXIT.cannotGoOn);
     isStopping = true;
-    if (failedWith !== null) return; // it ends already, and says why
-    const why = signal === undefined ? "the supervising process has ended" : `received ${signal}`;
+    if (failedWith !== null) return; // The node is already exiting and will print the reason.
+    const why = signal === undefined ? "the supervising process has exited" : `received ${signal}`;
     logger?.info({ signal }, `${why}, shutting down`);
     await running()?.stop();
     logger?.info("stopped");
     if (failedWith === null) await exit(EXIT.stopped);
   };
-  // The first handler is removed last: without any, Node drops a signal that has just arrived.
+  // Add the new handler before removing the old one, because Node drops a signal while there is
+  // none.
   const first = process.listeners("SIGTERM");
   process.on("SIGTERM", stop);
   for (const listener of first) process.off("SIGTERM", listener);
@@ -120,7 +122,7 @@ function stopOnSignals(running: () => RunningNode | null, supervised: boolean): 
   process.on("SIGHUP", supervised || !hasTerminal ? () => {} : stop);
   if (!supervised) return;
   process.on("disconnect", () => stop());
-  if (!process.connected) stop(); // it went before the node was started
+  if (!process.connected) stop(); // The parent exited before the node started.
 }
 
 async function run(sources: Sources): Promise<void> {
@@ -158,14 +160,14 @@ async function run(sources: Sources): Promise<void> {
   const failure = await node.failed;
   failedWith = codeOf(failure);
   logger.fatal({ code: failure.code }, failure.message);
-  // Its clients are notified that it stops; after other failures nothing is waited for.
+  // A removed member shuts down cleanly to notify its clients. Other failures exit immediately.
   if (failure.code === "MEMBER_REMOVED") await node.stop();
   await exitWith(failure);
 }
 
 /**
- * Ends within the very call that failed: the state may be half changed, and nothing may be served
- * from it. Other uncaught errors end the process in Node's own way.
+ * Exits synchronously, because the state may be partly changed and nothing may be served from it.
+ * Other uncaught errors are left to Node.
  */
 function endOnCommandFailure(error: Error): void {
   if (!(error instanceof CommandFailure)) return;

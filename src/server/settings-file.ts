@@ -1,6 +1,6 @@
 /**
- * `--config-file`: the flags of a node as YAML, each by its name without the dashes. Text only, as
- * the flags are: configuration.ts checks it. etcd's files, with their TLS blocks, are read too.
+ * Reads `--config-file`, a YAML file whose keys are flag names without the leading dashes. Values
+ * stay text, and configuration.ts validates them. etcd's files, with their TLS blocks, work too.
  *
  *     name: n1
  *     data-dir: /var/lib/holdfast
@@ -49,24 +49,25 @@ function* settingsIn(pairs: readonly Pair[]): Generator<readonly [name: string, 
 /** Throws ConfigurationError, which names the file and the line. */
 export function flagsFromFile(file: string): Flags {
   const lines = new LineCounter();
-  // All scalars stay text: `name: 007` is that name.
+  // Keep all scalars as text, so that `name: 007` does not become a number.
   const document = parseDocument(read(file), { schema: "failsafe", lineCounter: lines });
   const [flaw] = document.errors;
   if (flaw !== undefined) {
     if (flaw.code === "MULTIPLE_DOCS") {
       const { line } = lines.linePos(flaw.pos[0]);
       throw new ConfigurationError(
-        `${file} must end before line ${line}: "---" begins another one`,
+        `${file} must contain a single YAML document, ` +
+          `but "---" on line ${line} starts another`,
       );
     }
-    // The lines after the first one show the place.
+    // The remaining lines of the message only quote the source.
     const [what = ""] = flaw.message.split("\n");
-    throw new ConfigurationError(`${file} is no YAML: ${what.replace(/:$/, "")}`);
+    throw new ConfigurationError(`${file} is not valid YAML: ${what.replace(/:$/, "")}`);
   }
   const { contents } = document;
   if (contents === null || (isScalar(contents) && contents.value === "")) return {};
   if (!isMap(contents))
-    throw new ConfigurationError(`${file} must have lines like "name: n1", a flag in each`);
+    throw new ConfigurationError(`${file} must contain one flag per line, such as "name: n1"`);
   const flags: Record<string, string> = {};
   const ofEtcd: Record<string, string> = {};
   const problems: string[] = [];
@@ -81,9 +82,10 @@ export function flagsFromFile(file: string): Flags {
     if (text === null || problem !== null) {
       const { line } = lines.linePos((key as Node).range?.[0] ?? 0);
       problems.push(`${file}, line ${line}: ${problem}`);
-    } else if (text !== "") flags[fieldOf(name)] = text; // as an empty variable: it is not set
+      // An empty value counts as unset, as it does in a variable.
+    } else if (text !== "") flags[fieldOf(name)] = text;
   }
-  // All at once: a file that was written for etcd has several.
+  // Report all problems together, because a file that was written for etcd may have several.
   if (problems.length > 0) throw new ConfigurationError(problems.join("\n"));
   return Object.keys(ofEtcd).length === 0 ? flags : { ...flags, ofEtcd };
 }
@@ -91,20 +93,25 @@ export function flagsFromFile(file: string): Flags {
 function unknown(name: string): string {
   if (TLS_BLOCKS.has(name)) return `${name} must be a block of settings such as cert-file`;
   const similar = nearest(name, NAMES);
-  const guess = similar === null ? "holdfast serve --help lists them" : `is it ${similar}?`;
-  return `there is no flag "${name}": ${guess}`;
+  const guess =
+    similar === null ? "holdfast serve --help lists the flags" : `did you mean ${similar}?`;
+  return `unknown flag "${name}"; ${guess}`;
 }
 
 function problemWith(name: string, text: string | null, earlier?: string): string | null {
-  if (text === null) return `${name} must be a text, or a list of texts`;
+  if (text === null) return `${name} must be a string or a list of strings`;
   if (text !== "" && earlier !== undefined && earlier !== text)
     return `${name} is set twice, inside and outside of a block`;
-  if (text.includes("\ufffd")) return `${name} is not valid UTF-8: save the file as UTF-8`;
-  // A directory of this name would be made.
-  return /^~(\/|$)/.test(text) ? `${name} must have the whole path: only a shell replaces ~` : null;
+  if (text.includes("\ufffd")) return `${name} is not valid UTF-8; save the file as UTF-8`;
+  // Otherwise a directory that is literally named `~` would be created.
+  return /^~(\/|$)/.test(text)
+    ? `${name} must be a full path, because only a shell expands ~`
+    : null;
 }
 
-/** Several values are given as a flag has them, with commas; null: it is something else. */
+/**
+ * Converts a scalar to text, and a list to comma-separated text. Returns null for anything else.
+ */
 function textOf(value: unknown): string | null {
   if (value === null) return "";
   if (isScalar(value)) return String(value.value ?? "");

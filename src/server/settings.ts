@@ -1,4 +1,4 @@
-/** The settings of a node by the names of its flags, defaults included: for people and their log. */
+/** A node's effective settings by flag name, including defaults, for the log and `config check`. */
 import type { Configuration } from "./configuration.js";
 import { FLAG_NAMES, type Flags, fieldOf } from "./flags.js";
 
@@ -7,7 +7,7 @@ export type Settings = Readonly<Record<string, string | number | boolean>>;
 const urls = (endpoints: readonly { readonly url: string }[]): string =>
   endpoints.map(({ url }) => url).join(",");
 
-/** In the order of the help; what has no value is left out. */
+/** Returns the settings in the order of the help, omitting those without a value. */
 export function settingsOf(flags: Flags, configuration: Configuration): Settings {
   const given = flags as Readonly<Record<string, string | boolean | undefined>>;
   const { historyBytes, historyRevisions, initialCluster } = configuration;

@@ -1,6 +1,6 @@
 /**
  * The files in the data directory that record crashed and skipped commands
- * (`src/replica/skipping/records.ts`), and the last message of a member that a command crashes.
+ * (`src/replica/skipping/records.ts`), and the final message of a member that crashes on a command.
  */
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -51,7 +51,7 @@ function readIds(path: string): readonly string[] {
  * unchecked. So the advice must never put the flag on a member that still runs.
  */
 export const failureText = (failure: CommandFailure): string =>
-  `COMMAND_FAILED: ${failure.message}. Leave the members that still run as they are, and start ` +
+  `COMMAND_FAILED: ${failure.message}. Do not touch the members that are still running, and start ` +
   "this member again. If it crashes again while a majority of the members is running, start it " +
   "with the version that they run, or replace it (holdfast member remove, then add it again with " +
   "an empty data directory). Only if this command has crashed a majority of the members, start " +

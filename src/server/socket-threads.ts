@@ -1,4 +1,4 @@
-/** How many threads own the clients' sockets, and how one is started. */
+/** Creates the options for the threads that handle client sockets. */
 import { Worker } from "node:worker_threads";
 import type { SocketThreadOptions } from "../transport/sockets/index.js";
 
@@ -6,7 +6,7 @@ import type { SocketThreadOptions } from "../transport/sockets/index.js";
 export function socketThreads(count: number): SocketThreadOptions | undefined {
   if (count === 0) return undefined;
   const program = new URL("./socket-thread.js", import.meta.url);
-  // Modules that Node was told to load (`--require`, also in NODE_OPTIONS) are for the main thread.
+  // Preloaded modules (`--require`, also in NODE_OPTIONS) are meant for the main thread only.
   const options = { execArgv: [], env: {} };
   return { count, start: workerData => new Worker(program, { ...options, workerData }) };
 }

@@ -1,6 +1,6 @@
 /**
- * Support for systemd: the journal keeps a priority for each line, and with `Type=notify`
- * a start counts as done when the service says so.
+ * Support for systemd: line priorities for the journal, and the readiness notification for
+ * `Type=notify`.
  */
 import { execFile } from "node:child_process";
 import { fstatSync } from "node:fs";
@@ -21,7 +21,7 @@ const PRIORITIES = [
 ] as const;
 const DEBUG = 7;
 
-/** A line of pino's log with its priority in front, as sd-daemon(3) has it; the journal removes it. */
+/** Prefixes a pino log line with its priority, as sd-daemon(3) specifies. The journal strips it. */
 export function withPriority(line: string): string {
   const level = Number(/^\{"level":(\d+)/.exec(line)?.[1]);
   const [, priority = DEBUG] = PRIORITIES.find(([from]) => level >= from) ?? [];
@@ -31,14 +31,14 @@ export function withPriority(line: string): string {
 export const asError = (line: string): string => `<3>${line}`;
 
 /**
- * Before version 246 systemd ignores the message if the command that sent it has ended by then. So
- * it is sent more than once, which changes nothing where the first one arrived.
+ * Before version 246, systemd ignores the notification if its sender has already exited. It is
+ * therefore sent several times, which is harmless.
  */
 const AGAIN_AFTER_MS: readonly number[] = [1_000, 5_000, 30_000];
 
 /**
- * Notifies systemd that the start is done, if it waits for that. Node has no datagram sockets for
- * local addresses, so systemd's own command sends it; the unit needs `NotifyAccess=all`.
+ * Notifies systemd that the node has started, if systemd expects that. Node does not support Unix
+ * datagram sockets, so `systemd-notify` sends the message and the unit needs `NotifyAccess=all`.
  */
 export function notifyStarted(
   failed: (reason: string) => void,

@@ -1,10 +1,10 @@
 /**
- * Environment variables as deployments set them: empty if a value is missing (Compose does that for
- * an unset one), or misspelt.
+ * Handles the environment variables that deployments get wrong: empty ones, which Compose produces
+ * for unset values, and misspelled ones.
  */
 import { environmentNames } from "./flags.js";
 
-/** Read by the clients and the other commands, or set by them for the program they run. */
+/** The variables that clients and other commands read, or set for the programs that they run. */
 const OF_CLIENTS: readonly string[] = [
   "AUTH_TOKEN",
   "AUTH_TOKEN_FILE",
@@ -42,7 +42,7 @@ export function dropEmpty(variables: Variables): void {
   }
 }
 
-/** Variables that look like those of a node but are unknown. */
+/** Returns the `HOLDFAST_*` variables that Holdfast does not recognize. */
 export function unknownVariables(variables: Variables): readonly string[] {
   const known = [...environmentNames(), ...OF_CLIENTS];
   return Object.keys(variables).filter(

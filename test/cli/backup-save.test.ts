@@ -130,8 +130,8 @@ test("a directory, or a file in one that is missing, is refused before a node is
     const outcome = await save(file);
     return "failure" in outcome ? outcome.failure.message : null;
   };
-  expect(await messageOf(directory)).toContain("it is a directory: name a file in it");
-  expect(await messageOf(at("none/file"))).toContain(`there is no directory ${at("none")}`);
+  expect(await messageOf(directory)).toContain("it is a directory; specify a file name");
+  expect(await messageOf(at("none/file"))).toContain(`the directory ${at("none")} does not exist`);
   expect(requests).toBe(0);
 });
 
@@ -147,6 +147,9 @@ test("a token that cannot be read is reported, and no node is asked", async () =
 test("without a majority the message names --local", async () => {
   refusal = { error: { code: "NO_QUORUM", message: "no leader is known" } };
   expect(await save(at("none"))).toMatchObject({
-    failure: { code: "NO_QUORUM", message: expect.stringContaining("--local saves what one") },
+    failure: {
+      code: "NO_QUORUM",
+      message: expect.stringContaining("use --local to save the state"),
+    },
   });
 });

@@ -44,15 +44,15 @@ describe("the ports of existing data", () => {
     const [first, ...others] = await layoutFor(directory, 0);
     const refused = (...all: unknown[]) => refusal(JSON.stringify(all));
     for (const text of ["null", "{}", "3", "[]", JSON.stringify([first])])
-      expect(await refusal(text)).toContain("is no list of 3 nodes");
-    expect(await refused(null, ...others)).toContain("has no node n1 in its place");
-    expect(await refused(...others, first)).toContain("has no node n1 in its place");
+      expect(await refusal(text)).toContain("is not a list of 3 nodes");
+    expect(await refused(null, ...others)).toContain("does not list node n1");
+    expect(await refused(...others, first)).toContain("does not list node n1");
     for (const clientPort of [undefined, "2379", 0, 65_536, 1.5])
       expect(await refused({ ...first, clientPort }, ...others)).toContain(
-        "has no port as clientPort of n1",
+        "has no valid clientPort for n1",
       );
     expect(await refused(first, { name: "n2", clientPort: 1 }, others[1])).toContain(
-      "has no port as peerPort of n2",
+      "has no valid peerPort for n2",
     );
   });
 

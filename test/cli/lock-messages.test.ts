@@ -88,7 +88,7 @@ describe("a waiting command shows", () => {
 
   test("why nobody gets a lock after a restore", () => {
     expect(describeWait({ position: 1, holders: [], quietForMs: 12_000 })).toBe(
-      "the cluster was restored from a backup, and grants nothing for 12 s; you are 1st in the queue",
+      "the cluster was restored from a backup and grants no locks for another 12 s; you are 1st in the queue",
     );
   });
 
@@ -101,13 +101,13 @@ describe("a waiting command shows", () => {
 
 test("a request to release is shown with its sender, reason and time, if given", () => {
   expect(describeAsk({ by: "ops", why: "deploy", graceMs: 5_000 })).toBe(
-    "ops asks you to release it within 5 s (deploy)",
+    "ops asks you to release the lock within 5 s (deploy)",
   );
   expect(describeAsk({ by: undefined, why: undefined, graceMs: 0 })).toBe(
-    "another client asks you to release it",
+    "another client asks you to release the lock",
   );
   expect(describeAsk({ by: "\u001b[2J", why: "a\nb", graceMs: 0 })).toBe(
-    "?[2J asks you to release it (a?b)",
+    "?[2J asks you to release the lock (a?b)",
   );
 });
 
@@ -139,14 +139,14 @@ describe("the holder that was asked to release is named", () => {
     expect(await askToYield(context(false), "x", {})).toBe(0);
     expect(await askToYield(context(true), "x", {})).toBe(0);
     expect(printed).toEqual([
-      "asked cron@web1 (token 1); it has released the lock already",
+      "asked cron@web1 (token 1); it has already released the lock",
       { name: "x", asked: [{ ...past({}), handedOver: true }] },
     ]);
   });
 
   test("although it has released, or ended in another way, before the check", () => {
     expect(told(["x/1"], { holders: [], recent: [past({})] })).toEqual([
-      "asked cron@web1 (token 1); it has released the lock already",
+      "asked cron@web1 (token 1); it has already released the lock",
     ]);
     const broken = past({ reason: "broken", by: "ops" });
     expect(told(["x/1"], { holders: [], recent: [broken] })).toEqual([
@@ -181,9 +181,9 @@ describe("the description of a lock", () => {
     const asked = { by: "ops", why: "deploy", graceMs: 3_000, breaks: true };
     const text = describeLock(info({ holders: [holder({ progress: "3 of 7", asked })] }), null);
     expect(text.split("\n").slice(3)).toEqual([
-      "holds  118    6a1f09c2d4  12 s  cron@web1",
+      "holds  118    6a1f09c2d4  12 s      cron@web1",
       "       progress: 3 of 7",
-      "       asked to release it by ops (deploy); 3 s left, then it is broken",
+      "       asked to release the lock by ops (deploy); 3 s left, then the lock is broken",
     ]);
   });
 
@@ -192,9 +192,9 @@ describe("the description of a lock", () => {
       describeLock(info({ holders: [holder({ asked: { toKey, graceMs: 0 } })], waiters }), null);
     const chosen = holder({ key: "jobs/42/120", token: 120, owner: "cron@web3" });
     expect(to("jobs/42/120", [holder({ token: 119 }), chosen])).toContain(
-      "\n       asked to release it to cron@web3 (token 120)\n",
+      "\n       asked to release the lock to cron@web3 (token 120)\n",
     );
-    expect(to("jobs/42/120", [])).toMatch(/\n {7}asked to release it to jobs\/42\/120$/);
+    expect(to("jobs/42/120", [])).toMatch(/\n {7}asked to release the lock to jobs\/42\/120$/);
   });
 
   test("explains why a request waits although it is free: it is one of several names", () => {
@@ -203,11 +203,11 @@ describe("the description of a lock", () => {
     const lines = describeLock(free, null).split("\n");
     expect(lines[0]).toBe("jobs/42 is free, 2 waiting");
     expect(lines.slice(4)).toEqual([
-      "       also waits for other locks of its request",
+      "       also waiting for other locks in the same request",
       expect.stringMatching(/^2nd {4}119 /),
     ]);
     expect(describeLock({ ...free, holders: [holder()], holderCount: 1 }, null)).not.toContain(
-      "waits for",
+      "waiting for other",
     );
   });
 
@@ -252,8 +252,10 @@ describe("the list of locks", () => {
     const [head, first] = locksTable([info({ holders: [holder({ shutForMs: 16_000 })] })]).split(
       "\n",
     );
-    expect(head).toBe("NAME     TOKEN  FOR   HELD BY                       WAITING  OWNER");
-    expect(first).toBe("jobs/42  118    12 s  free, in lock-delay for 16 s  0        cron@web1");
+    expect(head).toBe("NAME     TOKEN  HELD FOR  HOLDERS                       WAITING  OWNER");
+    expect(first).toBe(
+      "jobs/42  118    12 s      free, in lock-delay for 16 s  0        cron@web1",
+    );
   });
 
   test("has a job's tick next to the name of its run", () => {
@@ -267,11 +269,11 @@ describe("the list of locks", () => {
 
   test("has a column for the number of holders only if locks are shared", () => {
     const alone = locksTable([info()]);
-    expect(alone.split("\n")[0]).toBe("NAME     TOKEN  FOR   WAITING  OWNER");
+    expect(alone.split("\n")[0]).toBe("NAME     TOKEN  HELD FOR  WAITING  OWNER");
     const readers = info({ holders: [holder({ mode: "shared" })], holderCount: 4 });
     const [head, first, second] = locksTable([info(), readers]).split("\n");
-    expect(head).toBe("NAME     TOKEN  FOR   HELD BY   WAITING  OWNER");
-    expect(first).toBe("jobs/42  118    12 s            0        cron@web1");
-    expect(second).toBe("jobs/42  118    12 s  4 shared  0        cron@web1");
+    expect(head).toBe("NAME     TOKEN  HELD FOR  HOLDERS   WAITING  OWNER");
+    expect(first).toBe("jobs/42  118    12 s                0        cron@web1");
+    expect(second).toBe("jobs/42  118    12 s      4 shared  0        cron@web1");
   });
 });

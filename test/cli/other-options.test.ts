@@ -18,5 +18,5 @@ test("where a command is run, flock's options are meant, and -- may be missing",
   expect(told(unknownOption("--dial-timeout=3s"))).toContain(": use --timeout\n");
   expect(
     withAdvice("error: too many arguments for 'work'. Expected 1 argument but got 2.\n", false),
-  ).toMatch(/but got 2: the command to run belongs behind --, as in .*\n$/);
+  ).toMatch(/but got 2: put the command to run after --, as in .*\n$/);
 });

@@ -7,7 +7,7 @@ describe("a duration", () => {
   test("needs a unit, so that milliseconds are not mistaken for seconds", () => {
     expect(() => durationMs("10000")).toThrow('it needs a unit: "10000s" or "10000ms".');
     expect(() => durationMs("1.5")).toThrow('it needs a unit: "1.5s" or "1.5ms".');
-    expect(() => durationMs("soon")).toThrow('write it like "500ms", "30s" or "5m".');
+    expect(() => durationMs("soon")).toThrow('use a duration such as "500ms", "30s" or "5m".');
     expect(durationMs("0")).toBe(0);
   });
 

@@ -5,7 +5,7 @@ import { reserve } from "../../src/cli/commands/cluster.js";
 import { mayConnect, statusFrom } from "../../src/cli/member-status.js";
 
 test("status says when no further voter may stop", () => {
-  expect(reserve(3, 2)).toBe("\n2 of 3 voters serve: if one more stops, the cluster does");
+  expect(reserve(3, 2)).toBe("\n2 of 3 voters are serving; one more failure will stop the cluster");
   expect(reserve(2, 2)).toContain("2 of 2");
   for (const [voters, serving] of [
     [1, 1],
@@ -43,7 +43,7 @@ test("a node of 0.2.0 cannot ask the others: the message says what to name", asy
     const asked = statusFrom(client, member, { endpoints: "https://a:2379", timeoutMs: 1_000 });
     await expect(asked).rejects.toMatchObject({
       code: "UNAVAILABLE",
-      message: expect.stringContaining("name this member in --endpoints"),
+      message: expect.stringContaining("add the member to --endpoints"),
     });
   } finally {
     vi.unstubAllEnvs();

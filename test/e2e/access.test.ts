@@ -74,7 +74,7 @@ test("six commands make a cluster that serves only those it knows", async () => 
   expect(write).toMatch(/^4 .*user web may not "write" key jobs\/a/);
   expect(write).not.toContain(token);
   expect(wrong).toMatch(/^4 .*no user web with this password$/m);
-  expect(none).toMatch(/^4 .*no user ana with this password \(none was given/);
+  expect(none).toMatch(/^4 .*no user ana with this password \(no password was given/);
 });
 
 test("HTTP takes both forms of the header, and shows no metrics to strangers", async () => {
@@ -103,7 +103,7 @@ test("a lost password is set anew by who can read the data directory", async () 
   expect(await sh("holdfast user list --timeout 30s", { env })).toMatch(/^0 .*root.*\nweb/s);
   expect(await sh("holdfast user list --timeout 30s", { env: asRoot })).toMatch(/^4 /);
   const revoked = await sh("holdfast user revoke web worker --timeout 30s", { env });
-  expect(revoked).toMatch(/^0 web has the role worker no more\n.*end in a minute/);
+  expect(revoked).toMatch(/^0 web no longer has the role worker\n.*released in one minute/);
 });
 
 test("the audit log has all of that, and no secrets", () => {

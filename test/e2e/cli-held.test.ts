@@ -208,7 +208,7 @@ describe("waiting", () => {
       const lock = new Holdfast(["lock", "gone", "--", "echo", "ran"], { endpoints });
       await lock.said(/you are 1st in the queue/);
       await node?.kill();
-      await lock.said(/^holdfast: gone: no node answers \(http:.*\); still waiting$/m);
+      await lock.said(/^holdfast: gone: no node is responding \(http:.*\); still waiting$/m);
       node?.start();
       await lock.said(/still waiting\n(.*\n)*holdfast: gone: held by cron@web2 for/);
       await node?.post("/v1/lock/release", { name: "gone", token: taken?.body.token });
@@ -228,7 +228,8 @@ describe("waiting", () => {
         ["lock", "late", "--wait", "30s"],
         ["once", "late", "--every", "100000h"],
       ].map(args => new Holdfast([...args, "--", "echo", "ran"], { endpoints }));
-      for (const job of jobs) await job.said(/^holdfast: late: no node answers .*still waiting$/m);
+      for (const job of jobs)
+        await job.said(/^holdfast: late: no node is responding .*still waiting$/m);
       own.nodes[0]?.start();
       for (const job of jobs) expect(await job.ended).toMatchObject({ code: 0, out: "ran\n" });
     } finally {

@@ -43,7 +43,7 @@ describe("deleting below a prefix", () => {
     const spared = await run("del", "jobs/", "--prefix");
     expect(spared).toMatchObject({ code: 0, out: "deleted 2 keys\n" });
     expect(spared.err).toMatch(
-      /^holdfast: 1 lock left alone \(jobs\/42\): --locks ends them too$/m,
+      /^holdfast: kept 1 lock \(jobs\/42\); use --locks to delete locks too$/m,
     );
     expect((await run("who", "jobs/42")).out).toMatch(/^jobs\/42 is held, 1 /);
     expect(await run("del", "jobs/", "--prefix", "--json")).toMatchObject({
@@ -78,7 +78,7 @@ describe("deleting below a prefix", () => {
     await Promise.all(Array.from({ length: 8 }, putAll));
     const { code, out, err } = await run("del", "many/", "--prefix");
     expect({ code, out }).toEqual({ code: 0, out: `deleted ${count} keys\n` });
-    expect(err).toBe("holdfast: deleting in steps, not all at once\n");
+    expect(err).toBe("holdfast: deleting in several steps, not atomically\n");
   });
 });
 
@@ -90,7 +90,10 @@ test("commands and option positions of similar tools are understood", async () =
     expect((await run(...command, "ls/")).out).toMatch(/^KEY +REVISION +VALUE\nls\/1 +\d+ +one\n$/);
   await run("put", "ls/2", "two");
   const limited = await run("ls", "ls/", "--limit", "1", "--keys-only");
-  expect(limited).toMatchObject({ out: "ls/1\n", err: expect.stringContaining("there are more") });
+  expect(limited).toMatchObject({
+    out: "ls/1\n",
+    err: expect.stringContaining("only the first 1"),
+  });
   expect((await run("version")).out).toBe((await run("--version")).out);
 });
 
@@ -143,7 +146,7 @@ test("watch runs a command for each change, with the value as its input", async 
   const args = ["watch", "w/", "--prefix", "--from", String(revision), "--", "sh", "-c", script];
   const watch = start(...args);
   await watch.printed(/(delete)/);
-  await watch.said(/CMD ended with 3 for w\/1 at revision \d+\n(.*\n)*.*CMD ended with 3/);
+  await watch.said(/CMD exited with 3 for w\/1 at revision \d+\n(.*\n)*.*CMD exited with 3/);
   watch.signal("SIGTERM");
   expect(await watch.ended).toMatchObject({ code: 0, out: "put w/1 one\ndelete w/1 \n" });
   expect((await run("watch", "w/1", "--from", "1", "--", "no-such-command")).code).toBe(127);

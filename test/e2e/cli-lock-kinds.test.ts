@@ -47,7 +47,7 @@ describe("several names", () => {
     expect(others.err).toMatch(/^holdfast: several\/y, several\/z: not acquired: held by /);
     expect((await run("lock", "several/z", "--try", "--", "true")).code).toBe(0);
     await post("/v1/lock/yield", { name: "several/y", by: "ops" });
-    await both.said(/^holdfast: several\/x, several\/y: ops asks you to release it$/m);
+    await both.said(/^holdfast: several\/x, several\/y: ops asks you to release the lock$/m);
     await stop(both);
     expect((await run("lock", "several/y", "several/x", "--try", "--", "true")).code).toBe(0);
   });
@@ -115,7 +115,7 @@ describe("asked to release", () => {
     const lock = start("lock", "asked", ...RUNS);
     await running(lock);
     await ask("asked");
-    await lock.said(/^holdfast: asked: ops asks you to release it within \d+ s \(deploy\)$/m);
+    await lock.said(/^holdfast: asked: ops asks you to release the lock within \d+ s \(deploy\)$/m);
     expect(await inspect("asked")).toMatchObject({ holderCount: 1 });
     await stop(lock);
   });
@@ -127,14 +127,14 @@ describe("asked to release", () => {
     await running(lock);
     const heard = (times: number) => lock.printed(new RegExp(`((?:told\\n){${times}})`));
     await run("yield", "asked-again", "--owner", "one");
-    await lock.said(/^holdfast: asked-again: one asks you to release it$/m);
+    await lock.said(/^holdfast: asked-again: one asks you to release the lock$/m);
     await heard(1);
     await run("yield", "asked-again", "--owner", "two", "--grace", "30s");
-    await lock.said(/^holdfast: asked-again: two asks you to release it within \d+ s$/m);
+    await lock.said(/^holdfast: asked-again: two asks you to release the lock within \d+ s$/m);
     await heard(2);
     const breaks = start("break", "asked-again", "--owner", "three", "--reason", "stuck");
     await lock.said(
-      /^holdfast: asked-again: three asks you to release it within \d+ s \(stuck\)$/m,
+      /^holdfast: asked-again: three asks you to release the lock within \d+ s \(stuck\)$/m,
     );
     await heard(3);
     await stop(lock);

@@ -50,7 +50,7 @@ test("of ten hosts with the same line one runs CMD; the others end with 0 withou
   expect(all.map(({ err }) => err).join("")).toBe("");
   const late = await run("report", "--strict", "--", "echo", "never");
   expect(late).toMatchObject({ code: 120, out: "" });
-  expect(late.err).toMatch(/^holdfast: report: not run: .+@.+ ran it, until .* ago$/m);
+  expect(late.err).toMatch(/^holdfast: report: not run: .+@.+ ran it and finished .* ago$/m);
 });
 
 test("hosts say that another one's clock is far ahead, before its runs end all others", async () => {
@@ -62,7 +62,7 @@ test("hosts say that another one's clock is far ahead, before its runs end all o
   const second = await run("ahead", "--", "echo", "never");
   expect(second).toMatchObject({ code: 0, out: "" });
   const tick = new Date(slot).toISOString().slice(0, 10);
-  expect(second.err).toContain(`cron@web9 has run the tick of ${tick}`);
+  expect(second.err).toContain(`cron@web9 has already run the future tick ${tick}`);
 });
 
 test("while another host runs it: 0, with --strict 120 and the name of the other", async () => {
@@ -105,7 +105,7 @@ describe("the outcome of the run", () => {
     expect(await run("again", ...retry)).toMatchObject({ code: 0, out: "ran\n" });
     const third = await run("again", ...retry);
     expect(third).toMatchObject({ code: 0, out: "" });
-    expect(third.err).toMatch(/^holdfast: again: not run: .+ ran it, until /);
+    expect(third.err).toMatch(/^holdfast: again: not run: .+ ran it and finished /);
   });
 
   test.each([
@@ -176,13 +176,13 @@ test("a day without a run in UTC is reported before and on that day, and has one
   expect(await daily("utc", first)).toMatchObject({
     code: 0,
     out: "ran\n",
-    err: expect.stringMatching(/^holdfast: utc: clocks will be set .* add --tz Europe\/London$/m),
+    err: expect.stringMatching(/^holdfast: utc: a run will be missed .* add --tz Europe\/London$/m),
   });
   expect(await daily("utc", first)).toMatchObject({ code: 0, out: "", err: "" });
   expect(await daily("utc", second)).toMatchObject({
     code: 0,
     out: "",
-    err: expect.stringMatching(/^holdfast: utc: not run: .*: use --tz Europe\/London$/m),
+    err: expect.stringMatching(/^holdfast: utc: not run: .*; use --tz Europe\/London$/m),
   });
   for (const day of days)
     expect(await daily("local", day, "--tz", "local")).toMatchObject({ code: 0, out: "ran\n" });
@@ -226,7 +226,10 @@ test("a forgotten run is reported as over, not as late", async () => {
   await Promise.all(later.map(finish));
   await client.close();
   const over = await run("forgotten", "--late", "200000h", "--", "echo", "never");
-  expect(over).toMatchObject({ code: 0, err: "holdfast: forgotten: not run: it is over\n" });
+  expect(over).toMatchObject({
+    code: 0,
+    err: "holdfast: forgotten: not run: the run has already finished\n",
+  });
 });
 
 test("an outcome that cannot be recorded keeps CMD's exit code, and is reported", async () => {
@@ -249,7 +252,7 @@ test("a cluster that is away when CMD ends has its outcome later, and the run is
     const endpoints = own.endpoints[0] ?? "";
     const args = ["once", "x", "--every", EVERY, "--", "sh", "-c", `kill -9 ${node?.pid}`];
     const first = new Holdfast(args, { endpoints });
-    await first.said(/no node answers .*; still waiting/);
+    await first.said(/no node is responding .*; still waiting/);
     node?.start();
     expect(await first.ended).toMatchObject({ code: 0, err: expect.not.stringMatching(/failed/) });
     const again = await holdfast([...args.slice(0, 4), "--", "echo", "again"], { endpoints });

@@ -42,7 +42,10 @@ test("with --dedupe-for 0 a key counts only until a worker has its item", async 
   const push = () =>
     run("queue", "push", "sync", "7", "--dedupe", "customer 7", "--dedupe-for", "0");
   const first = await push();
-  expect(await push()).toMatchObject({ out: first.out, err: "holdfast: it was pushed before\n" });
+  expect(await push()).toMatchObject({
+    out: first.out,
+    err: "holdfast: the item is a duplicate and was not added again\n",
+  });
   expect((await run("queue", "work", "sync", "--until-empty", "--", "true")).code).toBe(0);
   const next = await push();
   expect(next).toMatchObject({ code: 0, err: "" });
@@ -67,7 +70,7 @@ test("CMD gets each item as input, and its exit code decides the item's outcome"
   expect((await worker.ended).code).toBe(0);
   expect(linesOf(log).sort()).toEqual(["1 0", "1 65", "1 7", "2 7"]);
   const dead = await run("queue", "items", name, "--dead");
-  expect(dead.out).toMatch(/dead +1 .*CMD ended with 65 +65\n.*dead +2 .*CMD ended with 7 +7/);
+  expect(dead.out).toMatch(/dead +1 .*CMD exited with 65 +65\n.*dead +2 .*CMD exited with 7 +7/);
   expect((await run("queue", "requeue", name, "--all")).out).toBe("requeued 2\n");
   const all = await run("queue", "work", name, "--until-empty", "--", "sh", "-c", "cat >> $0", log);
   expect([all.code, linesOf(log).at(-1)]).toEqual([0, "657"]);
@@ -156,7 +159,7 @@ test("a CMD that was ended while holdfast was stopped has not failed", async () 
   worker.signal("SIGCONT");
   await worker.printed(/on 1 \d+\n(on 1) \d+\n/);
   worker.signal("SIGTERM");
-  expect((await worker.ended).err).not.toContain("ended with");
+  expect((await worker.ended).err).not.toContain("exited with");
 });
 
 test("a CMD that is stopped at the end of --drain has not done its item", async () => {
@@ -216,7 +219,9 @@ test("a worker says that its queue is paused, and waits", async () => {
   await run("queue", "configure", "paused", "--pause");
   await pushItem("paused", "1");
   const worker = start("queue", "work", "paused", "--", "cat");
-  await worker.said(/paused is paused, so nothing is claimed until: holdfast queue configure/);
+  await worker.said(
+    /paused is paused, so no items can be claimed; to resume it, run holdfast queue configure/,
+  );
   await run("queue", "configure", "paused", "--resume");
   expect(await worker.printed(/(1)/)).toBe("1");
 });
@@ -230,7 +235,7 @@ test("finished work is acknowledged by a cluster that was away meanwhile", async
     const script = `echo ran; kill -9 ${node?.pid}`;
     const args = ["queue", "work", "q", "--until-empty", "--", "sh", "-c", script];
     const worker = new Holdfast(args, { endpoints });
-    await worker.said(/no node answers .*; still waiting/);
+    await worker.said(/no node is responding .*; still waiting/);
     node?.start();
     expect(await worker.ended).toMatchObject({ code: 0, out: "ran\n" });
   } finally {

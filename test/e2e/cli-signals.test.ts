@@ -94,11 +94,13 @@ test("a CMD of another user cannot be killed: that is reported at the start and 
   });
   await lock.said(/^holdfast: sudo: sh \(process \d+\).* as another user.* cannot be stopped/m);
   lock.signal("SIGTERM");
-  await lock.said(/did not get SIGTERM/);
+  await lock.said(/SIGTERM could not be forwarded/);
   const looked = await cluster.nodes[0]?.post("/v1/lock/inspect", { name: "sudo" });
   const holders = looked?.body.holders as { lease: string }[] | undefined;
   await cluster.nodes[0]?.post("/v1/lease/revoke", { lease: holders?.[0]?.lease });
-  await lock.said(/^holdfast: sudo: sh \(process \d+\).* could not be stopped and still runs/m);
+  await lock.said(
+    /^holdfast: sudo: sh \(process \d+\).* could not be stopped and is still running/m,
+  );
   writeFileSync(mayEnd, "");
   expect((await lock.ended).code).toBe(121);
 });

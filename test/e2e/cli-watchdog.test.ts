@@ -249,7 +249,7 @@ test("the proof that comes too late: the watchdog has ended CMD, so the code is 
     console.log(await runHeld({ held, command, ttlMs: 1500, announce, interruption, patience }));`;
   const args = ["--input-type=module", "--eval", program];
   const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 30_000 });
-  expect(stdout).toMatch(/^lost CMD was ended, .*\n121\n$/);
+  expect(stdout).toMatch(/^lost CMD was stopped because .*\n121\n$/);
 });
 
 test("a watchdog that has asked one CMD to end asks the next one, too", async () => {

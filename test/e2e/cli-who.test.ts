@@ -66,14 +66,14 @@ describe("who", () => {
         [
           `^${name} is held, 1 waiting`,
           "",
-          "PLACE  TOKEN  LEASE +FOR +OWNER",
+          "PLACE  TOKEN  LEASE +DURATION +OWNER",
           `holds  ${held.token} +[0-9a-f]+ +\\d+ m?s +cron@web1`,
-          "       last sign of life \\d+ m?s ago, ends in \\d+ s",
-          "       progress: 3 of 7( \\(since \\d+ m?s\\))?",
-          "       asked to release it by ops \\(deploy\\); \\d+ s left",
+          "       last keep-alive \\d+ m?s ago, expires in \\d+ s",
+          "       progress: 3 of 7( \\(unchanged for \\d+ m?s\\))?",
+          "       asked to release the lock by ops \\(deploy\\); \\d+ s left",
           "1st    \\d+ +[0-9a-f]+ +\\d+ m?s +cron@web2",
           "",
-          "ENDED +TOKEN +HELD FOR +OWNER +HOW",
+          "ENDED +TOKEN +HELD FOR +OWNER +REASON",
           `\\d+ m?s ago +${before.token} +\\d+ m?s +cron@web0 +broken by ops \\(stuck\\)\\n$`,
         ].join("\\n"),
       ),
@@ -140,7 +140,7 @@ describe("who", () => {
     const both = start("lock", "who/both-a", "who/both-b", "--owner", "cron@web2", "--", "true");
     await waiting("who/both-b", 1);
     expect((await run("who", "who/both-b")).out).toMatch(
-      /^who\/both-b is free, 1 waiting\n\n.*\n1st .* cron@web2\n {7}also waits for other locks/,
+      /^who\/both-b is free, 1 waiting\n\n.*\n1st .* cron@web2\n {7}also waiting for other locks/,
     );
     both.signal("SIGTERM");
     await both.ended;
@@ -149,7 +149,7 @@ describe("who", () => {
     const { waiters } = JSON.parse((await run("who", "who/both-a", "--json")).out);
     await run("yield", "who/both-a", "--to", waiters[0].key, ...BY_OPS);
     expect((await run("who", "who/both-a")).out).toContain(
-      `asked to release it to cron@web3 (token ${waiters[0].token}) by ops (deploy)`,
+      `asked to release the lock to cron@web3 (token ${waiters[0].token}) by ops (deploy)`,
     );
     chosen.signal("SIGTERM");
     await chosen.ended;
@@ -160,13 +160,13 @@ describe("who", () => {
     for (const owner of ["p1", "p2"]) await hold("kinds/permits", { permits: 3, owner });
     await hold("kinds/alone");
     expect((await run("who", "kinds/readers")).out).toMatch(
-      /^kinds\/readers is held by 2 readers\n\nPLACE .*\nholds .* shared +r1\n.* sign of life .*\nholds .* shared +r2\n/,
+      /^kinds\/readers is held by 2 readers\n\nPLACE .*\nholds .* shared +r1\n.* keep-alive .*\nholds .* shared +r2\n/,
     );
     expect((await run("who", "kinds/permits")).out).toMatch(
       /^kinds\/permits is held by 2 of at most 3\n/,
     );
     const { out } = await run("locks", "--prefix", "kinds/");
-    expect(out).toMatch(/^NAME +TOKEN +FOR +HELD BY +WAITING +OWNER\nkinds\/alone /);
+    expect(out).toMatch(/^NAME +TOKEN +HELD FOR +HOLDERS +WAITING +OWNER\nkinds\/alone /);
     expect(out).toMatch(/\nkinds\/permits .* 2 of 3 +0 +p1\nkinds\/readers .* 2 shared +0 +r1\n$/);
     expect((await run("locks", "kinds/", "--prefix", "kinds/")).code).toBe(2);
     expect(await run("locks", "--prefix", "nothing/")).toMatchObject({
@@ -184,7 +184,9 @@ describe("yield", () => {
     const { code, out } = await run("yield", "yield/1", "--grace", "30s", ...BY_OPS);
     expect(code).toBe(0);
     expect(out).toMatch(/^asked cron@web1 \(token \d+, held for \d+ m?s\)\n$/);
-    await lock.said(/^holdfast: yield\/1: ops asks you to release it within \d+ s \(deploy\)$/m);
+    await lock.said(
+      /^holdfast: yield\/1: ops asks you to release the lock within \d+ s \(deploy\)$/m,
+    );
     expect(lives(pid)).toBe(true);
     const json = JSON.parse((await run("yield", "yield/1", "--json")).out);
     expect(json).toMatchObject({ name: "yield/1", asked: [{ owner: "cron@web1" }] });
@@ -237,7 +239,7 @@ describe("break", () => {
       out: expect.stringMatching(/^cron@web1: released.*, after \d+ m?s\n$/),
     });
     expect(err).toMatch(/^holdfast: asked cron@web1 \(token \d+, held for \d+ m?s\) to release/);
-    expect(err).toMatch(/\nholdfast: it is broken when .* in at most \d+ s\n/);
+    expect(err).toMatch(/\nholdfast: the lock will be broken when .* in at most \d+ s\n/);
     expect((await lock.ended).code).toBe(0);
   });
 
@@ -251,7 +253,7 @@ describe("break", () => {
       out: expect.stringMatching(/^cron@web1: broken by ops \(deploy\), after \d+ m?s\n$/),
     });
     expect((await lock.ended).code).toBe(121);
-    expect(lock.err).toContain("ops asks you to release it within");
+    expect(lock.err).toContain("ops asks you to release the lock within");
   });
 
   test("ends it at once if forced, and prints the result as JSON", async () => {
@@ -274,7 +276,9 @@ describe("break", () => {
     });
     const again = await run("break", "break/forced", "--token", String(held.token), ...BY_OPS);
     expect(again.code).toBe(1);
-    expect(again.out).toMatch(/^cron@web1: broken by ops \(deploy\), .* it had ended .* ago\n$/);
+    expect(again.out).toMatch(
+      /^cron@web1: broken by ops \(deploy\), .* the grant had already ended .* ago\n$/,
+    );
   });
 
   test("is 1 if the lock is free, or the token was never granted", async () => {
@@ -309,7 +313,7 @@ describe("break", () => {
     expect(left.holders).toMatchObject([{ key: r1.key }]);
     const other = await run("break", "break/several", "--key", r1.key, "--force", ...BY_OPS);
     expect(other).toMatchObject({ code: 4, out: "" });
-    expect(other.err).toContain(`${r1.key} belongs to another lock than break/several`);
+    expect(other.err).toContain(`${r1.key} does not belong to the lock break/several`);
   });
 });
 
@@ -348,7 +352,7 @@ test("with --json a usage error is also a JSON document, and names the missing a
     expect({ args: wrong[at], code }).toEqual({ args: wrong[at], code: 2 });
     expect(JSON.parse(out)).toMatchObject({ error: { code: "INVALID_PARAMETER" } });
   }
-  expect(ends.at(-1)?.err).toMatch(/holdfast yield NAME, or holdfast break NAME/);
+  expect(ends.at(-1)?.err).toMatch(/holdfast yield NAME or holdfast break NAME/);
   expect(ends.at(-1)?.err).not.toMatch(/\blease\b/);
   for (const args of [["break"], ["once"], ["member", "add"]])
     expect((await run(...args, "--help")).out).toContain("(required)");
@@ -359,7 +363,7 @@ test("an empty HOLDFAST_ENDPOINTS counts as not set; an empty --endpoints is an 
   const unset = await holdfast(["who", "x", "--endpoints", endpoint()], { environment });
   expect(unset.code).toBe(1);
   const empty = await run("who", "x", "--endpoints", "");
-  expect(empty.err).toContain("name at least one node");
+  expect(empty.err).toContain("specify at least one node");
 });
 
 test("without a cluster: 3 if unreachable; 5 if there was no response", async () => {

@@ -61,7 +61,7 @@ test("without a majority the last known state is shown, and what to start", asyn
   });
   for (const node of others) await node.kill();
   const who = await run("who", "jobs/1");
-  expect(who).toMatchObject({ code: 3, err: expect.stringContaining("no majority") });
+  expect(who).toMatchObject({ code: 3, err: expect.stringContaining("has no quorum") });
   expect(who.out).toContain("cron@web1");
   expect(await run("locks")).toMatchObject({ code: 3, out: expect.stringContaining("jobs/1") });
   expect(await run("queue", "list")).toMatchObject({

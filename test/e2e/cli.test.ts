@@ -159,7 +159,9 @@ test("every reachable member is shown if others are not", async () => {
     const shown = await holdfast(["status", "--timeout", "10s"], { endpoints });
     expect({ code: shown.code, out: shown.out }).toMatchObject({
       code: 3,
-      out: expect.stringMatching(/\nn1 .* no-quorum .*\nn2 .* not seen yet\n.*\nn1 waits for /),
+      out: expect.stringMatching(
+        /\nn1 .* no-quorum .*\nn2 .* not seen yet\n.*\nn1 is waiting for /,
+      ),
     });
     const put = await holdfast(["put", "a", "b", "--timeout", "500ms"], { endpoints });
     expect(put).toMatchObject({ code: 3, out: "" });
@@ -217,7 +219,7 @@ describe("exit codes", () => {
     );
     const [help, lock, serve, version] = all.map(({ out }) => out);
     expect(help).toMatch(/^Usage: holdfast /);
-    expect(lock).toMatch(/121 lost/);
+    expect(lock).toMatch(/121 +the lock was lost/);
     expect(serve).toMatch(/--initial-cluster-token/);
     expect(version).toMatch(/^\d+\.\d+\.\d+(-\S+)?\n$/);
   });

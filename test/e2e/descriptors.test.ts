@@ -44,7 +44,9 @@ class Flood {
 test("connections that use all descriptors neither end the node nor stop its log", async () => {
   const [node] = cluster.nodes;
   if (node === undefined) throw new Error("a cluster of one has a node");
-  expect(node.log()).toMatch(/this process may have 256 files open: for more, set LimitNOFILE=/);
+  expect(node.log()).toMatch(
+    /this process can open only 256 files; to allow more, raise LimitNOFILE=/,
+  );
   // This connection was opened first, and is kept.
   expect((await node.post("/v1/kv/put", { key: "first", value: "1" })).status).toBe(200);
   const flood = new Flood(Number(new URL(node.url).port));

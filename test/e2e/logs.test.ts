@@ -98,7 +98,7 @@ test("a node whose log is on a full device serves, reports it once on stderr, an
   await until("it to serve", isReady);
   child?.kill("SIGTERM");
   expect(await ended()).toBe(0);
-  expect(stderr()).toMatch(/^holdfast: the log cannot be written.*ENOSPC.*\n$/);
+  expect(stderr()).toMatch(/^holdfast: cannot write the log.*ENOSPC.*\n$/);
 });
 
 test("a node whose log nobody reads serves, and stops on SIGTERM", async () => {
@@ -180,7 +180,7 @@ test("data and log on one full disk: the node stops with a reason", async ({ ski
   await fillUntilItEnds();
   expect(await ended()).toBe(1);
   expect(lastLine(stderr())).toMatch(/^holdfast: DISK_FULL: .*Free space on the device/);
-  expect(stderr()).toContain("holdfast: the log cannot be written");
+  expect(stderr()).toContain("holdfast: cannot write the log");
 });
 
 test("a node that gets SIGTERM after a failure ends with the failure's code", async () => {

@@ -192,7 +192,7 @@ test("dev continues with two nodes after the third was removed, and restarts lik
         expect(endpoints).toHaveLength(3);
         expect(await run("member", "remove", "n2")).toMatchObject({ code: 0 });
       }
-      await dev.said(/^n2 was removed from the cluster, and is not started again$/m);
+      await dev.said(/^n2 was removed from the cluster and will not be restarted$/m);
       expect(await run("put", round, "1")).toMatchObject({ code: 0 });
       expect((await run("member", "list")).out).toMatch(
         /^NAME .*\nn1 .* voter .*\nn3 .* voter .*\n$/,

@@ -56,7 +56,9 @@ test("a cluster moves to TLS without losing its quorum, and refuses a foreign ce
   await last.stop();
   last.start();
   await until("the refusal is logged", () =>
-    first.log().includes("refused a member at 127.0.0.1: its certificate is not accepted"),
+    first
+      .log()
+      .includes("rejected a peer connection from 127.0.0.1: its certificate is not accepted"),
   );
   await client.kv.put("n", "two of three serve");
   await client.close();

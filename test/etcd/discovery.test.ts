@@ -48,7 +48,7 @@ test("three nodes find each other, and a fourth learns that they are complete", 
     for (const one of nodes) await until(`${one.name} to be ready`, () => one.ready());
     const late = await node("a4", [`--discovery=${url}`]);
     expect(await late.exit).toBe(4);
-    expect(late.log()).toContain("is complete without this node: ");
+    expect(late.log()).toContain("is already complete with ");
   } finally {
     await close(nodes);
   }

@@ -34,7 +34,7 @@ describe("configuration", () => {
   test("of a moved member may keep its --initial-cluster, and that of a new one must agree with it", () => {
     const told = "http://127.0.0.1:42380";
     const flags = { name: "n2", initialCluster: three, initialAdvertisePeerUrls: told };
-    expect(refusal(flags)).toMatch(/^--initial-cluster: gives n2 the URL .* must be the same$/);
+    expect(refusal(flags)).toMatch(/^--initial-cluster: lists n2 at .* must be the same$/);
     const { advertisePeerUrls, initialCluster } = configurationFrom(flags, () => true);
     expect(advertisePeerUrls).toEqual([told]);
     expect(initialCluster.map(({ peerUrls }) => peerUrls)).toEqual([
@@ -58,7 +58,7 @@ describe("configuration", () => {
       expect(refusal({ ...flags, insecure })).toBe("accepted");
     for (const insecure of ["false", "0", ""])
       expect(refusal({ ...flags, insecure })).toMatch(/^--listen-client-urls/);
-    expect(refusal({ ...flags, insecure: "no" })).toMatch(/^--insecure: "no" is neither/);
+    expect(refusal({ ...flags, insecure: "no" })).toMatch(/^--insecure: "no" must be true or false/);
     expect(refusal({ listenPeerUrls: "http://192.0.2.1:2380" })).toMatch(/^--listen-peer-urls/);
   });
 
@@ -90,7 +90,7 @@ describe("configuration", () => {
       expect(advertisePeerUrls).toEqual(["http://n1.example:2380"]);
       const wild = "n1=http://n1.example:2380,n2=http://0.0.0.0:2380";
       expect(refusal({ ...open, initialCluster: wild })).toMatch(
-        /^--initial-cluster: n2=http:\/\/0\.0\.0\.0:2380 cannot be dialled/,
+        /^--initial-cluster: n2=http:\/\/0\.0\.0\.0:2380 is a wildcard address/,
       );
     });
   });
@@ -99,11 +99,11 @@ describe("configuration", () => {
     [{ listenClientUrls: "127.0.0.1:2379" }, /^--listen-client-urls: .*http:\/\//],
     [{ dataDir: "" }, /^--data-dir: is empty/],
     [{ listenClientUrls: "" }, /^--listen-client-urls: is empty/],
-    [{ advertiseClientUrls: Array(17).fill("http://a:1").join() }, /names 17 URLs, 16 are allowed/],
+    [{ advertiseClientUrls: Array(17).fill("http://a:1").join() }, /lists 17 URLs, but at most 16 are allowed/],
     [{ listenClientUrls: "https://127.0.0.1:2379" }, /needs --cert-file and --key-file/],
     [{ listenPeerUrls: "http://127.0.0.1/" }, /needs a port, like http:\/\/127.0.0.1:2379$/],
-    [{ listenPeerUrls: "http://127.0.0.1:2380/x" }, /a host and a port only/],
-    [{ initialClusterToken: "t".repeat(3_800) }, /token these are 38\d\d bytes, 3600 are allowed/],
+    [{ listenPeerUrls: "http://127.0.0.1:2380/x" }, /only a host and a port/],
+    [{ initialClusterToken: "t".repeat(3_800) }, /token exceed 3600 bytes \(38\d\d\)/],
     [{ name: "a b" }, /^--name/],
     [{ logLevel: "loud" }, /^--log-level: "loud" must be one of/],
     [{ snapshotAfterBytes: "64k" }, /^--snapshot-after-bytes: "64k" must be a whole number/],
@@ -112,10 +112,10 @@ describe("configuration", () => {
     [{ quietTime: "60" }, /^--quiet-time: "60" must be a duration like 30s, 5m or 0$/],
     [{ historyRevisions: "x" }, /^--history-revisions: "x" must be a whole number from 1000/],
     [{ initialClusterState: "old" }, /^--initial-cluster-state/],
-    [{ name: "n4", initialCluster: three }, /names n1, n2, n3, but this member is --name n4/],
-    [{ name: "n2", initialCluster: three }, /gives n2 the URL http:\/\/127.0.0.1:22380, but/],
-    [{ name: "n1", initialCluster: "n1=http://127.0.0.1:0" }, /needs a port/],
-    [{ name: "n1", initialCluster: `${three},n4=http://127.0.0.1:2380` }, /named twice/],
+    [{ name: "n4", initialCluster: three }, /lists n1, n2, n3, but this member is --name n4/],
+    [{ name: "n2", initialCluster: three }, /lists n2 at http:\/\/127.0.0.1:22380, but/],
+    [{ name: "n1", initialCluster: "n1=http://127.0.0.1:0" }, /needs a fixed port/],
+    [{ name: "n1", initialCluster: `${three},n4=http://127.0.0.1:2380` }, /listed twice/],
   ])("%o is refused by the name of its flag", (flags, message) => {
     expect(refusal(flags)).toMatch(message);
   });

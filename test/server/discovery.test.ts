@@ -70,7 +70,7 @@ describe("a registry", () => {
     const registry = new MemoryRegistry(1);
     await join(registry, node("n1", 1), at());
     expect(await said(join(registry, node("n2", 2), at()))).toMatch(
-      /^ConfigurationError: the cluster of 1 .* is complete without this node: n1\. Add this one/,
+      /^ConfigurationError: the cluster of 1 .* is already complete with n1\. Add this node/,
     );
   });
 
@@ -79,7 +79,7 @@ describe("a registry", () => {
     const nodes = [1, 2, 3, 4].map(port => node(`n${port}`, port));
     const found = await Promise.all(nodes.map(one => said(join(registry, one, at()))));
     expect(found.filter(text => text === "no error")).toHaveLength(3);
-    expect(found.filter(text => text.includes("complete without this node"))).toHaveLength(1);
+    expect(found.filter(text => text.includes("is already complete with"))).toHaveLength(1);
   });
 
   test("two nodes with one name, or one address, get a message that names the cause", async () => {
@@ -87,7 +87,7 @@ describe("a registry", () => {
     await registry.register(node("n1", 1));
     for (const other of [node("n1", 2), node("n2", 1)])
       expect(await said(join(registry, other, at()))).toMatch(
-        /another node has registered .* as n1=http:\/\/127.0.0.1:1, and this one is .* of its own/,
+        /another node has registered .* as n1=http:\/\/127.0.0.1:1, which conflicts with .* a unique --name/,
       );
     expect(registry.all).toHaveLength(1);
   });
@@ -98,8 +98,8 @@ describe("a registry", () => {
     const notes: string[] = [];
     await join(registry, node("n1", 1), at(notes));
     expect(notes).toEqual([
-      "warn: discovery: http://registry/token does not answer: ECONNREFUSED. Tried again in 1 s",
-      "warn: discovery: http://registry/token does not answer: ECONNREFUSED. Tried again in 2 s",
+      "warn: discovery: http://registry/token does not answer: ECONNREFUSED. Retrying in 1 s",
+      "warn: discovery: http://registry/token does not answer: ECONNREFUSED. Retrying in 2 s",
     ]);
   });
 });
@@ -119,8 +119,8 @@ describe("a URL that is no cluster's", () => {
   afterAll(() => new Promise(resolve => server.close(resolve)));
 
   test.each([
-    ["unknown", /unknown is not known there: .*\/new\?size=3/],
-    ["page", /page answers 200\. Get a URL/],
+    ["unknown", /unknown was not found; .*\/new\?size=3/],
+    ["page", /page returned HTTP 200\. Get a URL/],
   ])("%s", async (path, message) => {
     expect(await said(discovered({ discovery: `${url}/${path}` }, at()))).toMatch(message);
   });
@@ -184,24 +184,24 @@ describe("DNS", () => {
     const flags = { name: "n1", dataDir: pathOf(directory, "late"), discoverySrv: "jobs.test" };
     const found = await discovered(flags, { resolver: late, wait: again, note });
     expect(found.initialCluster).toContain("n2=http://n2.jobs.test:2380");
-    expect(notes.join()).toMatch(/^warn: discovery: _etcd.* cannot be looked up: .* again in 1 s$/);
+    expect(notes.join()).toMatch(/^warn: discovery: _etcd.* cannot be looked up: .* Retrying in 1 s$/);
   });
 
   test("what is missing is named", async () => {
     expect(await said(ask({ name: "n9", discoverySrv: "jobs.test" }))).toMatch(
-      /--discovery-srv: DNS names n1=.*, but this is --name n9/,
+      /--discovery-srv: DNS lists n1=.*, but this member is --name n9/,
     );
     expect(await said(ask({ discoverySrv: "none.test" }))).toMatch(
-      /there are no records _etcd-server-ssl\._tcp\.none\.test or _etcd-server\._tcp\.none\.test/,
+      /found no SRV records for _etcd-server-ssl\._tcp\.none\.test or _etcd-server\._tcp\.none\.test/,
     );
-    expect(await said(ask({ discoverySrv: "twice.test" }))).toMatch(/two hosts begin with a/);
+    expect(await said(ask({ discoverySrv: "twice.test" }))).toMatch(/two host names begin with a/);
   });
 });
 
 test.each<[Flags, RegExp]>([
   [{ discovery: "http://a/b", initialCluster: "a=http://b:1" }, /--discovery: .*--initial-cluster/],
   [{ discovery: "http://a/b", discoverySrv: "c" }, /--discovery: .*--discovery-srv/],
-  [{ discovery: "a" }, /--discovery: "a" is not a URL/],
+  [{ discovery: "a" }, /--discovery: "a" is not an http/],
   [{ discoveryToken: "t" }, /--discovery-token: needs --discovery-endpoints/],
   [{ discoveryEndpoints: "http://a" }, /--discovery-endpoints: needs --discovery-token/],
 ])("flags that contradict each other: %o", async (flags, message) => {

@@ -30,7 +30,7 @@ test("those of kubeadm are taken, and one line names what is ignored", () => {
   );
   expect(configurationFrom(flags)).toMatchObject({ name: "n1" });
   expect(describeIgnored(flags)).toMatch(
-    /^flags of etcd are ignored: --experimental-initial-corrupt-check, --feature-gates \(.*\); .*--snapshot-count \(--snapshot-after-bytes says/,
+    /^ignoring etcd flags: --experimental-initial-corrupt-check, --feature-gates \(.*\); .*--snapshot-count \(use --snapshot-after-bytes/,
   );
   expect(describeIgnored(flagsOf("--name", "n1"))).toBeNull();
 });

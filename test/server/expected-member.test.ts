@@ -51,10 +51,10 @@ const alone = (flags: object = {}) =>
 
 test("a member that others dial does not start alone on an empty directory", async () => {
   await expect(refuseIfExpected(alone(), network, false)).rejects.toThrow(
-    /^--initial-cluster: names n2 alone, and .*n2 is empty, but n1 of cluster [0-9a-f]{16} has a member/,
+    /^--initial-cluster: lists only n2, and .*n2 is empty, but n1 of cluster [0-9a-f]{16} expects a member/,
   );
   // The port is free again, for the log.
-  await expect(refuseIfExpected(alone(), network, false)).rejects.toThrow("names n2 alone");
+  await expect(refuseIfExpected(alone(), network, false)).rejects.toThrow("lists only n2");
 });
 
 test("nothing is waited for where no other member can be meant", async () => {

@@ -26,14 +26,14 @@ test("the last of several heap sizes counts, as it does for V8", () => {
 test("the start logs what a smaller heap can hold, and what the maximum needs", () => {
   expect(heapAdvice(4_096 * MIB)).toBeNull();
   expect(heapAdvice(2_048 * MIB)).toMatch(
-    /holds a state of about 1163 MiB: .*--max-old-space-size=3199$/,
+    /holds about 1163 MiB of state, .*--max-old-space-size=3199$/,
   );
 });
 
 test("the start warns of a container that is too small for the heap", () => {
   expect(containerAdvice(259 * MIB, 512 * MIB)).toBeNull();
   expect(containerAdvice(4_096 * MIB, 0)).toBeNull();
-  expect(containerAdvice(384 * MIB, 512 * MIB)).toMatch(/may use 512 MiB .* can need 584: /);
+  expect(containerAdvice(384 * MIB, 512 * MIB)).toMatch(/limited to 512 MiB .* may need 584 MiB, /);
 });
 
 test("a heap that is nearly full is named with its remedy, before V8 ends the process", () => {

@@ -107,5 +107,5 @@ test("with neither kind of socket the directory is refused, and the cause is nam
   const message = await new Promise(resolve =>
     lockDirectory(directory, error => resolve(error?.message)),
   );
-  expect(message).toMatch(/cannot hold a socket/);
+  expect(message).toMatch(/does not support Unix sockets/);
 });

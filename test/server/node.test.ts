@@ -57,7 +57,7 @@ test("a start without a place for the audit log is refused, and nothing goes on 
 
 test("on Windows the start reports at once where a node can run", () => {
   const { versions } = process;
-  expect(() => checkPlatform({ platform: "win32", versions })).toThrow(/WSL 2 or in a Linux/);
+  expect(() => checkPlatform({ platform: "win32", versions })).toThrow(/WSL 2 or a Linux/);
   expect(() => checkPlatform({ platform: "darwin", versions })).not.toThrow();
 });
 
@@ -71,7 +71,7 @@ test.each([
   ["deno", "Deno"],
 ])("on %s the start reports at once that a node needs Node.js", (runtime, name) => {
   const versions = { ...process.versions, [runtime]: "1.0.0" };
-  expect(() => checkPlatform({ platform: "linux", versions })).toThrow(`not on ${name};`);
+  expect(() => checkPlatform({ platform: "linux", versions })).toThrow(`cannot run on ${name};`);
 });
 
 /** The data of a cluster of one, with a snapshot that storage can read and the state cannot. */

@@ -72,7 +72,7 @@ async function restored(flags: Flags, options: Partial<RestoreOptions> = {}, fil
 
 test("the backup of several members is restored for one only if that is said", async () => {
   expect(await restored({})).toMatch(
-    /^ConfigurationError: --initial-cluster: is missing, .* a cluster of 3: n1, n2, n3\. Name/,
+    /^ConfigurationError: --initial-cluster: is required .* a cluster of 3 \(n1, n2, n3\)\. List/,
   );
   expect(await restored({}, { isAlone: true })).toBe("n1");
   expect(await restored({ initialCluster: THREE })).toBe("n1,n2,n3");
@@ -83,8 +83,10 @@ test("the backup of several members is restored for one only if that is said", a
 test("nodes that find each other by discovery need their members named", async () => {
   const configFile = join(directory, "n1.yaml");
   writeFileSync(configFile, "discovery: http://127.0.0.1:9/token\n");
-  expect(await restored({ configFile })).toMatch(/--discovery: only new clusters .* Name those/);
-  expect(await restored({ configFile }, { isAlone: true })).toMatch(/--alone: cannot be given/);
+  expect(await restored({ configFile })).toMatch(
+    /--discovery: this kind of discovery .* List the members/,
+  );
+  expect(await restored({ configFile }, { isAlone: true })).toMatch(/--alone: cannot be used/);
   expect(await restored({ configFile, initialCluster: THREE })).toBe("n1,n2,n3");
   expect(readFileSync(configFile, "utf8")).toContain("discovery");
 });

@@ -54,19 +54,19 @@ test("flags and variables take precedence over the file", () => {
 });
 
 test.each([
-  ["name: n1\ndatadir: /x\n", /line 2: there is no flag "datadir": is it data-dir\?/],
+  ["name: n1\ndatadir: /x\n", /line 2: unknown flag "datadir"; did you mean data-dir\?/],
   ["client-transport-security: on\n", /line 1: client-transport-security must be a block/],
-  ["peer-transport-security:\n  certfile: a\n", /line 2: .*"peer-certfile": is it peer-cert-file/],
+  ["peer-transport-security:\n  certfile: a\n", /line 2: .*"peer-certfile"; did you mean peer-cert-file/],
   ["cert-file: a\nclient-transport-security:\n  cert-file: b\n", /line 3: cert-file is set twice/],
-  ["zzz: 1\n", /line 1: there is no flag "zzz": holdfast serve --help lists them/],
+  ["zzz: 1\n", /line 1: unknown flag "zzz"; holdfast serve --help lists the flags/],
   ["yyy: x\nname: a\nzzz: 1\n", /line 1: .*"yyy".*\n.*, line 3: .*"zzz"/],
-  ["config-file: other.yaml\n", /there is no flag "config-file"/],
-  ["name: { first: n1 }\n", /line 1: name must be a text, or a list of texts/],
-  ["name: n1\nname: n2\n", /is no YAML: Map keys must be unique at line 2/],
-  ["name: n1\n---\nname: n2\n", /must end before line 2: "---" begins another one/],
-  ["name: n1\ndata-dir: ~/n1\n", /line 2: data-dir must have the whole path/],
-  ["- name\n", /must have lines like "name: n1"/],
-  ["name: [n1\n", /is no YAML: .* at line 2, column 1$/],
+  ["config-file: other.yaml\n", /unknown flag "config-file"/],
+  ["name: { first: n1 }\n", /line 1: name must be a string or a list of strings/],
+  ["name: n1\nname: n2\n", /is not valid YAML: Map keys must be unique at line 2/],
+  ["name: n1\n---\nname: n2\n", /single YAML document, but "---" on line 2 starts another/],
+  ["name: n1\ndata-dir: ~/n1\n", /line 2: data-dir must be a full path/],
+  ["- name\n", /must contain one flag per line, such as "name: n1"/],
+  ["name: [n1\n", /is not valid YAML: .* at line 2, column 1$/],
 ])("%j is refused with what to do", (text, message) => {
   expect(() => flagsFromFile(fileOf(text))).toThrow(message);
 });
@@ -133,7 +133,7 @@ test("the check of a file names the variables that take precedence over it", () 
   } finally {
     delete process.env.HOLDFAST_NAME;
   }
-  expect(checkConfig(file, false)).toContain("can be used");
+  expect(checkConfig(file, false)).toContain("is valid:");
 });
 
 test("the check takes files whose members are still to be found, and shows no password", () => {
@@ -144,5 +144,5 @@ test("the check takes files whose members are still to be found, and shows no pa
   const file = fileOf(`discovery-token: t\ndiscovery-endpoints: [${url}, 127.0.0.1:1]\n`);
   expect(checkConfig(file, false)).not.toContain("secret");
   expect(checkConfig(fileOf("name: n1\ndiscovery-srv: example.com\n"), false)).toContain("example");
-  expect(() => checkConfig(fileOf("discovery: nowhere\n"), false)).toThrow(/is not a URL/);
+  expect(() => checkConfig(fileOf("discovery: nowhere\n"), false)).toThrow(/is not an http/);
 });

@@ -153,7 +153,7 @@ test("the log warns in time of the end of the CAs, which would end all connectio
   // The CA ends after 40 days.
   expect(warnedIn(5)).toEqual([]);
   expect(warnedIn(20)).toEqual([
-    `the certificate in ${trustedCaFile} expires in 19 days: renew it`,
+    `the certificate in ${trustedCaFile} expires in 19 days; renew it`,
   ]);
 });
 
@@ -165,7 +165,7 @@ test("invalid files are refused at the start, by name", () => {
     `${renewed.keyFile} is not the key of the certificate in ${certFile}`,
   );
   expect(open({ pair: { certFile: "/none", keyFile } })).toThrow("/none cannot be read: ENOENT");
-  expect(open({ pair: { certFile: keyFile, keyFile } })).toThrow("it must be PEM");
+  expect(open({ pair: { certFile: keyFile, keyFile } })).toThrow("is not in PEM format");
   expect(open({ trustedCaFile: keyFile })).toThrow('has no "-----BEGIN CERTIFICATE-----"');
   const garbage = join(authority.directory, "garbage");
   writeFileSync(garbage, "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
@@ -213,11 +213,11 @@ test("incomplete TLS flags are refused", () => {
   const known = { ...secure, ...pair, trustedCaFile: "c" };
   expect(refusal(known)).toBe("accepted");
   expect(refusal({ ...known, listenClientUrls: "https://0.0.0.0:1,http://0.0.0.0:2" })).toMatch(
-    /http:\/\/0\.0\.0\.0:2 can be used by everybody/,
+    /http:\/\/0\.0\.0\.0:2 would be open to anyone/,
   );
   expect(refusal({ ...known, allowedOrigins: "*" })).toMatch(/^--allowed-origins: /);
   expect(refusal({ certFile: "a" })).toBe("--cert-file: needs --key-file as well");
-  expect(refusal({ trustedCaFile: "a" })).toMatch(/^--trusted-ca-file: needs a certificate/);
+  expect(refusal({ trustedCaFile: "a" })).toMatch(/^--trusted-ca-file: needs a server certificate/);
   expect(refusal({ ...pair, clientCertAuth: true })).toMatch(/needs --trusted-ca-file/);
   expect(refusal({ ...pair, clientCertAuth: "false" })).toBe("accepted");
   expect(refusal({ ...pair, tlsMinVersion: "1.3" })).toMatch(/must be TLS1\.2 or TLS1\.3/);
@@ -225,5 +225,5 @@ test("incomplete TLS flags are refused", () => {
   expect(configurationFrom({ ...pair, cipherSuites: rsa }).clientTls?.ciphers).toMatch(
     /^TLS_AES.*:ECDHE-RSA-AES128-GCM-SHA256$/,
   );
-  expect(refusal({ ...pair, cipherSuites: "ECDHE-RSA-AES128-GCM-SHA256" })).toMatch(/is none of/);
+  expect(refusal({ ...pair, cipherSuites: "ECDHE-RSA-AES128-GCM-SHA256" })).toMatch(/is not supported; use one of/);
 });

@@ -54,5 +54,5 @@ test("what a crash has left empty is made anew, but never the CA that clients tr
     expect(madeIn(directory)).toMatchObject({ caFingerprint, areValid: true });
   }
   writeFileSync(join(directory, "ca.crt"), "");
-  expect(() => madeIn(directory)).toThrow(/ca\.crt is damaged\. Copy it back from a client/);
+  expect(() => madeIn(directory)).toThrow(/ca\.crt is damaged\. Restore it from a copy/);
 });

@@ -79,7 +79,7 @@ test("members with certificates of one CA reach each other", async () => {
 });
 
 test("a certificate that is for servers or for clients alone is refused with what it needs", async () => {
-  const needed = /extendedKeyUsage needs both serverAuth and clientAuth/;
+  const needed = /extendedKeyUsage must include both serverAuth and clientAuth/;
   const server = tlsWith(authority.issue("n4", undefined, "serverAuth"));
   expect(await exchange(network(server), await echo(tlsWith(member)))).not.toBe("echoed");
   expect(refused).toHaveBeenLastCalledWith("127.0.0.1", expect.stringMatching(needed));
@@ -150,7 +150,7 @@ test("data written before a connection is closed arrives", async () => {
 test("members without TLS are refused, except while a cluster migrates to it", async () => {
   const strict = await echo(tlsWith(member));
   expect(await exchange(network(null), strict)).toMatch(/^(ended|reset)$/);
-  expect(refused).toHaveBeenLastCalledWith("127.0.0.1", "it speaks no TLS");
+  expect(refused).toHaveBeenLastCalledWith("127.0.0.1", "it does not use TLS");
   const moving = network(tlsWith(member, true));
   expect(await exchange(network(null), await echo(tlsWith(member, true)))).toBe("echoed");
   expect(await exchange(moving, strict)).toBe("echoed");
@@ -167,13 +167,13 @@ test("insecure combinations of certificates are refused", () => {
     "http://10.0.0.1:2380",
     ["http://10.0.0.1:2380"],
   ]);
-  expect(configure({ ...files, listenPeerUrls, peerTls: "prefer" })).toThrow(/used by everybody/);
+  expect(configure({ ...files, listenPeerUrls, peerTls: "prefer" })).toThrow(/open to anyone/);
   expect(configure({ listenPeerUrls: "https://127.0.0.1:2380" })).toThrow(/needs --peer-cert-file/);
   const own = { peerAutoTls: true };
   expect(configure({ ...own, listenPeerUrls: "https://127.0.0.1:2380" })).not.toThrow();
-  expect(configure({ ...own, listenPeerUrls })).toThrow(/used by everybody/);
+  expect(configure({ ...own, listenPeerUrls })).toThrow(/open to anyone/);
   expect(configure({ ...own, peerTrustedCaFile: "c" })).toThrow(/needs --peer-cert-file/);
   expect(configure({ peerCertFile: "a", peerKeyFile: "b" })).toThrow(/--peer-trusted-ca-file/);
-  expect(configure({ ...files, peerClientCertAuth: "false" })).toThrow(/cannot be off/);
+  expect(configure({ ...files, peerClientCertAuth: "false" })).toThrow(/cannot be disabled/);
   expect(configure({ ...files, peerTls: "off" })).toThrow(/must be prefer or require/);
 });

@@ -1,6 +1,7 @@
 /**
- * Downloads a backup from the first node that gives one. A file with its name is complete. A device
- * or a pipe gets the bytes itself: a rename would put a file in its place.
+ * Downloads a backup from the first node that provides one. A regular file appears under its final
+ * name only when it is complete. A device or pipe is written directly, because a rename would
+ * replace it with a regular file.
  */
 import { createWriteStream } from "node:fs";
 import { realpath, stat } from "node:fs/promises";
@@ -18,7 +19,7 @@ import { authorizationIn, completeLogin, readPem } from "../password.js";
 
 export interface SaveOptions {
   readonly endpoints?: string;
-  /** For the answer to begin. */
+  /** Time limit for the start of the response, in milliseconds. */
   readonly timeout?: number;
   readonly local?: boolean;
 }
@@ -33,9 +34,9 @@ export type SaveOutcome =
   | { readonly sizeBytes: number; readonly revision: number; readonly endpoint: string }
   | { readonly failure: Failure };
 
-const LOCAL_HINT = ". Without a majority, --local saves what one node has";
+const LOCAL_HINT = ". If the cluster has no quorum, use --local to save the state of one node";
 const ANSWER_WITHIN_MS = 10_000;
-/** A node sends something every few milliseconds, unless it is gone. */
+/** A healthy node sends data every few milliseconds, so a pause this long means that it is gone. */
 const SILENCE_MS = 60_000;
 
 const unreachable = (message: string): Failure => ({
@@ -44,7 +45,9 @@ const unreachable = (message: string): Failure => ({
   exitCode: EXIT.unreachable,
 });
 
-/** The files that `--cacert`, `--cert` and `--key` name stand in their variables. */
+/**
+ * Reads the files of `--cacert`, `--cert` and `--key`, whose paths are in environment variables.
+ */
 function certificates(): https.RequestOptions {
   const { HOLDFAST_CACERT: ca, HOLDFAST_CERT: cert, HOLDFAST_KEY: key = cert } = process.env;
   return {
@@ -64,7 +67,7 @@ function ask(url: URL, { timeout = ANSWER_WITHIN_MS, local }: SaveOptions) {
       agent: false,
       timeout,
     });
-    request.on("timeout", () => request.destroy(new Error("no answer in time")));
+    request.on("timeout", () => request.destroy(new Error("the request timed out")));
     request.on("error", reject);
     request.on("response", response => {
       request.setTimeout(SILENCE_MS);
@@ -73,7 +76,7 @@ function ask(url: URL, { timeout = ANSWER_WITHIN_MS, local }: SaveOptions) {
   });
 }
 
-/** A node's refusal, in its own words. */
+/** Converts a node's error response to a failure, keeping the node's message. */
 async function refusalIn(response: http.IncomingMessage): Promise<Failure> {
   let text = "";
   for await (const part of response.setEncoding("utf8")) text += String(part).slice(0, 16_384);
@@ -86,7 +89,7 @@ async function refusalIn(response: http.IncomingMessage): Promise<Failure> {
   }
 }
 
-/** Tries the nodes in their order. */
+/** Tries the endpoints in order until one of them provides a backup. */
 export async function saveBackup(file: string, options: SaveOptions): Promise<SaveOutcome> {
   const { endpoints = process.env.HOLDFAST_ENDPOINTS || DEFAULT_ENDPOINTS.join() } = options;
   const problem = await problemOf(file);
@@ -99,12 +102,12 @@ export async function saveBackup(file: string, options: SaveOptions): Promise<Sa
   }
   const failures: string[] = [];
   let hint = "";
-  let last = unreachable("no node was named");
+  let last = unreachable("no endpoint was given");
   for (const endpoint of endpoints.split(",").map(one => one.trim())) {
     if (endpoint === "") continue;
     const parsed = parseEndpoint(endpoint);
     if (parsed === null) {
-      const message = `"${endpoint}" is no endpoint: write it like http://127.0.0.1:2379`;
+      const message = `"${endpoint}" is not a valid endpoint; use a URL such as http://127.0.0.1:2379`;
       return { failure: { code: "INVALID_PARAMETER", message, exitCode: EXIT.usage } };
     }
     const url = new URL(`${parsed.isSecure ? "https" : "http"}://${parsed.authority}`);
@@ -114,13 +117,15 @@ export async function saveBackup(file: string, options: SaveOptions): Promise<Sa
       last = await refusalIn(response);
       if (response.statusCode === 503 && options.local !== true) hint = LOCAL_HINT;
     } catch (error) {
-      // Another node would not help.
+      // Trying another node would not help.
       if (error instanceof FileError) return { failure: notWritten(file, error.message) };
       last = unreachable((error as Error).message || String((error as { code: unknown }).code));
     }
     failures.push(`${url.origin}: ${last.message}`);
   }
-  return { failure: { ...last, message: `no node gave a backup: ${failures.join("; ")}${hint}` } };
+  return {
+    failure: { ...last, message: `no node provided a backup: ${failures.join("; ")}${hint}` },
+  };
 }
 
 const notWritten = (file: string, why: string): Failure => ({
@@ -129,17 +134,19 @@ const notWritten = (file: string, why: string): Failure => ({
   exitCode: EXIT.notWritten,
 });
 
-/** What can be seen before a node is asked. */
+/** Checks the output path before any node is contacted. */
 async function problemOf(file: string): Promise<Failure | null> {
   if (file === "-") return null;
   const found = await stat(file).catch(() => null);
-  if (found?.isDirectory()) return notWritten(file, "it is a directory: name a file in it");
+  if (found?.isDirectory()) return notWritten(file, "it is a directory; specify a file name");
   const directory = dirname(absolute(file));
   const isMissing = await stat(directory).then(
     () => false,
     (error: NodeJS.ErrnoException) => error.code === "ENOENT",
   );
-  return isMissing ? notWritten(file, `there is no directory ${directory}: make it first`) : null;
+  return isMissing
+    ? notWritten(file, `the directory ${directory} does not exist; create it first`)
+    : null;
 }
 
 async function save(
@@ -159,15 +166,15 @@ async function save(
     const sizeBytes = await copied(response, createWriteStream(file), true);
     return { sizeBytes, revision, endpoint };
   }
-  // A symbolic link stays: the file that it leads to is replaced.
+  // Keep a symbolic link, and replace the file that it points to.
   const target = found === null ? file : await realpath(file);
   const sizeBytes = await writeDurably(target, into => copied(response, into, false));
   return { sizeBytes, revision, endpoint };
 }
 
 /**
- * Resolves with the number of bytes. Rejects with FileError if the file is the reason, not the
- * connection, and if half a backup went into a pipe: another node's would begin anew.
+ * Resolves with the number of bytes copied. Rejects with FileError if trying another node cannot
+ * help: either the file cannot be written, or part of a backup has already gone into a pipe.
  */
 async function copied(
   response: http.IncomingMessage,
@@ -191,7 +198,7 @@ async function copied(
   } catch (error) {
     if (failure === error) throw new FileError((error as Error).message);
     if (sizeBytes === 0) throw error;
-    const why = "the connection to the node ended in the middle";
+    const why = "the connection to the node closed during the download";
     throw isPipe ? new FileError(why) : new Error(why);
   }
 }

@@ -1,4 +1,4 @@
-/** `auth`, `user`, `role`, `token`: who may do what. */
+/** The access control commands: `auth`, `user`, `role` and `token`. */
 import type { Command } from "commander";
 import { HoldfastError } from "holdfast-client";
 import { formatDuration, type WireParamsOf, type WireResultOf } from "holdfast-protocol";
@@ -15,19 +15,19 @@ type Run<Options> = (
   options: Options,
 ) => Promise<number>;
 
-/** A command that talks to the cluster. */
+/** Sets an action that runs with a connected client. */
 const onCluster = <Options extends CommonOptions>(command: Command, run: Run<Options>): Command =>
   action<Options>(command, (args, options) =>
     withContext(options, context => run(context, args, options)),
   );
 
-/** A busy node takes long to hash a password, so such a call has more time than others. */
+/** Hashing a password is slow on a busy node, so these calls get a longer timeout. */
 const HASHED_WITHIN_MS = 30_000;
 const hashing = ({ timeout }: CommonOptions): { readonly timeoutMs: number } => ({
   timeoutMs: timeout ?? HASHED_WITHIN_MS,
 });
 
-/** What a change answers: with exit code 1 where nothing changed. */
+/** Prints the result of a change and returns the exit code, which is 1 if nothing changed. */
 function reportChange({ json, print, printJson, say }: Context, changed: boolean, done: string) {
   if (json) printJson({ changed });
   else if (changed) print(done);
@@ -35,13 +35,16 @@ function reportChange({ json, print, printJson, say }: Context, changed: boolean
   return changed ? EXIT.done : EXIT.negative;
 }
 
-/** The same of a change that takes rights. What it ends can still be prevented. */
+/** Like `reportChange`, but also warns that locks can be lost with the revoked permission. */
 async function reportRevocation(context: Context, changed: boolean, done: string): Promise<number> {
   const exitCode = reportChange(context, changed, done);
   if (!changed || context.json) return exitCode;
   const { mode } = await context.client.call("auth.status", {});
   if (mode === "on")
-    context.say("locks that depend on it end in a minute, unless you give it back");
+    context.say(
+      "locks that depend on the revoked permissions will be released in one minute, unless you " +
+        "grant the permissions again",
+    );
   return exitCode;
 }
 
@@ -49,9 +52,9 @@ async function reportRevocation(context: Context, changed: boolean, done: string
 
 const ROOT = "root";
 
-/** Makes the first administrator, if there is none. */
+/** Creates the first administrator. */
 async function makeRoot({ client, say }: Context, options: CommonOptions): Promise<void> {
-  say("the cluster has no administrator yet: a user called root is made");
+  say("the cluster has no administrator yet; creating the user root");
   const password = await newPassword(ROOT);
   await client.call("user.add", { user: ROOT, password }, hashing(options));
 }
@@ -77,47 +80,51 @@ async function enable(context: Context, options: EnableOptions): Promise<number>
   }
   const done =
     mode === "on"
-      ? "rights are enforced: log in with --user, or give a token"
-      : "everything is still allowed; the audit log has what would be refused";
+      ? "access control is enabled; log in with --user or use a token"
+      : "all requests are still allowed; the audit log records those that would be denied";
   return reportChange(context, changed, done);
 }
 
 const authCommands: readonly MakeCommand[] = [
   () =>
     onCluster<EnableOptions>(
-      clusterCommand("enable", "Enforce rights. Asks for root's password the first time.").option(
-        "--report",
-        "refuse nothing, and report what would be refused",
-      ),
+      clusterCommand(
+        "enable",
+        "Enable access control. Prompts for a root password the first time.",
+      ).option("--report", "allow all requests, but log those that would be denied"),
       (context, _args, options) => enable(context, options),
     ),
   () =>
     onCluster(
-      clusterCommand("disable", "Stop enforcing rights: every client may do everything."),
+      clusterCommand("disable", "Disable access control, which allows all requests."),
       async context => {
         const { changed } = await context.client.call("auth.configure", { mode: "off" });
-        return reportChange(context, changed, "everybody may do everything");
+        return reportChange(
+          context,
+          changed,
+          "access control is disabled; all requests are allowed",
+        );
       },
     ),
   () =>
     onCluster(
-      clusterCommand("status", "Show whether rights are enforced."),
+      clusterCommand("status", "Show whether access control is enabled."),
       async ({ client, json, print, printJson }) => {
         const status = await client.call("auth.status", {});
         const { mode, users, roles, tokens } = status;
         const counts = `users: ${users}, roles: ${roles}, tokens: ${tokens}`;
         if (json) printJson(status);
-        else print(`rights are ${MODES[mode]} (${counts})`);
+        else print(`access control is ${MODES[mode]} (${counts})`);
         return EXIT.done;
       },
     ),
   () =>
     onCluster(
-      clusterCommand("whoami", "Show who you are to the cluster."),
+      clusterCommand("whoami", "Show the user that you are authenticated as."),
       async ({ client, json, print, printJson }) => {
         const who = await client.call("auth.whoami", {});
         const { user, by, roles, reason } = who;
-        const known = `${user}, by ${by}, with the roles: ${roles.join(", ") || "none"}`;
+        const known = `${user}, authenticated by ${by}, roles: ${roles.join(", ") || "none"}`;
         if (json) printJson(who);
         else print(user === undefined ? `not authenticated: ${reason}` : known);
         return user === undefined ? EXIT.negative : EXIT.done;
@@ -125,7 +132,7 @@ const authCommands: readonly MakeCommand[] = [
     ),
 ];
 
-const MODES = { off: "not enforced", report: "reported, not enforced", on: "enforced" } as const;
+const MODES = { off: "disabled", report: "in report mode", on: "enabled" } as const;
 
 // user
 
@@ -166,10 +173,13 @@ interface AddOptions extends CommonOptions {
 const userCommands: readonly MakeCommand[] = [
   () =>
     onCluster<AddOptions>(
-      clusterCommand("add", "Add a user. Its password is asked for, or read from standard input.")
+      clusterCommand(
+        "add",
+        "Add a user. Prompts for the password, or reads it from standard input.",
+      )
         .argument("<name>")
-        .option("--role <names>", "with these roles, separated by commas")
-        .option("--no-password", "it logs in by tokens or certificates only"),
+        .option("--role <names>", "comma-separated roles to grant")
+        .option("--no-password", "allow the user to log in only with a token or certificate"),
       async (context, [user = ""], options) => {
         const { password, role = "" } = options;
         const { client } = context;
@@ -192,7 +202,9 @@ const userCommands: readonly MakeCommand[] = [
     ),
   () =>
     onCluster(
-      clusterCommand("remove", "Remove a user with its tokens.").alias("delete").argument("<name>"),
+      clusterCommand("remove", "Remove a user and the user's tokens.")
+        .alias("delete")
+        .argument("<name>"),
       async (context, [user = ""]) => {
         const { changed } = await context.client.call("user.remove", { user });
         return reportRevocation(context, changed, `removed ${printable(user)}`);
@@ -200,7 +212,7 @@ const userCommands: readonly MakeCommand[] = [
     ),
   () =>
     onCluster(
-      clusterCommand("grant", "Give a role to a user.")
+      clusterCommand("grant", "Grant a role to a user.")
         .alias("grant-role")
         .argument("<name>")
         .argument("<role>"),
@@ -211,13 +223,13 @@ const userCommands: readonly MakeCommand[] = [
     ),
   () =>
     onCluster(
-      clusterCommand("revoke", "Take a role from a user.")
+      clusterCommand("revoke", "Revoke a role from a user.")
         .alias("revoke-role")
         .argument("<name>")
         .argument("<role>"),
       async (context, [user = "", role = ""]) => {
         const { changed } = await context.client.call("user.revoke", { user, role });
-        const done = `${printable(user)} has the role ${printable(role)} no more`;
+        const done = `${printable(user)} no longer has the role ${printable(role)}`;
         return reportRevocation(context, changed, done);
       },
     ),
@@ -232,7 +244,7 @@ const userCommands: readonly MakeCommand[] = [
       },
     ),
   () =>
-    onCluster(clusterCommand("list", "Show the users.").alias("ls"), async context => {
+    onCluster(clusterCommand("list", "List all users.").alias("ls"), async context => {
       const users = await allUsers(context);
       if (context.json) context.printJson(users);
       else if (users.length > 0)
@@ -250,14 +262,14 @@ interface RangeOptions extends CommonOptions {
   readonly fromKey?: boolean;
 }
 
-/** `read,lock`, and etcd's `readwrite`. */
+/** Parses a list such as `read,lock`. etcd's `readwrite` is accepted too. */
 const verbsOf = (text: string): Verbs =>
   text.split(",").flatMap(verb => (verb === "readwrite" ? ["read", "write"] : [verb])) as Verbs;
 
 type Permission = WireResultOf<"role.get">["permissions"][number];
 type KeyRange = Omit<Permission, "verbs">;
 
-/** As `get` and etcdctl name ranges. */
+/** Builds a key range from the same arguments that etcdctl takes. */
 function rangeOf(
   key: string,
   end: string | undefined,
@@ -271,27 +283,27 @@ function rangeOf(
 const withRange = (command: Command): Command =>
   command
     .argument("<key>")
-    .argument("[end]", "the keys from KEY up to and without this one")
-    .option("--prefix", "all keys that begin with KEY, and the locks and queues below it")
-    .option("--from-key", "all keys from KEY on")
+    .argument("[end]", "end of a range that starts at KEY (exclusive)")
+    .option("--prefix", "apply to all keys, locks and queues that begin with KEY")
+    .option("--from-key", "apply to KEY and all keys that sort after it")
     .addHelpText(
       "after",
-      "\nA lock, job, queue or sequence NAME is allowed where all keys below NAME/ are:" +
-        "\nname its prefix, like jobs/ for jobs/42.",
+      "\nAccess to a lock, job, queue or sequence NAME requires permission for all keys\n" +
+        "under NAME/. Specify a prefix, such as jobs/ for the lock jobs/42.",
     );
 
 function rangeText({ key, rangeEnd, toEnd, prefix }: KeyRange): string {
   if (prefix !== undefined)
     return String(prefix) === "" ? "all keys" : `${printable(String(prefix))}*`;
   const from = printable(String(key));
-  if (toEnd === true) return `${from} and all after it`;
+  if (toEnd === true) return `${from} and all later keys`;
   return rangeEnd === undefined ? from : `${from} up to ${printable(String(rangeEnd))}`;
 }
 
 const roleCommands: readonly MakeCommand[] = [
   () =>
     onCluster(
-      clusterCommand("add", "Add a role, which allows nothing yet.").argument("<name>"),
+      clusterCommand("add", "Add a role without any permissions.").argument("<name>"),
       async (context, [role = ""]) => {
         const { changed } = await context.client.call("role.add", { role });
         return reportChange(context, changed, `added ${printable(role)}`);
@@ -308,10 +320,13 @@ const roleCommands: readonly MakeCommand[] = [
   () =>
     onCluster<RangeOptions>(
       withRange(
-        clusterCommand("grant", "Say what a role may do with a key or range.")
+        clusterCommand("grant", "Grant a role permissions on a key or range.")
           .alias("grant-permission")
           .argument("<name>")
-          .argument("<verbs>", "read, write, lock, break, append, work, configure; with commas"),
+          .argument(
+            "<verbs>",
+            "comma-separated list of read, write, lock, break, append, work, configure",
+          ),
       ),
       async (context, [role = "", verbs = "", key = "", end], options) => {
         const range = rangeOf(key, end, options);
@@ -324,7 +339,7 @@ const roleCommands: readonly MakeCommand[] = [
   () =>
     onCluster<RangeOptions>(
       withRange(
-        clusterCommand("revoke", "Take back what a role may do with exactly this key or range.")
+        clusterCommand("revoke", "Revoke a role's permissions on exactly this key or range.")
           .alias("revoke-permission")
           .argument("<name>"),
       ),
@@ -336,18 +351,18 @@ const roleCommands: readonly MakeCommand[] = [
     ),
   () =>
     onCluster(
-      clusterCommand("get", "Show what a role may do.").argument("<name>"),
+      clusterCommand("get", "Show the permissions of a role.").argument("<name>"),
       async ({ client, json, print, printJson }, [name = ""]) => {
         const role = await client.call("role.get", { role: name });
         const rows = role.permissions.map(one => [rangeText(one), one.verbs.join(", ")]);
         if (json) printJson(role);
-        else if (name === ROOT) print("root may do everything");
-        else if (rows.length > 0) print(table(["KEYS", "MAY"], rows));
+        else if (name === ROOT) print("root has all permissions");
+        else if (rows.length > 0) print(table(["KEYS", "PERMISSIONS"], rows));
         return EXIT.done;
       },
     ),
   () =>
-    onCluster(clusterCommand("list", "Show the roles.").alias("ls"), async context => {
+    onCluster(clusterCommand("list", "List all roles.").alias("ls"), async context => {
       const roles = await allRoles(context);
       if (context.json) context.printJson(roles);
       else for (const role of roles) context.print(printable(role));
@@ -363,16 +378,16 @@ interface TokenOptions extends CommonOptions {
   readonly ttl?: number;
 }
 
-const FOR_USER = ["--for <name>", "of this user (default: your own)"] as const;
+const FOR_USER = ["--for <name>", "the user who owns the token (default: you)"] as const;
 const ofUser = (user: string | undefined) => (user === undefined ? {} : { user });
 
 const tokenCommands: readonly MakeCommand[] = [
   () =>
     onCluster<TokenOptions>(
-      clusterCommand("create", "Make a token for a program, and print it: it is not shown again.")
+      clusterCommand("create", "Create an API token and print it. The token is shown only once.")
         .option(...FOR_USER)
-        .option("--label <text>", "what it is for")
-        .option("--ttl <duration>", "how long it is valid (default 2160h)", durationMs),
+        .option("--label <text>", "a description of the token's purpose")
+        .option("--ttl <duration>", "how long the token is valid (default 2160h)", durationMs),
       async ({ client, json, print, printJson, say }, _args, { for: user, label, ttl }) => {
         const made = await client.call("token.create", {
           ...ofUser(user),
@@ -382,7 +397,10 @@ const tokenCommands: readonly MakeCommand[] = [
         if (json) printJson(made);
         else {
           print(made.token);
-          say(`token ${made.id} of ${printable(made.user)}, for ${formatDuration(made.endsInMs)}`);
+          say(
+            `created token ${made.id} for ${printable(made.user)}, valid for ` +
+              `${formatDuration(made.endsInMs)}`,
+          );
         }
         return EXIT.done;
       },
@@ -406,7 +424,7 @@ const tokenCommands: readonly MakeCommand[] = [
     ),
   () =>
     onCluster(
-      clusterCommand("revoke", "Revoke a token. It is invalid at once.").argument("<id>"),
+      clusterCommand("revoke", "Revoke a token immediately.").argument("<id>"),
       async (context, [id = ""]) => {
         const { changed } = await context.client.call("token.revoke", { id: Number(id) });
         return reportChange(context, changed, `token ${id} is revoked`);
@@ -424,8 +442,8 @@ const family =
     );
 
 export const accessCommands: readonly MakeCommand[] = [
-  family("auth", "Whether rights are enforced, and who you are.", authCommands),
+  family("auth", "Enable, disable or inspect access control.", authCommands),
   family("user", "Manage users.", userCommands),
-  family("role", "Roles: what users may do.", roleCommands),
-  family("token", "API tokens: how programs log in.", tokenCommands),
+  family("role", "Manage roles and their permissions.", roleCommands),
+  family("token", "Manage API tokens for programs.", tokenCommands),
 ];

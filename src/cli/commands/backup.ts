@@ -1,6 +1,6 @@
 /**
- * `backup save`: the cluster's state into a file. `verify` and `restore` need no cluster, and are
- * the server's program (server-program.ts): here they stand for the help alone.
+ * `backup save` writes the cluster's state to a file. `verify` and `restore` need no cluster and
+ * are implemented by the server (see server-program.ts). They are declared here only for the help.
  */
 import { Command } from "commander";
 import { saveBackup } from "../backup/save.js";
@@ -15,13 +15,13 @@ interface SaveOptions extends CommonOptions {
 
 function save(): Command {
   const command = clusterCommand("save", "Write a consistent backup of the running cluster.")
-    .argument("<file>", "output file, replaced once the backup is complete; - is stdout")
+    .argument("<file>", "output file, replaced once the backup is complete (- for stdout)")
     .option(
       "--local",
-      "save the state of one node, also without a majority; may lack the newest writes",
+      "save the state of one node, even without a quorum; recent writes may be missing",
     );
   return action<SaveOptions>(command, async ([file = ""], options) => {
-    if (file === "") return complain("name the file to write", options);
+    if (file === "") return complain("the output file name is empty", options);
     const outcome = await saveBackup(file, options);
     if (!("failure" in outcome)) {
       const { sizeBytes, revision, endpoint } = outcome;
@@ -45,11 +45,11 @@ const offline = (name: string, description: string): Command =>
 export const backupCommand = (): Command =>
   familyCommand("backup", "Back up a cluster, and restore it.", [
     save(),
-    offline("verify", "Check a backup, by reading all of it as a restore would."),
-    offline("restore", "Make the data directory of one member of a new cluster from a backup."),
+    offline("verify", "Verify a backup by reading it completely, as a restore would."),
+    offline("restore", "Restore a backup into the data directory of one member of a new cluster."),
   ]);
 
 export const configCommand = (): Command =>
-  familyCommand("config", "Look at a node's configuration file.", [
-    offline("check", "Check a node's configuration file, and show what it gives."),
+  familyCommand("config", "Inspect a node's configuration file.", [
+    offline("check", "Check a node's configuration file and show the resulting settings."),
   ]);

@@ -10,14 +10,14 @@ import { action, clusterCommand } from "../program.js";
 import { type ClusterMember, NODE_TIMEOUT_MS, sorted } from "./member.js";
 import { describeCluster } from "./why.js";
 
-/** What is known of one member; null: its client URLs are not known yet. */
+/** One member and its status. The status is null if its client URLs are not known yet. */
 interface MemberStatus {
   readonly member: ClusterMember;
   readonly endpoint: string;
   readonly status: ClusterStatus | HoldfastError | null;
 }
 
-/** `own`: the status of the node that the client is connected to. */
+/** Fetches a member's status. `own` is the status of the node that the client is connected to. */
 async function ask(
   client: Client,
   member: ClusterMember,
@@ -27,7 +27,7 @@ async function ask(
   const endpoint = member.clientUrls[0] ?? "";
   if (member.id === own.nodeId) return { member, endpoint, status: own };
   if (endpoint === "") return { member, endpoint, status: null };
-  // Each node checks a password for itself, which takes a busy one more than a second.
+  // Each node verifies the password itself, which can take over a second on a busy node.
   const timeoutMs = process.env.HOLDFAST_PASSWORD ? 3 * NODE_TIMEOUT_MS : NODE_TIMEOUT_MS;
   try {
     const status = await statusFrom(client, member, { endpoints, timeoutMs });
@@ -38,14 +38,14 @@ async function ask(
   }
 }
 
-/** Several members may have the same address, or report one that leads back to the node itself. */
+/** Checks that the expected member responded. Several members may advertise the same address. */
 function ofMember(member: ClusterMember, status: ClusterStatus): ClusterStatus | HoldfastError {
   if (status.nodeId === member.id) return status;
   const message = `another node answers at this address: ${status.name} (${status.nodeId})`;
   return new HoldfastError({ code: "UNAVAILABLE", message, details: { nodeId: status.nodeId } });
 }
 
-/** The state of a serving member; members without a vote are shown with their role. */
+/** Returns "leader" or "follower" for a voter, and the role for any other member. */
 function placeOf({ role }: ClusterMember, status: ClusterStatus): string {
   if (status.leader === status.nodeId) return "leader";
   return role === "voter" ? "follower" : role;
@@ -53,7 +53,7 @@ function placeOf({ role }: ClusterMember, status: ClusterStatus): string {
 
 function whyUnknown({ details }: HoldfastError): string {
   if ("nodeId" in details) return "another node's address";
-  return "isNotAsked" in details ? "not known" : "unreachable";
+  return "isNotAsked" in details ? "unknown" : "unreachable";
 }
 
 function row({ member, endpoint, status }: MemberStatus): string[] {
@@ -70,11 +70,13 @@ function row({ member, endpoint, status }: MemberStatus): string[] {
   ];
 }
 
-/** What members wait for, one line for each; "" if none waits. */
+/** Returns a line for each member that is waiting for something, or "" if none is. */
 function waits(all: readonly MemberStatus[]): string {
   const lines = all.flatMap(({ member, status }) => {
     if (status === null || status instanceof HoldfastError) return [];
-    return status.waitingFor === undefined ? [] : [`${member.name} waits for ${status.waitingFor}`];
+    return status.waitingFor === undefined
+      ? []
+      : [`${member.name} is waiting for ${status.waitingFor}`];
   });
   return lines.map(line => `\n${printable(line)}`).join("");
 }
@@ -89,10 +91,10 @@ const serves = ({ status }: MemberStatus): boolean =>
   status !== null && !(status instanceof HoldfastError) && status.state === "ready";
 
 const STATE = 2;
-/** The worst come first. */
+/** The limit on findings to fetch. The most severe findings come first. */
 const MOST_FINDINGS = 100;
 
-/** Red: it does not serve. Yellow: it may soon. */
+/** Returns yellow for a member that is starting, and red for any other that is not serving. */
 function colourOf(member: MemberStatus | undefined): Colour | null {
   if (member === undefined || serves(member)) return null;
   const { status } = member;
@@ -102,29 +104,30 @@ function colourOf(member: MemberStatus | undefined): Colour | null {
 }
 
 /**
- * Says that no further voter may stop, if that is so: a majority serves, and needs each of them. ""
- * for a single node, and without a majority, which the table shows.
+ * Returns a warning if one more failure would cost the cluster its quorum. Returns "" for a single
+ * node, and if the quorum is already lost, which the table shows.
  */
 export function reserve(voters: number, serving: number): string {
   const majority = Math.floor(voters / 2) + 1;
   if (voters === 1 || serving !== majority) return "";
-  return `\n${serving} of ${voters} voters serve: if one more stops, the cluster does`;
+  return `\n${serving} of ${voters} voters are serving; one more failure will stop the cluster`;
 }
 
 /**
- * Without a leader: what does not work now, and which members to start, in the words of `why`. ""
- * if the node cannot say.
+ * Explains, as `why` does, what fails without a leader and which members to start. Returns "" if
+ * the node cannot provide a diagnosis.
  */
 async function describeLoss(client: Client): Promise<string> {
   try {
     const list = await client.call("diagnosis.list", { limit: MOST_FINDINGS });
     if (list.cluster.hasLeader) return "";
     const found = list.findings.find(({ kind }) => kind === "cluster");
-    // A loss is a finding once it has lasted longer than an election.
+    // A missing leader becomes a finding only after it has lasted longer than an election.
     const says = found === undefined ? describeCluster(list) : `${found.cause} ${found.advice}`;
     return `\n\n${wrap(printable(says), terminalColumns())}`;
   } catch (error) {
-    if (error instanceof HoldfastError) return ""; // a node of 0.2.0, or a user without rights
+    // The node runs 0.2.0, or the user lacks permission.
+    if (error instanceof HoldfastError) return "";
     throw error;
   }
 }
@@ -134,7 +137,7 @@ const ASKS_NODES = { asksNodes: true } as const;
 function status(): Command {
   const command = clusterCommand(
     "status",
-    "Show the state of every member; exits with 3 when none can serve.",
+    "Show the state of every member. Exits with 3 if no member is serving.",
   );
   const act = async (
     { client, json, print, printJson }: Context,

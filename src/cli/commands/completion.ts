@@ -4,9 +4,9 @@ import { withUsageCode } from "../program.js";
 
 const SHELLS = ["bash", "zsh", "fish"] as const;
 
-/** One command with its subcommands, as the script needs it. */
+/** The data about a command and its subcommands that the completion script needs. */
 interface Completed {
-  /** "member list"; "" for holdfast itself. */
+  /** For example "member list", or "" for holdfast itself. */
   readonly path: string;
   readonly description: string;
   readonly commands: readonly Completed[];
@@ -37,8 +37,8 @@ function forBash(root: Completed): string {
     [...commands.map(({ path }) => lastWord(path)), ...options.map(({ flag }) => flag)].join(" ");
   const known = all(root);
   const cases = known.map(one => `    "${one.path}") words="${words(one)}" ;;`);
-  // A few have no value in other commands. Treating them as having one can at worst suggest a wrong
-  // word.
+  // A few options take a value in some commands only. Treating them as plain flags can at worst
+  // suggest a wrong word.
   const plain = new Set(
     known.flatMap(one => one.options.map(({ flag }) => flag).filter(f => !one.valued.includes(f))),
   );
@@ -90,7 +90,7 @@ const SCRIPTS: Readonly<Record<string, (root: Completed) => string>> = {
 };
 
 const HELP = `
-To have it in every new shell:
+To enable completion in every new shell:
   bash: echo 'source <(holdfast completion bash)' >> ~/.bashrc
   zsh:  echo 'source <(holdfast completion zsh)' >> ~/.zshrc
   fish: holdfast completion fish > ~/.config/fish/completions/holdfast.fish`;

@@ -1,4 +1,4 @@
-/** `dev`: its options. dev/dev.ts implements it. */
+/** Declares the options of `dev`, which is implemented in dev/dev.ts. */
 import { Command } from "commander";
 import { runDev } from "../dev/dev.js";
 import { wholeNumber, withUsageCode } from "../program.js";
@@ -13,12 +13,16 @@ interface Options {
 
 export function devCommand(): Command {
   return withUsageCode(new Command("dev"))
-    .description("Run a cluster of three nodes in this terminal, to try things out.")
-    .option("--memory", "keep data in a temporary directory that is removed at the end")
-    .option("--port <port>", "the first client port; 0: any free ones (default 2379)", wholeNumber)
-    .option("--json", "print one line of JSON when it is ready, for programs")
-    .option("--data-dir <dir>", "where data and logs go", ".holdfast")
-    .option("--allowed-origins <origins>", "web origins whose pages may use the cluster, or *")
+    .description("Run a three-node cluster in this terminal, for development and testing.")
+    .option("--memory", "store data in a temporary directory that is removed on exit")
+    .option(
+      "--port <port>",
+      "first client port, or 0 to use any free ports (default 2379)",
+      wholeNumber,
+    )
+    .option("--json", "print one line of JSON when the cluster is ready")
+    .option("--data-dir <dir>", "directory for data and logs", ".holdfast")
+    .option("--allowed-origins <origins>", "origins that browsers may send requests from, or *")
     .showHelpAfterError("(holdfast dev --help lists its options)")
     .action(async (options: Options) => {
       process.exitCode = await runDev({

@@ -4,7 +4,7 @@ import { defaultOwner } from "../held/owner.js";
 import { action } from "../program.js";
 import { type QueueingOptions, queueingCommand, runWhileHeld, waitForLock } from "./held.js";
 
-/** `command`: the words after `--`. */
+/** `command` holds the arguments after `--`. */
 export function electCommand(command: readonly string[]): Command {
   const elect = queueingCommand("elect", "Run CMD while leading an election.")
     .argument("<name>")

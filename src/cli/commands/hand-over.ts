@@ -1,5 +1,4 @@
-/** `yield` and `break`: ask the holder to release a lock, or end its grant. */
-
+/** `yield` asks the holder to release a lock, and `break` takes the lock away from the holder. */
 import { type Command, Option } from "commander";
 import { type Holder, HoldfastError, type LockInfo, type Transition } from "holdfast-client";
 import { formatDuration } from "holdfast-protocol";
@@ -11,7 +10,7 @@ import { printable } from "../output/table.js";
 import { action, clusterCommand, graceMs, wholeNumber } from "../program.js";
 import { describeEnd } from "./who.js";
 
-/** A key in the form in which the client shows keys, to compare both. */
+/** Converts a key to the form that the client library returns, so that the two can be compared. */
 const keyText = (key: string | Uint8Array): string =>
   typeof key === "string" ? key : new TextDecoder().decode(key);
 
@@ -32,7 +31,7 @@ interface BreakOptions extends AskOptions {
   readonly force?: boolean;
 }
 
-/** A command whose user is named to others. */
+/** Creates a command that shows the user's name to the lock holder. */
 const askCommand = (name: string, description: string): Command =>
   clusterCommand(name, description)
     .argument("<name>")
@@ -44,15 +43,16 @@ function nobodyHolds({ json, say, printJson }: Context, name: string): number {
   return EXIT.negative;
 }
 
-/** A holder that was asked, a moment later. */
+/** The state of a holder shortly after it was asked to release the lock. */
 type AskedOne =
   | Holder
   | (Transition & { readonly handedOver: true })
-  /** It has released the lock, and its end is no longer remembered. */
+  /** The holder has released the lock and is no longer in the lock's history. */
   | { readonly key: string; readonly handedOver: true };
 
 /**
- * Exactly those in `keys`: some may have released since, and other clients may have asked others.
+ * Returns exactly the holders in `keys`. Some may have released the lock since, and other clients
+ * may have asked other holders.
  */
 export function askedHolders(
   keys: readonly string[],
@@ -71,11 +71,11 @@ export function describeAsked(one: AskedOne): string {
   if (!("token" in one)) return `asked ${printable(one.key)}; it no longer holds the lock`;
   const asked = `asked ${holderName(one)} (token ${one.token}`;
   if (!("handedOver" in one)) return `${asked}, held for ${formatDuration(one.sinceMs)})`;
-  if (one.reason === "released") return `${asked}); it has released the lock already`;
+  if (one.reason === "released") return `${asked}); it has already released the lock`;
   return `${asked}); it no longer holds the lock: ${describeEnd(one)}`;
 }
 
-/** Explains that a key does not wait for the lock, in the terms of this command. */
+/** Rewords a NOT_IN_LINE error in terms of this command's options. */
 function explainYieldError(error: unknown, name: string): unknown {
   if (!(error instanceof HoldfastError) || error.code !== "NOT_IN_LINE") return error;
   const { code, details } = error;
@@ -86,7 +86,7 @@ function explainYieldError(error: unknown, name: string): unknown {
   return new HoldfastError({ code, message, details, cause: error });
 }
 
-/** Returns the exit code. */
+/** Asks the holders to release the lock, prints their state, and returns the exit code. */
 export async function askToYield(
   context: Context,
   name: string,
@@ -113,21 +113,24 @@ export async function askToYield(
 }
 
 export function yieldCommand(): Command {
-  const command = askCommand("yield", "Ask the holders of a lock, or a leader, to release it.")
+  const command = askCommand(
+    "yield",
+    "Ask the holders of a lock, or an election's leader, to release it.",
+  )
     .addOption(
       new Option("--grace <duration>", "how long you will wait, shown to the holder").argParser(
         graceMs,
       ),
     )
-    .option("--reason <text>", "shown to the holder, and by holdfast who")
+    .option("--reason <text>", "reason shown to the holder and by holdfast who")
     .option(
       "--to <key>",
-      "key of a waiting request (holdfast who --json shows it) that gets the lock next",
+      "key of the waiting request that gets the lock next (see holdfast who --json)",
     )
     .addHelpText(
       "after",
-      "\nThis is a request: the holder keeps the lock until it releases it. To end its grant use break." +
-        "\nExit codes: 0 asked; 1 the lock is free.",
+      "\nThis is only a request, and the holder may keep the lock. To take the lock\naway, " +
+        "use holdfast break.\nExit codes: 0 the holders were asked; 1 the lock is free.",
     );
   return action<YieldOptions>(command, ([name = ""], options) =>
     withContext(options, context => askToYield(context, name, options), {
@@ -145,26 +148,30 @@ interface Which {
   readonly key?: string | undefined;
 }
 
-/** The grant that the options identify; null: the lock is free. Throws AMBIGUOUS_GRANT. */
+/**
+ * Returns the grant that the options identify, or null if there is none. Throws AMBIGUOUS_GRANT.
+ */
 function meant({ name, holders }: LockInfo, { token, key }: Which): Holder | null {
   const [first] = holders;
   if (key?.startsWith(`${name}/`) === false) {
-    const message = `${printable(key)} belongs to another lock than ${printable(name)}`;
+    const message = `${printable(key)} does not belong to the lock ${printable(name)}`;
     throw new HoldfastError({ code: "INVALID_PARAMETER", message });
   }
   if (key !== undefined) return holders.find(one => one.key === key) ?? null;
   if (holders.length > 1 && first?.mode === "shared") {
     const readers = `${holders.length} readers hold ${printable(name)} with one token`;
     const each = holders.map(one => `${one.key} (${holderName(one)})`).join(", ");
-    throw ambiguous(`${readers}: ask them all with yield, or choose one with --key: ${each}`);
+    throw ambiguous(
+      `${readers}; ask them all with holdfast yield, or choose one with --key: ${each}`,
+    );
   }
   if (token !== undefined) return holders.find(one => one.token === token) ?? null;
   if (holders.length < 2) return first ?? null;
   const each = holders.map(one => `${one.token} (${holderName(one)})`).join(", ");
-  throw ambiguous(`${printable(name)} has several holders: choose one with --token: ${each}`);
+  throw ambiguous(`${printable(name)} has several holders; choose one with --token: ${each}`);
 }
 
-/** Prints what the command waits for, and for how long at most. */
+/** Prints what the command is waiting for, and the longest that the wait can take. */
 async function announceWait({ client, say }: Context, holder: Holder): Promise<void> {
   const { lease } = holder;
   const { remainingMs } = lease === undefined ? {} : await client.leases.get(lease);
@@ -174,13 +181,13 @@ async function announceWait({ client, say }: Context, holder: Holder): Promise<v
   );
   const atMost = Number.isFinite(mostMs) ? `, in at most ${formatDuration(mostMs)}` : "";
   const held = formatDuration(holder.sinceMs);
-  say(`asked ${holderName(holder)} (token ${holder.token}, held for ${held}) to release it`);
-  say(`it is broken when the rest of its lease is over${atMost}`);
+  say(`asked ${holderName(holder)} (token ${holder.token}, held for ${held}) to release the lock`);
+  say(`the lock will be broken when the holder's remaining lease time runs out${atMost}`);
   say("(Ctrl-C stops waiting; it does not cancel the break)");
 }
 
 interface Broken {
-  /** As given by the user: "token 7", or its key. */
+  /** The grant as the user identified it: "token 7", or a key. */
   readonly grant: string;
   /** The holder when the command began. */
   readonly holder: Holder | null;
@@ -188,11 +195,13 @@ interface Broken {
 }
 
 function describe({ grant, holder, past }: Broken): string {
-  if (past === undefined) return `${grant} no longer holds it`;
+  if (past === undefined) return `${grant} no longer holds the lock`;
   const { owner = "" } = past;
   const whose = owner === "" ? grant : printable(owner);
   const ended = `${whose}: ${describeEnd(past)}, after ${formatDuration(past.heldMs)}`;
-  return holder === null ? `${ended}; it had ended ${formatDuration(past.sinceMs)} ago` : ended;
+  return holder === null
+    ? `${ended}; the grant had already ended ${formatDuration(past.sinceMs)} ago`
+    : ended;
 }
 
 async function breakGrant(context: Context, name: string, options: BreakOptions): Promise<number> {
@@ -218,26 +227,27 @@ async function breakGrant(context: Context, name: string, options: BreakOptions)
 export function breakCommand(): Command {
   const command = askCommand(
     "break",
-    "End a grant. Its holder is asked first, and gets time to finish.",
+    "Take a lock away from its holder, who first gets time to release it.",
   )
     .option(
       "--token <n>",
-      "token of the grant (holdfast who shows it); not needed if there is one holder",
+      "fencing token of the grant (see holdfast who); optional if there is only one holder",
       wholeNumber,
     )
     .addOption(
       new Option(
         "--key <key>",
-        "key of the grant (holdfast who --json shows it), to choose one of several readers",
+        "key of the grant, to select one of several readers (see holdfast who --json)",
       ).conflicts("token"),
     )
-    .requiredOption("--reason <text>", "shown to the holder, and by holdfast who (required)")
-    .option("--force", "at once, without asking the holder")
+    .requiredOption("--reason <text>", "reason shown to the holder and by holdfast who (required)")
+    .option("--force", "break the lock immediately, without asking the holder")
     .addHelpText(
       "after",
-      "\nThe file with the key of --cert is named in HOLDFAST_KEY here." +
-        "\nThe holder gets the remaining time of its lease. Renewing the lease does not extend that." +
-        "\nExit codes: 0 the grant has ended; 1 it had ended before; 4 several holders: choose one.",
+      "\nThe holder may keep the lock for the remaining time of its lease. Renewing the\n" +
+        "lease does not extend that time.\nHere --key selects a grant, so set HOLDFAST_KEY for " +
+        "the private key of --cert.\nExit codes: 0 the grant has ended; 1 it had already " +
+        "ended; 4 there are several\nholders and you must choose one.",
     );
   return action<BreakOptions>(command, ([name = ""], options) =>
     withContext(options, context => breakGrant(context, name, options), {

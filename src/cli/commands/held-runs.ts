@@ -5,16 +5,16 @@ import { formatDuration } from "holdfast-protocol";
 import { table } from "../output/table.js";
 import { runOf, runPrefix, tickText } from "../output/ticks.js";
 
-/** How many are shown to people. */
+/** The maximum number of runs in the table. */
 const SHOWN = 10;
 
 interface Run extends LockSummary {
   readonly slot: number;
-  /** The start of its tick; null if the slot is not a time. */
+  /** The start of the run's tick, or null if the slot is not a time. */
   readonly tick: string | null;
 }
 
-/** All of them, in order of their slots. */
+/** Returns all runs in progress, ordered by slot. */
 export async function runsOf(
   client: Client,
   { name, holderCount, waiterCount }: LockInfo,
@@ -28,7 +28,7 @@ export async function runsOf(
   return runs;
 }
 
-/** "" if there are none. */
+/** Formats the runs as a table, or returns "" if there are none. */
 export function describeRuns(runs: readonly Run[]): string {
   if (runs.length === 0) return "";
   const rows = runs.slice(0, SHOWN).map(({ name, slot, tick, holders: [one] }) => {
@@ -36,6 +36,6 @@ export function describeRuns(runs: readonly Run[]): string {
     return [tick ?? String(slot), String(one?.token ?? ""), since, name, one?.owner ?? ""];
   });
   const hidden = runs.length > SHOWN ? `\n… and ${runs.length - SHOWN} more runs` : "";
-  const head = ["TICK", "TOKEN", "FOR", "NAME", "OWNER"];
+  const head = ["TICK", "TOKEN", "HELD FOR", "NAME", "OWNER"];
   return `\n\nRuns of this job in progress:\n${table(head, rows, { isWhole: true })}${hidden}`;
 }

@@ -54,16 +54,22 @@ export interface QueueingOptions extends HeldOptions {
 }
 
 const EXIT_HELP = `
-Exit codes: CMD's own (128+signal if killed); 120 not acquired; 121 lost, CMD was stopped;
-122 outcome unknown and 123 unreachable, CMD not started; 125 own failure; 126 CMD not
-executable; 127 CMD not found.
-CMD finds HOLDFAST_LOCK_NAME, HOLDFAST_LOCK_KEY and HOLDFAST_FENCING_TOKEN in its environment.`;
+Exit codes: the exit code of CMD (128+signal if it was killed), or
+  120  the lock was not acquired
+  121  the lock was lost and CMD was stopped
+  122  the outcome of the request is unknown; CMD was not started
+  123  the cluster is unreachable; CMD was not started
+  125  holdfast itself failed
+  126  CMD is not executable
+  127  CMD was not found
+CMD receives the environment variables HOLDFAST_LOCK_NAME, HOLDFAST_LOCK_KEY and
+HOLDFAST_FENCING_TOKEN.`;
 
 function isSignal(name: string): name is NodeJS.Signals {
   return Object.hasOwn(constants.signals, name) && !NOT_TO_HANDLE.has(name);
 }
 
-/** For commander: `SIGUSR1`, or `usr1`. */
+/** Parses a signal name such as `SIGUSR1` or `usr1`. */
 export function signalName(text: string): NodeJS.Signals {
   const upper = text.toUpperCase();
   const name = upper.startsWith("SIG") ? upper : `SIG${upper}`;
@@ -71,26 +77,28 @@ export function signalName(text: string): NodeJS.Signals {
   throw new InvalidArgumentError("it must be a signal that CMD can handle, like SIGUSR1.");
 }
 
-/** A command that runs another one while it holds something. */
+/** Creates a command that runs CMD while it holds a lock. */
 export function heldCommand(name: string, description: string): Command {
   return clusterCommand(name, description, true)
     .addOption(
       new Option(
         "--ttl <duration>",
-        "lease time, 1s to 24h: how long after a crash of this machine others get the lock (default 15s)",
+        "lease TTL from 1s to 24h, after which the lock is released if this machine crashes " +
+          "(default 15s)",
       ).argParser(ttlMs),
     )
     .option("--owner <text>", "name of the holder, shown to others (default user@host:pid)")
     .addOption(
       new Option(
         "--yield-signal <signal>",
-        "sent to CMD, not to its children, each time another client asks for the lock (default: none)",
+        "signal to send to CMD (not its children) when another client asks for the lock " +
+          "(default: none)",
       ).argParser(signalName),
     )
     .addHelpText("after", EXIT_HELP);
 }
 
-/** Such a command that queues for a lock. */
+/** Like `heldCommand`, with options for waiting in the lock's queue. */
 export function queueingCommand(name: string, description: string): Command {
   return heldCommand(name, description)
     .addOption(
@@ -101,12 +109,14 @@ export function queueingCommand(name: string, description: string): Command {
     .addOption(new Option("--try", "do not wait").conflicts("wait"))
     .option(
       "-E, --conflict-exit-code <n>",
-      "exit code when it is not acquired (default 120)",
+      "exit code if the lock is not acquired (default 120)",
       wholeNumber,
     );
 }
 
-/** How long to wait for the cluster: as long as for the lock, if that is limited. */
+/**
+ * Returns how long to wait for the cluster. By default, this is the `--wait` time, if there is one.
+ */
 function timeoutOf(options: QueueingOptions): number {
   const { timeout, wait = PATIENCE_MS } = options;
   if (timeout !== undefined) return timeout;
@@ -114,8 +124,9 @@ function timeoutOf(options: QueueingOptions): number {
 }
 
 /**
- * At least as long as the start may take. `isRecorded`: the outcome of a run, which is worth as
- * much time as its claim lives; a lock that is not released is free after its TTL.
+ * Returns the time limit for releasing the lock. If `isRecorded`, the release also records the
+ * outcome of a run, which is worth retrying for as long as the claim lives. A plain lock needs no
+ * such effort, because it expires after its TTL.
  */
 export function giveBackWithinMs({ timeout, ttl }: HeldOptions, isRecorded: boolean): number {
   const usualMs = timeout ?? PATIENCE_MS;
@@ -125,34 +136,34 @@ export function giveBackWithinMs({ timeout, ttl }: HeldOptions, isRecorded: bool
 /** What a command needs to acquire the lock. */
 export interface Acquisition extends Context {
   readonly announce: Announce;
-  /** For calls that end before CMD runs. */
+  /** Time limit for calls that are made before CMD starts. */
   readonly timeoutMs: number;
-  /** Aborts when a signal comes before CMD runs. */
+  /** Aborted if the process receives a signal before CMD starts. */
   readonly signal: AbortSignal;
 }
 
 /** The grant, the environment for CMD, and how to release the grant when CMD has ended. */
 export type Taken = Pick<HeldRun, "held" | "environment" | "giveBack">;
 
-/** The exit code if it is not acquired. */
+/** Acquires the lock. Resolves with an exit code if the lock was not acquired. */
 export type Take = (acquisition: Acquisition) => Promise<Taken | number>;
 
-/** For a lock with other settings: names the options that match them. */
+/** Rewords a RULE_MISMATCH error to name the options that match the existing lock. */
 function explainMismatch(error: unknown, { names, having }: WaitTarget): unknown {
   if (!(error instanceof HoldfastError) || error.code !== "RULE_MISMATCH") return error;
   const { code, details } = error;
   const { permits } = details.rule as LockSummary["rule"];
-  const many = having === "held" && names.length === 1 ? `: use --permits ${permits}` : "";
+  const many = having === "held" && names.length === 1 ? `; use --permits ${permits}` : "";
   const rule =
     permits === undefined
-      ? "a plain lock: leave out --permits"
+      ? "a plain lock; omit --permits"
       : `a semaphore with ${permits} permits${many}`;
   const which = names.length === 1 ? names.join() : `one of ${names.join(", ")}`;
   const message = `${code}: ${printable(which)} is ${rule}`;
   return new HoldfastError({ code, message, details, cause: error });
 }
 
-/** Waits for the lock, as the options say. */
+/** Waits for the lock, honouring `--wait` and `--try`. */
 export async function waitForLock(
   options: QueueingOptions,
   { client, announce, signal, timeoutMs }: Acquisition,
@@ -184,11 +195,12 @@ export async function waitForLock(
   }
 }
 
-/** Checks the arguments; null if they are valid. */
+/** Returns an error message if the arguments are invalid, otherwise null. */
 function misuse({ command, usage, complaint = null }: HeldCall, options: QueueingOptions) {
   if (complaint !== null) return complaint;
-  if (command.length === 0) return `the command to run is missing: put it after --, as in ${usage}`;
-  if ((options.conflictExitCode ?? 0) > LARGEST_EXIT_CODE) return "-E: an exit code is at most 255";
+  if (command.length === 0) return `the command to run is missing; put it after --, as in ${usage}`;
+  if ((options.conflictExitCode ?? 0) > LARGEST_EXIT_CODE)
+    return "-E must be an exit code from 0 to 255";
   return null;
 }
 
@@ -199,9 +211,9 @@ export interface HeldCall {
   readonly command: readonly string[];
   /** An example, printed if CMD is missing. */
   readonly usage: string;
-  /** Another error in the arguments; null: none. */
+  /** A usage error that the caller has already found, if any. */
   readonly complaint?: string | null;
-  /** The cluster keeps the outcome of CMD. */
+  /** Whether the cluster records the outcome of CMD. */
   readonly isRecorded?: boolean;
 }
 

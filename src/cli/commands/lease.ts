@@ -10,7 +10,7 @@ import { action, clusterCommand, durationMs, familyCommand } from "../program.js
 
 function grant(): Command {
   const command = clusterCommand("grant", "Create a lease, and print its id.")
-    .argument("<ttl>", "its time to live, like 60s; 1s to 24h", durationMs)
+    .argument("<ttl>", "time to live, from 1s to 24h", durationMs)
     .option("--owner <text>", "name of the owner, shown to others");
   return action<CommonOptions & { owner?: string }>(command, ([ttl = ""], options) =>
     withContext(options, async ({ client, json, print, printJson }) => {
@@ -24,7 +24,7 @@ function grant(): Command {
 }
 
 function keepAlive(): Command {
-  const command = clusterCommand("keepalive", "Renew a lease once, for its full time.")
+  const command = clusterCommand("keepalive", "Renew a lease once, resetting it to its full TTL.")
     .alias("keep-alive")
     .argument("<lease>");
   return action<CommonOptions>(command, ([lease = ""], options) =>
@@ -38,15 +38,16 @@ function keepAlive(): Command {
 }
 
 function revoke(): Command {
-  const command = clusterCommand("revoke", "End a lease, and delete its keys and locks.").argument(
-    "<lease>",
-  );
+  const command = clusterCommand(
+    "revoke",
+    "Revoke a lease, deleting its keys and releasing its locks.",
+  ).argument("<lease>");
   return action<CommonOptions>(command, ([lease = ""], options) =>
     withContext(options, async ({ client, json, print, printJson, say }) => {
       const result = await client.leases.revoke(lease);
       if (json) printJson(result);
       else if (result.revoked) print("revoked");
-      else say(`${lease} had ended already (${result.ended?.reason ?? "forgotten"})`);
+      else say(`${lease} had already ended (${result.ended?.reason ?? "forgotten"})`);
       return result.revoked ? EXIT.done : EXIT.negative;
     }),
   );
@@ -100,7 +101,7 @@ function list(): Command {
 }
 
 const lease = (): Command =>
-  familyCommand("lease", "Leases by hand: grant, keepalive, revoke, get, list.", [
+  familyCommand("lease", "Grant, renew, revoke and inspect leases.", [
     grant(),
     keepAlive(),
     revoke(),

@@ -1,6 +1,5 @@
 /**
- * `lock`: runs CMD while it holds one lock or several at once, as a reader, or one of several
- * permits.
+ * `lock` runs CMD while holding one or more exclusive locks, a shared lock or a semaphore permit.
  */
 import { type Command, Option } from "commander";
 import type { Client, Lock } from "holdfast-client";
@@ -12,14 +11,15 @@ interface LockOptions extends QueueingOptions {
   readonly permits?: number;
 }
 
-/** Checks the combination of options; null if it is valid. */
+/** Returns an error message if the options conflict, otherwise null. */
 function misuse(names: readonly string[], { shared, permits }: LockOptions): string | null {
   if (permits === 0) return "--permits must be at least 1";
   if (new Set(names).size < names.length) return "a name is given twice";
   if (names.length === 1) return null;
-  if (shared === true) return "--shared works with one NAME: several locks are always exclusive";
+  if (shared === true)
+    return "--shared requires a single NAME; multiple locks are always exclusive";
   if (permits !== undefined)
-    return "--permits works with one NAME: several locks are always exclusive";
+    return "--permits requires a single NAME; multiple locks are always exclusive";
   return null;
 }
 
@@ -30,20 +30,28 @@ function lockOf(client: Client, names: readonly string[], options: LockOptions):
   return client.lock(names.length === 1 ? name : names);
 }
 
-/** `command`: the words after `--`. */
+/** `command` holds the arguments after `--`. */
 export function lockCommand(command: readonly string[]): Command {
   const lock = queueingCommand("lock", "Run CMD while holding a lock, or several locks at once.")
     .argument("<name...>")
     .usage("[options] NAME… -- CMD [ARG…]")
-    .addOption(new Option("--shared", "shared lock, for readers: other readers may hold it too"))
     .addOption(
-      new Option("--permits <n>", "semaphore: at most n holders at once; use the same n everywhere")
+      new Option(
+        "--shared",
+        "acquire a shared lock, which other readers can hold at the same time",
+      ),
+    )
+    .addOption(
+      new Option(
+        "--permits <n>",
+        "use a semaphore that allows n holders; all clients must use the same n",
+      )
         .argParser(wholeNumber)
         .conflicts("shared"),
     )
     .addHelpText(
       "after",
-      "With several names, HOLDFAST_LOCK_NAME and HOLDFAST_LOCK_KEY are those of the first one.",
+      "With several names, HOLDFAST_LOCK_NAME and HOLDFAST_LOCK_KEY refer to the first.",
     );
   return action<LockOptions>(lock, (names, options) => {
     const complaint = misuse(names, options);

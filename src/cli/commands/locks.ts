@@ -12,7 +12,7 @@ import { painted } from "../output/terminal.js";
 import { runOf, tickText } from "../output/ticks.js";
 import { action, clusterCommand } from "../program.js";
 
-/** The number of holders, if it is not one. */
+/** Describes the holders of a semaphore, shared lock or lock-delay. Returns "" for other locks. */
 function shares({ rule, holders, holderCount }: LockSummary): string {
   const [first] = holders;
   if (first !== undefined && holders.every(isInLockDelay))
@@ -22,7 +22,7 @@ function shares({ rule, holders, holderCount }: LockSummary): string {
   return `${holderCount} shared`;
 }
 
-/** For a run of a job, the tick as a time instead of milliseconds. */
+/** Appends the tick as a readable time if the lock belongs to a run of a job. */
 function nameShown(name: string): string {
   const run = runOf(name);
   const tick = run === null ? null : tickText(run.slot);
@@ -32,7 +32,7 @@ function nameShown(name: string): string {
 /** The column for the number of holders is left out if all locks are exclusive. */
 export function locksTable(locks: readonly LockSummary[], columns?: number): string {
   const isShared = locks.some(lock => shares(lock) !== "");
-  const head = ["NAME", "TOKEN", "FOR", ...(isShared ? ["HELD BY"] : []), "WAITING", "OWNER"];
+  const head = ["NAME", "TOKEN", "HELD FOR", ...(isShared ? ["HOLDERS"] : []), "WAITING", "OWNER"];
   const rows = locks.map(lock => {
     const [holder] = lock.holders;
     return [
@@ -54,8 +54,8 @@ export function locksTable(locks: readonly LockSummary[], columns?: number): str
 
 export function locks(): Command {
   const command = clusterCommand("locks", "List the locks that are held.")
-    .argument("[prefix]", "only names that begin with this")
-    .addOption(new Option("--prefix <prefix>", "the same"));
+    .argument("[prefix]", "list only names that begin with this prefix")
+    .addOption(new Option("--prefix <prefix>", "same as the prefix argument"));
   return action<CommonOptions & { readonly prefix?: string }>(command, ([place], options) => {
     if (place !== undefined && options.prefix !== undefined)
       return Promise.resolve(complain("the prefix is given twice", options));

@@ -21,7 +21,7 @@ const SAY_AGAIN_MS = 5_000;
 const START_WITHIN_MS = 600_000;
 const URL_FORM = /^https?:\/\/(?:\[[0-9a-f:.]+\]|[a-z0-9._-]+):[0-9]{1,5}$/;
 
-/** Refusals that pass by themselves. */
+/** Error codes of temporary conditions, for which a request is retried. */
 const PENDING: readonly string[] = ["CHANGE_PENDING"];
 const WHILE_WAITING: readonly string[] = [
   ...PENDING,
@@ -31,7 +31,7 @@ const WHILE_WAITING: readonly string[] = [
   "NO_QUORUM",
 ];
 
-/** Refusals of `promote` by nodes of 0.2.0, and by others beside one. */
+/** The errors that `promote: true` causes while any member still runs 0.2.0. */
 const NOT_UPGRADED: ReadonlySet<string> = new Set(["UNKNOWN_FIELD", "UNAVAILABLE"]);
 
 interface AddOptions extends CommonOptions {
@@ -50,20 +50,20 @@ export function sorted(members: readonly ClusterMember[]): readonly ClusterMembe
   return [...members].sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
 }
 
-/** For commander: converts `http://a:1/,http://b:1` to the form that nodes need. */
+/** Parses and normalizes a list of URLs such as `http://a:1/,http://b:1`. */
 function urls(text: string): readonly string[] {
   const list = text.split(",").map(url => url.trim().toLowerCase().replace(/\/$/, ""));
   if (list.every(url => URL_FORM.test(url))) return list;
-  throw new InvalidArgumentError("write it like http://10.0.0.4:2380.");
+  throw new InvalidArgumentError("use a URL such as http://10.0.0.4:2380.");
 }
 
-/** The flags of members decide about TLS between them, not these URLs. */
+/** The members' own flags decide whether they use TLS, so the scheme is normalized to http. */
 const peerUrls = (text: string): readonly string[] =>
   urls(text).map(url => url.replace(/^https:/, "http:"));
 
 const pauseMs = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms));
 
-/** Runs `act`, and repeats it while it is refused with one of `passing`, until the time is over. */
+/** Runs `act`, and retries it for up to `limitMs` while it fails with a code in `passing`. */
 async function persist<T>(
   limitMs: number,
   passing: readonly string[],
@@ -83,7 +83,7 @@ async function persist<T>(
   }
 }
 
-/** How far the learner has caught up, in words. Only its own node knows. */
+/** Describes how far a learner has caught up, which only the learner itself knows. */
 async function progress(
   { client }: Context,
   name: string,
@@ -99,11 +99,11 @@ async function progress(
   const { nodeId, appliedIndex } = await statusFrom(client, learner, asked);
   if (nodeId !== learner.id)
     return `the state of ${shown} is unknown: another node answers at ${endpoint}`;
-  if (appliedIndex === 0) return `${shown} is being sent the state`;
+  if (appliedIndex === 0) return `${shown} is receiving the cluster state`;
   return `${shown} has applied ${appliedIndex} of ${commitIndex} log entries`;
 }
 
-/** Prints on stderr what it waits for, when that changes and not too often. */
+/** Returns a function that reports on stderr, at a limited rate, why the promotion has to wait. */
 function reporter(
   context: Context,
   name: string,
@@ -139,8 +139,8 @@ function promoted(
 }
 
 /**
- * Asks the cluster to make it a voter, which it then does although this command may have been
- * stopped. While a member runs 0.2.0, only this command can do it.
+ * Adds a member that the cluster promotes automatically, even if this command is interrupted. While
+ * any member runs 0.2.0, it adds a plain learner, which this command has to promote.
  */
 async function addAsVoter(
   { client }: Context,
@@ -189,10 +189,14 @@ async function addMember(context: Context, name: string, options: AddOptions): P
   else {
     write(`added ${name} as a learner with the id ${added.member}`);
     write(`Start it with an empty data directory:\n  ${asTyped(start)}`);
-    write("Add --data-dir, and as the other members have them: --initial-cluster-token, TLS");
+    write(
+      "Add --data-dir, and the same --initial-cluster-token and TLS flags that the other " +
+        "members use.",
+    );
   }
   if (promote !== true) {
-    if (!json) print(`Make it a voter once it runs: holdfast member promote ${name} --wait 10m`);
+    if (!json)
+      print(`Once it is running, make it a voter: holdfast member promote ${name} --wait 10m`);
     return EXIT.done;
   }
   const changed = await becomesVoter(context, added.member, options);
@@ -217,7 +221,9 @@ function list(): Command {
     if (json) printJson(all.map(one => ({ ...one, leads: one.id === leader })));
     else
       print(
-        table(["NAME", "ID", "ROLE", "LEADS", "CLIENT URLS", "PEER URLS"], rows, { isWhole: true }),
+        table(["NAME", "ID", "ROLE", "LEADER", "CLIENT URLS", "PEER URLS"], rows, {
+          isWhole: true,
+        }),
       );
     return EXIT.done;
   };
@@ -231,20 +237,23 @@ const wait = (description: string): Option =>
 
 function add(): Command {
   const command = clusterCommand("add", "Add a member, and print the command that starts it.")
-    .argument("<name>", "the --name of its process")
+    .argument("<name>", "the --name of the new member")
     .addOption(
-      new Option("--peer-urls <urls>", "where other members will reach it (required)")
+      new Option(
+        "--peer-urls <urls>",
+        "URLs at which other members will reach the new member (required)",
+      )
         .argParser(peerUrls)
         .makeOptionMandatory(),
     )
     .addOption(
       new Option(
         "--client-urls <urls>",
-        "where clients will reach it, for the printed command",
+        "URLs at which clients will reach the new member, used in the printed command",
       ).argParser(urls),
     )
-    .option("--promote", "wait until it has caught up, then make it a voter")
-    .addOption(wait("with --promote: at most this long (default 10m)"));
+    .option("--promote", "wait until the member has caught up, then make it a voter")
+    .addOption(wait("how long --promote waits (default 10m)"));
   return action<AddOptions>(command, ([name = ""], options) =>
     withContext(options, context => addMember(context, name, options)),
   );
@@ -252,9 +261,12 @@ function add(): Command {
 
 function promote(): Command {
   const command = clusterCommand("promote", "Make a learner a voter.")
-    .argument("<member>", "its name or id")
-    .option("--replacing <member>", "remove this member in the same step, whether it runs or not")
-    .addOption(wait("wait until it has caught up, at most this long (default: do not wait)"));
+    .argument("<member>", "name or ID of the learner")
+    .option(
+      "--replacing <member>",
+      "remove this member in the same step, whether or not it is running",
+    )
+    .addOption(wait("wait up to this long for the learner to catch up (default: do not wait)"));
   return action<PromoteOptions>(command, ([name = ""], options) =>
     withContext(options, async context => {
       const { json, print, printJson } = context;
@@ -267,10 +279,10 @@ function promote(): Command {
 }
 
 function remove(): Command {
-  const command = clusterCommand("remove", "Remove a member; its process ends by itself.").argument(
-    "<member>",
-    "its name or id",
-  );
+  const command = clusterCommand(
+    "remove",
+    "Remove a member. Its process exits automatically.",
+  ).argument("<member>", "name or ID of the member");
   return action<CommonOptions>(command, ([name = ""], options) =>
     withContext(options, async ({ client, json, print, printJson }) => {
       const before = await client.cluster.members();
@@ -294,7 +306,7 @@ const member = (): Command =>
 function moveLeader(): Command {
   const command = clusterCommand("move-leader", "Transfer leadership to another member.").argument(
     "[member]",
-    "its name or id (default: the most up-to-date follower)",
+    "name or ID of the new leader (default: the most up-to-date follower)",
   );
   return action<CommonOptions>(command, ([to], options) =>
     withContext(options, async ({ client, json, print, printJson }) => {

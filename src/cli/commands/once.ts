@@ -1,6 +1,6 @@
 /**
- * `once`: runs CMD for the present tick of a job, unless another host has. Every host may have the
- * same line in its crontab; one of them runs the job.
+ * `once` runs CMD for the current tick of a job, unless another host has claimed that tick. Every
+ * host can have the same line in its crontab, and only one of them runs the job.
  */
 
 import { setTimeout as pause } from "node:timers/promises";
@@ -35,30 +35,36 @@ interface OnceOptions extends HeldOptions {
 }
 
 const HELP = `
-The run is named by the time at which its tick began: this machine's time, rounded down to a
-multiple of --every. Hosts' clocks must agree to less than that. Ticks are counted in UTC. For a
-crontab line with a time of day use --tz: a daily tick then begins at midnight in that zone, also
-when the clocks are changed.
-When CMD exits with 0 the run is done. With any other code it has failed, and is run again only if
-you ask for it: --retry, with --at for an earlier tick (holdfast runs JOB lists them). A run whose
-CMD was killed, could not be started or was stopped because the claim was lost is abandoned, and
---on-abandon says what becomes of it.
-When another host has the run, or it is over, this ends with 0 and says nothing (--strict: with
-120, and says so). CMD also finds HOLDFAST_SLOT in its environment, the tick in milliseconds since
-1970.
-A run that takes longer than a tick does not hold back the next one. To have one at a time:
-holdfast once JOB --every 1m -- holdfast lock JOB --try -- CMD
-Each run has a lock of its own, JOB/<the tick in 20 digits>: holdfast who JOB lists the runs that
-are held now, and who, yield and break take such a name.`;
+A run is identified by the start of its tick, which is this machine's time
+rounded down to a multiple of --every. The hosts' clocks must differ by less
+than that interval. Ticks are counted in UTC. If the crontab line has a time of
+day, use --tz, so that daily ticks start at midnight in that zone even when
+daylight saving time changes.
 
-/** For commander: a time zone by its name. */
+If CMD exits with 0, the run is done. With any other code the run has failed,
+and it is repeated only with --retry (add --at for an earlier tick; holdfast
+runs JOB lists the ticks). A run is abandoned if CMD is killed, cannot be
+started, or is stopped because the claim was lost. --on-abandon controls whether
+an abandoned run can be claimed again.
+
+If another host has claimed or finished the run, this command exits silently
+with 0. With --strict it prints a message and exits with 120.
+CMD also receives HOLDFAST_SLOT, the start of the tick in Unix milliseconds.
+
+A run that takes longer than a tick does not delay the next run. To prevent
+runs from overlapping, use:
+  holdfast once JOB --every 1m -- holdfast lock JOB --try -- CMD
+Each run has its own lock, JOB/<tick as 20 digits>. holdfast who JOB lists the
+runs in progress, and who, yield and break accept these lock names.`;
+
+/** Parses the name of a time zone. */
 function timeZone(text: string): string {
   const zone = zoneNamed(text);
   if (zone !== null) return zone;
   throw new InvalidArgumentError("it must be a time zone like Europe/London, UTC, or local.");
 }
 
-/** For commander: a moment, in milliseconds since 1970. */
+/** Parses a date and time into Unix milliseconds. */
 function moment(text: string): number {
   const ms = Date.parse(text);
   if (ms >= 0) return ms;
@@ -72,46 +78,55 @@ function describe({ holders, recent }: LockInfo, slot: number, late: number | un
     return `${holderName(holder)} has been running it for ${formatDuration(holder.sinceMs)}`;
   const past: Transition | undefined = recent[0];
   if (past !== undefined)
-    return `${holderName(past)} ran it, until ${formatDuration(past.sinceMs)} ago`;
-  // The cluster's clock decides; this host's, which named the run, is used for the message.
+    return `${holderName(past)} ran it and finished ${formatDuration(past.sinceMs)} ago`;
+  // The cluster's clock makes the decision. This host's clock is used only for the message.
   const agoMs = Date.now() - slot;
-  if (late === undefined || agoMs <= late) return "it is over";
+  if (late === undefined || agoMs <= late) return "the run has already finished";
   return `it is too late: the tick began ${formatDuration(agoMs)} ago`;
 }
 
-/** If a clock change skips the job's run on all hosts, the message explains it; else "". */
+/** Returns an explanation if daylight saving time makes all hosts skip the run, otherwise "". */
 function whySkipped({ every, tz }: OnceOptions): string {
   const zone = zoneNamed("local");
   if (tz !== undefined || zone === null) return "";
   if (!isSkippedByClocks(Date.now(), every, zone)) return "";
-  return `; ticks are counted in UTC, and clocks were set forward since this one began: use --tz ${zone}`;
+  return (
+    "; ticks are counted in UTC, and the clocks were set forward during this tick; " +
+    `use --tz ${zone}`
+  );
 }
 
-/** cron mails this some days before the job would miss its run, and not all the year. */
+/** Warns only in the days before a run would be missed, because cron mails every warning. */
 function warnOfClocks(announce: Announce, { every, tz, at }: OnceOptions): void {
   const zone = zoneNamed("local");
   if (tz !== undefined || at !== undefined || zone === null) return;
   if (!willBeMissed(Date.now(), every, zone)) return;
-  const message = `clocks will be set forward, and a run will be missed: ticks are counted in UTC, add --tz ${zone}`;
+  const message =
+    "a run will be missed when the clocks are set forward, because ticks are counted in UTC; " +
+    `add --tz ${zone}`;
   announce("clocks", message, { zone });
 }
 
 /**
- * If another host runs ticks that have not begun yet, the message says so; else "". When it has run
- * 1,024 of them, all ticks before them count as over, and the job would silently stop.
+ * Returns a warning if another host has run a tick that lies in the future, otherwise "". After
+ * 1,024 such runs, all earlier ticks count as finished and the job would silently stop.
  */
 async function whyAhead(client: Client, job: string, { every }: OnceOptions): Promise<string> {
-  // Only advice: an error here must not change how the command ends. Nodes of 0.1.0 have no such
-  // operation, and a role may allow to run the job but not to list its runs.
+  // This is only advice, so an error must not change the exit code. Version 0.1.0 lacks the
+  // operation, and a role may permit running the job but not listing its runs.
   const newest = await client.call("slot.list", { job, limit: 1 }).catch(() => null);
   const { slot = 0, owner = "another host" } = newest?.runs[0] ?? {};
   const tick = tickText(slot);
   if (tick === null || slot <= Date.now() + every) return "";
-  return `; ${owner} has run the tick of ${tick} already: set its clock, then use holdfast runs ${job} --forget`;
+  return (
+    `; ${owner} has already run the future tick ${tick}; correct that host's clock, then run ` +
+    `holdfast runs ${job} --forget`
+  );
 }
 
 /**
- * Returns the exit code. 0 for hosts that were merely not the first, so that cron sends no mail.
+ * Returns the exit code. A host that merely lost the race exits silently with 0, so that cron sends
+ * no mail.
  */
 async function reportTaken(
   { client, announce, json }: Acquisition,
@@ -130,10 +145,10 @@ async function reportTaken(
   return strict === true ? HELD_EXIT.notAcquired : 0;
 }
 
-/** The outcome of the run, from CMD's exit code. */
+/** Records the outcome of the run according to CMD's exit code. */
 const finished = (claim: Claim): GiveBack => ({
   called: "recording the outcome of the run",
-  otherwise: "unless it was recorded nevertheless, the run counts as abandoned",
+  otherwise: "unless the request took effect, the run counts as abandoned",
   by: async (end, options) => {
     if (end === null || end.killed) return claim.release(options);
     if (end.code === 0) await claim.done(undefined, options);
@@ -150,7 +165,7 @@ function scheduleOf(client: Client, job: string, { onAbandon, late, retry }: Onc
   });
 }
 
-/** The client repeats the request until its time is over, and then shows the last refusal. */
+/** The client retries until its timeout and then reports the last rejection as the cause. */
 function quietTimeIn(error: unknown): number | null {
   const refusal = error instanceof HoldfastError ? error.cause : null;
   const { quietForMs } = refusal instanceof HoldfastError ? refusal.details : {};
@@ -158,8 +173,9 @@ function quietTimeIn(error: unknown): number | null {
 }
 
 /**
- * null: another host has the run, or it is over. A cluster that was restored from a backup grants
- * nothing for a while: the run then begins late, since no later command would make up for it.
+ * Returns null if another host has claimed or finished the run. A cluster that was restored from a
+ * backup grants no locks for a while. The run then starts late, because no later invocation would
+ * make up for it.
  */
 async function claimRun(
   { client, announce, signal, timeoutMs }: Acquisition,
@@ -179,13 +195,13 @@ async function claimRun(
   }
 }
 
-/** `command`: the words after `--`. */
+/** `command` holds the arguments after `--`. */
 export function onceCommand(command: readonly string[]): Command {
   const once = heldCommand("once", "Run CMD once per tick of a job, on one of many hosts.")
     .argument("<job>")
     .usage("JOB --every DURATION [options] -- CMD [ARG…]")
     .addOption(
-      new Option("--every <duration>", "how long a tick is, like 5m (required)")
+      new Option("--every <duration>", "interval between ticks, such as 5m (required)")
         .argParser(timeoutMs)
         .makeOptionMandatory(),
     )
@@ -195,30 +211,31 @@ export function onceCommand(command: readonly string[]): Command {
         "count ticks in the local time of this zone (default UTC)",
       ).argParser(timeZone),
     )
-    .option("--strict", "exit with 120 when another host has the run, or it is over")
+    .option("--strict", "exit with 120 if another host has claimed or finished the run")
     .addOption(
       new Option(
         "--on-abandon <what>",
-        "whether an abandoned run can be claimed again, or is over (default: reclaim)",
+        "whether an abandoned run can be claimed again or is closed (default: reclaim)",
       ).choices(["reclaim", "close"]),
     )
     .addOption(
       new Option(
         "--late <duration>",
-        "do not run if the tick began longer ago than this",
+        "skip the run if its tick began more than this long ago",
       ).argParser(durationMs),
     )
-    .option("--retry", "run it again if it failed or was abandoned")
+    .option("--retry", "repeat the run if it failed or was abandoned")
     .addOption(
       new Option(
         "--at <time>",
-        "the tick of this time, like 2026-03-01T12:05:00Z (default: now)",
+        "run the tick that contains this time, such as 2026-03-01T12:05:00Z (default: now)",
       ).argParser(moment),
     )
     .addHelpText("after", HELP);
   return action<OnceOptions>(once, ([job = ""], options) => {
     const usage = "holdfast once report --every 5m -- ./report.sh";
-    // Computed before waiting for the cluster: the next tick has a command of its own.
+    // Compute the tick before waiting for the cluster, because the next tick has its own
+    // invocation.
     const slot = tickAt(options.at ?? Date.now(), options.every, options.tz);
     return runWhileHeld(
       { names: [job], command, usage, isRecorded: true },

@@ -15,11 +15,11 @@ interface PushOptions extends CommonOptions {
   readonly dedupeFor?: number;
 }
 
-/** Of one request, in which all items are pushed or none. */
+/** The limits of one request, which pushes either all of its items or none. */
 const MOST_ITEMS = 1_000;
 const MOST_BYTES = 1_048_576;
 
-/** The items in portions for one request each. */
+/** Splits the items into batches that each fit in one request. */
 function* portionsOf(items: readonly Uint8Array[]): Generator<Uint8Array[]> {
   let portion: Uint8Array[] = [];
   let bytes = 0;
@@ -36,7 +36,7 @@ function* portionsOf(items: readonly Uint8Array[]): Generator<Uint8Array[]> {
   if (portion.length > 0) yield portion;
 }
 
-/** How the value or values are to be treated. */
+/** The request fields that apply to every pushed value. */
 const fieldsOf = ({ group, delay, dedupe, dedupeFor }: PushOptions) => ({
   ...(group === undefined ? {} : { group }),
   ...(delay === undefined ? {} : { delayMs: delay }),
@@ -59,7 +59,7 @@ async function pushLines(
       pushed += items.length;
     }
   } catch (error) {
-    // To go on there, and not to push them twice.
+    // Tell the user where to resume, so that no item is pushed twice.
     say(`${pushed} items were pushed before this failed`);
     throw error;
   }
@@ -77,37 +77,39 @@ async function pushOne(
   const note = noteOnValue(value);
   if (note !== null) say(note);
   const pushed = await client.call("queue.push", { name, value, ...fieldsOf(options) });
-  if (!("id" in pushed)) throw new Error("one item was pushed, and another answer came");
+  if (!("id" in pushed)) throw new Error("unexpected response to pushing a single item");
   if (json) printJson(pushed);
   else print(String(pushed.id));
-  if (pushed.duplicate === true && !json) say("it was pushed before");
+  if (pushed.duplicate === true && !json) say("the item is a duplicate and was not added again");
   return EXIT.done;
 }
 
 export function push(): Command {
-  const command = clusterCommand("push", "Add an item, or many.")
+  const command = clusterCommand("push", "Add one or more items to a queue.")
     .argument("<name>")
-    .argument("[value]", "absent or -: from standard input")
-    .option("--file <path>", "the value is what is in this file")
+    .argument("[value]", "the value (default or -: read from standard input)")
+    .option("--file <path>", "read the value from this file")
     .option(
       "--lines",
-      "each line of the file or of standard input is an item, except blank lines and comments between JSON lines",
+      "push each line of the input as an item, except blank lines and comments " +
+        "between JSON lines",
     )
-    .option("--group <text>", "items of one group are processed one after another")
-    .option("--delay <duration>", "deliver it after this time at the earliest", durationMs)
+    .option("--group <text>", "items in the same group are processed one at a time, in order")
+    .option("--delay <duration>", "do not deliver the item until this time has passed", durationMs)
     .option("--dedupe <key>", "add nothing if this key was pushed within --dedupe-for")
     .option(
       "--dedupe-for <duration>",
-      "how long the key is remembered, at least until a worker has the item; 0: only until then (default 10m)",
+      "how long the key is remembered; it is always kept until a worker claims the item " +
+        "(default 10m)",
       durationMs,
     );
   return action<PushOptions>(command, async ([name = "", text], options) => {
     const { file, lines = false, dedupe, dedupeFor } = options;
     const isInput = text === undefined || text === "-";
     if (text !== undefined && file !== undefined)
-      return complain("a VALUE and --file exclude each other", options);
+      return complain("VALUE and --file cannot be used together", options);
     if (lines && (!isInput || dedupe !== undefined))
-      return complain("--lines excludes a VALUE and --dedupe", options);
+      return complain("--lines cannot be used with VALUE or --dedupe", options);
     if (dedupeFor !== undefined && dedupe === undefined)
       return complain("--dedupe-for needs --dedupe KEY", options);
     let value: string | Uint8Array;

@@ -11,7 +11,13 @@ import {
 } from "../context.js";
 import { CannotStart } from "../held/child.js";
 import { Guards } from "../held/guard.js";
-import { type Announce, announceError, announcer, watchCluster } from "../held/messages.js";
+import {
+  type Announce,
+  announceError,
+  announcer,
+  warnOfScript,
+  watchCluster,
+} from "../held/messages.js";
 import { runForItem } from "../held/run-item.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable } from "../output/table.js";
@@ -25,20 +31,23 @@ interface WorkOptions extends CommonOptions {
   readonly untilEmpty?: boolean;
 }
 
-/** As in sysexits.h: the input is invalid, so another attempt would fail too. */
+/** EX_DATAERR from sysexits.h, which means that a retry would fail too. */
 const BAD_DATA = 65;
 
-const UNCERTAIN = "CMD was ended, since its claim could not be renewed in time";
+const UNCERTAIN = "CMD was stopped because its claim could not be renewed in time";
 
 const HELP = `
-CMD gets the item's value on its standard input, and HOLDFAST_ITEM_ID, HOLDFAST_ITEM_ATTEMPT,
-HOLDFAST_ITEM_GROUP and HOLDFAST_FENCING_TOKEN in its environment. When it ends with 0 the item is
-done; with ${BAD_DATA} it is dead; with any other code it is tried again later.
+CMD receives the item's value on standard input, and the environment variables
+HOLDFAST_ITEM_ID, HOLDFAST_ITEM_ATTEMPT, HOLDFAST_ITEM_GROUP and
+HOLDFAST_FENCING_TOKEN. If CMD exits with 0, the item is done. If it exits with
+${BAD_DATA}, the item is marked as dead. With any other code, the item is retried later.
 
-After SIGTERM or Ctrl-C no more items are claimed, and CMD may finish within --drain. CMD and its
-children are killed before another worker can get the item, even if holdfast itself is suspended or
-killed. While no node can serve, it waits up to --timeout (default 30s), and longer for items that
-it has claimed.`;
+After SIGTERM or Ctrl-C, no more items are claimed and CMD has the --drain time
+to finish. CMD and its children are killed before another worker can claim the
+item, even if holdfast itself is suspended or killed.
+
+If the cluster is unavailable, holdfast waits for up to --timeout (default 30s),
+or longer while it holds claimed items.`;
 
 const TTL_MS = 30_000;
 
@@ -49,14 +58,20 @@ function announcerFor(name: string, { json = false }: CommonOptions): Announce {
 
 const BYTES: QueueCodec<Uint8Array> = { encode: value => value, decode: bytes => bytes };
 
-/** Until the queue is resumed, this command does nothing. */
+/**
+ * Warns if the queue is paused, because the worker would otherwise sit idle without explanation.
+ */
 async function warnOfPause(client: Client, name: string, announce: Announce): Promise<void> {
-  // A role may allow to work on the queue, but not to look at it. A new queue is not known yet.
+  // Ignore errors. A role may permit working on the queue but not inspecting it, and the queue may
+  // not exist yet.
   const found = await client.call("queue.inspect", { name }).catch(() => null);
   if (found?.settings.paused !== true) return;
   const shown = printable(name);
   const resume = `holdfast queue configure ${shown} --resume`;
-  announce("waiting", `${shown} is paused, so nothing is claimed until: ${resume}`);
+  announce(
+    "waiting",
+    `${shown} is paused, so no items can be claimed; to resume it, run ${resume}`,
+  );
 }
 
 async function workOn(
@@ -77,11 +92,12 @@ async function workOn(
     try {
       const { code, wasEnded } = await runForItem(command, item, guards);
       if (code === 0) return;
-      // Reads the clocks: this process may have been paused, and CMD ended, before its timers ran.
+      // The getter checks the clock and aborts the signal if the claim has expired. This process
+      // may have been suspended, so its timers may not have run yet.
       void item.remainingMs;
-      // It was stopped, and so it has not failed.
+      // CMD was stopped from outside, which does not count as a failure.
       if (item.signal.aborted) throw item.signal.reason;
-      const error = wasEnded ? UNCERTAIN : `CMD ended with ${code}`;
+      const error = wasEnded ? UNCERTAIN : `CMD exited with ${code}`;
       const { id, attempt } = item;
       announce("item-failed", `${error} for item ${id} (attempt ${attempt})`, {
         id,
@@ -97,6 +113,7 @@ async function workOn(
       await item.nack({ outcome: "return" });
     }
   };
+  warnOfScript(announce, command);
   void warnOfPause(client, name, announce);
   const stopReports = watchCluster(client, announce, options.endpoints);
   try {
@@ -119,17 +136,21 @@ async function workOn(
   return exitCode;
 }
 
-/** `command`: the words after NAME and `--`. */
+/** `command` holds the arguments after `--`. */
 export function work(command: readonly string[]): Command {
   const working = clusterCommand("work", "Run CMD for each item.")
     .usage("[options] NAME -- CMD [ARG…]")
     .argument("<name>")
-    .option("--concurrency <n>", "how many items at once (default 1)", wholeNumber)
-    .option("--until-empty", "end when there is nothing to claim; retries may be left")
+    .option(
+      "--concurrency <n>",
+      "number of items to process at the same time (default 1)",
+      wholeNumber,
+    )
+    .option("--until-empty", "exit when no item can be claimed, even if retries are pending")
     .addOption(
       new Option(
         "--ttl <duration>",
-        "how long after a crash of this process others get its items (default 30s)",
+        "time after which items are redelivered if this process crashes (default 30s)",
       ).argParser(ttlMs),
     )
     .addOption(
@@ -141,7 +162,10 @@ export function work(command: readonly string[]): Command {
     .addHelpText("after", HELP);
   return action<WorkOptions>(working, async ([name = ""], options) => {
     if (command.length === 0)
-      return complain("what to run is missing: holdfast queue work NAME -- CMD", options);
+      return complain(
+        "the command to run is missing; use holdfast queue work NAME -- CMD",
+        options,
+      );
     const { timeout = PATIENCE_MS, ttl = TTL_MS } = options;
     const announce = announcerFor(name, options);
     return withContext(options, context => workOn(context, name, options, command), {
@@ -149,7 +173,7 @@ export function work(command: readonly string[]): Command {
         ? { reportError: (error: HoldfastError) => announceError(announce, error) }
         : {}),
       patienceMs: timeout,
-      // Finished work is acknowledged with it: as long as nobody else can have the item.
+      // Keep retrying an acknowledgement for as long as no other worker can claim the item.
       callWithinMs: Math.max(timeout, ttl),
       onWaitingForCluster: client => watchCluster(client, announce, options.endpoints),
     });

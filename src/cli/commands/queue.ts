@@ -48,10 +48,10 @@ const HEAD = [
   "WAITING",
   "WORKERS",
 ] as const;
-/** Left out in a terminal, where no queue has such items. */
+/** In a terminal, these columns are omitted if they are zero for every queue. */
 const RARE: ReadonlySet<string> = new Set(["BLOCKED", "DELAYED", "DEAD"]);
 
-/** One row for each queue, and a line below those that are paused. */
+/** Formats one row per queue, with an extra line below each paused queue. */
 export function queuesTable(queues: readonly Shown[], columns = terminalColumns()): string {
   const all = queues.map(rowOf);
   const isShown = (name: string, at: number): boolean =>
@@ -73,7 +73,10 @@ export function queuesTable(queues: readonly Shown[], columns = terminalColumns(
 
 const PAUSE_INDENT = "  ";
 
-/** Asks with parameters that a node of 0.2.0 does not know: there it does without them. */
+/**
+ * Sends a request with the `newer` parameters, and again without them if the node rejects them as
+ * unknown, as 0.2.0 does.
+ */
 async function withNewer<More extends object, Answer>(
   newer: More,
   ask: (more: Partial<More>) => Promise<Answer>,
@@ -112,7 +115,7 @@ function inspect(): Command {
 }
 
 function list(): Command {
-  const command = clusterCommand("list", "Show the queues, and how many items they have.")
+  const command = clusterCommand("list", "List queues and their item counts.")
     .alias("ls")
     .argument("[prefix]");
   return action<CommonOptions>(command, ([prefix = ""], options) =>
@@ -155,10 +158,10 @@ interface ItemsOptions extends CommonOptions {
 }
 
 function items(): Command {
-  const command = clusterCommand("items", "Show the items of a queue, the oldest first.")
+  const command = clusterCommand("items", "List the items of a queue, oldest first.")
     .argument("<name>")
     .option("--dead", "only dead items, which have used up their attempts")
-    .option("--limit <n>", "how many at most (default 20)", wholeNumber);
+    .option("--limit <n>", "maximum number of items (default 20)", wholeNumber);
   return action<ItemsOptions>(command, ([name = ""], options) =>
     withContext(options, async ({ client, json, print, printJson, say }) => {
       const { limit = 20, dead } = options;
@@ -174,7 +177,7 @@ function items(): Command {
       if (json) printJson(found);
       else if (found.length > 0) print(table(head, found.map(itemRow)));
       else say(`${printable(name)} has no ${dead === true ? "dead " : ""}items`);
-      if (more && !json) say(`there are more than ${limit}: raise --limit`);
+      if (more && !json) say(`only the first ${limit} are shown; raise --limit to see more`);
       return found.length > 0 ? EXIT.done : EXIT.negative;
     }),
   );
@@ -186,7 +189,7 @@ interface ChoiceOptions extends CommonOptions {
   readonly reason?: string;
 }
 
-/** null: some are invalid. */
+/** Parses item IDs. Returns null if any of them is invalid. */
 function idsOf(words: readonly string[]): number[] | null {
   const ids = words.map(Number);
   return ids.every(id => Number.isSafeInteger(id) && id > 0) ? ids : null;
@@ -195,12 +198,13 @@ function idsOf(words: readonly string[]): number[] | null {
 function requeue(): Command {
   const command = clusterCommand("requeue", "Retry dead items.")
     .argument("<name>")
-    .argument("[id...]", "ids of items; delayed ones are retried now")
+    .argument("[id...]", "item IDs; delayed items are retried immediately")
     .option("--all", "all dead items");
   return action<ChoiceOptions>(command, async ([name = "", ...words], options) => {
     const ids = idsOf(words);
-    if (ids === null) return complain("an ID is a whole number", options);
-    if (ids.length > 0 === (options.all === true)) return complain("give IDs, or --all", options);
+    if (ids === null) return complain("item IDs must be positive integers", options);
+    if (ids.length > 0 === (options.all === true))
+      return complain("specify either item IDs or --all", options);
     return withContext(options, async ({ client, json, print, printJson }) => {
       const requeued = await client.queue(name).requeue(ids.length > 0 ? ids : undefined);
       if (json) printJson({ requeued });
@@ -213,16 +217,16 @@ function requeue(): Command {
 function purge(): Command {
   const command = clusterCommand("purge", "Delete items.")
     .argument("<name>")
-    .argument("[id...]", "ids of items")
+    .argument("[id...]", "item IDs")
     .option("--dead", "all dead items")
     .option("--all", "all items, including claimed ones")
-    .option("--reason <text>", "why, for the audit log");
+    .option("--reason <text>", "reason to record in the audit log");
   return action<ChoiceOptions>(command, async ([name = "", ...words], options) => {
     const ids = idsOf(words);
-    if (ids === null) return complain("an ID is a whole number", options);
+    if (ids === null) return complain("item IDs must be positive integers", options);
     const choices = [ids.length > 0, options.dead === true, options.all === true];
     if (choices.filter(Boolean).length !== 1)
-      return complain("give IDs, or --dead, or --all", options);
+      return complain("specify exactly one of item IDs, --dead and --all", options);
     return withContext(options, async ({ client, json, print, printJson }) => {
       const which = ids.length > 0 ? ids : options.dead === true ? "dead" : "all";
       const { reason: why } = options;
@@ -264,7 +268,7 @@ function settingsFrom(options: ConfigureOptions): Partial<QueueSettings> {
   return Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
 }
 
-/** People who find it paused want to know by whom and why. */
+/** Pauses the queue, and records who paused it and why. */
 async function pause(
   client: Client,
   name: string,
@@ -280,21 +284,32 @@ async function pause(
 }
 
 function configure(): Command {
-  const command = clusterCommand("configure", "Change the settings of a queue, or show them.")
+  const command = clusterCommand("configure", "Show or change the settings of a queue.")
     .argument("<name>")
-    .option("--max-attempts <n>", "how many failures make an item dead", wholeNumber)
-    .option("--retry <duration>", "pause before the second attempt; it doubles", durationMs)
-    .option("--retry-max <duration>", "the longest such pause", durationMs)
-    .option("--max-claimed <n>", "how many items may be claimed at once; 0: no limit", wholeNumber)
-    .option("--max-run <duration>", "how long a claim may last; 0: no limit", durationMs)
-    .option("--max-items <n>", "how many items it may have", wholeNumber)
-    .addOption(
-      new Option("--block-on-dead <answer>", "a dead item stops its group").choices(["yes", "no"]),
+    .option(
+      "--max-attempts <n>",
+      "number of failed attempts after which an item is dead",
+      wholeNumber,
     )
-    .option("--pause", "stop giving items to workers")
-    .option("--reason <text>", "with --pause: shown by queue list and why")
-    .option("--owner <text>", "with --pause: your name (default user@host)")
-    .option("--resume", "end the pause");
+    .option(
+      "--retry <duration>",
+      "delay before the first retry, doubled for each further retry",
+      durationMs,
+    )
+    .option("--retry-max <duration>", "maximum delay between retries", durationMs)
+    .option("--max-claimed <n>", "maximum number of claimed items, or 0 for no limit", wholeNumber)
+    .option("--max-run <duration>", "maximum duration of a claim, or 0 for no limit", durationMs)
+    .option("--max-items <n>", "maximum number of items in the queue", wholeNumber)
+    .addOption(
+      new Option("--block-on-dead <answer>", "whether a dead item blocks its group").choices([
+        "yes",
+        "no",
+      ]),
+    )
+    .option("--pause", "stop delivering items to workers")
+    .option("--reason <text>", "reason for --pause, shown by queue list and why")
+    .option("--owner <text>", "your name, recorded with --pause (default user@host)")
+    .option("--resume", "resume a paused queue");
   return action<ConfigureOptions>(command, ([name = ""], options) =>
     withContext(options, async ({ client, json, print, printJson }) => {
       const changed = settingsFrom(options);
@@ -319,7 +334,7 @@ function configure(): Command {
 }
 
 const queue: MakeCommand = command =>
-  familyCommand("queue", "Work queues: push items, run a command for each, manage them.", [
+  familyCommand("queue", "Push, process and manage the items of work queues.", [
     push(),
     work(command),
     list(),
@@ -356,19 +371,20 @@ async function listSequences({ client, json, print, printJson, say }: Context): 
 function seq(): Command {
   const command = clusterCommand("seq", "Print the next number of a sequence.")
     .argument("[name]")
-    .option("--count <n>", "how many numbers, one per line", wholeNumber)
-    .option("--peek", "print it without taking it")
-    .option("--set <n>", "set the next number; only forward", wholeNumber)
+    .option("--count <n>", "allocate this many numbers and print one per line", wholeNumber)
+    .option("--peek", "print the next number without allocating it")
+    .option("--set <n>", "set the next number, which can only be increased", wholeNumber)
     .option("--drop <n>", "delete the sequence if this is its next number", wholeNumber)
     .option("--list", "list all sequences");
   return action<SeqOptions>(command, async ([name], options) => {
     const { count, peek, set, drop } = options;
-    // Never in place of a number: a script may have forgotten the name.
+    // Listing requires --list, so that a script that omits the name fails instead of reading a
+    // table.
     if ((name === undefined) !== (options.list === true))
-      return complain("name the sequence, or give --list", options);
+      return complain("specify either a sequence name or --list", options);
     const asked = [count, peek, set, drop, options.list].filter(one => one !== undefined);
     if (asked.length > 1)
-      return complain("--count, --peek, --set, --drop and --list exclude each other", options);
+      return complain("only one of --count, --peek, --set, --drop and --list can be used", options);
     if (name === undefined) return withContext(options, listSequences);
     return withContext(options, async ({ client, json, print, printJson }) => {
       const sequence = client.sequence(name);

@@ -1,4 +1,4 @@
-/** `runs`: lists jobs, or the runs of one and their outcomes, the last tick first. */
+/** `runs` lists all jobs, or the runs of one job and their outcomes, newest first. */
 import type { Command } from "commander";
 import { type Client, HoldfastError } from "holdfast-client";
 import { formatDuration, type WireResultOf } from "holdfast-protocol";
@@ -29,9 +29,7 @@ const rowOf = (run: Run): readonly string[] => [
 const runsTable = (runs: readonly Run[]): string =>
   table(["TICK", "OUTCOME", "DURATION", "HOST", "NOTE"], runs.map(rowOf), { isWhole: true });
 
-/**
- * For `who`: the outcome of the last run; "" if there was none, or the node does not support it.
- */
+/** Describes the last run for `who`. Returns "" if there is none or the request fails. */
 export async function describeLastRun(client: Client, job: string): Promise<string> {
   try {
     const { runs } = await client.call("slot.list", { job, limit: 2 });
@@ -57,7 +55,7 @@ async function listRuns(context: Context, job: string, options: RunsOptions): Pr
   if (json) printJson(runs.map(run => ({ ...run, tick: tickText(run.slot) })));
   else if (runs.length > 0) print(runsTable(runs));
   else say(`no runs of ${printable(job)} are known`);
-  if (more && !json) say(`there are more than ${limit}: raise --limit`);
+  if (more && !json) say(`only the first ${limit} are shown; raise --limit to see more`);
   return runs.length > 0 ? EXIT.done : EXIT.negative;
 }
 
@@ -77,7 +75,7 @@ async function listJobs({ client, json, print, printJson, say }: Context): Promi
   ]);
   if (json) printJson(jobs);
   else if (jobs.length > 0) print(table(["JOB", "RUNS", "LAST TICK", "OUTCOME"], rows));
-  else say("no job has had a run");
+  else say("no job has run yet");
   return jobs.length > 0 ? EXIT.done : EXIT.negative;
 }
 
@@ -89,17 +87,17 @@ async function forget({ client, json, print, printJson }: Context, job: string):
 }
 
 const HELP = `
-OUTCOME is running, done, failed, or abandoned: CMD was killed or the host was lost, and no host has
-run that tick again. To run a failed tick again, use
-holdfast once JOB --every DURATION --at TICK --retry -- CMD.
-
-Exit codes: 0 there are runs; 1 none are known.`;
+OUTCOME is running, done, failed or abandoned. A run is abandoned if CMD was
+killed or its host was lost, and no host has run that tick since. To retry a
+failed tick, use:
+  holdfast once JOB --every DURATION --at TICK --retry -- CMD
+Exit codes: 0 runs were found; 1 no runs were found.`;
 
 export function runsCommand(): Command {
-  const command = clusterCommand("runs", "The runs of a job of holdfast once, and how they ended.")
-    .argument("[job]", "absent: list the jobs")
-    .option("--limit <n>", `how many at most (default ${DEFAULT_SHOWN})`, wholeNumber)
-    .option("--forget", "delete the job; past ticks could be run again, if a host still did")
+  const command = clusterCommand("runs", "List the runs of a holdfast once job and their outcomes.")
+    .argument("[job]", "job name (default: list all jobs)")
+    .option("--limit <n>", `maximum number of runs (default ${DEFAULT_SHOWN})`, wholeNumber)
+    .option("--forget", "delete the job and its history, which allows past ticks to run again")
     .addHelpText("after", HELP);
   return action<RunsOptions>(command, async ([job], options) => {
     if (job === undefined && (options.forget === true || options.limit !== undefined))

@@ -9,8 +9,9 @@ const isLoopback = (url: string): boolean =>
   /^(?:localhost|127\.[0-9.]+|\[::1\])$/.test(hostOf(url));
 
 /**
- * As an argument list. If `clientUrls` is empty, uses the default port at the member's peer
- * address. The data directory and the cluster's token are left out: only the operator knows them.
+ * Returns the command as an argument list. If `clientUrls` is empty, it uses the default port on
+ * the member's peer host. The data directory and the cluster token are omitted, because only the
+ * operator knows them.
  */
 export function startLine(
   members: readonly Member[],
@@ -33,6 +34,6 @@ export function startLine(
   ];
 }
 
-/** Quoted for a shell. */
+/** Joins the arguments into a command line that is quoted for a shell. */
 export const asTyped = (words: readonly string[]): string =>
   words.map(word => (/^[\w.,:/=@%+-]+$/.test(word) ? word : `'${word}'`)).join(" ");

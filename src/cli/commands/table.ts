@@ -1,25 +1,25 @@
-/** Which module implements which command: only the module of the given command is loaded. */
+/** Maps commands to the modules that implement them, so that only the needed module is loaded. */
 import type { Command } from "commander";
 
-/** `command`: the words after `--`, for commands that run another one. */
+/** `command` holds the arguments after `--`, for commands that run another command. */
 export type MakeCommand = (command: readonly string[]) => Command;
 
 interface CommandModule {
-  /** The names by which its commands are called. */
+  /** The names and aliases of the module's commands. */
   readonly names: readonly string[];
-  /** Its heading in the help. */
+  /** The heading under which the help lists the commands. */
   readonly group: string;
   readonly load: () => Promise<readonly MakeCommand[]>;
 }
 
 const LOCKS = "Locks and jobs:";
 const KEYS = "Keys:";
-const QUEUES = "Work queues and numbers:";
-const RIGHTS = "Users and rights:";
-export const CLUSTER = "The cluster:";
-export const OTHERS = "Others:";
+const QUEUES = "Work queues and sequences:";
+const RIGHTS = "Access control:";
+export const CLUSTER = "Cluster:";
+export const OTHERS = "Other commands:";
 
-/** In the order of the help. */
+/** The modules, in the order in which the help lists them. */
 export const COMMAND_MODULES: readonly CommandModule[] = [
   { names: ["lock"], group: LOCKS, load: async () => [(await import("./lock.js")).lockCommand] },
   { names: ["elect"], group: LOCKS, load: async () => [(await import("./elect.js")).electCommand] },
@@ -73,15 +73,13 @@ export const COMMAND_MODULES: readonly CommandModule[] = [
     load: async () => (await import("./access.js")).accessCommands,
   },
   {
-    names: [], // it tells of all others, so they are loaded with it
+    names: [], // Completion needs every command, and an unlisted name loads all modules.
     group: OTHERS,
     load: async () => [(await import("./completion.js")).completionCommand],
   },
 ];
 
-/**
- * The module of the command `name`, with the others of that module; all modules if there is none.
- */
+/** Loads the commands of the module that implements `name`, or of all modules if none does. */
 export async function commandsFor(name: string): Promise<readonly MakeCommand[]> {
   const own = COMMAND_MODULES.filter(({ names }) => names.includes(name));
   const modules = own.length > 0 ? own : COMMAND_MODULES;

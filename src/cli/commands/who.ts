@@ -22,7 +22,7 @@ import { action, clusterCommand } from "../program.js";
 import { describeRuns, runsOf } from "./held-runs.js";
 import { describeLastRun } from "./runs.js";
 
-/** How much of each list is shown to people; --json shows all. */
+/** The maximum length of each list in text output. --json shows everything. */
 const SHOWN = 10;
 
 const plural = (n: number, one: string): string => `${n} ${one}${n === 1 ? "" : "s"}`;
@@ -49,13 +49,13 @@ export function headline(info: LockInfo): string {
   return `${shown} is held${line}`;
 }
 
-/** The chosen successor: its name, while it waits. */
+/** Names the chosen successor, or returns its key if it is no longer waiting. */
 function successor(key: string, waiters: readonly Holder[]): string {
   const chosen = waiters.find(one => one.key === key);
   return chosen === undefined ? printable(key) : `${holderName(chosen)} (token ${chosen.token})`;
 }
 
-/** Remarks on a holder, in addition to its row. */
+/** Returns the extra lines that are printed below a holder's row. */
 function remarks(
   holder: Holder,
   waiters: readonly Holder[],
@@ -65,7 +65,7 @@ function remarks(
   const said = [];
   if (proclaims !== "") said.push(`value: ${printable(proclaims)}`);
   const life = describeLife(holder);
-  // Of those who wait, only the silent ones matter.
+  // For a waiter, the last keep-alive matters only if it is overdue.
   if (life !== "" && (!isWaiting || isSilent(holder))) said.push(life);
   if (progress !== undefined && progress !== "")
     said.push(`progress: ${printable(progress)}${unchanged(holder)}`);
@@ -73,13 +73,13 @@ function remarks(
     const by = asked.by === undefined ? "" : ` by ${printable(asked.by)}`;
     const why = asked.why === undefined ? "" : ` (${printable(asked.why)})`;
     const left = asked.graceMs > 0 ? `; ${formatDuration(asked.graceMs)} left` : "";
-    const then = asked.breaks === true ? ", then it is broken" : "";
+    const then = asked.breaks === true ? ", then the lock is broken" : "";
     const { toKey } = asked;
     const to = toKey === undefined ? "" : ` to ${successor(toKey, waiters)}`;
-    said.push(`asked to release it${to}${by}${why}${left}${then}`);
+    said.push(`asked to release the lock${to}${by}${why}${left}${then}`);
   }
   if (endsInMs !== undefined && asked?.breaks !== true)
-    said.push(`ends in ${formatDuration(endsInMs)} at the latest, even if its lease is renewed`);
+    said.push(`expires in ${formatDuration(endsInMs)} at the latest, even if its lease is renewed`);
   return said;
 }
 
@@ -87,19 +87,19 @@ function remarks(
 const isSilent = ({ ttlMs = 0, aliveMs = 0 }: Pick<Holder, "ttlMs" | "aliveMs">): boolean =>
   ttlMs > 0 && aliveMs >= ttlMs / 2;
 
-/** "last sign of life 61 s ago, ends in 29 min"; "" if nothing is known. */
+/** Returns text such as "last keep-alive 61 s ago, expires in 29 min", or "" if unknown. */
 function describeLife({ ttlMs = 0, remainingMs, aliveMs }: Holder): string {
   if (remainingMs === undefined) return "";
-  const ends = `ends in ${formatDuration(remainingMs)}`;
-  if (aliveMs === undefined) return `no sign of life since the leader changed, ${ends}`;
-  const seen = `last sign of life ${formatDuration(aliveMs)} ago, ${ends}`;
-  return isSilent({ ttlMs, aliveMs }) ? `${seen}: it is probably dead` : seen;
+  const ends = `expires in ${formatDuration(remainingMs)}`;
+  if (aliveMs === undefined) return `no keep-alive since the leader changed, ${ends}`;
+  const seen = `last keep-alive ${formatDuration(aliveMs)} ago, ${ends}`;
+  return isSilent({ ttlMs, aliveMs }) ? `${seen}; the client has probably crashed` : seen;
 }
 
 const unchanged = ({ progressMs }: Holder): string =>
-  progressMs === undefined ? "" : ` (since ${formatDuration(progressMs)})`;
+  progressMs === undefined ? "" : ` (unchanged for ${formatDuration(progressMs)})`;
 
-/** Below the second column. */
+/** Aligns remarks with the second column. */
 const REMARK_INDENT = " ".repeat(7);
 
 type Row = readonly [place: string, one: Holder, remarks: readonly string[]];
@@ -108,7 +108,7 @@ type Row = readonly [place: string, one: Holder, remarks: readonly string[]];
 function requestTable(rows: readonly Row[]): string {
   const isLabelled = rows.some(([, one]) => labels(one) !== "");
   const isMixed = rows.some(([, one]) => one.mode === "shared");
-  const head = ["PLACE", "TOKEN", "LEASE", "FOR"];
+  const head = ["PLACE", "TOKEN", "LEASE", "DURATION"];
   if (isMixed) head.push("MODE");
   head.push("OWNER");
   if (isLabelled) head.push("LABELS");
@@ -137,8 +137,8 @@ function requestTable(rows: readonly Row[]): string {
 const more = (all: number, shown: number, what: string): string =>
   all > shown ? `\n… and ${all - shown} more ${what}` : "";
 
-/** Why a request waits for a free lock. */
-const WAITS_ELSEWHERE = "also waits for other locks of its request";
+/** Explains why a request is waiting although the lock is free. */
+const WAITS_ELSEWHERE = "also waiting for other locks in the same request";
 
 /** Waiters come last, so that a truncated list ends the output. */
 function describeQueue(info: LockInfo, proclaims: string): string {
@@ -179,7 +179,7 @@ function describePast({ recent }: LockInfo): string {
       past.owner ?? "",
       describeEnd(past),
     ]);
-  return `\n\n${table(["ENDED", "TOKEN", "HELD FOR", "OWNER", "HOW"], rows, { isWhole: true })}`;
+  return `\n\n${table(["ENDED", "TOKEN", "HELD FOR", "OWNER", "REASON"], rows, { isWhole: true })}`;
 }
 
 function describeIgnored({ ignored }: LockInfo): string {
@@ -192,7 +192,7 @@ function describeIgnored({ ignored }: LockInfo): string {
   return `\n\nOther keys below this name, without effect on the lock:\n${keys}${hidden}`;
 }
 
-/** `leader`: the value that the first holder publishes, if any. */
+/** `leader` provides the value that the first holder publishes, if any. */
 export function describeLock(info: LockInfo, leader: Leader | null): string {
   const [first] = info.holders;
   const proclaims = leader !== null && leader.key === first?.key ? leader.value : "";
@@ -202,15 +202,16 @@ export function describeLock(info: LockInfo, leader: Leader | null): string {
 }
 
 const HELP = `
-If NAME is a job of holdfast once, its runs in progress are listed. Each run has a lock of its own,
-whose name can be given here. Times are cluster time, which stops while there is no leader.
-
-Exit codes: 0 held; 1 free, even if a run of the job is in progress.`;
+If NAME is a holdfast once job, its runs in progress are listed. Each run has
+its own lock, whose name you can also pass to this command.
+Times are measured in cluster time, which stops while there is no leader.
+Exit codes: 0 the lock is held; 1 it is free, even if a run of the job is in
+progress.`;
 
 export function who(): Command {
   const command = clusterCommand(
     "who",
-    "Show the holder of a lock or the leader of an election, the queue, and past holders.",
+    "Show the holders, waiters and recent history of a lock or election.",
   )
     .argument("<name>")
     .addHelpText("after", HELP);
@@ -247,7 +248,7 @@ async function showNow(context: Context, name: string): Promise<number> {
   return info.holders.some(one => !isInLockDelay(one)) ? EXIT.done : EXIT.negative;
 }
 
-/** Only what one node knows of the lock itself. */
+/** Shows the lock as one node last knew it, without elections or runs. */
 async function showLastKnown(context: Context, name: string): Promise<number> {
   const info = await inspectLock(context.client, name, false);
   if (context.json) context.printJson(info);
@@ -260,7 +261,7 @@ const isUnused = ({ holderCount, waiterCount, recent, ignored, quietForMs }: Loc
 
 type Explained = WireResultOf<"diagnosis.explain">;
 
-/** What else is called so, or what is similar; null: the node cannot say. */
+/** Looks up other objects with this name, and similar names. Returns null if the request fails. */
 async function otherUses(client: Client, name: string): Promise<Explained | null> {
   try {
     return await client.call("diagnosis.explain", { name });
@@ -270,7 +271,7 @@ async function otherUses(client: Client, name: string): Promise<Explained | null
   }
 }
 
-/** Behind "mails is free": what else is called so, or that nothing is. */
+/** Reports that the lock is free, followed by any other objects with the same name. */
 function describeUses(name: string, { answer, uses }: Explained): string {
   const shown = printable(name);
   if (uses.length === 0) return `${shown} is free\n\n${wrap(printable(answer), terminalColumns())}`;

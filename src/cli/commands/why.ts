@@ -10,7 +10,7 @@ import { action, clusterCommand } from "../program.js";
 type List = WireResultOf<"diagnosis.list">;
 type Finding = List["findings"][number];
 
-/** How many findings are shown to people; --json shows more. */
+/** The maximum number of findings in text output. --json shows more. */
 const SHOWN = 20;
 const MOST = 1_000;
 const INDENT = "  ";
@@ -23,7 +23,7 @@ const COLOURS = { critical: "red", warning: "yellow", notice: "green" } as const
 const commandLine = (command: string | undefined): string =>
   command === undefined ? "" : `\n${INDENT}${printable(command)}`;
 
-/** The command stands alone on its line, so that it can be copied. */
+/** Formats a finding. The suggested command gets its own line, so that it can be copied. */
 function describeFinding(finding: Finding, columns: number): string {
   const { severity, kind, name, cause, advice, command } = finding;
   const subject = kind === "cluster" ? "" : ` ${kind} ${printable(textOf(name))}`;
@@ -36,16 +36,16 @@ export function describeCluster({ cluster }: Pick<List, "cluster">): string {
   if (voters === 1 && hasLeader) return "";
   const seen = `${reachable} of ${voters} members ${reachable === 1 ? "is" : "are"} reachable`;
   if (!hasLeader) return `${seen}, and no leader is known.`;
-  return spare === 0 ? `${seen}: no further one may stop.` : `${seen}.`;
+  return spare === 0 ? `${seen}; one more failure will stop the cluster.` : `${seen}.`;
 }
 
 export function describeFindings(list: List, columns = terminalColumns()): string {
   const { findings, total } = list;
   const shown = findings.slice(0, SHOWN).map(one => describeFinding(one, columns));
   const more =
-    total > shown.length ? [`… and ${total - shown.length} more: --json shows them`] : [];
+    total > shown.length ? [`… and ${total - shown.length} more; use --json to see them`] : [];
   const none = total === 0 ? ["No problems found."] : [];
-  // A finding about the cluster says the same, and more.
+  // A finding about the cluster already includes this summary.
   const isSaid = shown.length > 0 && findings[0]?.kind === "cluster";
   const parts = [isSaid ? "" : describeCluster(list), ...none, ...shown, ...more];
   return parts.filter(part => part !== "").join("\n\n");
@@ -69,11 +69,11 @@ async function explain({ client, json, print, printJson }: Context, name: string
 }
 
 const HELP = `
-NAME is a lock, an election, a work queue or a job of holdfast once. The answer ends with the next
-command to type. It is also given without a majority, from the last known state.
-
-Exit codes: 0 no problem; 1 a problem, or the name is unknown. Notices do not count: they are about
-what may pass by itself, or be intended.`;
+NAME is a lock, an election, a work queue or a holdfast once job. The output
+ends with a suggested next command. Without a quorum, the diagnosis is based on
+the last known state.
+Exit codes: 0 no problem was found; 1 there is a problem or the name is unknown.
+Notices do not count as problems, because they may be temporary or intended.`;
 
 export function why(): Command {
   const command = clusterCommand(

@@ -1,7 +1,6 @@
 /**
- * `holdfast dev`: a cluster of three node processes in one terminal, for trying things out and
- * for integration tests in any language. Not for production: all three share one machine and one
- * disk.
+ * `holdfast dev` runs a cluster of three node processes in one terminal, for experiments and for
+ * integration tests in any language. It is not for production, because the nodes share one machine.
  */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -23,12 +22,15 @@ import { type NodeEvents, NodeProcess } from "./processes.js";
 export interface DevOptions {
   /** Uses a temporary folder that is removed at the end, instead of `directory`. */
   readonly memory: boolean;
-  /** null: the default ports 2379, 22379, 32379 (peers one above). 0: any free ones. */
+  /**
+   * The first client port. Null selects 2379, 22379 and 32379, and 0 selects any free ports. Each
+   * peer port is the client port plus one.
+   */
   readonly port: number | null;
-  /** One JSON line on stdout when the cluster is ready, nothing else. */
+  /** Print only one line of JSON on stdout, when the cluster is ready. */
   readonly json: boolean;
   readonly directory: string;
-  /** As `serve` takes them; null: none are given. */
+  /** The value of `--allowed-origins` for the nodes, or null if it was not given. */
   readonly allowedOrigins: string | null;
 }
 
@@ -83,7 +85,9 @@ async function allReady(
   return false;
 }
 
-/** At most 80 columns wide; every suggested command can be copied. */
+/**
+ * The startup message. It fits in 80 columns, and every suggested command can be pasted as it is.
+ */
 function greeting(all: readonly Layout[], directory: string, cluster: readonly NodeProcess[]) {
   const lines = all.map((node, at) => {
     const pid = String(cluster[at]?.pid ?? "").padEnd(8);
@@ -95,17 +99,17 @@ function greeting(all: readonly Layout[], directory: string, cluster: readonly N
     `A cluster of ${all.length} nodes is ready. Data and logs: ${directory}`,
     ...lines,
     "",
-    `In a browser, http://${hosts[0]}/ui shows what they do.`,
+    `Web UI: http://${hosts[0]}/ui`,
     "",
     "In another terminal, try:",
     ...(isUsual(all) ? [] : [`  export HOLDFAST_ENDPOINTS=${hosts.join(",")}`]),
     "  npx holdfast put greeting hello",
     "  npx holdfast get greeting",
-    "  npx holdfast lock jobs/42 -- sleep 10   # and again, in a third terminal",
+    "  npx holdfast lock jobs/42 -- sleep 10   # repeat in a third terminal",
     "  npx holdfast who jobs/42",
     `  curl ${hosts[0]}/v1/lock/acquire -d '{"name":"jobs/43","ttlMs":15000}'`,
     "  npx holdfast status",
-    `  kill -9 ${cluster[0]?.pid ?? ""}   # the others carry on, and it is started again`,
+    `  kill -9 ${cluster[0]?.pid ?? ""}   # the cluster stays up and the node is restarted`,
     "",
     "Ctrl-C stops the cluster.",
     "",
@@ -131,10 +135,10 @@ class Dev {
     this.#layout = layout;
     this.#nodes = nodes(layout, directory, options, {
       died: (name, how, last) => this.#died(name, how, last),
-      restarted: (name, pid) => console.error(`${name} is back as pid ${pid}`),
+      restarted: (name, pid) => console.error(`${name} was restarted as pid ${pid}`),
       removed: name => {
         this.#removed.add(name);
-        console.error(`${name} was removed from the cluster, and is not started again`);
+        console.error(`${name} was removed from the cluster and will not be restarted`);
       },
     });
     this.#stopped = new Promise(resolve => {
@@ -147,10 +151,11 @@ class Dev {
     this.#wake();
   }
 
-  /** Runs until it is stopped or cannot continue; returns false in the latter case. */
+  /** Runs until the cluster is stopped. Returns false if it failed. */
   async run(): Promise<boolean> {
     const taken = await firstTaken(this.#layout);
-    // That node fails, and reports the process that uses its port; which may well answer `/readyz`.
+    // If a port is in use, start only the affected node, which fails and names the process that
+    // owns the port. Skip the readiness check, because that process might answer `/readyz`.
     const started = this.#nodes.filter(node => taken === null || node.name === taken.name);
     for (const node of started) node.start();
     if (taken === null) await this.#becomeReady();
@@ -181,13 +186,13 @@ class Dev {
   #died(name: string, how: string, last: string): void {
     if (this.#ready) {
       console.error(
-        `${name} ${how}${last === "" ? "" : `: ${last.replace(/\.$/, "")}`}; starting it again`,
+        `${name} ${how}${last === "" ? "" : `: ${last.replace(/\.$/, "")}`}; restarting it`,
       );
       return;
     }
     const why = last.replace(/^holdfast: /, "");
     this.#failure ??= why.includes(" is taken by ")
-      ? `${name}: ${why} (here with --port; 0: any free ones)`
+      ? `${name}: ${why} (for holdfast dev, use --port; --port 0 selects free ports)`
       : `${name} ${how}: ${why}`;
     this.stop();
   }

@@ -1,6 +1,6 @@
 /**
- * The ports of the nodes of `holdfast dev`. Data outlives the cluster, and its members know each
- * other's peer ports, so the ports are stored with the data and used again.
+ * The ports of the nodes of `holdfast dev`. Members store each other's peer ports in their data, so
+ * the ports are saved next to the data and reused at the next start.
  */
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -26,15 +26,19 @@ export class BadLayout extends Error {
 
 export const urlOf = (port: number): string => `http://127.0.0.1:${port}`;
 
-/** Clients use these ports by default. */
+/** Whether these are the ports that clients use by default. */
 export const isUsual = (all: readonly Layout[]): boolean =>
   all.every(({ clientPort }, at) => clientPort === USUAL_CLIENT_PORTS[at]);
 
-/** null: the usual ports. 0: any free ones. Else the first of six in a row. Throws BadLayout. */
+/**
+ * Null selects the default ports, 0 selects any free ports, and any other number is the first of
+ * six consecutive ports. Throws BadLayout.
+ */
 export async function planLayout(port: number | null): Promise<readonly Layout[]> {
   if (port === null) return layoutOf(USUAL_CLIENT_PORTS.flatMap(client => [client, client + 1]));
   if (port === 0) return layoutOf(await freePorts(2 * NAMES.length));
-  if (port > HIGHEST_FIRST_PORT) throw new BadLayout(`--port ends at ${HIGHEST_FIRST_PORT}`);
+  if (port > HIGHEST_FIRST_PORT)
+    throw new BadLayout(`--port must be at most ${HIGHEST_FIRST_PORT}`);
   return layoutOf(Array.from({ length: 2 * NAMES.length }, (_, at) => port + at));
 }
 
@@ -56,19 +60,19 @@ export async function layoutFor(
   const first = kept?.[0]?.clientPort;
   if (kept !== null && (port === null || port === 0 || port === first)) return kept;
   if (kept !== null) {
-    const instead = "leave --port out, or choose another --data-dir";
+    const instead = "omit --port, or choose another --data-dir";
     throw new BadLayout(`the data in ${directory} belongs to port ${first}: ${instead}`);
   }
   const planned = await planLayout(port);
   mkdirSync(directory, { recursive: true });
-  // Half a file would lose the ports of existing data.
+  // A partly written file would lose the ports that the existing data depends on.
   await writeDurably(file, into => pipeline([`${JSON.stringify(planned)}\n`], into));
   return planned;
 }
 
 /**
- * Null for new data. If existing data has unreadable ports, throws BadLayout rather than assign
- * others.
+ * Returns null if no ports are stored. If the file is unreadable, throws BadLayout instead of
+ * assigning new ports.
  */
 function readLayout(file: string): readonly Layout[] | null {
   let text: string;
@@ -80,8 +84,8 @@ function readLayout(file: string): readonly Layout[] | null {
     throw new BadLayout(`${file} cannot be read: ${message}`);
   }
   const wrong = (what: string): BadLayout => {
-    const instead = "Put it back as it was, or choose another --data-dir";
-    return new BadLayout(`${file}, which has the ports of the data beside it, ${what}. ${instead}`);
+    const instead = "Restore the file, or choose another --data-dir";
+    return new BadLayout(`${file}, which stores the ports of this cluster, ${what}. ${instead}`);
   };
   let kept: unknown;
   try {
@@ -90,23 +94,23 @@ function readLayout(file: string): readonly Layout[] | null {
     throw wrong(`is not JSON: ${(error as Error).message}`);
   }
   if (!Array.isArray(kept) || kept.length !== NAMES.length)
-    throw wrong(`is no list of ${NAMES.length} nodes`);
+    throw wrong(`is not a list of ${NAMES.length} nodes`);
   return NAMES.map((name, at) => keptNode(kept[at], name, wrong));
 }
 
 function keptNode(node: unknown, name: string, wrong: (what: string) => BadLayout): Layout {
   const fields: Readonly<Record<string, unknown>> = { ...(node ?? {}) };
-  if (fields.name !== name) throw wrong(`has no node ${name} in its place`);
+  if (fields.name !== name) throw wrong(`does not list node ${name} at the expected position`);
   const port = (field: string): number => {
     const value = fields[field];
     if (typeof value === "number" && Number.isInteger(value) && value > 0 && value < 65_536)
       return value;
-    throw wrong(`has no port as ${field} of ${name}`);
+    throw wrong(`has no valid ${field} for ${name}`);
   };
   return { name, clientPort: port("clientPort"), peerPort: port("peerPort") };
 }
 
-/** The first node of which another process uses a port. */
+/** Returns the first node with a port that is already in use, or null. */
 export async function firstTaken(all: readonly Layout[]): Promise<Layout | null> {
   for (const node of all) {
     if (!((await isFree(node.clientPort)) && (await isFree(node.peerPort)))) return node;

@@ -1,6 +1,6 @@
 /**
- * Free loopback ports for `holdfast dev --port 0`: tested by binding, and below the range that the
- * kernel uses for outgoing connections, which might take one meanwhile.
+ * Finds free loopback ports for `holdfast dev --port 0`. The ports lie below the ephemeral range,
+ * so that an outgoing connection cannot take one before the node binds it.
  */
 import { createServer } from "node:net";
 
@@ -18,13 +18,14 @@ export function isFree(port: number): Promise<boolean> {
   });
 }
 
-/** `count` different ports that are free at the moment. Throws if there are not enough. */
+/** Returns `count` distinct ports that are currently free. Throws if there are not enough. */
 export async function freePorts(count: number): Promise<readonly number[]> {
   const found = new Set<number>();
   for (let attempt = 0; attempt < ATTEMPTS && found.size < count; attempt += 1) {
     const port = LOWEST + Math.floor(Math.random() * (EPHEMERAL_FROM - LOWEST));
     if (!found.has(port) && (await isFree(port))) found.add(port);
   }
-  if (found.size < count) throw new Error(`no ${count} free ports on 127.0.0.1 below 32768`);
+  if (found.size < count)
+    throw new Error(`could not find ${count} free ports below 32768 on 127.0.0.1`);
   return [...found];
 }

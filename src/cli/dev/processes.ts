@@ -1,7 +1,7 @@
 /**
- * One node process of `holdfast dev`: started with its flags and a log file, restarted if it dies,
- * stopped through the IPC channel (so that it also stops if this process is killed). Independent of
- * the terminal; reports events through callbacks.
+ * Supervises one node process of `holdfast dev` and restarts it if it dies. The node is stopped by
+ * closing its IPC channel, so it also stops if this process is killed. Events are reported through
+ * callbacks instead of being printed.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { appendFile, closeSync, openSync } from "node:fs";
@@ -18,14 +18,17 @@ export interface NodePlan {
 }
 
 export interface NodeEvents {
-  /** It ended unexpectedly, by a signal or with an exit code; `why` is what it said on stderr. */
+  /** The node exited unexpectedly or was killed. `why` is the reason that it printed on stderr. */
   died(name: string, how: string, why: string): void;
   restarted(name: string, pid: number): void;
-  /** It was removed from its cluster, and is not started again. */
+  /** The node was removed from the cluster and will not be restarted. */
   removed(name: string): void;
 }
 
-/** The line that has the reason: the last one, or of a stack trace the one with the error. */
+/**
+ * Extracts the reason for an exit from stderr: the error line of a stack trace, or else the last
+ * line.
+ */
 export function reasonIn(stderr: string): string {
   const lines = stderr.trim().split("\n");
   const last = lines.at(-1) ?? "";
@@ -64,7 +67,7 @@ export class NodeProcess {
     let last = "";
     child.stderr?.setEncoding("utf8").on("data", (text: string) => {
       last = (last + text).slice(-10_000);
-      appendFile(logFile, text, () => {}); // a full disk does not stop the cluster
+      appendFile(logFile, text, () => {}); // A full disk must not stop the cluster.
     });
     child.once("close", (code, signal) => {
       this.#child = null;
@@ -73,7 +76,7 @@ export class NodeProcess {
         this.#events.removed(this.name);
         return;
       }
-      const how = signal === null ? `ended with exit code ${code}` : `was killed by ${signal}`;
+      const how = signal === null ? `exited with code ${code}` : `was killed by ${signal}`;
       this.#events.died(this.name, how, reasonIn(last));
       this.#restart = setTimeout(() => {
         this.start();
@@ -82,17 +85,18 @@ export class NodeProcess {
     });
   }
 
-  /** Stops the process and resolves when it is gone; killed if that takes longer than 5 s. */
+  /** Stops the process and resolves when it has exited. Kills it after 5 s. */
   stop(): Promise<void> {
     this.#stopping = true;
     if (this.#restart !== null) clearTimeout(this.#restart);
     const child = this.#child;
-    // It has ended, but another process still has its stderr open: there will be no "exit" event.
+    // The process may have exited while another process keeps its stderr open. In that case no
+    // further "exit" event follows.
     const isOver = child === null || child.exitCode !== null || child.signalCode !== null;
     if (isOver) return Promise.resolve();
     return new Promise(resolve => {
       const limit = setTimeout(() => child.kill("SIGKILL"), STOP_LIMIT_MS);
-      // Not "close", which is not emitted after the channel was disconnected.
+      // Wait for "exit", because "close" is not emitted once the channel is disconnected.
       child.once("exit", () => {
         clearTimeout(limit);
         resolve();

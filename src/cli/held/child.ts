@@ -1,6 +1,5 @@
 /**
- * CMD: starts it with the grant in its environment, forwards signals to it, and converts its end to
- * an exit code.
+ * Starts CMD with the grant in its environment, forwards signals to it, and reports its exit code.
  */
 import { type ChildProcess, type SpawnOptions, spawn } from "node:child_process";
 import { constants } from "node:os";
@@ -22,20 +21,20 @@ export class CannotStart extends Error {
 }
 
 /**
- * Keys and groups are bytes, and a variable cannot have a zero byte: CMD finds `%00` in its place.
+ * Keys and groups may contain zero bytes, but environment variables cannot, so they become `%00`.
  */
 export const inEnvironment = (name: string): string => name.replaceAll("\0", "%00");
 
 /** How CMD ended. */
 export interface End {
-  /** As in a shell: 128 + signal if a signal killed it. */
+  /** The exit code, or 128 + the signal number if CMD was killed, as in a shell. */
   readonly code: number;
-  /** A signal killed it. */
+  /** Whether a signal killed CMD. */
   readonly killed: boolean;
 }
 
 export interface Child {
-  /** null: it could not be started. */
+  /** Null if CMD could not be started. */
   readonly target: Target | null;
   /** Rejects with CannotStart. */
   readonly ended: Promise<End>;
@@ -45,13 +44,19 @@ const PASSED_ON = ["SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGINT", "SIGQUIT
 /** A terminal sends these to the whole group, CMD included. */
 const FROM_TERMINAL: ReadonlySet<string> = new Set(["SIGINT", "SIGQUIT"]);
 /**
- * Ctrl-C reaches the processes of a group one after the other. CMD may have ended from it before
- * this process gets it, which must not end then: it has a lock to release.
+ * Ctrl-C reaches the processes of a group one at a time, so CMD may exit before this process
+ * receives the signal. This process must survive the late signal, because it still has to release
+ * the lock.
  */
 const LATE_SIGNAL_MS = 1_000;
 
 export function cannotStart(command: string, error: NodeJS.ErrnoException): CannotStart {
   if (error.code === "ENOENT") {
+    // The script may exist while its `#!` line, which ends in CR, names a missing interpreter.
+    if (problemOfCommand(command) !== null) {
+      const message = `${command}: the interpreter in the script's #! line was not found`;
+      return new CannotStart(message, HELD_EXIT.notExecutable);
+    }
     return new CannotStart(`${command}: command not found`, HELD_EXIT.notFound);
   }
   if (error.code === "EACCES") {
@@ -61,8 +66,9 @@ export function cannotStart(command: string, error: NodeJS.ErrnoException): Cann
 }
 
 /**
- * Catches signals for CMD. Begins before CMD is started, since others may see and signal it before
- * `spawn` returns. Signals are events here, and are forwarded when CMD's process is known.
+ * Catches signals and forwards them to CMD. The handlers are installed before CMD starts, because
+ * other processes can see CMD and react before `spawn` returns. Signals arrive as events, so they
+ * are handled only after CMD's process ID is known.
  */
 class Passing {
   readonly #removals: readonly (() => void)[];
@@ -89,7 +95,7 @@ class Passing {
     if (this.#to === null || (signal === "SIGHUP" && isHangupIgnored())) return;
     const { tree, pid } = this.#to;
     if (this.#senders === null || !FROM_TERMINAL.has(signal)) tree.signal(signal);
-    // Only CMD itself gets it, as from the original sender.
+    // Signal only CMD and not its children, as the original sender would have.
     else if (!(await this.#senders.isTerminal()) && this.#to !== null) trySignal(pid, signal);
     else return;
     if (trySignal(pid, 0) === "denied") this.#refused(signal);
@@ -101,7 +107,10 @@ class Passing {
     this.#stopCatching();
   }
 
-  /** CMD has ended: signals are ignored for LATE_SIGNAL_MS, and then end this process as usual. */
+  /**
+   * Called when CMD has exited. Signals are ignored for LATE_SIGNAL_MS and then have their default
+   * effect again.
+   */
   stopSoon(): void {
     this.#finish();
     setTimeout(() => this.#stopCatching(), LATE_SIGNAL_MS).unref();
@@ -131,21 +140,15 @@ function endOf(child: ChildProcess, command: string, passing: Passing): Promise<
   });
 }
 
-function checkScript(command: string): void {
-  const problem = problemOfCommand(command);
-  if (problem !== null)
-    throw new CannotStart(`${command}: the script ${problem}`, HELD_EXIT.notExecutable);
-}
-
 /**
- * Some reasons why a command cannot be started are events, others are thrown: those as CannotStart.
+ * Starts a process. Node throws some start failures, which become CannotStart, and emits others as
+ * "error" events.
  */
 export function spawnCommand(
   command: string,
   args: readonly string[],
   options: SpawnOptions,
 ): ChildProcess {
-  checkScript(command);
   try {
     return spawn(command, args, options);
   } catch (error) {
@@ -159,9 +162,9 @@ const HANGUP_IGNORED = ["-c", 'trap "" HUP; exec "$0" "$@"'] as const;
 export const hasTerminal = (): boolean => [0, 1, 2].some(fd => isatty(fd));
 
 /**
- * Starts CMD; throws CannotStart. With a terminal it stays in this process group, so that it may
- * read from the terminal; without one it leads its own group. `refused`: a signal could not be
- * forwarded, since CMD runs as another user.
+ * Starts CMD, or throws CannotStart. With a terminal, CMD stays in this process group so that it
+ * can read from the terminal. Otherwise it leads its own group. `refused` is called if a signal
+ * cannot be forwarded because CMD runs as another user.
  */
 export function startChild(
   command: string,
@@ -179,7 +182,6 @@ export function startChild(
     : [command, args];
   let child: ChildProcess;
   try {
-    if (isWrapped) checkScript(command);
     child = spawnCommand(program, words, { stdio: "inherit", detached: !terminal, env });
   } catch (error) {
     passing.stop();

@@ -1,6 +1,7 @@
 /**
- * The parent's side of the watchdog: starts it before CMD, sends it the deadlines, and restarts it
- * if it dies. Its standard input is a pipe that closes when this process ends, for whatever reason.
+ * The parent's side of the watchdog. It starts the watchdog before CMD, sends it deadlines, and
+ * restarts it if it dies. The watchdog's standard input is a pipe, which closes if this process
+ * exits for any reason.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
@@ -21,9 +22,9 @@ import {
   type WatchdogReport,
 } from "./watchdog-protocol.js";
 
-/** How often it is looked for a new proof, as a share of the TTL. */
+/** How often to check for a renewed lease, as a fraction of the TTL. */
 const LOOK_SHARE = 1 / 100;
-/** The watchdog gets the new deadlines each time that so many looks are over. */
+/** New deadlines are sent to the watchdog after this many checks. */
 const LOOKS_PER_ORDER = 5;
 
 /** The pause between attempts to restart a watchdog if the machine lacks resources. */
@@ -34,29 +35,26 @@ const NO_CERTIFICATES = { NODE_EXTRA_CA_CERTS: "" };
 
 const PROGRAM = fileURLToPath(new URL("./watchdog.js", import.meta.url));
 
-/**
- * Resolves when the watchdog is ready; rejects with CannotStart if it ends, or cannot be started,
- * before.
- */
+/** Resolves when the watchdog is ready. Rejects with CannotStart if it fails before that. */
 function ready(watchdog: ChildProcess): Promise<void> {
   return new Promise((resolve, reject) => {
     const cannot = (why: string): void =>
       reject(new CannotStart(`the watchdog cannot be started: ${why}`, HELD_EXIT.ownFailure));
-    watchdog.stdout?.once("data", () => resolve()); // that it listens is the first thing it says
+    watchdog.stdout?.once("data", () => resolve()); // Its first message says that it is ready.
     watchdog.once("error", error => cannot(error.message));
-    watchdog.once("exit", code => cannot(`it ended at once (${code})`));
+    watchdog.once("exit", code => cannot(`it exited immediately (${code})`));
   });
 }
 
-/** For messages: "sleep (process 12), sh (process 13)" */
+/** Formats processes for messages, for example "sleep (process 12), sh (process 13)". */
 export const listed = (members: readonly Member[]): string =>
   members.map(({ pid, name }) => `${name} (process ${pid})`).join(", ");
 
 /** What the watchdog reports about CMD. */
 export interface GuardEvents {
-  /** These run as another user: they could not be killed if the lock was lost. */
+  /** These processes run as another user, so they cannot be killed if the lock is lost. */
   onDenied(members: readonly Member[]): void;
-  /** The lock is lost, and these are still running: they could not be killed. */
+  /** The lock was lost, but these processes could not be killed and are still running. */
   onLeft(members: readonly Member[]): void;
 }
 
@@ -73,7 +71,10 @@ export class Guard {
     this.#watchdog = this.#start();
   }
 
-  /** `marginMs`: the client's. Resolves when the watchdog is ready; rejects with CannotStart. */
+  /**
+   * Starts a watchdog with the client's safety margin. Resolves when the watchdog is ready, or
+   * rejects with CannotStart.
+   */
   static async start(marginMs: number, events: GuardEvents): Promise<Guard> {
     const guard = new Guard(marginMs, events);
     await ready(guard.#watchdog);
@@ -81,8 +82,8 @@ export class Guard {
   }
 
   /**
-   * CMD is about to be started, with the variables that this returns in its environment. From here
-   * on it is ended in time, whatever happens to this process.
+   * Announces that CMD is about to start, and returns variables for its environment. From now on,
+   * the watchdog stops CMD in time regardless of what happens to this process.
    */
   expect(ownGroup: boolean): Readonly<Record<string, string>> {
     const mark = randomUUID();
@@ -90,7 +91,7 @@ export class Guard {
     return { [MARK_VARIABLE]: mark };
   }
 
-  /** CMD is running from now on. */
+  /** Tells the watchdog the process ID of CMD. */
   watch({ pid, ownGroup }: Target): void {
     this.#send({ pid, ownGroup });
     if (!this.isAlive) this.#startAgain();
@@ -100,16 +101,16 @@ export class Guard {
     return this.#watchdog.exitCode === null && this.#watchdog.signalCode === null;
   }
 
-  /** CMD has ended while it was held; the watchdog may watch another one. */
+  /** Reports that CMD exited while the grant was held, so that the watchdog can be reused. */
   rest(): void {
     this.#send({ resting: true });
     this.#known = {};
   }
 
   /**
-   * Sends new deadlines again and again, until the returned function is called. After an outage the
-   * proof may come just before the old deadline, so near that one each look is followed by an
-   * order.
+   * Sends new deadlines periodically until the returned function is called. After an outage, the
+   * lease may be renewed just before the old deadline, so close to that deadline every check sends
+   * an update.
    */
   keepProving(held: Pick<Held, "remainingMs">, ttlMs: number): () => void {
     this.prove(held);
@@ -125,9 +126,9 @@ export class Guard {
   }
 
   /**
-   * Sends new deadlines, computed from the client's proof that it holds the lock. The clock is read
-   * first: if this process were paused between the two readings, the deadlines would be early,
-   * never late. Without a proof the old deadlines stay.
+   * Sends new deadlines, computed from the time for which the client can prove that it holds the
+   * lock. The clock is read first, so a pause between the two readings makes the deadlines early,
+   * never late. If no time is left, the old deadlines remain.
    */
   prove(held: Pick<Held, "remainingMs">): void {
     const slept = { sleepClockMs: sleepClockMs() };
@@ -138,21 +139,21 @@ export class Guard {
   }
 
   /**
-   * The last deadline that the watchdog got is over, so it has ended CMD if CMD was still running.
-   * The lock may be held all the same, if that was proven a moment too late.
+   * Whether the last deadline sent to the watchdog has passed, in which case the watchdog has
+   * stopped CMD. The lock may still be held if the renewal was confirmed just too late.
    */
   get isOverdue(): boolean {
     const { softNs } = this.#known;
     return softNs !== undefined && process.hrtime.bigint() >= BigInt(softNs);
   }
 
-  /** The lock is lost, or CMD has to end for another reason, within `withinMs`. */
+  /** Stops CMD within `withinMs`, because the lock was lost or the worker is shutting down. */
   lost(withinMs = Number.POSITIVE_INFINITY): void {
     const marginMs = Math.min(this.#marginMs, withinMs * 2);
     this.#send(lostDeadlines(process.hrtime.bigint(), this.#known.hardNs, marginMs));
   }
 
-  /** CMD has ended while the lock was held. */
+  /** Reports that CMD exited while the lock was held, and lets the watchdog exit. */
   finish(): void {
     if (this.#finished) return;
     this.#finished = true;
@@ -162,12 +163,13 @@ export class Guard {
   }
 
   /**
-   * CMD has ended after the lock was lost; resolves when all processes that it started have ended.
+   * Called when CMD has exited after the lock was lost. Resolves when its descendants have exited
+   * too.
    */
   async finishOff(): Promise<void> {
     this.#finished = true;
     this.#watchdog.stdin?.end();
-    // Not "exit", which may come before its last report.
+    // Wait for "close", because "exit" may precede the watchdog's last report.
     if (this.isAlive) await once(this.#watchdog, "close");
   }
 
@@ -182,14 +184,14 @@ export class Guard {
       detached: true,
       env: { ...process.env, ...NO_CERTIFICATES },
     });
-    watchdog.stdin?.on("error", () => {}); // its end is seen below
+    watchdog.stdin?.on("error", () => {}); // The "exit" handler below deals with a dead watchdog.
     if (watchdog.stdout) createInterface(watchdog.stdout).on("line", line => this.#hear(line));
     const again = (code?: unknown): void => {
       if (this.#finished || this.#known.pid === undefined || code === GAVE_UP) return;
       if (this.#watchdog === watchdog) this.#startAgain();
     };
     watchdog.once("exit", again);
-    watchdog.once("error", () => setTimeout(again, RESTART_MS)); // it was not even started
+    watchdog.once("error", () => setTimeout(again, RESTART_MS)); // The watchdog did not start.
     return watchdog;
   }
 
@@ -206,8 +208,8 @@ export class Guard {
 }
 
 /**
- * Watchdogs for many CMDs, one after another: each serves one at a time and is kept for the next,
- * so that not every item waits until a process has started.
+ * A pool of watchdogs. Each watches one CMD at a time and is then reused, so that items do not have
+ * to wait for a watchdog process to start.
  */
 export class Guards {
   readonly ttlMs: number;
@@ -231,7 +233,7 @@ export class Guards {
     return Guard.start(marginMsOf(this.ttlMs), this.#events);
   }
 
-  /** Its CMD has ended while the item was held. */
+  /** Returns a watchdog to the pool after its CMD exited while the item was still claimed. */
   giveBack(guard: Guard): void {
     if (this.#isClosed) {
       guard.finish();

@@ -1,16 +1,19 @@
 /**
- * Messages of `lock`, `elect`, `once` and `queue work`: text on stderr or, with --json, one JSON
- * object in each line there. Stdout belongs to CMD.
+ * Prints the messages of `lock`, `elect`, `once` and `queue work` to stderr, as text or, with
+ * --json, as one JSON object per line. Stdout belongs to CMD.
  */
+
 import type { Client, ClientState, HoldfastError, Waiting } from "holdfast-client";
 import { errorDocument, say } from "../context.js";
 import { describeWait, type Having } from "../output/holders.js";
 import { printableJson } from "../output/json.js";
 import { printable } from "../output/table.js";
+import { problemOfCommand } from "./script-check.js";
 
 /**
- * waiting, unreachable, clocks, granted, not-acquired, asked, not-passed-on, not-stoppable, lost,
- * not-stopped, release-failed, item-failed, failed.
+ * Prints a message. `event` is one of waiting, unreachable, clocks, script-format, granted,
+ * not-acquired, asked, not-passed-on, not-stoppable, lost, not-stopped, release-failed, item-failed
+ * and failed.
  */
 export type Announce = (
   event: string,
@@ -18,9 +21,9 @@ export type Announce = (
   fields?: Readonly<Record<string, unknown>>,
 ) => void;
 
-/** `names`: of the lock, locks, election or job. */
+/** `names` identifies the locks, election or job. */
 export function announcer(names: readonly string[], json: boolean): Announce {
-  // Some messages contain text of other clients.
+  // Some messages contain text supplied by other clients, so control characters are removed.
   if (!json) return (_event, message) => say(printable(`${names.join(", ")}: ${message}`));
   const [name = ""] = names;
   const all = names.length > 1 ? { names } : {};
@@ -30,12 +33,18 @@ export function announcer(names: readonly string[], json: boolean): Announce {
   };
 }
 
-/** Why CMD is not run; for programs with the whole error, as in the HTTP API. */
+/** Warns if CMD is a script whose encoding or line endings may make it fail. */
+export function warnOfScript(announce: Announce, [program]: readonly string[]): void {
+  const problem = program === undefined ? null : problemOfCommand(program);
+  if (problem !== null) announce("script-format", `warning: ${problem}`);
+}
+
+/** Reports why CMD is not run. JSON output includes the full error, as in the HTTP API. */
 export function announceError(announce: Announce, error: HoldfastError): void {
   announce("failed", error.message, errorDocument(error));
 }
 
-/** An election, or the search for a node, may take this long without a message. */
+/** An outage is reported only after this long, so that a normal election causes no message. */
 const SILENT_FOR_MS = 5_000;
 /** How many holders are examined. */
 const LOOKED_AT = 16;
@@ -53,11 +62,14 @@ export interface WaitReporter {
 
 type WaitStatus = Parameters<typeof describeWait>[0];
 
-/** Without a holder the lock is in its lock delay; with a shared one there may be more. */
+/**
+ * Whether the update names all holders. A lock without a holder is in its lock-delay, and a shared
+ * lock may have more holders.
+ */
 const isComplete = ({ holders: [first] }: Waiting): boolean =>
   first !== undefined && first.mode === undefined;
 
-/** `endpoints`: as they were given. */
+/** Reports progress while waiting for a lock. `endpoints` is the option as the user typed it. */
 export function waitReporter(
   client: Client,
   announce: Announce,
@@ -92,8 +104,8 @@ export function waitReporter(
 }
 
 /**
- * Prints a message when no node could serve for a while, once until one can. Returns a function
- * that stops it.
+ * Prints one message per outage if the cluster is unavailable for a while. Returns a function that
+ * stops watching.
  */
 export function watchCluster(
   client: Client,
@@ -104,7 +116,7 @@ export function watchCluster(
   let hasAnswered = false;
   const silent = (): void => {
     const at = endpoints === undefined ? "" : ` (${endpoints})`;
-    const what = hasAnswered ? "no node has a quorum" : "no node answers";
+    const what = hasAnswered ? "no node has a quorum" : "no node is responding";
     announce("unreachable", `${what}${at}; still waiting`, {});
   };
   const onState = (state: ClientState): void => {

@@ -1,16 +1,16 @@
-/** The default names by which other clients see this process. */
+/** The default names that identify this process to other clients. */
 import { hostname, userInfo } from "node:os";
 
 function userName(): string {
   try {
     return userInfo().username;
   } catch {
-    return String(process.getuid?.() ?? "unknown"); // a container's user without a name
+    return String(process.getuid?.() ?? "unknown"); // In a container, the user may have no name.
   }
 }
 
-/** The user: `user@host`. */
+/** Returns `user@host`. */
 export const defaultAsker = (): string => `${userName()}@${hostname()}`;
 
-/** `user@host:pid` */
+/** Returns `user@host:pid`. */
 export const defaultOwner = (): string => `${defaultAsker()}:${process.pid}`;

@@ -1,6 +1,5 @@
 /**
- * The processes of this machine: from /proc or, without it (macOS, BSD), from `ps`. Without
- * zombies, which have ended.
+ * Lists the processes of this machine, using /proc or, on macOS and BSD, `ps`. Zombies are omitted.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -9,7 +8,7 @@ export interface ProcessEntry {
   readonly pid: number;
   readonly parent: number;
   readonly group: number;
-  /** Identifies a process together with its pid: pids are reused. */
+  /** Process IDs are reused, so the start time is needed to identify a process. */
   readonly startedAt: string;
   readonly name: string;
 }
@@ -26,7 +25,7 @@ const PS_WITHIN_MS = 1_000;
 
 const hasEnded = (state: string | undefined): boolean => /^[ZX]/.test(state ?? "Z");
 
-/** null: gone, or a zombie. */
+/** Returns null if the process does not exist or is a zombie. */
 function fromProc(pid: string): ProcessEntry | null {
   let stat: string;
   try {
@@ -54,11 +53,11 @@ function fromPsLine(line: string): readonly ProcessEntry[] {
   return [{ ...ids, startedAt, name: name.slice(name.lastIndexOf("/") + 1) }];
 }
 
-/** Loaded when it is needed: every watchdog starts with this module. */
+/** Loaded lazily, because this module is on the startup path of every watchdog. */
 const childProcess = (): typeof import("node:child_process") =>
   createRequire(import.meta.url)("node:child_process") as typeof import("node:child_process");
 
-/** null: there is no `ps` either. */
+/** Returns null if `ps` is unavailable. */
 function fromPs(): readonly ProcessEntry[] | null {
   const columns = PS_COLUMNS.flatMap(column => ["-o", column]);
   try {
@@ -74,7 +73,7 @@ function fromPs(): readonly ProcessEntry[] | null {
   }
 }
 
-/** null if it is not available. */
+/** Returns null if neither /proc nor `ps` is available. */
 export function processTable(): readonly ProcessEntry[] | null {
   let names: readonly string[];
   try {

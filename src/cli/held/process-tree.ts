@@ -1,7 +1,7 @@
 /**
- * Ends a process with everything that it has started. If it leads a process group, the group is
- * signalled. If it shares this one (in a terminal), its descendants are found in the process table
- * and remembered: a child whose parent has ended becomes a child of init, but still belongs to the
+ * Stops a process and all its descendants. If the process leads a process group, the group is
+ * signalled. If it shares our group, as it does in a terminal, its descendants are looked up in the
+ * process table and remembered, because an orphan is reparented to init but still belongs to the
  * tree.
  */
 import { readFileSync } from "node:fs";
@@ -9,21 +9,21 @@ import { type ProcessEntry, processTable } from "./process-table.js";
 
 export interface Target {
   readonly pid: number;
-  /** It leads a process group of its own. */
+  /** Whether the process leads its own process group. */
   readonly ownGroup: boolean;
 }
 
-/** A process of the tree, as shown to people. */
+/** A process of the tree, as shown in messages. */
 export type Member = Pick<ProcessEntry, "pid" | "name">;
 
 /**
- * The result of sending a signal. `denied`: the process is running as another user (`sudo`, a
- * setuid program) and cannot be signalled. It must not be mistaken for `gone`.
+ * The result of sending a signal. `denied` means that the process runs as another user (through
+ * `sudo` or a setuid program). It must not be mistaken for `gone`.
  */
 export type Sent = "sent" | "gone" | "denied";
 
 /**
- * `pid` below 0: to a whole process group; `denied` only if no process of it could be signalled.
+ * A negative `pid` signals a process group, which is `denied` only if no member could be signalled.
  */
 export function trySignal(pid: number, signal: NodeJS.Signals | 0): Sent {
   try {
@@ -59,7 +59,7 @@ export class ProcessTree {
     return this.members().filter(({ pid }) => trySignal(pid, 0) === "denied");
   }
 
-  /** SIGTERM also resumes a stopped process, so that it can end. */
+  /** Signals the whole tree. SIGTERM is followed by SIGCONT, so that a stopped process can exit. */
   signal(signal: NodeJS.Signals): void {
     const { pid, ownGroup } = this.#target;
     const pids = ownGroup ? [-pid] : this.members().map(one => one.pid);
@@ -69,7 +69,7 @@ export class ProcessTree {
     }
   }
 
-  /** Live processes, parents first. Without a process table only the first one is known. */
+  /** Returns the live processes, parents first. Without a process table, only the root is known. */
   members(): readonly Member[] {
     const { pid, ownGroup } = this.#target;
     const all = processTable();
@@ -85,13 +85,13 @@ export class ProcessTree {
       const parent = found[at]?.pid;
       found.push(...all.filter(one => one.parent === parent && !found.includes(one)));
     }
-    // Without those that have ended: CMD may start others for years.
+    // Forget processes that have exited, because CMD may keep starting new ones for years.
     this.#remembered = new Map(found.map(identity));
     return found;
   }
 }
 
-/** Set for CMD: a random id of this run. */
+/** The environment variable that marks CMD with a random ID for this run. */
 export const MARK_VARIABLE = "HOLDFAST_RUN_ID";
 
 /** A process that runs as another user hides its environment, and could not be signalled either. */
@@ -104,8 +104,8 @@ function has(pid: number, variable: string): boolean {
 }
 
 /**
- * CMD, found by its environment; null: no process has this mark. Only with /proc: `ps` does not
- * show environments reliably.
+ * Finds CMD by the mark in its environment, or returns null. This requires /proc, because `ps` does
+ * not show environments reliably.
  */
 export function findMarked(mark: string, ownGroup: boolean): Target | null {
   const variable = `${MARK_VARIABLE}=${mark}`;

@@ -6,12 +6,12 @@ import { cannotStart, inEnvironment, spawnCommand } from "./child.js";
 import type { Guards } from "./guard.js";
 
 /**
- * At the end of the work CMD has so long after SIGTERM. The client gives items back after 5 s, and
- * then others may start them.
+ * How long CMD has to exit after SIGTERM when the worker shuts down. The client returns its items
+ * after 5 s, and other workers may then claim them.
  */
 const STOP_WITHIN_MS = 4_000;
 
-/** Exit codes from here on are those of signals. */
+/** Exit codes from this value up indicate a signal. */
 const KILLED = 128;
 
 const environmentOf = (item: Item<unknown>): Readonly<Record<string, string>> => ({
@@ -24,14 +24,14 @@ const environmentOf = (item: Item<unknown>): Readonly<Record<string, string>> =>
 export interface ItemRun {
   /** CMD's exit code, 128 + signal if one killed it. */
   readonly code: number;
-  /** The watchdog ended it: it was not certain in time that the item is still claimed. */
+  /** Whether the watchdog stopped CMD because the claim could not be confirmed in time. */
   readonly wasEnded: boolean;
 }
 
 /**
- * Runs CMD to its end. Rejects with CannotStart. CMD leads a process group, so that Ctrl-C in a
- * terminal lets it finish, and its children end with it. A watchdog ends them all when the item is
- * lost, whatever becomes of this process.
+ * Runs CMD until it exits, or rejects with CannotStart. CMD leads its own process group, so Ctrl-C
+ * in a terminal does not interrupt it and its children can be stopped with it. If the item is lost,
+ * a watchdog stops the group, even if this process has died.
  */
 export async function runForItem(
   [program = "", ...args]: readonly string[],
@@ -44,7 +44,7 @@ export async function runForItem(
   let wasEnded = false;
   const onLost = (): void => {
     isLost = true;
-    // A worker that ends still has the item, which must not keep CMD alive.
+    // A worker that is shutting down still holds the item, but must not extend CMD's deadline.
     stopProving();
     guard.lost(item.remainingMs > 0 ? STOP_WITHIN_MS : undefined);
   };
@@ -56,12 +56,13 @@ export async function runForItem(
       detached: ownGroup,
     });
     if (child.pid !== undefined) guard.watch({ pid: child.pid, ownGroup });
-    child.stdin?.on("error", () => {}); // CMD need not read it
+    child.stdin?.on("error", () => {}); // CMD does not have to read its input.
     child.stdin?.end(item.value);
     if (item.signal.aborted) onLost();
     else item.signal.addEventListener("abort", onLost, { once: true });
     const code = await exitCodeOf(child, program);
-    // Others may start the item now, whatever this process has heard of it yet.
+    // Once the deadline has passed, another worker may claim the item, even if this process has not
+    // noticed yet.
     wasEnded = code >= KILLED && (isLost || guard.isOverdue);
     return { code, wasEnded };
   } finally {

@@ -8,7 +8,7 @@ import { describeAsk } from "../output/holders.js";
 import type { Interruption } from "../signals.js";
 import { CannotStart, type Child, type End, hasTerminal, startChild } from "./child.js";
 import { Guard, type GuardEvents, listed } from "./guard.js";
-import type { Announce } from "./messages.js";
+import { type Announce, warnOfScript } from "./messages.js";
 import { trySignal } from "./process-tree.js";
 import { marginMsOf } from "./watchdog-protocol.js";
 
@@ -17,21 +17,23 @@ const messageOf = (error: unknown): string =>
 
 /** How a grant is released after CMD has ended, or was not started. */
 export interface GiveBack {
-  /** For the message if it fails: "the release". */
+  /** The name of the action in a failure message, such as "the release". */
   readonly called: string;
-  /** For the message if it fails: "the lock is released when its lease expires". */
+  /**
+   * The consequence in a failure message, such as "the lock is released when its lease expires".
+   */
   readonly otherwise: string;
-  /** `end` null: CMD did not run. The options say how long it may take. */
+  /** `end` is null if CMD did not run. `options` carries the timeout. */
   by(end: End | null, options: CallOptions): Promise<{ readonly heldToTheEnd: boolean }>;
 }
 
 /**
- * How long the release may take, or the recording of the outcome. CMD has done its work: a restart
- * of the cluster at that moment must not have another host do it again.
+ * The time allowed for releasing the lock or recording the outcome. CMD has already done its work,
+ * so a cluster restart at that moment must not cause another host to repeat it.
  */
 export interface Patience {
   readonly timeoutMs: number;
-  /** Reports from now on that no node answers, until the returned function is called. */
+  /** Reports outages of the cluster until the returned function is called. */
   report(): () => void;
 }
 
@@ -58,8 +60,8 @@ async function giveBack(
 }
 
 /**
- * Prints a message each time another client asks for the lock, and signals CMD if configured. Does
- * not end CMD.
+ * Prints a message each time another client asks for the lock, and sends CMD the `--yield-signal`,
+ * if any.
  */
 function forwardYieldRequests(
   { held, announce, yieldSignal: name }: HeldRun,
@@ -72,7 +74,7 @@ function forwardYieldRequests(
   });
 }
 
-/** The result: `end` is null if CMD did not run, or was killed. */
+/** The exit code of the whole command. `end` is null if CMD did not run or the lock was lost. */
 interface Outcome {
   readonly code: number;
   readonly end: End | null;
@@ -80,7 +82,7 @@ interface Outcome {
 
 const without = (code: number): Outcome => ({ code, end: null });
 
-/** Starts CMD and waits for its end. Rejects with CannotStart. */
+/** Starts CMD and waits for it to exit. Rejects with CannotStart. */
 async function runGuarded(run: HeldRun, guard: Guard): Promise<Outcome> {
   const { held, command, announce, interruption } = run;
   const [program = "", ...args] = command;
@@ -99,7 +101,9 @@ async function runGuarded(run: HeldRun, guard: Guard): Promise<Outcome> {
     ...guard.expect(!hasTerminal()),
   };
   const child = startChild(program, args, environment, name =>
-    announce("not-passed-on", `CMD runs as another user and did not get ${name}`, { signal: name }),
+    announce("not-passed-on", `${name} could not be forwarded because CMD runs as another user`, {
+      signal: name,
+    }),
   );
   if (child.target !== null) guard.watch(child.target);
   interruption.end();
@@ -112,7 +116,7 @@ async function runGuarded(run: HeldRun, guard: Guard): Promise<Outcome> {
   });
   if (!lost) {
     if (!end.killed || !guard.isOverdue) return { code: end.code, end };
-    announce("lost", "CMD was ended, since it was not certain in time that the lock is still held");
+    announce("lost", "CMD was stopped because the lease renewal was not confirmed in time");
   }
   await guard.finishOff();
   return without(HELD_EXIT.lost);
@@ -128,25 +132,25 @@ export interface HeldRun {
   readonly patience: Patience;
   /** Variables for CMD in addition to those of the grant. */
   readonly environment?: Readonly<Record<string, string>>;
-  /** The signal that CMD gets when another client asks for the lock; absent: none. */
+  /** The signal to send to CMD when another client asks for the lock, if any. */
   readonly yieldSignal?: NodeJS.Signals;
-  /** Instead of a plain release. */
+  /** Replaces the plain release. */
   readonly giveBack?: GiveBack;
 }
 
 /**
- * Processes that cannot be killed are reported: before a loss so that users can prevent it, after
- * it so that they can clean up.
+ * Reports processes that cannot be killed. A report before the lock is lost lets users fix the
+ * setup, and a report afterwards lets them clean up.
  */
 const guardEvents = ({ announce, held }: HeldRun): GuardEvents => ({
   onDenied(members) {
     const message =
-      `${listed(members)} runs as another user, so it cannot be stopped if ${held.name} is lost; ` +
-      "to have it stopped, start holdfast as that user (sudo holdfast … -- CMD)";
+      `${listed(members)} runs as another user, so it cannot be stopped if ${held.name} is ` +
+      "lost; to avoid this, run holdfast as that user (sudo holdfast … -- CMD)";
     announce("not-stoppable", message, { processes: members });
   },
   onLeft(members) {
-    const message = `${listed(members)} could not be stopped and still runs, without the lock`;
+    const message = `${listed(members)} could not be stopped and is still running without the lock`;
     announce("not-stopped", message, { processes: members });
   },
 });
@@ -176,6 +180,7 @@ async function runWatched(run: HeldRun): Promise<Outcome> {
  */
 export async function runHeld(run: HeldRun): Promise<number> {
   const { held, announce } = run;
+  warnOfScript(announce, run.command);
   let outcome: Outcome;
   try {
     outcome = await runWatched(run);

@@ -1,7 +1,9 @@
 /**
- * Finds scripts that were saved on Windows, before they are started. The kernel would report a
- * missing command for `#!/bin/sh` followed by CR. After a byte order mark it would not see the `#!`
- * line at all, and the script would be run by /bin/sh whatever its language.
+ * Detects scripts that were saved on Windows, to explain failures that are otherwise confusing. The
+ * kernel reports a missing command for `#!/bin/sh` followed by CR. After a byte order mark it does
+ * not see the `#!` line at all, and /bin/sh runs the script whatever its language.
+ *
+ * Some of these scripts work nevertheless, so a problem never prevents a script from being started.
  */
 import { accessSync, closeSync, constants, openSync, readSync, statSync } from "node:fs";
 import { delimiter, join } from "node:path";
@@ -11,10 +13,13 @@ import { encodingOf, markedEncoding } from "holdfast-protocol";
 const HEAD_BYTES = 256;
 const SHELL = /[/ ](ba|da|k|z|a)?sh\s/;
 
-/** Returns why a script that begins with `head` cannot run, or null. */
+/** Describes what is wrong with the format of a script that begins with `head`, or returns null. */
 export function scriptProblem(head: Buffer): string | null {
   if (markedEncoding(head) === "UTF-8")
-    return "begins with a byte order mark; save it as UTF-8 without BOM";
+    return (
+      "begins with a byte order mark, so any #! line is ignored and /bin/sh runs it; save it " +
+      "as UTF-8 without BOM"
+    );
   const encoding = encodingOf(head);
   if (encoding !== "UTF-8") return `is saved as ${encoding}; save it as UTF-8 without BOM`;
   if (head.includes(0)) return null;
@@ -38,9 +43,7 @@ function isProgram(path: string): boolean {
   }
 }
 
-/**
- * Returns why `command` cannot run. Returns null if it can, or if starting it will show why not.
- */
+/** Returns a message if `command` is a script in a problematic format, otherwise null. */
 export function problemOfCommand(command: string): string | null {
   if (process.platform === "win32") return null;
   const directories = (process.env.PATH ?? "").split(delimiter);
@@ -51,7 +54,8 @@ export function problemOfCommand(command: string): string | null {
   try {
     descriptor = openSync(path, "r");
     const head = Buffer.alloc(HEAD_BYTES);
-    return scriptProblem(head.subarray(0, readSync(descriptor, head)));
+    const problem = scriptProblem(head.subarray(0, readSync(descriptor, head)));
+    return problem === null ? null : `${command}: the script ${problem}`;
   } catch {
     return null; // A program can be executable without being readable.
   } finally {

@@ -1,8 +1,8 @@
 /**
- * Who has sent a SIGINT or SIGQUIT. Those of a terminal (Ctrl-C) reach the whole process group, CMD
- * included; those of `kill` or a supervisor reach only this process, and must be forwarded. Node
- * does not provide the sender. So a shell waits in the group as well, and its exit code says
- * whether it got the signal, too.
+ * Detects who sent a SIGINT or SIGQUIT. A signal from the terminal (Ctrl-C) reaches the whole
+ * process group, including CMD. A signal from `kill` or a supervisor reaches only this process and
+ * must be forwarded. Node does not expose the sender, so a helper shell waits in the same group,
+ * and its exit code shows whether it received the signal too.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 
@@ -20,10 +20,11 @@ interface Shell {
 
 function start(): Shell {
   const shell = spawn("sh", ["-c", SCRIPT], { stdio: ["pipe", "ignore", "ignore"] });
-  shell.stdin?.on("error", () => {}); // it has ended, which is seen below
+  shell.stdin?.on("error", () => {}); // The "exit" handler below deals with a dead shell.
   const gotSignal = new Promise<boolean>(resolve => {
-    shell.once("exit", code => resolve(code !== 0)); // null: before its traps were set
-    // Getting a signal twice does CMD less harm than never.
+    // The code is null if the signal arrived before the traps were set.
+    shell.once("exit", code => resolve(code !== 0));
+    // If in doubt, forward the signal. A duplicate does less harm than a lost signal.
     shell.once("error", () => resolve(false));
   });
   return { process: shell, gotSignal };

@@ -1,11 +1,11 @@
 /**
- * The protocol between `holdfast` and its watchdog: one JSON object in each line, on the watchdog's
+ * The protocol between `holdfast` and its watchdog: one JSON object per line, on the watchdog's
  * standard input and output.
  *
- * A client can prove that it holds a lock until `newest echoed stamp + ttl × 0.99 − margin`, and
- * nobody else can be granted before the margin is over as well. So CMD must be ended within the
- * margin: in its first half CMD may end by itself after SIGTERM; the second leaves time for the
- * kernel to carry out the kill.
+ * A client can prove that it holds a lock until `newest echoed stamp + ttl × 0.99 − margin`, and no
+ * other client can acquire the lock until the margin has passed as well. CMD must therefore stop
+ * within the margin. The first half lets CMD exit after SIGTERM, and the second half leaves the
+ * kernel time to carry out SIGKILL.
  */
 import { existsSync } from "node:fs";
 import { uptime } from "node:os";
@@ -13,11 +13,11 @@ import type { Member } from "./process-tree.js";
 
 export interface WatchdogOrder {
   /**
-   * The value of MARK_VARIABLE in the environment of CMD, which is about to be started. By it CMD
-   * is found if `holdfast` is killed or paused after starting it, and before sending `pid`.
+   * The value of MARK_VARIABLE in the environment of CMD, which is about to start. The watchdog
+   * uses it to find CMD if `holdfast` is killed or suspended before it sends `pid`.
    */
   readonly mark?: string;
-  /** The process to end; absent while CMD is not started yet. */
+  /** The process to stop. Absent until CMD has started. */
   readonly pid?: number;
   readonly ownGroup?: boolean;
   /**
@@ -25,32 +25,29 @@ export interface WatchdogOrder {
    * string.
    */
   readonly softNs?: string;
-  /** When all remaining processes of it get SIGKILL. */
+  /** When the remaining processes of CMD get SIGKILL. */
   readonly hardNs?: string;
   /**
    * `sleepClockMs()` when the deadlines were computed, to detect that the machine was suspended
    * since.
    */
   readonly sleepClockMs?: number;
-  /** CMD has ended while it was held, and another may follow. */
+  /** CMD exited while the grant was held, and another CMD may follow. */
   readonly resting?: true;
-  /** CMD has ended while the lock was held: nothing is left to do. */
+  /** CMD exited while the lock was held, so the watchdog can exit. */
   readonly finished?: true;
 }
 
 export interface WatchdogReport {
-  /** It is ready. The first message. */
+  /** The first message, sent when the watchdog is ready. */
   readonly ready?: true;
-  /** These run as another user and cannot be killed. Each is reported once. */
+  /** Processes that run as another user and cannot be killed. Each is reported once. */
   readonly denied?: readonly Member[];
-  /**
-   * Processes that are still running after all attempts, although the lock is lost. The last
-   * message.
-   */
+  /** The last message, which lists processes that survived all attempts to kill them. */
   readonly left?: readonly Member[];
 }
 
-/** The watchdog's exit code if processes are left: restarting it would not help. */
+/** The watchdog's exit code if processes survived. It is not restarted in that case. */
 export const GAVE_UP = 3;
 
 /** The client's margin, which the watchdog must use as well. */
@@ -58,13 +55,16 @@ export const marginMsOf = (ttlMs: number): number => ttlMs / 5;
 
 const graceNs = (marginMs: number): bigint => BigInt(Math.floor(marginMs * 1e6)) / 2n;
 
-/** At `nowNs` or later it was proven that the lock is held for `remainingMs` more. */
+/** Computes the deadlines for a lock that is proven to be held for `remainingMs` after `nowNs`. */
 export function provenDeadlines(nowNs: bigint, remainingMs: number, marginMs: number) {
   const soft = nowNs + BigInt(Math.floor(Math.max(0, remainingMs) * 1e6));
   return { softNs: String(soft), hardNs: String(soft + graceNs(marginMs)) };
 }
 
-/** The lock was lost at `nowNs`: CMD is ended now, and never later than by the last proof. */
+/**
+ * Computes the deadlines for a lock that was lost at `nowNs`. CMD gets SIGTERM immediately, and
+ * SIGKILL no later than the previous hard deadline.
+ */
 export function lostDeadlines(nowNs: bigint, hardNs: string | undefined, marginMs: number) {
   const hard = nowNs + graceNs(marginMs);
   const last = hardNs === undefined ? hard : BigInt(hardNs);
@@ -75,16 +75,15 @@ export function lostDeadlines(nowNs: bigint, hardNs: string | undefined, marginM
 const GRAIN_MS = 100;
 
 /**
- * On other systems the monotonic clock includes the time, or there is no such clock. Without /proc
- * Linux reports whole seconds only.
+ * Suspended time is measured only on Linux with /proc. Without /proc, Linux reports whole seconds
+ * only. Other systems either include that time in the monotonic clock or have no suitable clock.
  */
 const isKnown = process.platform === "linux" && existsSync("/proc/uptime");
 
 /**
- * How long the machine has been suspended since it was started; only differences have a meaning. On
- * Linux the monotonic clock, which deadlines use, is paused meanwhile, and leases continue to run
- * out. The time since the machine's start includes that time and, unlike the wall clock, cannot be
- * changed.
+ * The total time for which the machine has been suspended. Only differences are meaningful. On
+ * Linux, the monotonic clock that deadlines use stops during a suspension, while leases keep
+ * expiring. The uptime includes the suspension and, unlike the wall clock, cannot be adjusted.
  */
 export const sleepClockMs = (): number =>
   isKnown ? uptime() * 1_000 - Number(process.hrtime.bigint() / 1_000_000n) : 0;

@@ -1,28 +1,30 @@
 /**
- * The watchdog: a separate process that ends CMD when it can no longer be proven that the lock is
- * held, also if `holdfast` itself was killed or paused. Reads messages (watchdog-protocol.ts) from
- * standard input. If the input ends without `finished`, `holdfast` has died or the lock is lost:
- * what is left of CMD gets SIGTERM at once, and SIGKILL at its hard deadline.
+ * The watchdog is a separate process that stops CMD when the lock can no longer be proven to be
+ * held, even if `holdfast` itself was killed or suspended. It reads messages (see
+ * watchdog-protocol.ts) from standard input. If the input closes without `finished`, then
+ * `holdfast` has died or the lock is lost, and the remaining processes of CMD get SIGTERM
+ * immediately and SIGKILL at the hard deadline.
  */
 import { createInterface } from "node:readline";
 import { findMarked, type Member, ProcessTree } from "./process-tree.js";
 import { GAVE_UP, sleptMs, type WatchdogOrder, type WatchdogReport } from "./watchdog-protocol.js";
 
-/** How often it checks whether CMD has ended after SIGTERM; less often when CMD takes long. */
+/**
+ * How often to check whether CMD has exited after SIGTERM. The interval grows as the wait goes on.
+ */
 const LOOK_MS = 20;
 const LOOK_SHARE = 10;
-/** Timers do not notice that the machine was suspended, so it is checked at least this often. */
+/** Timers do not count time in which the machine was suspended, so check at least this often. */
 const LONGEST_MS = 1_000;
 /**
- * A process within a system call may outlive SIGKILL for a moment. After this time further attempts
- * are useless.
+ * A process in a system call may survive SIGKILL briefly. The watchdog gives up after this long.
  */
 const GIVE_UP_NS = 2_000_000_000n;
 /** A process that was just forked gets its environment within this time. */
 const SEEK_NS = 1_000_000_000n;
 /**
- * CMD may change its user at any time (`sudo` does so after asking for a password). This is checked
- * at intervals that double between these two.
+ * CMD may change its user at any time, as `sudo` does after prompting for a password. The interval
+ * between checks doubles from the first value up to the second.
  */
 const FIRST_CENSUS_MS = 250;
 const LAST_CENSUS_MS = 60_000;
@@ -41,7 +43,10 @@ const report = (what: WatchdogReport): void =>
 
 const named = ({ pid, name }: Member): Member => ({ pid, name });
 
-/** Reports processes that could not be killed, while there is time to do something about it. */
+/**
+ * Periodically reports processes that could not be killed, so that the user can act before the lock
+ * is lost.
+ */
 function census(of: ProcessTree, afterMs: number): void {
   setTimeout(() => {
     if (of !== tree) return;
@@ -56,7 +61,7 @@ function carryOut(next: WatchdogOrder): void {
   if (next.finished) process.exit(0);
   if (next.resting) {
     tree = null;
-    // The next CMD is asked to end, too, before it is killed.
+    // Reset the state, so that the next CMD also gets SIGTERM before SIGKILL.
     askedNs = null;
     firstKillNs = null;
     firstSeekNs = null;
@@ -68,7 +73,7 @@ function carryOut(next: WatchdogOrder): void {
   const { pid, ownGroup } = order;
   if (tree === null && pid !== undefined) {
     tree = new ProcessTree({ pid, ownGroup: ownGroup === true });
-    if (ownGroup !== true) tree.members(); // remembered from now on, should the first one end
+    if (ownGroup !== true) tree.members(); // Remember the descendants now, in case the root exits.
     census(tree, FIRST_CENSUS_MS);
   }
   check();
@@ -97,7 +102,7 @@ function check(): void {
   if (tree !== null) end(tree, now, BigInt(hardNs));
 }
 
-/** CMD, of which only the mark is known; null: not found yet. */
+/** Looks for CMD by its mark. Returns null if it has not been found yet. */
 function seek(now: bigint): ProcessTree | null {
   const { mark = "", ownGroup = false } = order;
   const found = findMarked(mark, ownGroup);
@@ -112,7 +117,7 @@ function seek(now: bigint): ProcessTree | null {
 function end(target: ProcessTree, now: bigint, hardNs: bigint): void {
   if (now >= hardNs) {
     target.signal("SIGKILL");
-    firstKillNs ??= now; // which is long after `hardNs` where the machine slept
+    firstKillNs ??= now; // This can be long after `hardNs` if the machine was suspended.
     giveUpOn(target, now >= firstKillNs + GIVE_UP_NS);
   } else if (askedNs === null) target.signal("SIGTERM");
   askedNs ??= now;
@@ -122,7 +127,7 @@ function end(target: ProcessTree, now: bigint, hardNs: bigint): void {
   lookAgain(Math.ceil(Math.min(pauseMs, untilHardMs, LONGEST_MS)));
 }
 
-/** Ends this process if it cannot do more about the remaining processes of CMD. */
+/** Exits if nothing more can be done about the remaining processes of CMD. */
 function giveUpOn(target: ProcessTree, isLate: boolean): void {
   const left = target.members();
   if (left.length === 0 && isLate) process.exit(0);
@@ -132,7 +137,7 @@ function giveUpOn(target: ProcessTree, isLate: boolean): void {
 }
 
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const) {
-  process.on(signal, () => {}); // it outlives them, as long as CMD does
+  process.on(signal, () => {}); // The watchdog must outlive CMD.
 }
 const lines = createInterface({ input: process.stdin });
 lines.on("line", line => carryOut(JSON.parse(line) as WatchdogOrder));
@@ -140,5 +145,5 @@ lines.on("close", () => {
   orphaned = true;
   check();
 });
-process.stdout.on("error", () => {}); // the reader has gone; stdin reports that, too
+process.stdout.on("error", () => {}); // The parent is gone, which closes stdin too.
 report({ ready: true });

@@ -1,4 +1,4 @@
-/** `del`: deletes a key, or all keys below a prefix. Ends locks only on request. */
+/** `del` deletes a key, or all keys with a prefix. It deletes locks only with --locks. */
 import { type CommonOptions, type Context, complain, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable } from "../output/table.js";
@@ -22,18 +22,24 @@ interface DelOptions extends GuardOptions {
 const SHOWN = 3;
 
 const HELP = `
-Locks, elections and runs of jobs are keys too. --prefix and --all leave them alone, unless --locks
-is given: then those who hold them lose them, and holdfast lock stops its CMD.
-More keys than one command may change (100,000) are deleted in steps.`;
+Locks, elections and job runs are stored as keys too. --prefix and --all skip
+them unless you add --locks, in which case the holders lose their locks and
+holdfast lock stops its CMD.
+More than 100,000 keys are deleted in several steps instead of atomically.`;
 
-/** Checks the combination of options; null if it is valid. */
+/** Returns an error message if the options conflict, otherwise null. */
 function misuse(key: string | undefined, { prefix, all, locks }: DelOptions): string | null {
   if (all === true)
-    return key === undefined || key === "" ? null : "--all deletes every key: leave out KEY";
-  if (key === undefined) return "name a key; --all deletes every key";
+    return key === undefined || key === ""
+      ? null
+      : "--all deletes every key and cannot be used with KEY";
+  if (key === undefined) return "specify a key, or use --all to delete every key";
   if (prefix === true && key === "")
-    return 'the prefix is "", which is every key (is a variable not set?): say --all if you mean it';
-  if (locks === true && prefix !== true) return "--locks goes with --prefix or --all";
+    return (
+      "the prefix is empty and would match every key (is a variable unset?); use --all to " +
+      "delete every key"
+    );
+  if (locks === true && prefix !== true) return "--locks requires --prefix or --all";
   return null;
 }
 
@@ -52,7 +58,7 @@ function keptText(kept: readonly string[]): string {
   const names = kept.slice(0, SHOWN).map(printable).join(", ");
   const more = kept.length > SHOWN ? `, and ${kept.length - SHOWN} more` : "";
   const locks = kept.length === 1 ? "1 lock" : `${kept.length} locks`;
-  return `${locks} left alone (${names}${more}): --locks ends them too`;
+  return `kept ${locks} (${names}${more}); use --locks to delete locks too`;
 }
 
 async function deleteMany(
@@ -66,7 +72,7 @@ async function deleteMany(
     prefix,
     locks: options.locks === true,
     ...(heldBy === undefined ? {} : { heldBy }),
-    onSteps: () => say("deleting in steps, not all at once"),
+    onSteps: () => say("deleting in several steps, not atomically"),
   });
   if (json) printJson({ deleted, ...(kept.length > 0 ? { locksKept: kept } : {}) });
   else if (deleted > 0) print(deleted === 1 ? "deleted" : `deleted ${deleted} keys`);
@@ -80,9 +86,9 @@ export function del() {
     .alias("delete")
     .alias("rm")
     .argument("[key]")
-    .option("--prefix", "delete all keys that begin with it, but no locks")
-    .option("--all", "delete every key, but no locks")
-    .option("--locks", "with --prefix or --all: end the locks as well")
+    .option("--prefix", "delete all keys that begin with KEY, except locks")
+    .option("--all", "delete all keys, except locks")
+    .option("--locks", "with --prefix or --all, delete locks too")
     .addHelpText("after", HELP);
   return action<DelOptions>(command, async ([key], options: DelOptions & CommonOptions) => {
     const guard = guardFrom(options);
@@ -91,7 +97,7 @@ export function del() {
     if (wrong !== null) return complain(wrong, options);
     const isMany = options.prefix === true || options.all === true;
     if (isMany && (guard.prevExist === false || guard.prevRevision !== undefined))
-      return complain("--if-absent and --if-revision go with one KEY", options);
+      return complain("--if-absent and --if-revision require a single KEY", options);
     return withContext(options, context =>
       isMany
         ? deleteMany(context, key ?? "", options, guard)

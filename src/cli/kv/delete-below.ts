@@ -1,7 +1,7 @@
 /**
- * Deletes all keys below a prefix except locks. In one command if possible: if no key there has a
- * lease, and there are not too many. Otherwise key by key, in transactions: a lock requested
- * meanwhile has a key of its own, and is not touched.
+ * Deletes all keys with a prefix, except locks. This takes one request if none of the keys has a
+ * lease and there are not too many. Otherwise the keys are deleted individually, in batched
+ * transactions. A lock that is requested in the meantime gets a new key and is not affected.
  */
 import { type Client, HoldfastError } from "holdfast-client";
 import type { WireParamsOf } from "holdfast-protocol";
@@ -17,7 +17,7 @@ const AT_ONCE = 8;
 
 export interface DeleteBelow {
   readonly prefix: string;
-  /** End the locks below it as well. */
+  /** Whether to delete locks too. */
   readonly locks: boolean;
   readonly heldBy?: Conditions["heldBy"];
   /** Called if it takes several transactions. */
@@ -30,7 +30,10 @@ export interface Deleted {
   readonly kept: readonly string[];
 }
 
-/** null: there are too many keys, or some have a lease and may be locks. */
+/**
+ * Deletes the keys in one request. Returns null if there are too many, or if some have a lease and
+ * may be locks.
+ */
 async function atOnce(client: Client, what: DeleteBelow): Promise<number | null> {
   const { prefix, locks, heldBy } = what;
   const guard = heldBy === undefined ? {} : { heldBy };
@@ -61,7 +64,7 @@ async function deleteKeys(
   return results.reduce((sum, one) => sum + ("delete" in one ? one.delete.deleted : 0), 0);
 }
 
-/** One after the other would take minutes for a million keys. */
+/** Runs the transactions concurrently, because a million keys would otherwise take minutes. */
 async function deleteAll(
   client: Client,
   keys: readonly Key[],
@@ -74,7 +77,7 @@ async function deleteAll(
   return counts.reduce((sum, count) => sum + count, 0);
 }
 
-/** Adds to the error that some keys were deleted. */
+/** Adds the number of keys that were already deleted to the error message. */
 function withCount(error: unknown, deleted: number): unknown {
   if (!(error instanceof HoldfastError) || deleted === 0) return error;
   const { code, details, retryable, outcome } = error;
@@ -90,7 +93,8 @@ async function inSteps(client: Client, what: DeleteBelow): Promise<Deleted> {
   let after: Key | undefined;
   for (;;) {
     try {
-      // Pages have different revisions: the deletes here may exceed the history.
+      // Each page is read at the current revision, because these deletes may push an older revision
+      // out of the history.
       const place = after === undefined ? {} : { after };
       const { records, more } = await client.call("kv.range", { ...page, ...place });
       const lockNames = records.map(record => (locks ? null : lockOf(record)));

@@ -1,9 +1,9 @@
-/** Prints keys with their values, for people and for programs. */
+/** Formats keys and values as text or JSON. */
 import type { Change, Entry } from "holdfast-client";
 import { bytesField } from "../output/json.js";
 import { cut, printable, table, terminalColumns } from "../output/table.js";
 
-/** For programs. Without values that were not requested. */
+/** Returns the JSON form of an entry. */
 export function document(entry: Entry, keysOnly = false): Record<string, unknown> {
   const { keyBytes, bytes, createRevision, modRevision, version, lease } = entry;
   return {
@@ -16,7 +16,7 @@ export function document(entry: Entry, keysOnly = false): Record<string, unknown
   };
 }
 
-/** In a terminal values are cut at its width. */
+/** Formats entries as a table. In a terminal, long values are truncated. */
 export function entriesTable(found: readonly Entry[], keysOnly: boolean): string {
   if (keysOnly) return found.map(entry => printable(entry.key)).join("\n");
   const rows = found.map(entry => [entry.key, String(entry.modRevision), entry.value]);

@@ -21,24 +21,31 @@ const VALUE_SHOWN = 60;
 
 export function withGuards(command: Command): Command {
   return command
-    .option("--if-absent", "only if the key does not exist")
-    .option("--if-exists", "only if the key exists")
-    .option("--if-revision <revision>", "only if its last change has this revision", wholeNumber)
-    .addOption(new Option("--held-by <lock>", "only while this lock is held …"))
-    .option("--token <token>", "… under this fencing token", wholeNumber);
+    .option("--if-absent", "proceed only if the key does not exist")
+    .option("--if-exists", "proceed only if the key exists")
+    .option(
+      "--if-revision <revision>",
+      "proceed only if the key was last modified at this revision",
+      wholeNumber,
+    )
+    .addOption(
+      new Option("--held-by <lock>", "proceed only if this lock is held (requires --token)"),
+    )
+    .option("--token <token>", "fencing token for --held-by", wholeNumber);
 }
 
 /**
- * The conditions as parameters. null: the options contradict each other, and the error was printed.
+ * Converts the options to request parameters. If the options conflict, prints an error and returns
+ * null.
  */
 export function guardFrom(options: GuardOptions): Conditions | null {
   const conditions = [options.ifAbsent, options.ifExists, options.ifRevision !== undefined];
   if (conditions.filter(Boolean).length > 1) {
-    complain("--if-absent, --if-exists and --if-revision exclude each other", options);
+    complain("only one of --if-absent, --if-exists and --if-revision can be used", options);
     return null;
   }
   if ((options.heldBy === undefined) !== (options.token === undefined)) {
-    complain("--held-by and --token go together", options);
+    complain("--held-by and --token must be used together", options);
     return null;
   }
   const { heldBy: name, token } = options;

@@ -2,7 +2,7 @@
 import { readFile } from "node:fs/promises";
 import { markedEncoding } from "holdfast-protocol";
 
-/** The bytes of a file; `-` or absent: of standard input. */
+/** Reads a file, or standard input if `file` is `-` or undefined. */
 export async function readInput(file: string | undefined): Promise<Uint8Array> {
   if (file !== undefined && file !== "-") return readFile(file);
   const pieces: Buffer[] = [];

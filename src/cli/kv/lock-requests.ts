@@ -1,7 +1,7 @@
 /**
- * Detects keys that are lock requests, granted or waiting: deleting one ends it. A key is one if it
- * was created with a lease, and its last segment is its create revision in 20 digits, or the
- * lease's id (etcd's recipe). See `lockNameOfNewKey` in `src/state`.
+ * Recognizes the keys of granted or waiting lock requests, which are cancelled if the key is
+ * deleted. Such a key was created with a lease, and its last segment is either its create revision
+ * in 20 digits or, in etcd's recipe, the lease ID. See `lockNameOfNewKey` in `src/state`.
  */
 import type { WireResultOf } from "holdfast-protocol";
 
@@ -12,7 +12,7 @@ export type ListedKey = Pick<
 
 const DIGITS = 20;
 
-/** The lock's name; null: the key is ordinary data. */
+/** Returns the name of the lock, or null if the key is ordinary data. */
 export function lockOf({ key, createRevision, lease }: ListedKey): string | null {
   if (lease === undefined) return null;
   const text = typeof key === "string" ? key : Buffer.from(key).toString("utf8");

@@ -14,24 +14,24 @@ interface PutOptions extends GuardOptions {
   readonly ttl?: number;
 }
 
-/** Checks the combination of options; null if it is valid. */
+/** Returns an error message if the options conflict, otherwise null. */
 function misuse(text: string | undefined, { file, lease, ttl }: PutOptions): string | null {
-  if (text !== undefined && file !== undefined) return "a VALUE and --file exclude each other";
-  if (lease !== undefined && ttl !== undefined) return "--lease and --ttl exclude each other";
+  if (text !== undefined && file !== undefined) return "VALUE and --file cannot be used together";
+  if (lease !== undefined && ttl !== undefined) return "--lease and --ttl cannot be used together";
   return null;
 }
 
-/** curl and others would read a file here. A value may begin like this, so it is only a hint. */
+/** In curl, `@FILE` reads a file. It is a valid value here, so the command only prints a hint. */
 function hintAtFile(key: string, text: string): void {
   const file = text.slice(1);
   if (!text.startsWith("@") || !existsSync(file)) return;
-  say(`the value is the text ${printable(text)}; for what is in the file:`);
+  say(`storing the literal text ${printable(text)}; to store the contents of the file, run:`);
   say(`  holdfast put ${printable(key)} --file ${printable(file)}`);
 }
 
 async function valueFrom(text: string | undefined, file?: string): Promise<string | Uint8Array> {
   if (text !== undefined && text !== "-") return text;
-  if (file === undefined && process.stdin.isTTY) say("type the value, and Ctrl-D at its end");
+  if (file === undefined && process.stdin.isTTY) say("type the value, then press Ctrl-D");
   return readInput(file);
 }
 
@@ -39,12 +39,12 @@ export function put() {
   const command = withGuards(clusterCommand("put", "Write a key."))
     .alias("set")
     .argument("<key>")
-    .argument("[value]", "absent or -: from standard input")
-    .option("--file <path>", "the value is what is in this file")
+    .argument("[value]", "the value (default or -: read from standard input)")
+    .option("--file <path>", "read the value from this file")
     .addOption(
-      new Option("--ttl <duration>", "delete the key after this time: 1s to 24h").argParser(ttlMs),
+      new Option("--ttl <duration>", "delete the key after this time (1s to 24h)").argParser(ttlMs),
     )
-    .option("--lease <lease>", "delete the key when this lease ends");
+    .option("--lease <lease>", "delete the key when this lease expires or is revoked");
   return action<PutOptions>(command, async ([key = "", text], options) => {
     const guard = guardFrom(options);
     if (guard === null) return EXIT.usage;

@@ -28,19 +28,19 @@ async function list(context: Context, prefix: string, options: ListOptions): Pro
   }
   if (json) printJson(found.map(entry => document(entry, keysOnly)));
   else if (found.length > 0) print(entriesTable(found, keysOnly));
-  if (isMore && !json) say(`there are more than ${limit}: raise --limit`);
+  if (isMore && !json) say(`only the first ${limit} are shown; raise --limit to see more`);
   return EXIT.done;
 }
 
 const listOptions = (command: ReturnType<typeof clusterCommand>) =>
   command
-    .option("--keys-only", "without values")
-    .option("--limit <n>", "how many keys at most", wholeNumber);
+    .option("--keys-only", "print keys without their values")
+    .option("--limit <n>", "maximum number of keys", wholeNumber);
 
 export function get() {
-  const command = listOptions(clusterCommand("get", "Read a key: its value to stdout."))
+  const command = listOptions(clusterCommand("get", "Print the value of a key."))
     .argument("<key>")
-    .option("--prefix", "list all keys that begin with it, as range does")
+    .option("--prefix", "list all keys that begin with KEY, like holdfast range")
     .option("--serializable", "read from one node without asking the leader; may be stale");
   return action<GetOptions>(command, ([key = ""], options) => {
     if (options.prefix === true)
@@ -62,17 +62,17 @@ export function get() {
   });
 }
 
-/** The unchanged bytes; followed by a line feed only in a terminal. */
+/** Writes the bytes unchanged, and adds a final newline only in a terminal. */
 function writeValue(entry: Entry): void {
   process.stdout.write(entry.bytes);
   if (process.stdout.isTTY && entry.bytes.at(-1) !== 0x0a) process.stdout.write("\n");
 }
 
 export function range() {
-  const command = listOptions(clusterCommand("range", "List the keys below a prefix."))
+  const command = listOptions(clusterCommand("range", "List the keys that begin with a prefix."))
     .alias("ls")
     .alias("list")
-    .argument("[prefix]", "absent: all keys");
+    .argument("[prefix]", "key prefix (default: all keys)");
   return action<ListOptions>(command, ([prefix = ""], options) =>
     withContext(options, context => list(context, prefix, options)),
   );

@@ -31,7 +31,7 @@ export function runForChange(
       detach();
       resolve(killedBy === null ? (code ?? 0) : 128 + constants.signals[killedBy]);
     });
-    child.stdin?.on("error", () => {}); // CMD need not read it
+    child.stdin?.on("error", () => {}); // CMD does not have to read its input.
     child.stdin?.end(change.kind === "put" ? change.bytes : undefined);
   });
 }

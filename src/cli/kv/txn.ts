@@ -22,12 +22,15 @@ async function txnFrom(file: string | undefined): Promise<Txn> {
   if (typeof transaction !== "object" || transaction === null || Array.isArray(transaction)) {
     throw new Error('it must be a JSON object: {"compare": […], "success": […], "failure": […]}');
   }
-  return transaction as Txn; // the node says what is wrong with it
+  return transaction as Txn; // The node validates the contents.
 }
 
 export function txn() {
-  const command = clusterCommand("txn", "A transaction, as JSON; the result as JSON.")
-    .argument("[file]", "absent or -: from standard input")
+  const command = clusterCommand(
+    "txn",
+    "Run a transaction written as JSON, and print the result as JSON.",
+  )
+    .argument("[file]", "the transaction (default or -: read from standard input)")
     .addHelpText("after", HELP);
   return action<CommonOptions>(command, async ([file], options) => {
     let transaction: Txn;

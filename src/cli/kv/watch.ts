@@ -1,7 +1,9 @@
 /** `watch`: follows the changes of a key or a prefix, and may run a command for each. */
+
 import { setImmediate } from "node:timers/promises";
 import { type CommonOptions, type Context, withContext } from "../context.js";
 import { CannotStart } from "../held/child.js";
+import { warnOfScript } from "../held/messages.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable } from "../output/table.js";
 import { action, clusterCommand, wholeNumber } from "../program.js";
@@ -15,38 +17,40 @@ interface WatchOptions extends CommonOptions {
 }
 
 const HELP = `
-With -- CMD nothing is printed: CMD is run for each change, one after the other, with the new value
-on its standard input and HOLDFAST_WATCH_EVENT (put or delete), HOLDFAST_WATCH_KEY (with %00 for a
-zero byte) and HOLDFAST_WATCH_REVISION in its environment. If CMD fails, that is reported on stderr,
-and the next change runs it again.`;
+With -- CMD, changes are not printed. Instead, CMD runs once for each change, in
+order. It receives the new value on standard input, and the environment
+variables HOLDFAST_WATCH_EVENT (put or delete), HOLDFAST_WATCH_KEY (with %00 for
+a zero byte) and HOLDFAST_WATCH_REVISION. If CMD fails, the failure is reported
+on stderr and the watch continues.`;
 
 async function follow(
   { client, json, print, printJson, say }: Context,
   what: { key?: string; prefix?: string; from?: number; signal: AbortSignal },
   command: readonly string[],
 ): Promise<number> {
+  warnOfScript((_event, message) => say(message), command);
   for await (const change of client.kv.watch(what)) {
-    // Changes that were read ahead still come after the signal. --from gets them at the next start.
+    // Skip buffered changes that arrive after the signal. A later run can get them with --from.
     if (what.signal.aborted) break;
     if (command.length > 0) {
       const code = await runForChange(command, change, what.signal);
-      // A signal from before CMD's end may be reported after it.
+      // A signal that was sent before CMD exited may be delivered to us afterwards.
       await setImmediate();
       if (code !== 0 && !what.signal.aborted)
-        say(`CMD ended with ${code} for ${printable(change.key)} at revision ${change.revision}`);
+        say(`CMD exited with ${code} for ${printable(change.key)} at revision ${change.revision}`);
     } else if (json) printJson(changeDocument(change));
     else print(changeLine(change));
   }
   return EXIT.done;
 }
 
-/** `command`: the words after KEY and `--`. */
+/** `command` holds the arguments after `--`. */
 export function watch(command: readonly string[]) {
-  const watching = clusterCommand("watch", "Follow the changes of a key.")
+  const watching = clusterCommand("watch", "Watch a key for changes.")
     .usage("[options] KEY [-- CMD [ARG…]]")
     .argument("<key>")
-    .option("--prefix", "of all keys that begin with it")
-    .option("--from <revision>", "from this revision on, inclusive", wholeNumber)
+    .option("--prefix", "watch all keys that begin with KEY")
+    .option("--from <revision>", "start at this revision (inclusive)", wholeNumber)
     .addHelpText("after", HELP);
   return action<WatchOptions>(watching, ([key = ""], options) =>
     withContext(options, async context => {

@@ -1,17 +1,17 @@
 /**
- * The exit codes. There are two tables: for most commands, and for those that run another command,
- * whose own exit code must stay visible.
+ * The exit codes. Commands that run CMD have their own set, so that CMD's exit code stays
+ * recognizable.
  */
 import type { HoldfastError } from "holdfast-client";
 
 export const EXIT = {
   done: 0,
-  /** No such key, false condition, empty result. */
+  /** The key does not exist, a condition is false, or the result is empty. */
   negative: 1,
   usage: 2,
   /** Unreachable or no quorum; nothing was applied. */
   unreachable: 3,
-  /** Refused: limit, invalid, conflict. */
+  /** The request was rejected because it is invalid, conflicts or exceeds a limit. */
   refused: 4,
   outcomeUnknown: 5,
   /**
@@ -26,9 +26,9 @@ export const HELD_EXIT = {
   notAcquired: 120,
   /** The lock was lost while CMD ran, and CMD was killed. */
   lost: 121,
-  /** CMD was not started. */
+  /** The outcome of the request is unknown. CMD was not started. */
   outcomeUnknown: 122,
-  /** CMD was not started. */
+  /** The cluster is unreachable. CMD was not started. */
   unreachable: 123,
   ownFailure: 125,
   notExecutable: 126,
@@ -56,7 +56,7 @@ export function exitCodeOf(error: HoldfastError): number {
   return EXIT.refused;
 }
 
-/** The same for a command that has not started CMD yet. */
+/** The exit code for `error` in a command that has not started CMD yet. */
 export function heldExitCodeOf(error: HoldfastError): number {
   const code = exitCodeOf(error);
   if (code === EXIT.outcomeUnknown) return HELD_EXIT.outcomeUnknown;

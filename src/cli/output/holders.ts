@@ -4,7 +4,7 @@ import type { Holder, YieldAsked } from "holdfast-client";
 import { formatDuration } from "holdfast-protocol";
 import { printable } from "./table.js";
 
-/** A grant whose lease has expired has no lease any more. */
+/** Names a holder by its owner or lease. A grant whose lease has expired may have neither. */
 export const holderName = (holder: { readonly owner?: string; readonly lease?: string }): string =>
   holder.owner
     ? printable(holder.owner)
@@ -12,7 +12,7 @@ export const holderName = (holder: { readonly owner?: string; readonly lease?: s
       ? `lease ${holder.lease}`
       : "an unnamed client";
 
-/** Its lease has expired: it holds nothing, but the lock delay excludes others for a while. */
+/** Whether the holder's lease has expired and only its lock-delay still blocks other clients. */
 export const isInLockDelay = (holder: Pick<Holder, "shutForMs">): boolean =>
   holder.shutForMs !== undefined;
 
@@ -41,19 +41,20 @@ function describeHolders(holders: readonly Shown[], holderCount: number, having:
   return `${having} by ${holderName(one)}${more} for ${formatDuration(one.sinceMs)}`;
 }
 
-/** Whether it is still queued, is no longer, or did not want to wait. */
+/** Whether the client is still waiting, has given up, or did not want to wait. */
 export type Place = "are" | "were" | "would have been";
 
 export interface WaitShown {
   readonly having?: Having;
   readonly place?: Place;
-  /** The number of holders, if it is greater than that of the listed ones. */
+  /** The total number of holders, if not all of them are listed. */
   readonly holderCount?: number;
 }
 
 /** Clients of the lost cluster may still hold locks that the backup does not contain. */
 export const describeQuiet = (quietForMs: number): string =>
-  `the cluster was restored from a backup, and grants nothing for ${formatDuration(quietForMs)}`;
+  "the cluster was restored from a backup and grants no locks for another " +
+  `${formatDuration(quietForMs)}`;
 
 interface WaitStatus {
   readonly position: number;
@@ -78,5 +79,5 @@ export function describeAsk({ by, why, graceMs }: Pick<YieldAsked, "by" | "why" 
   const who = by === undefined ? "another client" : printable(by);
   const reason = why === undefined ? "" : ` (${printable(why)})`;
   const time = graceMs > 0 ? ` within ${formatDuration(graceMs)}` : "";
-  return `${who} asks you to release it${time}${reason}`;
+  return `${who} asks you to release the lock${time}${reason}`;
 }

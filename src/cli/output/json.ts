@@ -5,7 +5,7 @@
 
 const SUFFIX = "Base64";
 
-/** Excludes objects with another prototype: only plain data is copied here. */
+/** Whether the value is an object other than an array. */
 function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
@@ -25,7 +25,7 @@ export function bytesField(name: string, bytes: Uint8Array): Readonly<Record<str
   return { [name + SUFFIX]: Buffer.from(bytes).toString("base64") };
 }
 
-/** For output: converts bytes at any depth to one of the two forms. */
+/** Prepares a value for output by converting bytes at any depth to text or Base64. */
 export function printableJson(value: unknown): unknown {
   if (value instanceof Uint8Array) return textOf(value) ?? Buffer.from(value).toString("base64");
   if (Array.isArray(value)) return value.map(printableJson);
@@ -38,7 +38,7 @@ export function printableJson(value: unknown): unknown {
   return Object.fromEntries(entries);
 }
 
-/** For input: `…Base64` becomes bytes under the name without the suffix. */
+/** Decodes input by converting each `…Base64` field to bytes under the name without the suffix. */
 export function withBytes(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withBytes);
   if (!isRecord(value)) return value;

@@ -1,6 +1,7 @@
 /**
- * Names are bytes, and some letters have two encodings: macOS writes é in file names as e and an
- * accent, keyboards produce one character. Two such names look the same but are two locks.
+ * Names are compared as bytes, but some letters have two encodings. macOS writes é in file names as
+ * an e and a combining accent, while keyboards produce a single character. Two such names look the
+ * same but identify different locks.
  */
 import type { Client } from "holdfast-client";
 import { printable } from "./table.js";

@@ -1,16 +1,19 @@
-/** What happens when standard output cannot be written. */
+/** Handles errors in writing to standard output. */
 import { say } from "../context.js";
 import { EXIT } from "./exit-codes.js";
 
-/** A reader that has seen enough (`| head`) is no error; a full disk is. */
+/**
+ * Exits quietly if the reader closed the pipe, as `head` does. Other errors, such as a full disk,
+ * are reported.
+ */
 export function endWithOutput(error: NodeJS.ErrnoException): void {
   if (error.code === "EPIPE") process.exit();
   say(`cannot write the output: ${error.message}`);
   process.exit(EXIT.notWritten);
 }
 
-/** From now on the command handles it: of its output nothing may be missing. */
+/** Removes the default handler, for commands that must treat any incomplete output as an error. */
 export function wantsWholeOutput(): void {
   process.stdout.off("error", endWithOutput);
-  process.stdout.on("error", () => {}); // the write reports it, too
+  process.stdout.on("error", () => {}); // The failed write reports the error too.
 }

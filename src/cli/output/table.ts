@@ -1,29 +1,27 @@
-/**
- * Tables for people: a header, aligned columns with two spaces between them, no trailing spaces.
- */
+/** Formats text tables with a header, two spaces between columns and no trailing spaces. */
 
 import { columnsOf } from "./terminal.js";
 
 const GAP = 2;
 /** However narrow the terminal, this much of the last column is shown. */
 const NARROWEST = 8;
-/** For as much of the last column others become narrower. */
+/** Other columns shrink until the last column is this wide. */
 const SHARE_OF_LAST = 24;
 
 /**
- * Control characters in a key or an owner could control the terminal, and those that turn the
- * direction of text around could make it say something else: they are shown as ?.
+ * Replaces control characters and bidirectional overrides with `?`. In a key or owner name, they
+ * could manipulate the terminal or disguise the text.
  */
 export function printable(text: string): string {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
   return text.replace(/[\u0000-\u001f\u007f-\u009f\u202a-\u202e\u2066-\u2069]/g, "?");
 }
 
-/** For people: bytes that are not UTF-8 are shown as \ufffd. */
+/** Converts a value to text for display. Bytes that are not UTF-8 become U+FFFD. */
 export const textOf = (value: unknown): string =>
   value instanceof Uint8Array ? new TextDecoder().decode(value) : String(value ?? "");
 
-/** The terminal's width; Infinity without a terminal, when nothing is cut. */
+/** Returns the terminal's width, or Infinity if standard output is not a terminal. */
 export const terminalColumns = (): number => columnsOf(process.stdout);
 
 export function cut(text: string, length: number): string {
@@ -31,14 +29,14 @@ export function cut(text: string, length: number): string {
 }
 
 export interface TableOptions {
-  /** Of the terminal. */
+  /** The width of the terminal. */
   readonly columns?: number;
   /**
-   * All cells are shown whole: those that do not fit continue on the next line. Otherwise the last
-   * column is cut at the edge, as for values of any length.
+   * Wrap cells that do not fit. By default the last column is truncated instead, which suits values
+   * of arbitrary length.
    */
   readonly isWhole?: boolean;
-  /** What the text of a cell looks like. `row` counts from 0, without the header. */
+  /** Colours the text of a cell. `row` counts from 0 and excludes the header. */
   readonly paint?: (cell: string, column: number, row: number) => string;
 }
 
@@ -72,7 +70,10 @@ export function tableRows(
   });
 }
 
-/** The last column has what the others leave; if they may, the widest of them leave it more. */
+/**
+ * Gives the last column the remaining width. If `mayShrink`, the widest other columns shrink to
+ * make room.
+ */
 function widthsWithin(wanted: readonly number[], columns: number, mayShrink: boolean): number[] {
   const others = wanted.slice(0, -1);
   const ofLast = wanted.at(-1) ?? 0;
@@ -85,10 +86,10 @@ function widthsWithin(wanted: readonly number[], columns: number, mayShrink: boo
   return [...others, Math.min(ofLast, Math.max(left(), NARROWEST))];
 }
 
-/** Behind these a cell may be broken, unless that leaves half of the line empty. */
+/** A cell is wrapped after one of these characters, unless that leaves half of the line empty. */
 const BREAK = /[ ,/@-](?!.*[ ,/@-])/;
 
-/** Parts of `text` that fit. */
+/** Splits `text` into lines of at most `width` characters. */
 function pieces(text: string, width: number): string[] {
   if (text.length <= width) return [text];
   // A space at the edge needs no room.

@@ -1,21 +1,21 @@
-/** What is shown to people only: lines that fit the terminal, and colours. */
+/** Line wrapping and colours for terminal output. */
 import { styleText } from "node:util";
 
 type Output = Pick<NodeJS.WriteStream, "isTTY" | "columns">;
 
 /** Some terminals report 0 if they do not know their width. */
 const UNKNOWN_COLUMNS = 80;
-/** In a narrower one lines of a few words would be no easier to read. */
+/** Text is not wrapped in a narrower terminal, where that would not make it easier to read. */
 const LEAST_COLUMNS = 40;
 const WIDEST = 100;
 
-/** The terminal's width; Infinity without a terminal, when nothing is cut or wrapped. */
+/** Returns the terminal's width, or Infinity if the stream is not a terminal. */
 export const columnsOf = ({ isTTY, columns }: Output): number =>
   isTTY ? columns || UNKNOWN_COLUMNS : Number.POSITIVE_INFINITY;
 
 /**
- * Breaks lines between words; each begins with `indent`. Lines that begin with a space are commands
- * to copy: they stay whole.
+ * Wraps text between words and prefixes each line with `indent`. Lines that begin with a space are
+ * commands for the user to copy, and are not wrapped.
  */
 export function wrap(text: string, columns: number, indent = ""): string {
   const width = columns < LEAST_COLUMNS ? Number.POSITIVE_INFINITY : columns;
@@ -26,7 +26,8 @@ export function wrap(text: string, columns: number, indent = ""): string {
 }
 
 function wrapLine(text: string, columns: number, indent: string): string {
-  // What goes into a pipe stays on one line. Very long lines are hard to read in any terminal.
+  // Piped output is not wrapped. In a terminal, the width is capped because long lines are hard to
+  // read.
   const width = Number.isFinite(columns) ? Math.min(columns, WIDEST) : columns;
   const lines: string[] = [];
   let line = "";
@@ -48,6 +49,6 @@ export function hasColours(output: Output, variables: NodeJS.ProcessEnv = proces
   return output.isTTY && !variables.NO_COLOR && variables.TERM !== "dumb";
 }
 
-/** For standard output. */
+/** Colours text if standard output supports it. */
 export const painted = (text: string, colour: Colour): string =>
   hasColours(process.stdout) ? styleText(colour, text) : text;

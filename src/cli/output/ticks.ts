@@ -1,6 +1,7 @@
 /**
- * The lock names of scheduled runs, as `once` and `schedule()` create them: the job's name, a
- * slash, and the slot in twenty digits, by custom the start of the tick in milliseconds since 1970.
+ * The lock names of scheduled runs, as `once` and `schedule()` create them. A name consists of the
+ * job's name, a slash, and the slot in twenty digits. By convention, the slot is the start of the
+ * tick in Unix milliseconds.
  */
 import { isSkippedByClocks } from "holdfast-client";
 
@@ -16,7 +17,7 @@ export const runName = (job: string, slot: number): string =>
 /** The common prefix of all run names: no slot has more than sixteen digits. */
 export const runPrefix = (job: string): string => `${job}/0000`;
 
-/** null: it is not the name of a run. */
+/** Parses the lock name of a run. Returns null for any other name. */
 export function runOf(name: string): { readonly job: string; readonly slot: number } | null {
   const [, job, digits] = RUN.exec(name) ?? [];
   const slot = Number(digits);
@@ -31,14 +32,14 @@ export function tickText(slot: number): string | null {
 
 const DAY_MS = 86_400_000;
 const MINUTE_MS = 60_000;
-/** Enough time to change the crontab. */
+/** How many days in advance to warn, which leaves time to change the crontab. */
 const WARNED_DAYS = 14;
-/** By how much clocks may have changed since. */
+/** The amounts by which daylight saving time can shift the clocks. */
 const SHIFTS_MS = [0, -60, -30, 30, 60].map(minutes => minutes * MINUTE_MS);
 
 /**
- * Whether within two weeks a run at the same local time as this one will be skipped, since ticks
- * are counted in UTC.
+ * Whether a clock change in the next two weeks will cause a run at this local time to be skipped,
+ * which can happen because ticks are counted in UTC.
  */
 export function willBeMissed(nowMs: number, everyMs: number, zone: string): boolean {
   const clock = new Intl.DateTimeFormat("en-US", {

@@ -33,13 +33,15 @@ interface Found {
   readonly ownUrl?: string;
 }
 
-/** The flags for `configurationFrom`. Rejects with ConfigurationError. */
+/**
+ * Runs discovery and returns the flags for `configurationFrom`. Rejects with ConfigurationError.
+ */
 export async function discovered(flags: Flags, options: DiscoveryOptions = {}): Promise<Flags> {
   const source = discoverySource(flags);
   if (source === null) return flags;
   const others = withoutDiscovery(flags);
   const configuration = configurationFrom(others);
-  rejectEtcdData(configuration); // before this node takes a place in the registry
+  rejectEtcdData(configuration); // Fail before this node takes a place in the registry.
   const { dataDirectory } = configuration;
   const file = pathOf(dataDirectory, FILE);
   const kept = foundBefore(file);
@@ -52,7 +54,7 @@ export async function discovered(flags: Flags, options: DiscoveryOptions = {}): 
   return whole;
 }
 
-/** The flags for `configurationFrom`: those for discovery are replaced by the members. */
+/** Returns the flags without the discovery flags. */
 export function withoutDiscovery({
   discovery: _url,
   discoveryToken: _token,
@@ -65,8 +67,8 @@ export function withoutDiscovery({
 }
 
 /**
- * Null: there is none. Nor is there where its content was lost, since it was written without a sync
- * in 0.2.0: the same members are found again, or the log has them.
+ * Returns the stored result, or null. A damaged file also counts as missing, because 0.2.0 wrote it
+ * without a sync. Discovery then finds the same members again, or the log already lists them.
  */
 function foundBefore(file: string): Found | null {
   let text: string;
@@ -84,7 +86,7 @@ function foundBefore(file: string): Found | null {
   }
 }
 
-/** The flag takes precedence, since the member may have moved since. */
+/** An explicit flag takes precedence, because the member may have moved since discovery. */
 function withFound(flags: Flags, { initialCluster, ownUrl }: Found): Flags {
   const advertised = flags.initialAdvertisePeerUrls ?? ownUrl;
   const own = advertised === undefined ? {} : { initialAdvertisePeerUrls: advertised };
@@ -108,8 +110,8 @@ async function find(
 }
 
 /**
- * `name`: of this node. Rejects with ConfigurationError where asking again would not help, and with
- * another error if no name server answers.
+ * Looks up the members in DNS. `name` is this node's name. Rejects with ConfigurationError if a
+ * retry would not help, and with another error if no name server responds.
  */
 export async function membersInDns(
   { domain, service }: Extract<DiscoverySource, { kind: "srv" }>,
@@ -120,7 +122,7 @@ export async function membersInDns(
   const initialCluster = members.map(one => `${one.name}=${one.url}`).join(",");
   const own = members.find(one => one.name === name);
   if (own !== undefined) return { initialCluster, ownUrl: own.url };
-  return refuse("discovery-srv", `DNS names ${initialCluster}, but this is --name ${name}`);
+  return refuse("discovery-srv", `DNS lists ${initialCluster}, but this member is --name ${name}`);
 }
 
 function keep(directory: string, file: string, found: Found): void {

@@ -4,7 +4,7 @@ import { ConfigurationError } from "../configuration-error.js";
 import type { Registration, Registry } from "./registry.js";
 
 export interface Joining {
-  /** Resolves after that time. */
+  /** Resolves after `ms` milliseconds. */
   readonly wait: (ms: number) => Promise<void>;
   /** Writes to the log. */
   readonly note: (level: "info" | "warn", message: string) => void;
@@ -14,7 +14,9 @@ const LOOK_EVERY_MS = 500;
 const FIRST_PAUSE_MS = 1_000;
 const LONGEST_PAUSE_MS = 30_000;
 
-/** The same for each start of a node, so that a restart does not register it twice. */
+/**
+ * The registration is the same at every start, so that a restart does not register a node twice.
+ */
 export function registrationOf(name: string, peerUrls: readonly string[]): Registration {
   const text = peerUrls.map(url => `${name}=${url}`).join(",");
   return { id: createHash("sha256").update(text).digest("hex").slice(0, 16), text };
@@ -69,8 +71,8 @@ function checkDifferent(
     const isSameUrl = theirs.urls.some(url => urls.includes(url));
     if (theirs.name !== name && !isSameUrl) continue;
     throw new ConfigurationError(
-      `another node has registered at ${registry.name} as ${other.text}, and this one is ` +
-        `${own.text}: give each node a --name and --initial-advertise-peer-urls of its own`,
+      `another node has registered at ${registry.name} as ${other.text}, which conflicts ` +
+        `with ${own.text}; give each node a unique --name and --initial-advertise-peer-urls`,
     );
   }
 }
@@ -78,12 +80,12 @@ function checkDifferent(
 function isComplete(registry: Registry, members: readonly Registration[]): ConfigurationError {
   const names = members.map(one => claimsOf(one).name).join(", ");
   return new ConfigurationError(
-    `the cluster of ${members.length} that forms at ${registry.name} is complete without this ` +
-      `node: ${names}. Add this one with holdfast member add, or start a new cluster with a new URL`,
+    `the cluster of ${members.length} at ${registry.name} is already complete with ${names}. ` +
+      "Add this node with holdfast member add, or start a new cluster with a new URL",
   );
 }
 
-/** Repeats `attempt` until it succeeds or fails with a ConfigurationError. */
+/** Retries `attempt` until it succeeds or fails with a ConfigurationError. */
 export async function patiently<T>({ wait, note }: Joining, attempt: () => Promise<T>): Promise<T> {
   for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
     try {
@@ -91,7 +93,7 @@ export async function patiently<T>({ wait, note }: Joining, attempt: () => Promi
     } catch (error) {
       if (error instanceof ConfigurationError) throw error;
       const why = error instanceof Error ? error.message : String(error);
-      note("warn", `discovery: ${why}. Tried again in ${pauseMs / 1000} s`);
+      note("warn", `discovery: ${why}. Retrying in ${pauseMs / 1000} s`);
       await wait(pauseMs);
     }
   }

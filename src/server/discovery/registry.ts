@@ -11,11 +11,11 @@ export interface Registration {
  * Methods reject with a ConfigurationError if a retry would not help, and else with another error.
  */
 export interface Registry {
-  /** For messages. */
+  /** The name of the service in messages. */
   readonly name: string;
   /** The number of members that the cluster will have. */
   size(): Promise<number>;
-  /** In the order of registration. */
+  /** Lists the members in the order in which they registered. */
   registrations(): Promise<readonly Registration[]>;
   /** Has no effect if the id is registered already. */
   register(registration: Registration): Promise<void>;

@@ -8,7 +8,7 @@ export interface ServiceAnswer {
   readonly body: unknown;
 }
 
-/** The reason is in the cause: the message of `fetch` is only "fetch failed". */
+/** Returns the cause of a network error, because the message of `fetch` is only "fetch failed". */
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const { cause } = error;
@@ -53,11 +53,11 @@ export async function ask(
     });
     text = await response.text();
   } catch (error) {
-    throw new Error(`${shownUrl(url)} does not answer: ${reasonOf(error)}`, { cause: error });
+    throw new Error(`${shownUrl(url)} did not respond: ${reasonOf(error)}`, { cause: error });
   }
   const { status } = response;
   if (status >= 500 || status === 429)
-    throw new Error(`${shownUrl(url)} answers ${status}: ${text.slice(0, 200).trim()}`);
+    throw new Error(`${shownUrl(url)} returned HTTP ${status}: ${text.slice(0, 200).trim()}`);
   return { status, body: jsonIn(text) };
 }
 

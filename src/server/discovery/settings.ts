@@ -18,16 +18,19 @@ export function discoverySource(flags: Flags): DiscoverySource | null {
   const values = [discovery, discoveryEndpoints, discoverySrv];
   const given = FLAGS.filter((_flag, at) => values[at] !== undefined);
   if (discoveryToken !== undefined && discoveryEndpoints === undefined)
-    refuse("discovery-token", "needs --discovery-endpoints: where is it known?");
+    refuse("discovery-token", "needs --discovery-endpoints");
   if (discoverySrvName !== undefined && discoverySrv === undefined)
     refuse("discovery-srv-name", "needs --discovery-srv");
   const [first, second] = given;
   if (first === undefined) return null;
   const other = second ?? (flags.initialCluster === undefined ? undefined : "initial-cluster");
   if (other !== undefined)
-    refuse(first, `cannot be given with --${other}: each says who the members are`);
+    refuse(first, `cannot be used with --${other}, because both determine the members`);
   if (flags.initialClusterState === "existing")
-    refuse(first, "is for new clusters; to join an existing one, name its members");
+    refuse(
+      first,
+      "works only for new clusters; to join an existing cluster, use --initial-cluster",
+    );
   if (discovery !== undefined) return { kind: "url", url: serviceUrl("discovery", discovery) };
   if (discoverySrv !== undefined) {
     const service = discoverySrvName === undefined ? "" : `-${discoverySrvName}`;
@@ -41,12 +44,13 @@ export function discoverySource(flags: Flags): DiscoverySource | null {
     .map(text =>
       serviceUrl("discovery-endpoints", /^https?:/.test(text) ? text : `http://${text}`),
     );
-  if (endpoints.length === 0) refuse("discovery-endpoints", "is empty; name at least one");
+  if (endpoints.length === 0)
+    refuse("discovery-endpoints", "is empty; specify at least one endpoint");
   return { kind: "endpoints", token: discoveryToken, endpoints };
 }
 
 function serviceUrl(flag: string, text: string): URL {
   const url = URL.canParse(text) ? new URL(text) : null;
   if (url !== null && /^https?:$/.test(url.protocol)) return url;
-  throw new ConfigurationError(`--${flag}: "${text}" is not a URL that begins with http://`);
+  throw new ConfigurationError(`--${flag}: "${text}" is not an http:// or https:// URL`);
 }

@@ -1,7 +1,7 @@
 /**
- * Reads the members from DNS: the SRV records `_etcd-server._tcp.DOMAIN` and, for members with TLS,
- * `_etcd-server-ssl._tcp.DOMAIN`. All nodes must use the same name for a member, so it is the first
- * label of its host.
+ * Reads the members from the SRV records `_etcd-server._tcp.DOMAIN` and, for members with TLS,
+ * `_etcd-server-ssl._tcp.DOMAIN`. All nodes must agree on a member's name, so the name is the first
+ * label of its host name.
  */
 import type { SrvRecord } from "node:dns";
 import { ConfigurationError } from "../configuration-error.js";
@@ -18,7 +18,10 @@ export interface SrvMember {
 
 const ABSENT: readonly unknown[] = ["ENOTFOUND", "ENODATA"];
 
-/** While the network starts, or a name server is away, other errors come: they pass. */
+/**
+ * Returns no records if the name does not exist. Other errors are temporary, as when the network is
+ * still starting.
+ */
 async function recordsOf(resolver: SrvResolver, name: string): Promise<readonly SrvRecord[]> {
   try {
     return await resolver.resolveSrv(name);
@@ -29,7 +32,9 @@ async function recordsOf(resolver: SrvResolver, name: string): Promise<readonly 
   }
 }
 
-/** Sorted by name. `service`: the suffix of `etcd-server` in the names of the records. */
+/**
+ * Returns the members sorted by name. `service` is appended to `etcd-server` in the record names.
+ */
 export async function srvMembers(
   resolver: SrvResolver,
   domain: string,
@@ -39,8 +44,8 @@ export async function srvMembers(
   const records = (await Promise.all(names.map(name => recordsOf(resolver, name)))).flat();
   if (records.length === 0)
     throw new ConfigurationError(
-      `--discovery-srv: there are no records ${names.join(" or ")}: name the whole domain, since ` +
-        "the system's search domains do not count",
+      `--discovery-srv: found no SRV records for ${names.join(" or ")}; specify the fully ` +
+        "qualified domain, because search domains are not applied",
     );
   const hosts = records.map(({ name, port }) => `${name.replace(/\.$/, "").toLowerCase()}:${port}`);
   const members = [...new Set(hosts)].map(host => ({
@@ -51,6 +56,7 @@ export async function srvMembers(
   const twice = members.find(({ name }, at) => members[at + 1]?.name === name);
   if (twice === undefined) return members;
   throw new ConfigurationError(
-    `--discovery-srv: two hosts begin with ${twice.name}, by which their members would be called`,
+    `--discovery-srv: two host names begin with ${twice.name}, so their members would have ` +
+      "the same name",
   );
 }

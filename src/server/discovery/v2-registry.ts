@@ -30,13 +30,11 @@ export class V2Registry implements Registry {
     const answer = await ask(this.#at("/_config/size"), "GET");
     const size = Number(this.#node(answer).value);
     if (Number.isInteger(size) && size > 0) return size;
-    throw new ConfigurationError(
-      `--discovery: ${this.name} does not say how many members there are`,
-    );
+    throw new ConfigurationError(`--discovery: ${this.name} does not specify the cluster size`);
   }
 
   async registrations(): Promise<readonly Registration[]> {
-    // Without a quorum, a later response of another node could have fewer members.
+    // Without a quorum read, a later response from another node could list fewer members.
     const { nodes = [] } = this.#node(await ask(this.#at("", "quorum=true"), "GET"));
     return nodes
       .filter(({ dir, value }) => dir !== true && value !== undefined)
@@ -62,8 +60,8 @@ export class V2Registry implements Registry {
     if (node !== undefined) return node;
     const why =
       status === 404
-        ? `${this.name} is not known there: the token was never made, or deleted`
-        : `${this.name} answers ${status}${message === undefined ? "" : `: ${message}`}`;
+        ? `${this.name} was not found; the token was never created or has been deleted`
+        : `${this.name} returned HTTP ${status}${message === undefined ? "" : `: ${message}`}`;
     throw new ConfigurationError(
       `--discovery: ${why}. Get a URL for a cluster of three with ` +
         `curl '${new URL("/new?size=3", this.name).href}'`,

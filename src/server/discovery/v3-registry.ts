@@ -31,8 +31,8 @@ export class V3Registry implements Registry {
     const size = Number(textOf(found?.value));
     if (found !== undefined && Number.isInteger(size) && size > 0) return size;
     throw new ConfigurationError(
-      `--discovery-token: ${this.name} does not say how many members there are. For three: ` +
-        `etcdctl put ${key} 3`,
+      `--discovery-token: ${this.name} does not specify the cluster size. For three members, ` +
+        `run etcdctl put ${key} 3`,
     );
   }
 
@@ -71,7 +71,7 @@ export class V3Registry implements Registry {
         if (answer.status === 200 && typeof answer.body === "object" && answer.body !== null)
           return answer.body;
         const { message = "it has no JSON gateway" } = (answer.body ?? {}) as { message?: string };
-        failures.push(`${shownUrl(endpoint)} answers ${answer.status}: ${message}`);
+        failures.push(`${shownUrl(endpoint)} returned HTTP ${answer.status}: ${message}`);
       } catch (error) {
         failures.push((error as Error).message);
       }

@@ -1,6 +1,6 @@
 /**
- * Syncs directories. Those that are locked stay open: a node that has run out of descriptors must
- * still be able to sync its own. Used within this folder only.
+ * Syncs directories. A locked directory stays open, so that a node that has run out of file
+ * descriptors can still sync it. This module is private to its folder.
  */
 import * as fs from "node:fs";
 import type { DiskDone } from "../../base/disk.js";
@@ -16,7 +16,7 @@ export function keepOpen(directory: string, done: DiskDone): void {
   });
 }
 
-/** Call it with no sync of the directory in progress. */
+/** Closes the descriptor. No sync of the directory may be in progress. */
 export function letGo(directory: string, done: () => void): void {
   const descriptor = kept.get(directory);
   kept.delete(directory);

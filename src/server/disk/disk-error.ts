@@ -1,4 +1,4 @@
-/** Converts system errors to those of the Disk port. */
+/** Converts system errors to the errors of the Disk port. */
 import { DISK_ERROR_CODE, type DiskError, type DiskErrorCode } from "../../base/disk.js";
 
 const CODES: Readonly<Record<string, DiskErrorCode>> = {

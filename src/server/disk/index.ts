@@ -1,6 +1,6 @@
 /**
- * The Disk port over node:fs, and the lock of a data directory. Operations run in Node's thread
- * pool, which has four threads: storage has at most three in progress.
+ * Implements the Disk port with node:fs, including the lock on the data directory. Operations run
+ * in Node's pool of four threads, of which storage uses at most three at a time.
  */
 import * as fs from "node:fs";
 import { dirname } from "node:path";
@@ -20,9 +20,9 @@ import { NodeFile } from "./node-file.js";
 const { O_CREAT, O_DSYNC, O_RDONLY, O_RDWR, O_TRUNC } = fs.constants;
 
 /**
- * The file systems whose writes to a file with `O_DSYNC` end with what `fdatasync` does (ext4 and
- * XFS). Elsewhere the flag is not used: some, in user space, ignore it, and macOS does not flush
- * the drive's cache for it.
+ * The file systems (ext4 and XFS) on which a write with `O_DSYNC` is as durable as `fdatasync`. The
+ * flag is not used elsewhere, because some user-space file systems ignore it and macOS does not
+ * flush the drive's cache for it.
  */
 const SYNCED_BY_FLAG: ReadonlySet<number> = new Set([0xef53, 0x5846_5342]);
 
@@ -72,8 +72,9 @@ function canSyncByFlag(directory: string, done: (can: boolean) => void): void {
 }
 
 /**
- * Makes the directory and those above it, each name durable. Node's own recursive mkdir reports a
- * read-only file system as "no such file or directory", and never returns below /proc.
+ * Creates the directory and its parents, and makes each entry durable. Node's recursive mkdir is
+ * not used, because it reports a read-only file system as "no such file or directory" and never
+ * returns for a path under /proc.
  */
 function makeDirectory(path: string, done: DiskDone): void {
   const parent = dirname(path);
@@ -86,7 +87,7 @@ function makeDirectory(path: string, done: DiskDone): void {
   });
 }
 
-/** An existing one is no error. */
+/** Creates one directory. It is not an error if the directory exists. */
 function makeOne(path: string, done: DiskDone): void {
   fs.mkdir(path, { mode: 0o700 }, error => {
     if (error === null) {

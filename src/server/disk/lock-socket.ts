@@ -1,11 +1,11 @@
 /**
- * Locks a data directory by a socket with a path in it. Unlike an abstract socket it is visible to
- * every process that sees the directory, also in another container, and it works on macOS. It stays
- * locked while its owner is paused, and refuses connections from the moment its owner dies.
+ * Locks a data directory with a Unix socket inside it. Unlike an abstract socket, it is visible to
+ * every process that sees the directory, even in another container, and it works on macOS. The lock
+ * persists while its owner is suspended, and the socket refuses connections once its owner dies.
  *
- * Each process binds a name of its own, and only then checks the others: of two that start together
- * at least one finds the other. The socket of a dead owner can be removed without a race, since no
- * name is ever used again. A dead owner cannot be distinguished from one on another host: two hosts
+ * Each process binds a unique name before it checks for other sockets, so if two processes start
+ * together, at least one finds the other. Names are never reused, so a dead owner's socket can be
+ * removed without a race. A dead owner looks the same as an owner on another host, so two hosts
  * that share a network file system do not detect each other.
  */
 import { randomBytes } from "node:crypto";
@@ -15,16 +15,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 const NAME_FORM = /^lock-[0-9a-f]{16}$/;
-/** macOS has room for 104 bytes, Linux for 108; longer paths are cut without an error. */
+/** The limit is 104 bytes on macOS and 108 on Linux. Longer paths are silently truncated. */
 const MAX_SOCKET_PATH_BYTES = 103;
 
 /** The errors of a connection to a socket whose owner is dead. */
 const DEAD: ReadonlySet<string | undefined> = new Set(["ECONNREFUSED", "ENOENT", "ENOTSOCK"]);
 
-/**
- * The file system does not support sockets, such as those that some container hosts share with
- * their guests.
- */
+/** The errors of a file system that does not support sockets, such as some container mounts. */
 const UNSUPPORTED: ReadonlySet<string | undefined> = new Set([
   "EPERM",
   "EINVAL",
@@ -54,7 +51,7 @@ export function lockBySocket(directory: string, done: (lock: SocketLock) => void
     );
     server.listen(join(short, name), () => {
       server.removeAllListeners("error");
-      server.on("error", () => {}); // of a connection that could not be accepted; the name is held
+      server.on("error", () => {}); // A failed accept does not affect the lock.
       // The socket alone must not keep the process running.
       server.unref();
       const release = (released: () => void): void => {
@@ -73,7 +70,7 @@ const failed = (error: NodeJS.ErrnoException | null): SocketLock => ({
   error: error ?? new Error("unknown"),
 });
 
-/** Finds the socket of another live process, and removes those of dead ones. */
+/** Looks for the socket of another live process, and removes the sockets of dead processes. */
 function findOwner(
   directory: string,
   short: string,
@@ -99,8 +96,8 @@ function findOwner(
 }
 
 /**
- * Anything that does not prove that the owner is dead counts as alive: a full backlog, or another
- * user's socket.
+ * The owner counts as alive unless it is proven dead. A full backlog or a permission error is no
+ * proof.
  */
 function answers(path: string, done: (isAlive: boolean) => void): void {
   const socket = net.connect(path);
@@ -112,8 +109,8 @@ function answers(path: string, done: (isAlive: boolean) => void): void {
 }
 
 /**
- * Provides a path to the directory that is short enough for a socket's name: its own, or that of a
- * link.
+ * Provides a path to the directory that is short enough for a socket, using a temporary symbolic
+ * link if necessary.
  */
 function withShortPath(
   directory: string,

@@ -1,10 +1,13 @@
 /**
- * Locks a data directory with two sockets: an abstract one named after its device and inode, and
- * one with a path in the directory (lock-socket.ts). Both stay locked while the process is paused
- * and are released the moment it dies. The first works within one network namespace, and with the
- * released versions; only Linux has it. The second also works between containers, but not on every
- * file system. The directory stays open while it is locked, so that its sync needs no further
- * descriptor.
+ * Locks a data directory with two sockets. Both locks persist while the process is suspended and
+ * are released when it dies.
+ *
+ * - An abstract socket is named after the directory's device and inode. It exists only on Linux and
+ *   works within one network namespace, but it also excludes earlier releases.
+ * - A socket inside the directory (lock-socket.ts) also works between containers, but not on every
+ *   file system.
+ *
+ * The directory stays open while it is locked, so that syncing it needs no additional descriptor.
  */
 import * as fs from "node:fs";
 import * as net from "node:net";
@@ -43,11 +46,19 @@ function letGoOf(lock: SocketLock, done: () => void): void {
 
 function refuse(directory: string, lock: SocketLock, done: DiskResult<DirectoryLock>): void {
   if (lock.kind === "taken") {
-    done({ code: DISK_ERROR_CODE.locked, path: directory, message: `${lock.by} answers` }, null);
+    done(
+      {
+        code: DISK_ERROR_CODE.locked,
+        path: directory,
+        message: `another process is listening on ${lock.by}`,
+      },
+      null,
+    );
   } else if (lock.kind === "failed") {
     done(diskError(lock.error, directory), null);
   } else {
-    const message = "this file system cannot hold a socket, by which the directory is locked";
+    const message =
+      "this file system does not support Unix sockets, which are needed to lock the directory";
     done({ code: DISK_ERROR_CODE.io, path: directory, message }, null);
   }
 }
@@ -64,7 +75,7 @@ function lockByName(name: string, done: (lock: SocketLock) => void): void {
   // The socket alone must not keep the process running.
   server.listen(name, () => {
     server.off("error", refused);
-    server.on("error", () => {}); // of a connection that could not be accepted; the name is held
+    server.on("error", () => {}); // A failed accept does not affect the lock.
     server.unref();
     done({ kind: "held", release: end => void server.close(() => end()) });
   });

@@ -2,8 +2,8 @@
 import { statfs } from "node:fs";
 
 /**
- * The free space for the node, in bytes; null while it is unknown. Each call returns what
- * the one before it found out, so no call waits for a disk that hangs.
+ * Returns a function that reports the free bytes, or null while they are unknown. Each call returns
+ * the previous measurement and starts a new one, so that no call waits for a hung disk.
  */
 export function freeSpaceOf(directory: string): () => number | null {
   let free: number | null = null;

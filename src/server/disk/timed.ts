@@ -1,6 +1,6 @@
 /**
- * Measures how long the log's writes take until they are durable: the first thing to know about a
- * slow cluster. Its files are those that are opened as `createSynced`.
+ * Measures how long log writes take to become durable, which is the first thing to check in a slow
+ * cluster. Log files are recognized by the `createSynced` mode.
  */
 import type { Disk, DiskDone, DiskError, DiskFile, DiskResult } from "../../base/disk.js";
 import type { Clock } from "../../base/ports.js";

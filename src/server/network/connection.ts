@@ -1,4 +1,4 @@
-/** One TCP socket as a Connection, for both sides. Created by the Network beside this. */
+/** Adapts a TCP socket, dialled or accepted, to the Connection interface. */
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { assert } from "../../base/assert.js";

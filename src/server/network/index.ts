@@ -42,7 +42,7 @@ function networkError(address: Address, error: NodeJS.ErrnoException): NetworkEr
   return { code, address, message: messageOf(error) };
 }
 
-/** For a name with several addresses Node returns one error for all, without a message. */
+/** For a name with several addresses, Node reports an AggregateError that has no message. */
 function messageOf(error: Error): string {
   if (error.message !== "" || !(error instanceof AggregateError)) return error.message;
   return error.errors.map((one: Error) => one.message).join(", ");
@@ -61,7 +61,7 @@ class SocketListener implements Listener {
 
   close(done: () => void): void {
     this.#server.close();
-    setImmediate(done); // the server's own callback would wait for every accepted connection
+    setImmediate(done); // The server's own callback would wait for all connections to close.
   }
 }
 
@@ -81,16 +81,17 @@ function listen(
   server.once("error", failed);
   server.listen({ host: address.host, port: address.port }, () => {
     server.off("error", failed);
-    server.on("error", () => undefined); // a failed accept (out of handles): the next may succeed
+    // An accept can fail, for example for lack of descriptors, and the next one may succeed.
+    server.on("error", () => undefined);
     done(null, new SocketListener(server, address));
   });
 }
 
-/** How to dial: the name resolution, and TLS if configured. */
+/** Dials members, with name resolution and, if configured, TLS. */
 class Dialling {
   readonly #names: HostNames;
   readonly #tls: PeerTls | null;
-  /** Members without TLS at the last attempt: the next one is without it, once. */
+  /** Members that did not support TLS at the last attempt. The next attempt uses plain TCP. */
   readonly #plain = new Set<string>();
 
   constructor(names: HostNames, tls: PeerTls | null) {
@@ -113,7 +114,8 @@ class Dialling {
   }
 
   /**
-   * `addresses`: those of the name in `to`, tried one after the other; null if `to` has no name.
+   * `addresses` are the resolved addresses of `to`, which are tried in order, or null if `to` is an
+   * IP address.
    */
   #dialAt(to: Address, addresses: Addresses | null, timeoutMs: number, done: Dialled): Cancel {
     const found = addresses === null ? {} : { lookup: answerWith(addresses) };
@@ -123,7 +125,7 @@ class Dialling {
     const socket = tls === null ? dial(target) : dialTls({ ...identified(tls), ...target });
     let pending = true;
     const timer = setTimeout(() => {
-      const message = `no answer within ${timeoutMs} ms`;
+      const message = `no response within ${timeoutMs} ms`;
       fail({ code: NETWORK_ERROR_CODE.timeout, address: to, message });
     }, timeoutMs);
     function settle(): boolean {
@@ -178,7 +180,7 @@ const answerWith =
     else found(null, first?.address ?? "", first?.family);
   };
 
-/** `tls`: null if members do not use it. */
+/** `tls` is null if members do not use TLS. */
 export function createNetwork(names: HostNames, tls: PeerTls | null = null): Network {
   const dialling = new Dialling(names, tls);
   return {

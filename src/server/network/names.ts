@@ -1,7 +1,7 @@
 /**
- * Resolves host names. A name service may be slow or unavailable while the cluster is healthy, so
- * its last answer is cached, and used if it does not answer in time. One request for each name at a
- * time: each takes one of Node's four threads, which the log's writes need.
+ * Resolves host names. DNS may be slow or unavailable while the cluster is healthy, so the last
+ * result is cached and used if a lookup takes too long. Only one lookup per name runs at a time,
+ * because each occupies one of Node's four pool threads, which log writes also need.
  */
 import { type LookupAddress, lookup } from "node:dns";
 import type { Cancel } from "../../base/ports.js";
@@ -10,7 +10,7 @@ export type Addresses = readonly LookupAddress[];
 type Found = (error: Error | null, addresses: Addresses) => void;
 export type Lookup = (host: string, found: Found) => void;
 
-/** The system gives up sooner, with a name server or two. */
+/** With one or two name servers, the system resolver times out sooner than this. */
 const LOOKUP_LIMIT_MS = 15_000;
 /** More names than a cluster has members and URLs. */
 const MOST_KEPT = 1_024;
@@ -41,7 +41,7 @@ export class HostNames {
       if (error !== null && known.length > 0) found(null, known);
       else found(error, addresses);
     };
-    const late = new Error(`its address was not found within ${LOOKUP_LIMIT_MS} ms`);
+    const late = new Error(`the DNS lookup timed out after ${LOOKUP_LIMIT_MS} ms`);
     const patience = setTimeout(() => {
       if (this.#known.has(host)) end(late, []);
     }, patienceMs);
@@ -55,7 +55,7 @@ export class HostNames {
     };
   }
 
-  /** The callers that wait for the lookup in progress, which is started if need be. */
+  /** Starts a lookup unless one is in progress, and returns the set of callers that wait for it. */
   #ask(host: string): Set<Found> {
     const present = this.#waiting.get(host);
     if (present !== undefined) return present;

@@ -13,15 +13,15 @@ import {
 } from "node:tls";
 
 export interface PeerTls {
-  /** The present ones: they may be renewed. */
+  /** The current certificates, which change when they are renewed. */
   readonly certificates: SecureContextOptions;
   /** For the migration of a cluster to TLS: members without it are accepted and dialled as well. */
   readonly allowsPlain: boolean;
-  /** The common names that members may have; null: any. */
+  /** The common names that members may have, or null to allow any. */
   readonly allowedNames: readonly string[] | null;
-  /** Members may have any certificate: the traffic is encrypted, and no more. */
+  /** Accept any certificate, so that traffic is encrypted but not authenticated. */
   readonly acceptsAnyone: boolean;
-  /** A connection was refused. For people. */
+  /** Reports a rejected connection, for the log. */
   refused(remote: string, why: string): void;
 }
 
@@ -42,11 +42,11 @@ const nameOf = ({ remoteAddress, remotePort }: Socket): string => `${remoteAddre
 const PURPOSE = "INVALID_PURPOSE";
 /** Each member dials the others and is dialled by them. */
 const BOTH_PURPOSES =
-  "is not made for members: its extendedKeyUsage needs both serverAuth and clientAuth";
+  "cannot be used between members, because its extendedKeyUsage must include both serverAuth " +
+  "and clientAuth";
 
 /**
- * The error in the certificate of a dialled member. Node's error does not name the valid
- * hosts.
+ * Describes a TLS error from dialling a member. Node's message omits the hosts in the certificate.
  */
 export function tlsProblem(
   error: Error & { readonly cert?: PeerCertificate },
@@ -55,18 +55,20 @@ export function tlsProblem(
   if ((error as NodeJS.ErrnoException).code === PURPOSE)
     return `TLS: its certificate ${BOTH_PURPOSES}`;
   if (error.cert === undefined) return `TLS: ${error.message}`;
-  const names = error.cert.subjectaltname ?? "no host at all";
-  return `TLS: its certificate is for ${names}, and not for ${host}`;
+  const names = error.cert.subjectaltname ?? "no host";
+  return `TLS: its certificate is for ${names}, not for ${host}`;
 }
 
-/** Checks the name in the certificate of a peer; undefined: it is allowed. */
+/** Returns an error if the common name in a peer's certificate is not allowed. */
 export function nameProblem(
   { allowedNames }: Pick<PeerTls, "allowedNames">,
   { subject }: PeerCertificate,
 ): Error | undefined {
   const name: unknown = subject?.CN;
   if (allowedNames === null || allowedNames.some(one => one === name)) return undefined;
-  return new Error(`its certificate is for ${String(name)}, which is no name of a member`);
+  return new Error(
+    `its certificate is for ${String(name)}, which is not listed in --peer-cert-allowed-cn`,
+  );
 }
 
 export class PeerHandshakes {
@@ -85,7 +87,8 @@ export class PeerHandshakes {
       ...withoutTickets(this.#certificates),
       handshakeTimeout: WITHIN_MS,
       requestCert: true,
-      // Checked below, so that the log contains who was refused, and why.
+      // `#check` verifies the certificate instead, so that the log can name the peer and the
+      // reason.
       rejectUnauthorized: false,
     });
     this.#server.on("secureConnection", socket => this.#check(socket));
@@ -111,12 +114,12 @@ export class PeerHandshakes {
       if (isTls) return this.#begin(socket);
       this.#unknown.delete(name);
       if (this.#tls.allowsPlain) return this.#accepted(socket);
-      this.#refuse(socket, "it speaks no TLS");
+      this.#refuse(socket, "it does not use TLS");
       socket.destroy();
     });
   }
 
-  /** Detects whether the connection uses TLS, and returns the bytes read for that to it. */
+  /** Peeks at the first bytes to detect whether the connection uses TLS. */
   #look(socket: Socket, before: Buffer, found: (isTls: boolean) => void): void {
     socket.once("readable", () => {
       const bytes = socket.read() as Buffer | null;
@@ -146,7 +149,9 @@ export class PeerHandshakes {
       this.#accepted(socket);
       return;
     }
-    const why = isKnown ? String(socket.authorizationError ?? misnamed?.message) : "it has none";
+    const why = isKnown
+      ? String(socket.authorizationError ?? misnamed?.message)
+      : "none was presented";
     this.#refuse(
       socket,
       why === PURPOSE

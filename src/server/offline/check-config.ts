@@ -1,6 +1,6 @@
 /**
- * `holdfast config check FILE`: what `serve --config-file FILE` would run with here, in this
- * environment, and where each value comes from.
+ * `holdfast config check FILE` shows the settings that `serve --config-file FILE` would use in this
+ * environment, and the source of each value.
  */
 import { type Configuration, ConfigurationError, configurationFrom } from "../configuration.js";
 import { withoutDiscovery } from "../discovery/index.js";
@@ -15,7 +15,7 @@ import { settingsOf } from "../settings.js";
 import { readSources, type Sources, withOrigin } from "../sources.js";
 import { readCertificates } from "../tls/certificates.js";
 
-/** As `serve` gets them from its variables. */
+/** Returns the flags that `serve` would read from environment variables. */
 function flagsOfVariables(): Flags {
   let found: Flags = {};
   serveCommand(flags => {
@@ -24,7 +24,7 @@ function flagsOfVariables(): Flags {
   return found;
 }
 
-/** A refusal also names the variables: they may be why a file that looks right is refused. */
+/** Errors also list the variables that are set, because they can invalidate a correct file. */
 function checked(flags: Flags, fields: readonly string[], sources: Sources): Configuration {
   try {
     return configurationFrom(flags, () => true);
@@ -33,18 +33,20 @@ function checked(flags: Flags, fields: readonly string[], sources: Sources): Con
     if (!(error instanceof ConfigurationError) || fields.length === 0) throw error;
     const names = FLAG_NAMES.filter(flag => fields.includes(fieldOf(flag))).map(environmentName);
     const set = names.join(", ");
-    throw new ConfigurationError(`${error.message} (set here, and before the file: ${set})`);
+    throw new ConfigurationError(
+      `${error.message} (these environment variables override the file: ${set})`,
+    );
   }
 }
 
-/** Where the members are found, without the passwords that URLs may have. */
+/** Returns the discovery settings, with any passwords removed from their URLs. */
 function shownSource(source: DiscoverySource | null): Record<string, string> {
   if (source?.kind === "url") return { discovery: shownUrl(source.url) };
   if (source?.kind !== "endpoints") return {};
   return { "discovery-endpoints": source.endpoints.map(shownUrl).join() };
 }
 
-/** Throws ConfigurationError. */
+/** Returns the report to print. Throws ConfigurationError if the settings are invalid. */
 export function checkConfig(file: string, isJson: boolean): string {
   const { configFile: _other, ...ofVariables } = flagsOfVariables();
   const sources = readSources({ ...ofVariables, configFile: file });
@@ -56,7 +58,7 @@ export function checkConfig(file: string, isJson: boolean): string {
   for (const tls of [configuration.clientTls, configuration.peerTls])
     if (tls !== null && tls.pair !== null) readCertificates({ ...tls, pair: tls.pair });
   const shown = { ...settingsOf(flags, configuration), ...shownSource(source) };
-  // It is not known before the others have been found.
+  // The members are unknown until discovery has run.
   if (source !== null) delete shown["initial-cluster"];
   const settings = Object.entries(shown).map(([flag, value]) => {
     const field = fieldOf(flag);
@@ -72,5 +74,5 @@ export function checkConfig(file: string, isJson: boolean): string {
       `${flag.padEnd(width)}  ${value}${from === "file" ? "" : ` (${from})`}`,
   );
   const ignored = describeIgnored(flags);
-  return [`${file} can be used:`, ...lines, ...(ignored === null ? [] : [ignored])].join("\n");
+  return [`${file} is valid:`, ...lines, ...(ignored === null ? [] : [ignored])].join("\n");
 }

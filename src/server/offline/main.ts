@@ -1,6 +1,6 @@
 /**
- * The commands for the files of a node that does not run: `holdfast backup verify`, `backup
- * restore` and `config check`. The command's program becomes this one (src/cli/server-program.ts).
+ * The commands that work on files instead of a running cluster: `holdfast backup verify`, `backup
+ * restore` and `config check`. src/cli/server-program.ts runs this program for them.
  */
 import { Command, InvalidArgumentError, Option } from "commander";
 import { parseDuration } from "holdfast-protocol";
@@ -12,20 +12,20 @@ import { BackupError } from "./read-backup.js";
 import { DISCOVERY_FLAGS, MEMBER_FLAGS, restore } from "./restore.js";
 import { verify } from "./verify.js";
 
-/** As `src/cli/output/exit-codes.ts` has them. */
+/** Must match `src/cli/output/exit-codes.ts`. */
 const EXIT = { done: 0, negative: 1, usage: 2, refused: 4 } as const;
 
 function durationMs(text: string): number {
   const ms = parseDuration(text);
   if (ms !== null) return ms;
-  throw new InvalidArgumentError('write it like "30s", "5m" or "0".');
+  throw new InvalidArgumentError('use a duration such as "30s", "5m" or "0".');
 }
 
 interface Output {
   readonly json?: boolean;
 }
 
-/** Runs a command's work: what it prints, and how it ends where it fails. */
+/** Runs `work` and prints its result, or prints the error and sets the exit code. */
 async function print({ json = false }: Output, work: () => string | Promise<string>) {
   try {
     process.stdout.write(`${await work()}\n`);
@@ -54,13 +54,15 @@ const command = (name: string, description: string): Command =>
         );
       process.exit(EXIT.usage);
     })
-    .showHelpAfterError("(--help after the command lists its options)");
+    .showHelpAfterError("(add --help to list the command's options)");
 
-const withJson = (one: Command): Command => one.option("--json", "print JSON, for programs");
+const withJson = (one: Command): Command => one.option("--json", "print the output as JSON");
 
 function verifyCommand(): Command {
-  return withJson(command("verify", "Check a backup, by reading all of it as a restore would."))
-    .argument("<file>", "the backup; - is standard input")
+  return withJson(
+    command("verify", "Verify a backup by reading it completely, as a restore would."),
+  )
+    .argument("<file>", "the backup file (- for standard input)")
     .action((file: string, options: Output) =>
       print(options, () => verify(file, options.json === true)),
     );
@@ -74,14 +76,15 @@ interface RestoreFlags extends Omit<Flags, "quietTime">, Output {
 
 function restoreCommand(): Command {
   const quiet =
-    "for so long nothing is granted (default: the longest lease of a lock or item, 1m at least)";
+    "how long no locks are granted after the restore (default: the longest lease of any lock " +
+    "or item, at least 1m)";
   const one = withJson(
-    command("restore", "Make the data directory of one member of a new cluster from a backup."),
-  ).argument("<file>", "the backup; - is standard input");
+    command("restore", "Restore a backup into the data directory of one member of a new cluster."),
+  ).argument("<file>", "the backup file (- for standard input)");
   for (const flag of [...MEMBER_FLAGS, "config-file"]) one.addOption(optionOf(flag));
   for (const flag of DISCOVERY_FLAGS) one.addOption(optionOf(flag).hideHelp());
   return one
-    .option("--alone", "the new cluster has this member only, and the old one had several")
+    .option("--alone", "restore the backup of a multi-member cluster as a cluster of one")
     .addOption(new Option("--quiet-time <duration>", quiet).argParser(durationMs))
     .option("--keep-sequences", "continue sequences at the numbers in the backup")
     .action((file: string, { json, quietTime, keepSequences, alone, ...flags }: RestoreFlags) =>
@@ -95,28 +98,31 @@ function restoreCommand(): Command {
         if (json === true) return JSON.stringify(restored);
         const { dataDir, name, clusterId, members, quietMs } = restored;
         return [
-          `${dataDir} is that of ${name} in the new cluster ${clusterId}`,
+          `restored ${dataDir} as member ${name} of the new cluster ${clusterId}`,
           members.length === 1
-            ? "it is the only member: start it with serve and the same flags"
+            ? "it is the only member; start it with holdfast serve and the same flags"
             : `restore the same file for each of ${members.join(", ")}, then start them all`,
-          `locks are granted ${quietMs / 1_000} s after that, when clients of the old cluster have ended`,
+          `locks are granted ${quietMs / 1_000} s after the start, once the old cluster's ` +
+            "leases have expired",
         ].join("\n");
       }),
     );
 }
 
 function checkCommand(): Command {
-  return withJson(command("check", "Check a node's configuration file, and show what it gives."))
-    .argument("<file>", "as --config-file of serve")
+  return withJson(
+    command("check", "Check a node's configuration file and show the resulting settings."),
+  )
+    .argument("<file>", "the file to pass to holdfast serve --config-file")
     .action((file: string, options: Output) =>
       print(options, () => checkConfig(file, options.json === true)),
     );
 }
 
 dropEmpty(process.env);
-const holdfast = command("holdfast", "Commands for the files of a node that does not run.");
+const holdfast = command("holdfast", "Commands that work on the files of a stopped node.");
 const backup = command("backup", "Back up a cluster, and restore it.");
 holdfast.addCommand(backup.addCommand(verifyCommand()).addCommand(restoreCommand()));
-const config = command("config", "Look at a node's configuration file.");
+const config = command("config", "Inspect a node's configuration file.");
 holdfast.addCommand(config.addCommand(checkCommand()));
 void holdfast.parseAsync(process.argv);

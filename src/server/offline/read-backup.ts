@@ -1,4 +1,4 @@
-/** Reads a backup file: checks all of it, and builds the state, as a member would at its start. */
+/** Reads and verifies a backup file, and builds the state from it as a starting member would. */
 import { createReadStream } from "node:fs";
 import { markedEncoding } from "holdfast-protocol";
 import { BackupDecoder, type BackupHeader } from "../../base/backup-format.js";
@@ -17,7 +17,7 @@ export interface Backup {
   readonly fileBytes: number;
 }
 
-/** It is no backup, or damaged, or of a later version; the message says which. */
+/** The file is not a backup, is damaged, or was written by a later version. */
 export class BackupError extends Error {
   override readonly name = "BackupError";
 }
@@ -48,7 +48,7 @@ export async function readBackup(file: string): Promise<Backup> {
     file === "-" ? process.stdin : createReadStream(file, { highWaterMark: READ_BYTES });
   let fileBytes = 0;
   try {
-    // Its slices are copies; those of a Buffer would be views.
+    // Pass a plain Uint8Array, because its `slice` copies while a Buffer's returns a view.
     for await (const part of parts as AsyncIterable<Buffer>) {
       if (fileBytes === 0) rejectText(file, part);
       decoder.add(new Uint8Array(part.buffer, part.byteOffset, part.length));

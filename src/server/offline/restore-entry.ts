@@ -1,19 +1,19 @@
 /**
- * The log entry that follows a copy of the state which may lack the last things that its cluster
- * did: see `src/state/restore.ts`.
+ * Builds the log entry that follows a restored copy of the state, which may lack the old cluster's
+ * latest changes. See `src/state/restore.ts`.
  */
 import { Writer } from "../../base/codec.js";
 import { type CommandOf, EntryBuilder, encodeCommand } from "../../state/index.js";
 import { nodeBytes } from "../ports/index.js";
 
-/** As long as most leases, with much to spare: the client's are 15 s, and those of workers 30 s. */
+/** Comfortably longer than most leases. The defaults are 15 s for clients and 30 s for workers. */
 const QUIET_MS = 60_000;
 
 export interface RestoreEntryOptions {
-  /** Null: as long as the longest lease with a lock or an item, and a minute at least. */
+  /** Null means the longest lease that holds a lock or an item, but at least a minute. */
   readonly quietMs: number | null;
   readonly keepsSequences?: boolean;
-  /** Written into the entry; all members need the same. */
+  /** The time to record in the entry. All members must use the same value. */
   readonly wallMs?: number;
 }
 
@@ -23,7 +23,7 @@ export function restoreEntry({
   wallMs = Date.now(),
 }: RestoreEntryOptions): Uint8Array {
   const builder = new EntryBuilder(nodeBytes);
-  // The cluster's time stays where the copy has it.
+  // Cluster time does not advance from its value in the copy.
   builder.begin(0, wallMs);
   const command: CommandOf<"system.restore"> = {
     kind: "system.restore",

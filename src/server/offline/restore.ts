@@ -1,6 +1,6 @@
 /**
- * `holdfast backup restore FILE`: the data directory of one member of a new cluster. Every member
- * gets one, from the same file and with the same flags, and then all are started.
+ * `holdfast backup restore FILE` creates the data directory of one member of a new cluster. The
+ * operator restores every member from the same file and member list, and then starts them all.
  */
 import { restoreDirectory } from "../../log/index.js";
 import { SILENT } from "../../state/index.js";
@@ -17,7 +17,10 @@ import { readSources } from "../sources.js";
 import { type Backup, readBackup } from "./read-backup.js";
 import { restoreEntry } from "./restore-entry.js";
 
-/** Those of `serve` that make a member; with their variables, so that a container needs none. */
+/**
+ * The flags of `serve` that identify a member. Their variables work too, so a container needs no
+ * flags.
+ */
 export const MEMBER_FLAGS = [
   "data-dir",
   "name",
@@ -26,7 +29,7 @@ export const MEMBER_FLAGS = [
   "initial-advertise-peer-urls",
 ] as const;
 
-/** Those by which `serve` finds the other members: a restore must not overlook them. */
+/** The discovery flags of `serve`, which a restore must not silently ignore. */
 export const DISCOVERY_FLAGS = [
   "discovery",
   "discovery-endpoints",
@@ -36,12 +39,12 @@ export const DISCOVERY_FLAGS = [
 ] as const;
 
 export interface RestoreOptions {
-  /** Null: as long as the longest lease of a lock or item in the backup, and a minute at least. */
+  /** Null means the longest lease of any lock or item in the backup, but at least a minute. */
   readonly quietMs: number | null;
   readonly keepsSequences: boolean;
-  /** The new cluster has this member only, whatever the backup and the other flags say. */
+  /** Restore as a cluster of one, even if the backup comes from a larger cluster. */
   readonly isAlone?: boolean;
-  /** For `--discovery-srv`; absent: the system's. */
+  /** The resolver for `--discovery-srv`. Defaults to the system's resolver. */
   readonly resolver?: SrvResolver;
 }
 
@@ -57,7 +60,9 @@ export interface Restored {
 const FIELDS: readonly string[] = MEMBER_FLAGS.map(fieldOf);
 const SLICE_BYTES = 256 * 1024;
 
-/** Rejects with ConfigurationError, BackupError, or an Error that says what storage refused. */
+/**
+ * Rejects with ConfigurationError, BackupError, or an Error if the restore entry cannot be applied.
+ */
 export async function restore(
   file: string,
   flags: Flags,
@@ -76,7 +81,9 @@ export async function restore(
   const stop = machine.apply(machine.appliedIndex + 1, entry, SILENT);
   if (stop !== null) throw new Error(stop.message);
   if (machine.revision === revisionBefore)
-    throw new ConfigurationError(`${file} has been restored too often: no revisions are left`);
+    throw new ConfigurationError(
+      `${file} has been restored too many times; no revision numbers are left`,
+    );
   const view = machine.snapshot();
   const result = await new Promise<Parameters<Parameters<typeof restoreDirectory>[2]>[0]>(done =>
     restoreDirectory(
@@ -107,24 +114,27 @@ export async function restore(
 }
 
 /**
- * Members whose states differ must never form a cluster: whatever the state is made of is in the
- * cluster's id.
+ * Members with different states must never form a cluster, so everything that determines the state
+ * goes into the cluster ID.
  */
 function tokenWith(token: string, { crc32, sizeBytes }: Backup, options: RestoreOptions): string {
   return JSON.stringify([token, crc32, sizeBytes, options.quietMs, options.keepsSequences]);
 }
 
-/** Finds the members where the flags say how. Rejects if only a running node could find them. */
+/**
+ * Resolves `--discovery-srv` to a member list. Rejects for other kinds of discovery, which need a
+ * running node.
+ */
 async function withMembers(flags: Flags, options: RestoreOptions): Promise<Flags> {
   const { isAlone = false, resolver } = options;
   if (flags.initialCluster !== undefined) {
-    if (isAlone) refuse("alone", "cannot be given with --initial-cluster, which names the members");
+    if (isAlone) refuse("alone", "cannot be used with --initial-cluster, which lists the members");
     return flags;
   }
   const source = discoverySource(flags);
   if (source === null) return flags;
   const flag = DISCOVERY_FLAGS.find(one => Object.hasOwn(flags, fieldOf(one))) ?? "discovery";
-  if (isAlone) refuse("alone", `cannot be given with --${flag}: there are other members`);
+  if (isAlone) refuse("alone", `cannot be used with --${flag}, which implies other members`);
   if (source.kind === "srv") {
     const found = membersInDns(source, flags.name, resolver);
     const { initialCluster, ownUrl } = await found.catch((error: Error) => {
@@ -135,7 +145,8 @@ async function withMembers(flags: Flags, options: RestoreOptions): Promise<Flags
   }
   return refuse(
     flag,
-    `only new clusters find their members by it. Name those of this one: ${AN_EXAMPLE}`,
+    "this kind of discovery cannot be used for a restore. List the members instead: " +
+      `${AN_EXAMPLE}`,
   );
 }
 
@@ -150,15 +161,16 @@ function checkAlone({ header }: Backup): void {
   const names = header.members.map(({ name }) => name).sort();
   refuse(
     "initial-cluster",
-    `is missing, and the backup is of a cluster of ${names.length}: ${names.join(", ")}. Name the ` +
-      `members of the new one, the same for each: ${AN_EXAMPLE} (--alone: it has this member only)`,
+    `is required because the backup comes from a cluster of ${names.length} ` +
+      `(${names.join(", ")}). List the members of the new cluster, identically on each member: ` +
+      `${AN_EXAMPLE} (or use --alone for a cluster of one)`,
   );
 }
 
-/** As `serve` reads the same flags, but for those about ports. */
+/** Builds the configuration as `serve` would, but only from the flags that identify the member. */
 function memberFrom(given: Flags): Configuration {
   const all = Object.entries(given);
-  // The others of a configuration file are for `serve`.
+  // The other settings in a configuration file apply only to `serve`.
   const flags: Flags = Object.fromEntries(all.filter(([field]) => FIELDS.includes(field)));
   const { name = "default", initialAdvertisePeerUrls: advertised, initialCluster = "" } = flags;
   const own = initialCluster

@@ -1,7 +1,7 @@
 /** `holdfast backup verify FILE`. */
 import { type Backup, readBackup } from "./read-backup.js";
 
-/** Its content, for programs. */
+/** The summary that `--json` prints. */
 function summaryOf({ header, machine, fileBytes }: Backup) {
   const { keys, leases, entries, queueItems } = machine.counters();
   const { wallMs, ...of } = header;
@@ -22,8 +22,8 @@ export async function verify(file: string, isJson: boolean): Promise<string> {
   const { clusterId, node, madeAt, revision, sizeBytes, keys, leases, queueItems } = summary;
   const members = summary.members.map(({ name }) => name).sort();
   return [
-    `${file} is whole: cluster ${clusterId} at revision ${revision}, from ${node}, ${madeAt}`,
+    `${file} is valid: cluster ${clusterId} at revision ${revision}, from ${node}, ${madeAt}`,
     `keys: ${keys}, leases: ${leases}, items in queues: ${queueItems}, bytes: ${sizeBytes}`,
-    `its members were ${members.join(", ")}`,
+    `members: ${members.join(", ")}`,
   ].join("\n");
 }

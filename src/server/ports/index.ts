@@ -1,6 +1,6 @@
 /**
- * The ports of a node over Node's own functions. Disk and network are in separate folders, password
- * hashing in secrets.ts.
+ * Implements the ports with Node's APIs. Disk and network have their own folders, and password
+ * hashing is in secrets.ts.
  */
 import { Buffer, isUtf8 } from "node:buffer";
 import { randomInt } from "node:crypto";
@@ -20,7 +20,7 @@ import { TurnEnd } from "../../base/turn-end.js";
 
 export { nodeSecrets } from "./secrets.js";
 
-// Public since Node 0.x, used by many, but absent from Node's own type declarations.
+// These methods have existed since Node 0.x and are widely used, but Node's types omit them.
 interface Latin1Routines {
   latin1Slice(this: Uint8Array, start: number, end: number): string;
   latin1Write(this: Uint8Array, text: string, offset: number): number;
@@ -55,11 +55,11 @@ export const nodeChecksum: Checksum = {
 };
 
 /**
- * Node counts whole milliseconds from the beginning of the event-loop iteration, so a timer may
- * fire early; the port promises that none does. One more millisecond usually spares a second timer.
+ * Node counts whole milliseconds from the start of the event-loop iteration, so a timer may fire
+ * early, which the port forbids. Adding one millisecond usually avoids a second timer.
  */
 const EARLY_MS = 1;
-/** Node fires a longer timer at once. */
+/** Node fires a timer with a longer delay immediately. */
 const LONGEST_MS = 2 ** 31 - 1;
 
 export const nodeClock: Clock = {
@@ -83,7 +83,9 @@ export const nodeClock: Clock = {
 const turnEnd = new TurnEnd();
 let isScheduled = false;
 
-/** If a callback throws and the process goes on, the others run in the next iteration. */
+/**
+ * If a callback throws and the process survives, the remaining callbacks run in the next iteration.
+ */
 function endTurn(): void {
   try {
     turnEnd.run();
@@ -95,8 +97,8 @@ function endTurn(): void {
 
 /**
  * Node's check phase runs after all sockets and files that were ready in this event-loop iteration
- * have been handled, so all resulting data is sent in one write. One immediate runs all callbacks:
- * Node does much for each, and a node with many connections has one callback a connection.
+ * have been handled, so all resulting data is sent in one write. A single immediate runs all
+ * callbacks, because immediates are expensive and there is one callback per connection.
  */
 export const nodeEndOfTurn: EndOfTurn = {
   schedule(callback: () => void, stage: TurnStage = STAGE.requests): void {
@@ -109,13 +111,13 @@ export const nodeEndOfTurn: EndOfTurn = {
 const HALF = 2 ** 24;
 
 /**
- * The system's generator. Ids and incarnations are drawn from it, so it must not repeat after a
- * restart nor be guessed.
+ * The system's secure generator. It generates IDs and incarnations, so it must be unpredictable and
+ * must not repeat after a restart.
  */
 export const nodeRandom: Random = {
   below(bound: number): number {
     assert(Number.isInteger(bound) && bound >= 1 && bound <= 2 ** 48, "bound must be 1 to 2^48");
-    // randomInt itself ends one below 2^48.
+    // The range of randomInt must be smaller than 2^48.
     if (bound === 2 ** 48) return randomInt(HALF) * HALF + randomInt(HALF);
     return randomInt(bound);
   },

@@ -1,12 +1,12 @@
 /**
- * The Secrets port over Node's crypto. Passwords are hashed by scrypt, which takes 32 MiB and a
- * fraction of a second of a processor on purpose. It runs in libuv's pool, where files are synced
- * as well, so there is never more than one at a time.
+ * Implements the Secrets port with node:crypto. Passwords are hashed with scrypt, which
+ * deliberately takes 32 MiB and a fraction of a second of CPU time. It runs in libuv's thread pool,
+ * which also syncs files, so only one hash is computed at a time.
  */
 import { createHash, randomBytes, scrypt, timingSafeEqual } from "node:crypto";
 import type { Secrets } from "../../base/ports.js";
 
-/** 2^15 blocks of 1 KiB, three times: what OWASP recommends at least. */
+/** 2^15 blocks of 1 KiB with three passes, the minimum that OWASP recommends. */
 const COST = { N: 2 ** 15, r: 8, p: 3 };
 const KEY_BYTES = 32;
 const FORM = /^scrypt\$(\d+)\$(\d+)\$(\d+)\$([\w+/=]+)\$([\w+/=]+)$/;
@@ -26,7 +26,7 @@ function inTurn(task: (over: () => void) => void): void {
 }
 
 function derive(password: string, salt: Buffer, cost: Cost, done: (key: Buffer) => void): void {
-  // Twice what the algorithm needs: by default Node allows less than that.
+  // Allow twice the memory that the algorithm needs, because Node's default limit is too low.
   const maxmem = 256 * cost.N * cost.r;
   inTurn(over =>
     scrypt(Buffer.from(password, "latin1"), salt, KEY_BYTES, { ...cost, maxmem }, (error, key) => {

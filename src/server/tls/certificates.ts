@@ -10,12 +10,14 @@ import { ConfigurationError } from "../configuration-error.js";
 import type { NodeLogger } from "../logger.js";
 import type { TlsSettings } from "./settings.js";
 
-/** With the files' certificates there. */
+/** TLS settings whose certificate and key come from files. */
 export interface CertificateFiles extends TlsSettings {
   readonly pair: NonNullable<TlsSettings["pair"]>;
 }
 
-/** Files are compared, not watched: Kubernetes replaces a link in a parent directory. */
+/**
+ * Files are polled instead of watched, because Kubernetes replaces a link in a parent directory.
+ */
 const LOOK_EVERY_MS = 10_000;
 const DAY_MS = 86_400_000;
 const WARN_DAYS = 30;
@@ -41,11 +43,13 @@ function readBytes(path: string): Buffer {
   }
 }
 
-/** The blocks of a PEM file that are of this kind; at least one. */
+/** Returns the PEM blocks of the given kind. Throws if there are none. */
 function blocks(path: string, kind: string): readonly string[] {
   const found = [...read(path).matchAll(PEM)].filter(match => match[1] === kind);
   if (found.length > 0) return found.map(([block]) => block);
-  throw new ConfigurationError(`${path} has no "-----BEGIN ${kind}-----": it must be PEM`);
+  throw new ConfigurationError(
+    `${path} is not in PEM format: it has no "-----BEGIN ${kind}-----" line`,
+  );
 }
 
 function parsed<T>(path: string, parse: () => T): T {
@@ -56,16 +60,16 @@ function parsed<T>(path: string, parse: () => T): T {
   }
 }
 
-/** Certificate authorities publish lists of revoked certificates in DER, the form within PEM. */
+/** Reads CRLs in PEM, or in DER, which is how certificate authorities publish them. */
 function revocationLists(path: string): readonly string[] {
   const content = readBytes(path);
   if (content[0] !== DER_SEQUENCE) return blocks(path, "X509 CRL");
-  // Without an empty line at the end, before which OpenSSL would take everything for a header.
+  // Avoid an empty line at the end, because OpenSSL would treat everything before it as a header.
   const lines = content.toString("base64").match(/.{1,64}/g) ?? [];
   return [["-----BEGIN X509 CRL-----", ...lines, "-----END X509 CRL-----"].join("\n")];
 }
 
-/** The options for Node's tls. Throws ConfigurationError, which names the file. */
+/** Returns the options for node:tls. Throws a ConfigurationError that names the unusable file. */
 export function readCertificates(files: CertificateFiles): SecureContextOptions {
   const { certFile, keyFile } = files.pair;
   const chain = blocks(certFile, "CERTIFICATE");
@@ -86,7 +90,7 @@ export function readCertificates(files: CertificateFiles): SecureContextOptions 
   };
   for (const ca of trustedCaFile === null ? [] : blocks(trustedCaFile, "CERTIFICATE"))
     parsed(String(trustedCaFile), () => new X509Certificate(ca));
-  // Checks the rest: the list of revoked certificates, and what OpenSSL considers too weak.
+  // Lets OpenSSL check the revocation lists and reject weak keys.
   parsed([certFile, crlFile].filter(Boolean).join(", "), () => createSecureContext(options));
   return options;
 }
@@ -94,7 +98,7 @@ export function readCertificates(files: CertificateFiles): SecureContextOptions 
 const endOfOne = (certificate: string): number =>
   Date.parse(new X509Certificate(certificate).validTo);
 
-/** When the last of the trusted CAs expires: then everybody is refused. */
+/** When the last trusted CA expires, after which every connection is rejected. */
 const endOfTrust = ({ ca }: SecureContextOptions): number =>
   ca === undefined ? Number.POSITIVE_INFINITY : Math.max(...[ca].flat().map(String).map(endOfOne));
 
@@ -112,29 +116,31 @@ function warnOfExpiry(
     if (days >= WARN_DAYS) continue;
     const validTo = new Date(endMs).toISOString();
     const when = days < 0 ? "has expired" : `expires in ${days} days`;
-    logger.warn({ file, validTo }, `the certificate in ${file} ${when}: renew it`);
+    logger.warn({ file, validTo }, `the certificate in ${file} ${when}; renew it`);
   }
 }
 
 /**
- * When they can no longer be used, since the node's own or all of the CAs have expired; in
- * milliseconds since 1970.
+ * When the node's certificate or the last trusted CA expires, whichever is first, in Unix
+ * milliseconds.
  */
 export const endOf = (certificates: SecureContextOptions): number =>
   Math.min(endOfOne(String(certificates.cert)), endOfTrust(certificates));
 
 export interface Certificates {
-  /** The present ones. */
+  /** The current certificates. */
   readonly current: SecureContextOptions;
   /**
-   * Calls `use` whenever they have changed; `isTrustChanged`: the certificates of others are
-   * checked differently than before.
+   * Calls `use` whenever the certificates change. `isTrustChanged` is true if the CAs or CRLs have
+   * changed.
    */
   follow(use: (certificates: SecureContextOptions, isTrustChanged: boolean) => void): void;
   stop(): void;
 }
 
-/** Throws ConfigurationError where they cannot be used at all. */
+/**
+ * Loads the certificates and watches their files. Throws ConfigurationError if they are unusable.
+ */
 export function openCertificates(
   files: CertificateFiles,
   logger: NodeLogger,
@@ -156,7 +162,7 @@ export function openCertificates(
       const isTrustChanged = trust(next) !== trust(current);
       follower(next, isTrustChanged);
       current = next;
-      logger.info({ files: paths }, "the certificates have changed, and the new ones are in use");
+      logger.info({ files: paths }, "reloaded the TLS certificates");
       warnOfExpiry(files, next, logger);
     } catch (error) {
       // While a pair is being replaced, one of its files is newer for a moment.

@@ -3,14 +3,14 @@
  * without an error, and then every handshake fails.
  */
 
-/** Those of TLS 1.3, which are always enabled, as in Go. */
+/** The TLS 1.3 suites, which are always enabled, as in Go. */
 const ALWAYS: readonly string[] = [
   "TLS_AES_128_GCM_SHA256",
   "TLS_AES_256_GCM_SHA384",
   "TLS_CHACHA20_POLY1305_SHA256",
 ];
 
-/** Those of TLS 1.2 with forward secrecy and authenticated encryption; `X` is RSA or ECDSA. */
+/** The TLS 1.2 suites with forward secrecy and authenticated encryption. `X` is RSA or ECDSA. */
 const ELECTIVE: Readonly<Record<string, string>> = {
   TLS_ECDHE_X_WITH_AES_128_GCM_SHA256: "ECDHE-X-AES128-GCM-SHA256",
   TLS_ECDHE_X_WITH_AES_256_GCM_SHA384: "ECDHE-X-AES256-GCM-SHA384",
@@ -28,7 +28,7 @@ export const CIPHER_SUITES: ReadonlyMap<string, string> = new Map([
   ),
 ]);
 
-/** The list for Node, or the first unknown name. */
+/** Returns the cipher list in Node's format, or the first unknown name. */
 export function cipherList(names: readonly string[]): { list: string } | { unknown: string } {
   const unknown = names.find(name => !CIPHER_SUITES.has(name));
   if (unknown !== undefined) return { unknown };

@@ -1,4 +1,4 @@
-/** The certificates of the client port: those in the flags, or the node's own. */
+/** The certificates of the client port, which come from the flags or are generated. */
 import { join } from "node:path";
 import { dialable } from "../addresses.js";
 import type { Configuration } from "../configuration.js";
@@ -16,7 +16,7 @@ function hostsOf({ listenClient, advertiseClientUrls, allowedHosts }: Configurat
   return [...new Set([...all, "localhost", "127.0.0.1", "::1"])];
 }
 
-/** Null: the client port has no TLS. Throws ConfigurationError. */
+/** Returns null if the client port does not use TLS. Throws ConfigurationError. */
 export function clientCertificates(
   configuration: Configuration,
   logger: NodeLogger,
@@ -31,6 +31,9 @@ export function clientCertificates(
     logger,
   );
   const { caFile, caFingerprint: sha256 } = own;
-  logger.info({ caFile, sha256 }, `clients trust this node by the certificate in ${caFile}`);
+  logger.info(
+    { caFile, sha256 },
+    `clients can verify this node with the CA certificate in ${caFile}`,
+  );
   return own.certificates;
 }

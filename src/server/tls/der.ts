@@ -1,4 +1,4 @@
-/** Creates X.509 certificates in DER, for `--auto-tls`: the part of RFC 5280 that it needs. */
+/** Creates X.509 certificates for `--auto-tls`, implementing only the needed part of RFC 5280. */
 import { createHash, createPublicKey, type KeyObject, randomBytes, sign } from "node:crypto";
 import { isIP } from "node:net";
 
@@ -48,7 +48,7 @@ const extension = (id: string, isCritical: boolean, value: Part): Buffer =>
 
 function ipBytes(address: string): Buffer {
   if (isIP(address) === 4) return Buffer.from(address.split(".").map(Number));
-  // The URL parser returns it as groups of hex digits, also if it ends like an IPv4 address.
+  // The URL parser normalizes the address to hex groups, even if it ends in IPv4 notation.
   const [before = "", after] = new URL(`http://[${address}]`).hostname.slice(1, -1).split("::");
   const groups = (text = ""): string[] => text.split(":").filter(group => group !== "");
   const [head, tail] = [groups(before), groups(after)];
@@ -57,7 +57,7 @@ function ipBytes(address: string): Buffer {
   return Buffer.from(all.join(""), "hex");
 }
 
-/** In the form of subjectAltName. */
+/** Encodes a host as an entry of subjectAltName. */
 const host = (text: string): Buffer =>
   isIP(text) === 0 ? element(0x82, Buffer.from(text)) : element(0x87, ipBytes(text));
 
@@ -95,10 +95,10 @@ function extensions({ hosts, publicKey, signingKey }: CertificateFields): Buffer
   );
 }
 
-/** In PEM. */
+/** Returns the certificate in PEM format. */
 export function makeCertificate(fields: CertificateFields): string {
   const serial = randomBytes(16);
-  // Positive, without a leading zero.
+  // The serial number must be positive and have no leading zero.
   serial[0] = ((serial[0] ?? 0) & 0x3f) | 0x40;
   const signed = sequence(
     element(0xa0, integer(Buffer.of(2))),

@@ -14,15 +14,17 @@ import type { TlsSettings } from "./settings.js";
 
 const DAY_MS = 86_400_000;
 /**
- * Clients have the CA's file, so it must never need to be replaced: neither when it gets old, nor
- * after a first start with a wrong clock. RFC 5280, 4.1.2.5, has this end for "never".
+ * Clients keep a copy of the CA, so it must never need replacing, whether because of its age or a
+ * wrong clock at the first start. RFC 5280, section 4.1.2.5, defines this date as "no expiry".
  */
 const ALWAYS = { from: new Date(0), until: new Date("9999-12-31T23:59:59Z") };
 const CERTIFICATE_DAYS = 365;
 const RENEW_DAYS = 120;
-/** Often, since a machine without a clock of its own learns the time only after its start. */
+/**
+ * Check often, because a machine without a hardware clock learns the time only after it has booted.
+ */
 const RENEW_EVERY_MS = 60_000;
-/** The clocks of clients may be slow. */
+/** Certificates are backdated, because the clocks of clients may be behind. */
 const BEFORE_MS = 3_600_000;
 
 export interface OwnCertificates {
@@ -59,7 +61,9 @@ function makeCa(certFile: string, keyFile: string): void {
   );
 }
 
-/** Null: one of the two files is missing or damaged, or they do not belong together. */
+/**
+ * Returns null if either file is missing or damaged, or if the key does not match the certificate.
+ */
 function readPair(certFile: string, keyFile: string): X509Certificate | null {
   try {
     const certificate = new X509Certificate(readFileSync(certFile));
@@ -67,11 +71,14 @@ function readPair(certFile: string, keyFile: string): X509Certificate | null {
       ? certificate
       : null;
   } catch {
-    return null; // a new pair is made; if the directory cannot be used, that fails with the reason
+    // The caller generates a new pair, which reports the error if the directory is unusable.
+    return null;
   }
 }
 
-/** Whether it is valid now and for long enough, was signed by that CA, and contains all hosts. */
+/**
+ * Whether the certificate is valid, is not due for renewal, is signed by `ca` and covers all hosts.
+ */
 function isGood(certificate: X509Certificate, ca: X509Certificate, hosts: readonly string[]) {
   const daysLeft = (Date.parse(certificate.validTo) - Date.now()) / DAY_MS;
   const isBegun = Date.parse(certificate.validFrom) <= Date.now();
@@ -81,20 +88,19 @@ function isGood(certificate: X509Certificate, ca: X509Certificate, hosts: readon
   return isInTime && certificate.verify(ca.publicKey) && hosts.every(has);
 }
 
-/** Clients trust this one by their copy of the file, so no other takes its place. */
+/** A damaged CA is not replaced automatically, because clients trust their copy of it. */
 function readCa<T>(file: string, parse: (content: Buffer) => T): T {
   const content = readFileSync(file);
   try {
     return parse(content);
   } catch {
     throw new Error(
-      `${file} is damaged. Copy it back from a client, or delete the directory and give all ` +
-        "clients the new one",
+      `${file} is damaged. Restore it from a copy, or delete the directory and give all clients the new CA certificate`,
     );
   }
 }
 
-/** Creates what is missing in `directory`, and renews what expires soon. */
+/** Generates any missing files in `directory`, and renews a certificate that expires soon. */
 export function ownCertificates(directory: string, hosts: readonly string[]): OwnCertificates {
   const at = (name: string): string => join(directory, name);
   const [caFile, caKeyFile] = [at("ca.crt"), at("ca.key")];
@@ -115,12 +121,12 @@ export function ownCertificates(directory: string, hosts: readonly string[]): Ow
     return { certFile, keyFile, caFile, caFingerprint: ca.fingerprint256 };
   } catch (error) {
     throw new ConfigurationError(
-      `no certificate can be made in ${directory}: ${(error as Error).message}`,
+      `cannot generate a certificate in ${directory}: ${(error as Error).message}`,
     );
   }
 }
 
-/** The same, renewed in time while the node runs. */
+/** Like `ownCertificates`, but also renews the certificate while the node runs. */
 export function openOwnCertificates(
   directory: string,
   hosts: readonly string[],
@@ -133,7 +139,7 @@ export function openOwnCertificates(
     try {
       ownCertificates(directory, hosts);
     } catch (error) {
-      logger.error({ err: error }, "the node's own certificate cannot be renewed");
+      logger.error({ err: error }, "cannot renew the node's generated certificate");
     }
   }, RENEW_EVERY_MS).unref();
   return {

@@ -1,4 +1,4 @@
-/** The network between members: with TLS, if the flags contain certificates. */
+/** Creates the network between members, with TLS if it is configured. */
 import { join } from "node:path";
 import type { Network } from "../../base/network.js";
 import type { Configuration } from "../configuration.js";
@@ -8,15 +8,15 @@ import { HostNames } from "../network/names.js";
 import { type Certificates, openCertificates } from "./certificates.js";
 import { openOwnCertificates } from "./own-certificates.js";
 
-/** A refused member dials again and again, so the message is repeated only from time to time. */
+/** A rejected member keeps redialling, so the same message is logged at most this often. */
 const SAY_AGAIN_MS = 60_000;
 const MOST_REMEMBERED = 100;
 
-/** Logs each message only once in a while. */
+/** Returns a function that logs rejected peers, suppressing recent duplicates. */
 function sayer(logger: NodeLogger) {
   const saidAtMs = new Map<string, number>();
   return (remote: string, why: string): void => {
-    const text = `refused a member at ${remote}: ${why}`;
+    const text = `rejected a peer connection from ${remote}: ${why}`;
     const now = performance.now();
     if (now - (saidAtMs.get(text) ?? Number.NEGATIVE_INFINITY) < SAY_AGAIN_MS) return;
     if (saidAtMs.size >= MOST_REMEMBERED) saidAtMs.clear();
@@ -27,11 +27,11 @@ function sayer(logger: NodeLogger) {
 
 export interface PeerPort {
   readonly network: Network;
-  /** Null: members do not use TLS. */
+  /** Null if members do not use TLS. */
   readonly certificates: Certificates | null;
 }
 
-/** Throws ConfigurationError. */
+/** Throws ConfigurationError if the certificates are unusable. */
 export function peerNetwork(configuration: Configuration, logger: NodeLogger): PeerPort {
   const { peerTls, dataDirectory } = configuration;
   if (peerTls === null) return { network: nodeNetwork, certificates: null };

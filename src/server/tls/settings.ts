@@ -1,16 +1,16 @@
-/** Checks the TLS flags and converts them to settings. Reads no file: certificates.ts does. */
+/** Validates the TLS flags and converts them to settings. The files are read in certificates.ts. */
 import { isOn, refuse } from "../configuration-error.js";
 import type { Flags } from "../flag-values.js";
 import { CIPHER_SUITES, cipherList } from "./ciphers.js";
 
 export interface TlsSettings {
-  /** Null: the node creates its own certificates. */
+  /** Null if the node generates its own certificates. */
   readonly pair: { readonly certFile: string; readonly keyFile: string } | null;
-  /** Only clients with a certificate of these CAs are served. */
+  /** Only clients with a certificate signed by one of these CAs are served. */
   readonly trustedCaFile: string | null;
   readonly crlFile: string | null;
   readonly minVersion: "TLSv1.2" | "TLSv1.3";
-  /** OpenSSL's names; null: Node's own choice. */
+  /** A cipher list in OpenSSL's format, or null for Node's default. */
   readonly ciphers: string | null;
 }
 
@@ -28,7 +28,7 @@ function ciphersOf({ cipherSuites = "" }: Flags): string | null {
   const ciphers = cipherList(given);
   if ("list" in ciphers) return ciphers.list;
   const known = [...CIPHER_SUITES.keys()].join(", ");
-  return refuse("cipher-suites", `"${ciphers.unknown}" is none of ${known}`);
+  return refuse("cipher-suites", `"${ciphers.unknown}" is not supported; use one of ${known}`);
 }
 
 interface PairFlags {
@@ -47,27 +47,27 @@ function pairOf(
   return { certFile, keyFile };
 }
 
-/** For the client port; null: no TLS. */
+/** Returns the TLS settings of the client port, or null if it does not use TLS. */
 export function clientTls(flags: Flags): TlsSettings | null {
   const pair = pairOf({ cert: "cert-file", key: "key-file" }, flags.certFile, flags.keyFile);
   const isAuto = isOn("auto-tls", flags.autoTls);
   const { trustedCaFile = null, clientCrlFile: crlFile = null } = flags;
   if (isOn("client-cert-auth", flags.clientCertAuth) && trustedCaFile === null)
-    refuse("client-cert-auth", "needs --trusted-ca-file: whose certificates are to be accepted?");
+    refuse("client-cert-auth", "needs --trusted-ca-file to verify client certificates");
   if (crlFile !== null && trustedCaFile === null)
-    refuse("client-crl-file", "needs --trusted-ca-file, whose certificates it revokes");
+    refuse("client-crl-file", "needs --trusted-ca-file");
   const [minVersion, ciphers] = [minVersionOf(flags), ciphersOf(flags)];
   if (pair !== null || isAuto) return { pair, trustedCaFile, crlFile, minVersion, ciphers };
   if (trustedCaFile !== null)
-    refuse("trusted-ca-file", "needs a certificate of this node: --cert-file and --key-file");
+    refuse("trusted-ca-file", "needs a server certificate; set --cert-file and --key-file");
   return null;
 }
 
-/** Where the member makes a certificate of its own (`pair` null), it accepts any. */
+/** A member that generates its own certificate (`pair` is null) accepts any peer certificate. */
 export interface PeerTlsSettings extends TlsSettings {
   /** Members without TLS are accepted as well. */
   readonly allowsPlain: boolean;
-  /** The common names that members may have; null: any. */
+  /** The common names that members may have, or null to allow any. */
   readonly allowedNames: readonly string[] | null;
 }
 
@@ -82,10 +82,12 @@ function allowedNamesOf({ peerCertAllowedCn: text }: Flags): readonly string[] |
   if (text === undefined) return null;
   const names = text.split(",").map(name => name.trim());
   const given = names.filter(name => name !== "");
-  return given.length > 0 ? given : refuse("peer-cert-allowed-cn", "has no names");
+  return given.length > 0
+    ? given
+    : refuse("peer-cert-allowed-cn", "is empty; specify at least one name");
 }
 
-/** Between members; null: no TLS. */
+/** Returns the TLS settings of the peer port, or null if it does not use TLS. */
 export function peerTls(flags: Flags): PeerTlsSettings | null {
   const names = { cert: "peer-cert-file", key: "peer-key-file" };
   const pair = pairOf(names, flags.peerCertFile, flags.peerKeyFile);
@@ -104,12 +106,13 @@ export function peerTls(flags: Flags): PeerTlsSettings | null {
     return isAuto ? { ...own, ...ALWAYS, allowsPlain: allowsPlainIn(flags) } : null;
   }
   if (trustedCaFile === undefined)
-    return refuse("peer-cert-file", "needs --peer-trusted-ca-file: who are the other members?");
+    return refuse("peer-cert-file", "needs --peer-trusted-ca-file to verify the other members");
   const { peerClientCertAuth: isRequired = true } = flags;
   if (!isOn("peer-client-cert-auth", isRequired))
     refuse(
       "peer-client-cert-auth",
-      "cannot be off: anybody who can connect to the port would be a member",
+      "cannot be disabled, because anyone who can reach the peer port " +
+        "could then act as a member",
     );
   const allowedNames = allowedNamesOf(flags);
   return {
