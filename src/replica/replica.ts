@@ -145,7 +145,7 @@ class Running implements Replica, Coordinator, LogHost {
     return this.#core.identification.isOutdated(caller);
   }
 
-  get enforcesRights(): boolean {
+  get enforcesPermissions(): boolean {
     return this.#core.machine.access.mode === "on";
   }
 

@@ -61,11 +61,11 @@ test("the names of a lease's keys are told to those who may read them", async ()
   coordinator.scripts["lease.get"] = call =>
     call.succeed({ lease: "7", ttlMs: 9_000, remainingMs: 5_000, keys: ["secret"] });
   coordinator.scripts["kv.txn"] = call => call.fail({ code: "PERMISSION_DENIED", message: "no" });
-  Object.assign(coordinator, { enforcesRights: true });
+  Object.assign(coordinator, { enforcesPermissions: true });
   const ask = (body: string) => fake.ask("POST", "/v3/lease/timetolive", { body });
   expect((await ask('{"ID":7,"keys":true}')).status).toBe(403);
   expect((await ask('{"ID":7}')).status).toBe(200);
-  Object.assign(coordinator, { enforcesRights: false });
+  Object.assign(coordinator, { enforcesPermissions: false });
 });
 
 test("/v2/machines is sorted, and has the asked node until it knows any", async () => {

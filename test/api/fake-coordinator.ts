@@ -54,7 +54,7 @@ export class FakeCoordinator implements Coordinator {
   workQueues: readonly ResultOf<"queue.inspect">[] = [];
   readonly calls: FakeCall[] = [];
   readonly proofs: (Proof | null)[] = [];
-  readonly enforcesRights = false;
+  readonly enforcesPermissions = false;
   readonly connections: FakeConnection[] = [];
   readonly scripts: Partial<Record<OperationName, Script>> = {};
   probeAnswer: boolean | "never" = true;

@@ -3,6 +3,7 @@ import type { Socket } from "node:net";
 import { ERRORS, OPERATION_KINDS, OPERATION_NAMES } from "holdfast-protocol";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";
+import { EXAMPLES, isPlain } from "./operation-examples.js";
 
 let node: NodeUnderTest;
 beforeAll(async () => {
@@ -17,99 +18,6 @@ const post = (path: string, body: unknown, headers: Record<string, string> = {})
   });
 const asked = () => node.coordinator.lastCall;
 
-const SAMPLES: Record<string, object> = {
-  "kv.put": { key: "a", value: "b", heldBy: { name: "n", token: 3 } },
-  "kv.append": { prefix: "a", value: "b" },
-  "kv.get": { key: "a" },
-  "kv.range": { prefix: "a" },
-  "kv.delete": { key: "a", rangeEnd: "b" },
-  "kv.compact": { revision: 7 },
-  "kv.txn": {
-    compare: [
-      { key: "a", target: "version", op: "=", to: 0 },
-      { prefix: "b", target: "value", op: "!=", value: "x" },
-      { key: "c", target: "lease", op: "=", lease: "0" },
-    ],
-    success: [{ put: { key: "a", value: "b" } }, { txn: { success: [{ range: { key: "a" } }] } }],
-    failure: [{ delete: { prefix: "a" } }, { append: { prefix: "q", value: "" } }],
-  },
-  "watch.start": { key: "a" },
-  "lease.grant": { ttlMs: 15000, owner: "me", labels: { host: "a", "k8s.io/pod": "p" }, stamp: 4 },
-  "lease.keepalive": { leases: ["6a1f", "7fffffffffffffff"], stamp: 4 },
-  "lease.revoke": { lease: "6a1f" },
-  "lease.get": { lease: "6a1f" },
-  "lease.list": { limit: 5 },
-  "lock.acquire": { name: "jobs/42", ttlMs: 15000, waitMs: -1, mode: "exclusive", position: true },
-  "lock.wait": { key: "jobs/42/6a1f", waitMs: -1, position: true },
-  "lock.release": { name: "jobs/42", token: 118 },
-  "lock.check": { key: "jobs/42/00000000000000000118" },
-  "lock.inspect": { name: "jobs/42" },
-  "lock.list": { prefix: "jobs/" },
-  "lock.annotate": { name: "jobs/42", token: 118, progress: "3 of 7" },
-  "lock.yield": { name: "jobs/42", graceMs: 5000, by: "ops", why: "deploy" },
-  "lock.break": { key: "jobs/42/00000000000000000118", by: "ops", why: "stuck", force: true },
-  "lock.configure": { name: "jobs/42", permits: 3, lockDelayMs: 0, maxHoldMs: 60_000 },
-  "slot.claim": { job: "report", slot: 1_700_000_000_000, ttlMs: 15000, onAbandon: "close" },
-  "slot.finish": { name: "report", token: 118, outcome: "done", note: "7 rows" },
-  "slot.list": { job: "report", before: 1_700_000_000_000, limit: 5 },
-  "slot.jobs": { prefix: "r", limit: 5 },
-  "slot.forget": { job: "report" },
-  "election.campaign": { name: "e", lease: "6a1f", value: "me" },
-  "election.proclaim": { name: "e", token: 5, value: "me" },
-  "election.resign": { name: "e", token: 5 },
-  "election.leader": { name: "e" },
-  "election.observe": { name: "e" },
-  "queue.push": { name: "orders", value: "a", group: "c12", dedupeKey: "a7" },
-  "queue.claim": { name: "orders", ttlMs: 15000, limit: 5, waitMs: -1, owner: "me" },
-  "queue.extend": { name: "orders", token: 815 },
-  "queue.ack": { name: "orders", token: 815 },
-  "queue.nack": { name: "orders", token: 815, outcome: "retry", delayMs: 5000, error: "no" },
-  "queue.inspect": { name: "orders" },
-  "queue.list": { prefix: "o", limit: 5 },
-  "queue.items": { name: "orders", state: "dead", afterId: 7 },
-  "queue.requeue": { name: "orders", ids: [812] },
-  "queue.purge": { name: "orders", state: "dead" },
-  "queue.configure": { name: "orders", maxAttempts: 3, paused: false },
-  "sequence.next": { name: "invoices", count: 2, item: { queue: "orders", token: 815 } },
-  "sequence.get": { name: "invoices" },
-  "sequence.list": { prefix: "i", limit: 5 },
-  "sequence.set": { name: "invoices", nextNumber: 48213 },
-  "sequence.drop": { name: "invoices", nextNumber: 48213 },
-  "election.list": { prefix: "e", limit: 5 },
-  "client.list": { name: "jobs/42", limit: 5 },
-  "diagnosis.list": { limit: 5 },
-  "diagnosis.explain": { name: "jobs/42" },
-  "diagnosis.find": { text: "jobs" },
-  "live.next": { reads: [{ operation: "lock.list", params: { orderBy: "wait" } }] },
-  "cluster.status": {},
-  "cluster.members": {},
-  "cluster.add": { name: "n4", peerUrls: ["http://10.0.0.4:2380", "http://[fd00::4]:2380"] },
-  "cluster.promote": { member: "n4", replacing: "1f" },
-  "cluster.remove": { member: "n3" },
-  "cluster.update": { member: "n3", peerUrls: ["http://10.0.0.5:2380"] },
-  "cluster.transfer": { to: "n2" },
-  "auth.status": {},
-  "auth.whoami": {},
-  "auth.login": { user: "ana", password: "p" },
-  "auth.configure": { mode: "report" },
-  "user.add": { user: "ana", password: "p" },
-  "user.password": { user: "ana", password: "p" },
-  "user.remove": { user: "ana" },
-  "user.grant": { user: "ana", role: "ops" },
-  "user.revoke": { user: "ana", role: "ops" },
-  "user.get": { user: "ana" },
-  "user.list": { afterName: "ana", limit: 5 },
-  "role.add": { role: "ops" },
-  "role.remove": { role: "ops" },
-  "role.grant": { role: "ops", verbs: ["read", "lock"], prefix: "jobs/" },
-  "role.revoke": { role: "ops", prefix: "jobs/" },
-  "role.get": { role: "ops" },
-  "role.list": { limit: 5 },
-  "token.create": { user: "ana", label: "ci", ttlMs: 86_400_000 },
-  "token.revoke": { id: 17 },
-  "token.list": { user: "ana" },
-};
-
 const STEP = { put: { key: "a", value: "b" } };
 const nested = (depth: number): object =>
   depth === 0 ? {} : { success: [depth === 1 ? STEP : { txn: nested(depth - 1) }] };
@@ -118,9 +26,14 @@ describe("operations over HTTP", () => {
   test("all answer at POST /v1/<group>/<verb>, with their parameters passed on", async () => {
     for (const name of OPERATION_NAMES) {
       if (OPERATION_KINDS[name] === "stream") continue;
-      const answer = await post(`/v1/${name.replace(".", "/")}`, SAMPLES[name]);
-      expect(`${name} ${answer.status} ${answer.text}`).toBe(`${name} 200 {}`);
-      expect(asked()).toMatchObject({ name, params: SAMPLES[name] });
+      const [valid] = EXAMPLES[name];
+      expect([name, valid.some(isPlain)]).toEqual([name, true]);
+      for (const params of valid.filter(isPlain)) {
+        const headers = "pollMs" in params ? { "idempotency-key": name } : {};
+        const answer = await post(`/v1/${name.replace(".", "/")}`, params, headers);
+        expect(`${name} ${answer.status} ${answer.text}`).toBe(`${name} 200 {}`);
+        expect(asked()).toMatchObject({ name, params });
+      }
     }
   });
 

@@ -28,7 +28,7 @@ const markOf = (schema: Schema): unknown =>
 
 describe("the operations", () => {
   test("are the same in the plain table and in the registry", () => {
-    expect(Object.keys(OPERATIONS)).toEqual([...OPERATION_NAMES]);
+    expect(Object.keys(OPERATIONS).sort()).toEqual(OPERATION_NAMES.toSorted());
     expect(OPERATION_NAMES.every(name => /^[a-z]+\.[a-z]+$/.test(name))).toBe(true);
     expect(["kv.put", "constructor", "kv.nothing"].map(isOperationName)).toEqual([
       true,

@@ -8,10 +8,10 @@ import {
   type OperationKind,
   type OperationName,
 } from "holdfast-protocol";
-import { OPERATIONS } from "holdfast-protocol/schemas";
+import { OPERATIONS, type Rule } from "holdfast-protocol/schemas";
+import type { TSchema } from "typebox";
 import { Compile } from "typebox/compile";
 import type { Failure } from "../../replica/coordinator/index.js";
-import { RULES } from "./rules.js";
 import { diagnose } from "./schema-errors.js";
 import { nearest } from "./similar.js";
 
@@ -31,8 +31,7 @@ const INVALID: Failure = {
 };
 
 function checked(name: OperationName): CheckedOperation {
-  const schema = OPERATIONS[name].params;
-  const rule = RULES[name];
+  const { params: schema, rule }: { params: TSchema; rule?: Rule } = OPERATIONS[name];
   let compiled: { Check(params: unknown): boolean } | null = null;
   const check = (params: Params): Failure | null => {
     compiled ??= Compile(schema);

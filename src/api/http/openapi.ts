@@ -2,7 +2,7 @@
  * The OpenAPI 3.1 document, generated from the registry and the error table. The keyspace's
  * resources, another form of the same operations, are described here by hand.
  */
-import { ERRORS, OPERATION_KINDS, OPERATION_NAMES, type OperationName } from "holdfast-protocol";
+import { ERRORS, OPERATION_NAMES, OPERATION_TABLE, type OperationName } from "holdfast-protocol";
 import { OPERATIONS } from "holdfast-protocol/schemas";
 import { errorResponses, idempotencyKey, keepsAnswers } from "./error-responses.js";
 import { answersGet, operationPath } from "./operations.js";
@@ -79,14 +79,14 @@ function pathItem(name: OperationName): Json {
 const json = (schema: Json): Json => ({ "application/json": { schema } });
 
 function responsesOf(name: OperationName): Json {
-  const stream = OPERATION_KINDS[name] === "stream";
+  const stream = OPERATION_TABLE[name].kind === "stream";
   const content = stream
     ? { "text/event-stream": { schema: { type: "string" } } }
     : json({ $ref: `#/components/schemas/${name}.result` });
   const responses: Json = {
     "200": { description: stream ? "Events until the connection ends." : "Done.", content },
   };
-  if (name === "lock.acquire" || name === "election.campaign")
+  if (OPERATION_TABLE[name].wait === "pollable")
     responses["202"] = { description: "Still waiting: ask on under the same key.", content };
   return { ...responses, ...errorResponses(name, ["INVALID_JSON"]) };
 }

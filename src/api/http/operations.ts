@@ -1,20 +1,19 @@
 /** `POST /v1/<group>/<verb>` for every operation, and `GET …?name=` for reads other than `kv`. */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
-import { OPERATION_KINDS, OPERATION_NAMES, type OperationName } from "holdfast-protocol";
+import { OPERATION_NAMES, OPERATION_TABLE, type OperationName } from "holdfast-protocol";
 import { RequestError } from "../calls/failure.js";
 import type { Params } from "../calls/validation.js";
 import type { ApiContext } from "../context.js";
 import { queryOf } from "./path.js";
 import { paramsFrom } from "./query.js";
-import type { EventStreams } from "./streams.js";
+import { type EventStreams, isStream } from "./streams.js";
 import { beginCall, jsonParams, sendJson, type UnaryCalls } from "./unary-calls.js";
 
 /** The path of an operation. */
 export const operationPath = (name: OperationName): string => `/v1/${name.replace(".", "/")}`;
 
-/** Whether `GET` is supported as well: for reads, except those of the keyspace's resources. */
-export const answersGet = (name: OperationName): boolean =>
-  OPERATION_KINDS[name] !== "write" && !name.startsWith("kv.");
+/** Whether the operation has a `GET` route as well. */
+export const answersGet = (name: OperationName): boolean => OPERATION_TABLE[name].route === "get";
 
 export function addOperations(
   app: FastifyInstance,
@@ -28,8 +27,7 @@ export function addOperations(
     request: FastifyRequest,
     reply: FastifyReply,
   ): void => {
-    if (name === "watch.start" || name === "election.observe")
-      streams.open(name, params, request, reply);
+    if (isStream(name)) streams.open(name, params, request, reply);
     else
       unaryCalls.run(name, params, request, reply, result =>
         sendJson(reply, "waiting" in result ? 202 : 200, context.jsonCodec.encode(result)),
@@ -45,7 +43,7 @@ export function addOperations(
     if (answersGet(name))
       app.route({
         // HEAD is useless for a stream.
-        method: OPERATION_KINDS[name] === "stream" ? "GET" : ["GET", "HEAD"],
+        method: isStream(name) ? "GET" : ["GET", "HEAD"],
         url: operationPath(name),
         handler: (request, reply) => {
           beginCall(context, name, reply, () =>

@@ -4,7 +4,7 @@
  * stream is paused; one that reads nothing is disconnected, and resumes with its last id.
  */
 import type { FastifyReply, FastifyRequest } from "fastify";
-import type { PushedEvent } from "holdfast-protocol";
+import { OPERATION_KINDS, type OperationName, type PushedEvent } from "holdfast-protocol";
 import { AssertionError } from "../../base/assert.js";
 import type { Cancel } from "../../base/ports.js";
 import { Ring } from "../../base/ring.js";
@@ -17,7 +17,12 @@ import { callerOf } from "./identity.js";
 import type { InFlightRequests } from "./in-flight.js";
 import { answering, sendFailure, type UnaryCalls } from "./unary-calls.js";
 
-type StreamName = "watch.start" | "election.observe";
+type StreamName = {
+  [Name in OperationName]: (typeof OPERATION_KINDS)[Name] extends "stream" ? Name : never;
+}[OperationName];
+
+export const isStream = (name: OperationName): name is StreamName =>
+  OPERATION_KINDS[name] === "stream";
 
 const KEEP_ALIVE_EVERY_MS = 15_000;
 

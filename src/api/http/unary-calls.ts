@@ -9,7 +9,7 @@ import {
   type ErrorCode,
   isTransient,
   LIMITS,
-  OPERATION_KINDS,
+  OPERATION_TABLE,
   type OperationKind,
   type OperationName,
   type ParamsOf,
@@ -187,15 +187,14 @@ interface Wait {
   readonly keepsPosition: boolean;
 }
 
-const QUEUED: ReadonlySet<OperationName> = new Set([
-  "lock.acquire",
-  "lock.wait",
-  "election.campaign",
-  "queue.claim",
-]);
+function isQueued(name: OperationName): boolean {
+  const { wait } = OPERATION_TABLE[name];
+  return wait === "queued" || wait === "pollable";
+}
 
 /** Calls that may wait as long as their client, or a lease, lives. */
-const waits = (name: OperationName): boolean => QUEUED.has(name) || name === "lock.break";
+const waits = (name: OperationName): boolean =>
+  isQueued(name) || OPERATION_TABLE[name].wait === "blocking";
 
 /**
  * Runs the calls that have one response. Those that cannot wait share a connection of the
@@ -293,7 +292,7 @@ export class UnaryCalls {
   ): void {
     const { clock, observe } = this.#context;
     const { request } = reply;
-    const kind = OPERATION_KINDS[name];
+    const { kind } = OPERATION_TABLE[name];
     const beganMs = clock.monotonicMs();
     const settled = (outcome: Outcome<Name>): void => {
       this.#short.delete(reply);
@@ -337,7 +336,7 @@ export class UnaryCalls {
     // A client that has disconnected cannot use a grant.
     if (!this.#inFlight.has(reply.raw)) return;
     const connection = this.#context.coordinator.connect(null);
-    const keepsPosition = QUEUED.has(name) && callContext.idempotencyKey !== undefined;
+    const keepsPosition = isQueued(name) && callContext.idempotencyKey !== undefined;
     const wait: Wait = { call: null, reply, keepsPosition };
     this.#waits.add(wait);
     this.#inFlight.whenOver(reply.raw, () => {

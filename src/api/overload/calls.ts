@@ -6,7 +6,7 @@
  * them waits for its turn, later ones wait behind it. Keep-alives never wait, nor do reads, except
  * for transactions, which see the writes that were sent before them.
  */
-import { OPERATION_KINDS, type OperationName, type ParamsOf } from "holdfast-protocol";
+import { OPERATION_TABLE, type OperationName, type ParamsOf } from "holdfast-protocol";
 import type { Clock } from "../../base/ports.js";
 import type {
   Call,
@@ -52,8 +52,7 @@ class DeferredCall implements Call {
   }
 }
 
-const isOrdered = (name: OperationName): boolean =>
-  OPERATION_KINDS[name] === "write" && name !== "lease.keepalive";
+const isOrdered = (name: OperationName): boolean => OPERATION_TABLE[name].retry !== "safe";
 
 interface FairCallsOptions {
   readonly clock: Clock;

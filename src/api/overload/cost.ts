@@ -3,7 +3,13 @@
  * node's only thread for milliseconds, and writes that take as long on every node's thread, disk or
  * network.
  */
-import type { OperationName, ParamsOf, TxnBranches, TxnOperation } from "holdfast-protocol";
+import {
+  OPERATION_TABLE,
+  type OperationName,
+  type ParamsOf,
+  type TxnBranches,
+  type TxnOperation,
+} from "holdfast-protocol";
 import type { KeyRange } from "../../replica/coordinator/index.js";
 import type { Params } from "../calls/validation.js";
 
@@ -20,18 +26,6 @@ export interface Cost {
   readonly bytes: number;
 }
 
-const LISTINGS: ReadonlySet<OperationName> = new Set<OperationName>([
-  "lock.list",
-  "lock.inspect",
-  "lease.list",
-  "slot.list",
-  "slot.jobs",
-  "queue.list",
-  "queue.items",
-  "sequence.list",
-  "election.list",
-  "client.list",
-]);
 const READ: Cost = { isRead: true, bytes: 0 };
 
 /** How many keys a range has. */
@@ -40,37 +34,36 @@ const MANY: KeysIn = () => Number.POSITIVE_INFINITY;
 
 /** Null: it is cheap. */
 export function costOf(name: OperationName, params: Params, keysIn: KeysIn = MANY): Cost | null {
-  switch (name) {
-    case "kv.put":
-    case "kv.append": {
+  switch (OPERATION_TABLE[name].cost) {
+    case "cheap":
+    case "hash":
+      return null;
+    case "value": {
       const bytes = (params.value as string | undefined)?.length ?? 0;
       return bytes > LARGE_VALUE_BYTES ? { isRead: false, bytes } : null;
     }
-    case "kv.delete":
+    case "span":
       return isRange(params) ? { isRead: false, bytes: 0 } : null;
     // To grant a chosen successor, these requeue all requests ahead of it.
-    case "lock.yield":
+    case "successor":
       return params.toKey === undefined ? null : { isRead: false, bytes: 0 };
-    case "queue.push":
+    case "push":
       return costOfPush(params as ParamsOf<"queue.push">);
     // Without ids they change a thousand items.
-    case "queue.requeue":
-    case "queue.purge":
+    case "items":
       return (params.ids as readonly number[] | undefined) === undefined
         ? { isRead: false, bytes: 0 }
         : null;
-    case "kv.txn":
+    case "txn":
       return costOfTxn(params as TxnBranches, keysIn);
-    case "kv.range":
+    case "range":
       return isLongRange(params, keysIn) ? READ : null;
-    // These search the names of all locks, queues and jobs.
-    case "diagnosis.explain":
-    case "diagnosis.find":
+    case "search":
       return READ;
-    case "kv.get":
+    case "history":
       return params.revision === undefined ? null : READ;
-    default:
-      return LISTINGS.has(name) && isLongListing(params) ? READ : null;
+    case "listing":
+      return isLongListing(params) ? READ : null;
   }
 }
 

@@ -101,7 +101,7 @@ async function authenticate(
   { name, password }: Message<"AuthenticateRequest">,
   call: RpcCall,
 ): Promise<Reply<"AuthenticateResponse">> {
-  if (!backend.context.coordinator.enforcesRights) throw ERRORS.authNotEnabled();
+  if (!backend.context.coordinator.enforcesPermissions) throw ERRORS.authNotEnabled();
   if (name === "" || password === "") throw ERRORS.authFailed();
   const login = { user: byteText(name), password: byteText(password) };
   const { token } = await backend.ask(call, "auth.login", login);

@@ -142,7 +142,7 @@ async function mayRead(
   keys: readonly string[],
   call: Parameters<Backend["ask"]>[0],
 ): Promise<void> {
-  if (!backend.context.coordinator.enforcesRights) return;
+  if (!backend.context.coordinator.enforcesPermissions) return;
   for (let from = 0; from < keys.length; from += LIMITS.txnOperations) {
     const some = keys.slice(from, from + LIMITS.txnOperations);
     const success = some.map(key => ({ range: { key, countOnly: true } }));

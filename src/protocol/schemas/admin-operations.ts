@@ -1,7 +1,9 @@
 /** The operations of administrators: members, users, roles and tokens. See registry.ts. */
+
 import type { ErrorCode } from "../errors.js";
 import * as access from "./access.js";
 import * as cluster from "./cluster.js";
+import { spanRule } from "./rules.js";
 
 const CHANGED = ["CHANGE_PENDING", "OUTCOME_UNKNOWN"] as const satisfies readonly ErrorCode[];
 const REDUCED = ["WOULD_LOSE_QUORUM", "LAST_VOTER"] as const satisfies readonly ErrorCode[];
@@ -135,12 +137,14 @@ export const ADMIN_OPERATIONS = {
   "role.grant": {
     description: "Says what a role may do in a range of keys and names.",
     params: access.RoleGrantParams,
+    rule: spanRule,
     result: access.Changed,
     errors: ["STATE_FULL", "KEY_TOO_LARGE", ...OF_ROLE],
   },
   "role.revoke": {
     description: "Takes back what a role may do in exactly this range.",
     params: access.RoleRevokeParams,
+    rule: spanRule,
     result: access.Changed,
     errors: ["KEY_TOO_LARGE", ...OF_ROLE],
   },

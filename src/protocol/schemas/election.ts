@@ -1,4 +1,5 @@
 /** Elections: an exclusive lock whose holder is the leader and publishes a value. */
+
 import * as Type from "typebox";
 import {
   count,
@@ -14,6 +15,7 @@ import {
 } from "./fields.js";
 import { ElectionCampaignResult, LockReleaseParams, LockReleaseResult, queued } from "./lock.js";
 import { GUARDED, LINED, RELEASED, SIZED, WATCHED } from "./operation-errors.js";
+import { waitRule } from "./rules.js";
 
 export const ElectionCampaignParams = record({ ...queued, value: Type.Optional(Value) });
 
@@ -57,6 +59,7 @@ export const ELECTION_OPERATIONS = {
   "election.campaign": {
     description: "Queues as a candidate and responds when elected.",
     params: ElectionCampaignParams,
+    rule: waitRule,
     result: ElectionCampaignResult,
     errors: ["VALUE_TOO_LARGE", ...LINED],
   },

@@ -1,4 +1,5 @@
 /** The operations on the keyspace, except transactions. */
+
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
 import {
@@ -18,6 +19,7 @@ import {
   Value,
 } from "./fields.js";
 import { GUARDED, LEASED, SIZED } from "./operation-errors.js";
+import { optionalSpanRule, putRule, spanRule } from "./rules.js";
 
 const conditions = {
   prevExist: Type.Optional(flag("true: only if the key exists; false: only if it does not.")),
@@ -151,6 +153,7 @@ export const KV_OPERATIONS = {
   "kv.put": {
     description: "Writes a key, if the conditions hold.",
     params: KvPutParams,
+    rule: putRule,
     result: KvPutResult,
     errors: [
       "CONDITION_FAILED",
@@ -178,12 +181,14 @@ export const KV_OPERATIONS = {
   "kv.range": {
     description: "Lists the keys of a range, in order.",
     params: KvRangeParams,
+    rule: optionalSpanRule,
     result: KvRangeResult,
     errors: ["HISTORY_GONE", "REVISION_IN_FUTURE", "KEY_TOO_LARGE", "RESULT_TOO_LARGE"],
   },
   "kv.delete": {
     description: "Deletes a key or a range, if the conditions hold.",
     params: KvDeleteParams,
+    rule: spanRule,
     result: KvDeleteResult,
     errors: [
       "CONDITION_FAILED",

@@ -1,4 +1,5 @@
 /** Locks: queues of lock requests, which are leased, sequenced keys. */
+
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
 import {
@@ -32,6 +33,7 @@ import {
   WaitMs,
 } from "./fields.js";
 import { GUARDED, LINED, RELEASED } from "./operation-errors.js";
+import { acquireRule } from "./rules.js";
 
 /** The parameters of every request that may wait; shared with campaigns. */
 export const queued = {
@@ -288,6 +290,7 @@ export const LOCK_OPERATIONS = {
   "lock.acquire": {
     description: "Queues for a lock and responds when it is granted.",
     params: LockAcquireParams,
+    rule: acquireRule,
     result: LockAcquireResult,
     errors: LINED,
   },

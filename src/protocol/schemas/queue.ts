@@ -1,4 +1,5 @@
 /** Work queues, whose items are claimed by one worker at a time, and sequences of numbers. */
+
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
 import {
@@ -24,6 +25,7 @@ import {
   WaitMs,
 } from "./fields.js";
 import { LEASED, SIZED } from "./operation-errors.js";
+import { leaseRule } from "./rules.js";
 
 const ItemId = count("An item's id; it keeps it.", 1);
 const SequenceName = text("The name of a sequence: 1 to 256 bytes. It begins with 1.", 1);
@@ -304,6 +306,7 @@ export const QUEUE_OPERATIONS = {
   "queue.claim": {
     description: "Claims the next items of a work queue, for this worker alone.",
     params: QueueClaimParams,
+    rule: leaseRule,
     result: QueueClaimResult,
     errors: ["CANCELLED", "LEASE_EXISTS", "STATE_FULL", ...LEASED],
   },

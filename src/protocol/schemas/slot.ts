@@ -2,6 +2,7 @@
  * Scheduled runs of jobs: each is claimed by one client at a time, and is over once it has an
  * outcome.
  */
+
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
 import {
@@ -25,6 +26,7 @@ import {
 } from "./fields.js";
 import { Granted } from "./lock.js";
 import { GUARDED, LEASED } from "./operation-errors.js";
+import { leaseRule } from "./rules.js";
 
 const Slot = count("Which run: the time it was scheduled for, in milliseconds since 1970.");
 
@@ -146,6 +148,7 @@ export const SLOT_OPERATIONS = {
   "slot.claim": {
     description: "Claims one scheduled run of a job, for this client alone.",
     params: SlotClaimParams,
+    rule: leaseRule,
     result: SlotClaimResult,
     errors: [
       "SLOT_TAKEN",

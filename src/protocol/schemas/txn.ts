@@ -3,6 +3,7 @@
  * `failure`, all at one revision; a branch may contain further transactions. The types are written
  * out here, since they refer to themselves.
  */
+
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
 import type { Compare, TxnOperation, TxnParams, TxnResult, TxnStepResult } from "../txn.js";
@@ -39,6 +40,7 @@ import {
   SequenceNextParams,
   SequenceNextResult,
 } from "./queue.js";
+import { txnRule } from "./rules.js";
 
 const span = {
   key: Type.Optional(Key),
@@ -191,6 +193,7 @@ export const TXN_OPERATIONS = {
   "kv.txn": {
     description: "Compares, then executes one of two branches, all at one revision.",
     params: KvTxnParams,
+    rule: txnRule,
     result: KvTxnResult,
     errors: [
       "CONDITION_FAILED",

@@ -1,9 +1,11 @@
 /**
  * Watching the keyspace: a response when the watch has started, then events until it is cancelled.
  */
+
 import * as Type from "typebox";
 import { bytes, count, flag, Key, Prefix, Revision, record, ToEnd } from "./fields.js";
 import { WATCHED } from "./operation-errors.js";
+import { spanRule } from "./rules.js";
 
 export const WatchStartParams = record({
   key: Type.Optional(Key),
@@ -33,6 +35,7 @@ export const WATCH_OPERATIONS = {
   "watch.start": {
     description: "Pushes the changes of a key or range, from a revision on.",
     params: WatchStartParams,
+    rule: spanRule,
     result: WatchStartResult,
     errors: WATCHED,
   },

@@ -264,7 +264,7 @@ export interface Coordinator {
   /** Whether it is to be found out again who this is: what it has shown may count only now. */
   isOutdated(caller: Caller): boolean;
   /** False while everybody may do everything. */
-  readonly enforcesRights: boolean;
+  readonly enforcesPermissions: boolean;
   /** Why the caller may not ask what every user may, or every administrator; null: it may. */
   refusalOf(caller: Caller | null, isForAdmins?: boolean): Failure | null;
   status(): CoordinatorStatus;

@@ -211,7 +211,7 @@ const connectionCheck =
   ) =>
   (socket: Socket): Failure | null => {
     const requiresClientCertificate = tls?.requiresClientCertificate === true;
-    if (requiresAccessControl && !coordinator.enforcesRights && !isLocal(socket))
+    if (requiresAccessControl && !coordinator.enforcesPermissions && !isLocal(socket))
       return ACCESS_CONTROL_OFF;
     return tlsRejection(socket, { requiresTls, requiresClientCertificate });
   };

@@ -1,12 +1,17 @@
-/** Rules for parameters that a schema cannot express well. Applied after the schema's check. */
-import { LIMITS, type OperationName, type TxnBranches } from "holdfast-protocol";
-import type { Failure } from "../../replica/coordinator/index.js";
-import type { Params } from "./validation.js";
+/**
+ * Constraints between parameters that a schema cannot express well. An operation names its `rule`
+ * next to its schemas, and the node applies the rule after the schema's check.
+ */
+import type { WireError } from "../errors.js";
+import { LIMITS } from "../limits.js";
+import type { TxnBranches } from "../txn.js";
 
-/** Null if the rule holds. */
-export type Rule = (params: Params) => Failure | null;
+type Problem = Pick<WireError, "code" | "message" | "details">;
 
-const refuse = (parameter: string, message: string): Failure => ({
+/** Returns null if the parameters satisfy the rule. */
+export type Rule = (params: Record<string, unknown>) => Problem | null;
+
+const invalid = (parameter: string, message: string): Problem => ({
   code: "INVALID_PARAMETER",
   message,
   details: { parameter },
@@ -20,25 +25,25 @@ interface Span {
 }
 
 /** `path` is the path to the span within the parameters, with a dot at its end. */
-function spanProblem({ key, prefix, rangeEnd, toEnd }: Span, path: string): Failure | null {
+function spanProblem({ key, prefix, rangeEnd, toEnd }: Span, path: string): Problem | null {
   if (prefix !== undefined && key !== undefined)
-    return refuse(`${path}prefix`, `give ${path}key or ${path}prefix, not both`);
+    return invalid(`${path}prefix`, `give ${path}key or ${path}prefix, not both`);
   if (rangeEnd !== undefined && key === undefined)
-    return refuse(`${path}rangeEnd`, "rangeEnd requires key, where the range begins");
+    return invalid(`${path}rangeEnd`, "rangeEnd requires key, where the range begins");
   if (toEnd === true && (key === undefined || rangeEnd !== undefined))
-    return refuse(`${path}toEnd`, "toEnd requires key, and excludes rangeEnd");
+    return invalid(`${path}toEnd`, "toEnd requires key, and excludes rangeEnd");
   return null;
 }
 
-function someSpanProblem(span: Span, path: string): Failure | null {
+function someSpanProblem(span: Span, path: string): Problem | null {
   if (span.key === undefined && span.prefix === undefined)
-    return refuse(`${path}key`, `give ${path}key or ${path}prefix; the empty prefix is all keys`);
+    return invalid(`${path}key`, `give ${path}key or ${path}prefix; the empty prefix is all keys`);
   return spanProblem(span, path);
 }
 
 const expiring: Rule = ({ lease, ttlMs }) =>
   lease !== undefined && ttlMs !== undefined
-    ? refuse("ttlMs", "give lease or ttlMs, not both: a lease has its own TTL")
+    ? invalid("ttlMs", "give lease or ttlMs, not both: a lease has its own TTL")
     : null;
 
 interface Put {
@@ -49,36 +54,36 @@ interface Put {
   readonly keepLease?: unknown;
 }
 
-function putProblem(put: Put, path: string): Failure | null {
+function putProblem(put: Put, path: string): Problem | null {
   const { value, lease, ttlMs, keepValue, keepLease } = put;
   if (value === undefined && keepValue !== true)
-    return refuse(`${path}value`, `${path}value is missing`);
+    return invalid(`${path}value`, `${path}value is missing`);
   if (value !== undefined && keepValue === true)
-    return refuse(`${path}keepValue`, "give value or keepValue, not both");
+    return invalid(`${path}keepValue`, "give value or keepValue, not both");
   if (keepLease === true && (lease !== undefined || ttlMs !== undefined))
-    return refuse(`${path}keepLease`, "give keepLease, or a lease or ttlMs, not both");
+    return invalid(`${path}keepLease`, "give keepLease, or a lease or ttlMs, not both");
   return null;
 }
 
-const leased: Rule = ({ lease, ttlMs }) => {
+export const leaseRule: Rule = ({ lease, ttlMs }) => {
   if (lease === undefined && ttlMs === undefined)
-    return refuse("lease", "give lease, or ttlMs for a lease that belongs to the grant");
+    return invalid("lease", "give lease, or ttlMs for a lease that belongs to the grant");
   return expiring({ lease, ttlMs });
 };
 
 const polled: Rule = ({ pollMs, waitMs }) => {
   if (pollMs !== undefined && (waitMs === undefined || waitMs === 0))
-    return refuse("pollMs", "pollMs cuts a wait into pieces: give waitMs as well");
+    return invalid("pollMs", "pollMs cuts a wait into pieces: give waitMs as well");
   return null;
 };
 
 const remaining: Rule = ({ minRemainingMs, ttlMs }) => {
   if (typeof minRemainingMs === "number" && typeof ttlMs === "number" && minRemainingMs > ttlMs)
-    return refuse("minRemainingMs", "a lease never has more left than its ttlMs");
+    return invalid("minRemainingMs", "a lease never has more left than its ttlMs");
   return null;
 };
 
-const queued: Rule = params => leased(params) ?? polled(params) ?? remaining(params);
+export const waitRule: Rule = params => leaseRule(params) ?? polled(params) ?? remaining(params);
 
 /**
  * The ways to hold a lock: exclusive, shared, with one of several permits, or several names at
@@ -86,16 +91,16 @@ const queued: Rule = params => leased(params) ?? polled(params) ?? remaining(par
  */
 const held: Rule = ({ name, names, mode, permits }) => {
   if (name === undefined && names === undefined)
-    return refuse("name", "give name, or names for several locks at once");
+    return invalid("name", "give name, or names for several locks at once");
   if (name !== undefined && names !== undefined)
-    return refuse("names", "give name or names, not both");
+    return invalid("names", "give name or names, not both");
   if (mode !== undefined && permits !== undefined)
-    return refuse("permits", "give mode or permits, not both: a semaphore has no readers");
+    return invalid("permits", "give mode or permits, not both: a semaphore has no readers");
   const several = Array.isArray(names) && names.length > 1;
   if (several && permits !== undefined)
-    return refuse("permits", "several locks at once are exclusive: no permits with names");
+    return invalid("permits", "several locks at once are exclusive: no permits with names");
   if (several && mode === "shared")
-    return refuse("mode", "several locks at once are exclusive: no shared mode with names");
+    return invalid("mode", "several locks at once are exclusive: no shared mode with names");
   return null;
 };
 
@@ -109,7 +114,7 @@ interface Around {
 const TOP: Around = { depth: 0, compares: 0, operations: 0 };
 
 /** Checks a transaction with all nested ones: their size, and every span. */
-function txnProblem(txn: TxnBranches, path: string, around: Around): Failure | null {
+function txnProblem(txn: TxnBranches, path: string, around: Around): Problem | null {
   const { txnDepth, txnCompares, txnOperations } = LIMITS;
   const { compare = [], success = [], failure = [] } = txn;
   const used = {
@@ -118,11 +123,11 @@ function txnProblem(txn: TxnBranches, path: string, around: Around): Failure | n
     operations: around.operations + Math.max(success.length, failure.length),
   };
   if (used.depth > txnDepth)
-    return refuse(path, `transactions nest at most ${txnDepth} deep, ${path} is deeper`);
+    return invalid(path, `transactions nest at most ${txnDepth} deep, ${path} is deeper`);
   if (used.compares > txnCompares)
-    return refuse(`${path}compare`, `a transaction has at most ${txnCompares} comparisons`);
+    return invalid(`${path}compare`, `a transaction has at most ${txnCompares} comparisons`);
   if (used.operations > txnOperations)
-    return refuse(`${path}success`, `a branch has at most ${txnOperations} steps`);
+    return invalid(`${path}success`, `a branch has at most ${txnOperations} steps`);
   for (const [at, one] of compare.entries()) {
     const found = someSpanProblem(one, `${path}compare[${at}].`);
     if (found !== null) return found;
@@ -136,10 +141,10 @@ function branchProblem(
   steps: NonNullable<TxnBranches["success"]>,
   path: string,
   around: Around,
-): Failure | null {
+): Problem | null {
   for (const [at, step] of steps.entries()) {
     const within = `${path}[${at}].`;
-    let found: Failure | null = null;
+    let found: Problem | null = null;
     if ("put" in step)
       found = stepPutProblem(step.put, `${within}put.`) ?? putProblem(step.put, `${within}put.`);
     else if ("append" in step) found = expiring(step.append);
@@ -155,22 +160,14 @@ function branchProblem(
 function stepPutProblem(
   put: { readonly key: string; readonly directory?: boolean; readonly ttlMs?: number },
   path: string,
-): Failure | null {
+): Problem | null {
   if (put.directory === true && !put.key.endsWith("/"))
-    return refuse(`${path}directory`, "the key of a directory ends in a slash");
+    return invalid(`${path}directory`, "the key of a directory ends in a slash");
   return expiring(put);
 }
 
-export const RULES: Partial<Record<OperationName, Rule>> = {
-  "kv.put": params => expiring(params) ?? putProblem(params, ""),
-  "kv.range": params => spanProblem(params, ""),
-  "kv.delete": params => someSpanProblem(params, ""),
-  "kv.txn": params => txnProblem(params as TxnBranches, "", TOP),
-  "watch.start": params => someSpanProblem(params, ""),
-  "lock.acquire": params => held(params) ?? queued(params),
-  "slot.claim": leased,
-  "queue.claim": leased,
-  "election.campaign": queued,
-  "role.grant": params => someSpanProblem(params, ""),
-  "role.revoke": params => someSpanProblem(params, ""),
-};
+export const putRule: Rule = params => expiring(params) ?? putProblem(params, "");
+export const optionalSpanRule: Rule = params => spanProblem(params, "");
+export const spanRule: Rule = params => someSpanProblem(params, "");
+export const txnRule: Rule = params => txnProblem(params as TxnBranches, "", TOP);
+export const acquireRule: Rule = params => held(params) ?? waitRule(params);
