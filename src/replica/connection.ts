@@ -121,10 +121,9 @@ export class ClientConnection implements Connection, Listener {
     if (this.closed) return IGNORED;
     const numbers = this.#numbers;
     const hasIdentity = context.request !== undefined || context.idempotencyKey !== undefined;
-    const identity =
-      hasIdentity || OPERATION_TABLE[operation].retry !== "numbered"
-        ? null
-        : (numbers?.next() ?? null);
+    const needsNumber =
+      numbers !== null && !hasIdentity && OPERATION_TABLE[operation].retry === "numbered";
+    const identity = needsNumber ? numbers.next() : null;
     if (numbers === null || identity === null) return this.#serve(operation, params, context, done);
     const numbered: Mutable<CallContext> = { request: identity };
     if (context.caller !== undefined) numbered.caller = context.caller;

@@ -4,6 +4,7 @@
  * network.
  */
 import {
+  OPERATION_NAMES,
   OPERATION_TABLE,
   type OperationName,
   type ParamsOf,
@@ -26,6 +27,8 @@ export interface Cost {
   readonly bytes: number;
 }
 
+/** Every call needs its class, and a Map is faster than a computed property name. */
+const COST_CLASSES = new Map(OPERATION_NAMES.map(name => [name, OPERATION_TABLE[name].cost]));
 const READ: Cost = { isRead: true, bytes: 0 };
 
 /** How many keys a range has. */
@@ -34,7 +37,7 @@ const MANY: KeysIn = () => Number.POSITIVE_INFINITY;
 
 /** Null: it is cheap. */
 export function costOf(name: OperationName, params: Params, keysIn: KeysIn = MANY): Cost | null {
-  switch (OPERATION_TABLE[name].cost) {
+  switch (COST_CLASSES.get(name) ?? "cheap") {
     case "cheap":
     case "hash":
       return null;

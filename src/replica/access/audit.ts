@@ -2,12 +2,14 @@
  * Events for the audit log: changes of rights, members and settings, broken locks, and requests
  * that were refused because a right was missing.
  */
-import { OPERATION_TABLE, type OperationName } from "holdfast-protocol";
+import { OPERATION_NAMES, OPERATION_TABLE, type OperationName } from "holdfast-protocol";
 import type { RequestEnd } from "../../state/index.js";
 import type { AuditEvent, Caller, Failure } from "../coordinator/index.js";
 import { OF_CLUSTER } from "./caller.js";
 
 export type AuditSink = (event: AuditEvent) => void;
+
+const AUDITED = new Set(OPERATION_NAMES.filter(name => OPERATION_TABLE[name].audit === "audit"));
 
 const SHOWN_TEXTS: ReadonlySet<string> = new Set([
   "name",
@@ -73,7 +75,7 @@ export class Audit {
     const isDenied = failure !== null && DENIED.has(failure.code);
     if (isDenied) this.refused++;
     if (isDenied) this.#logDenial(operation, params, caller, failure.code, failure);
-    else if (OPERATION_TABLE[operation].audit === "audit")
+    else if (AUDITED.has(operation))
       this.#sink({
         operation,
         caller,
