@@ -27,8 +27,8 @@ export function stateCounters(state: ReadonlyState): StateCounters {
   return {
     keys: state.kv.size,
     leases: state.leases.size,
-    lines: state.queues.occupied,
-    entries: state.queues.requests,
+    lines: state.lockQueues.occupied,
+    entries: state.lockQueues.requests,
     stateBytes: totalBytes(state),
     maxStateBytes: state.limits.maxStateBytes,
     historyChanges: state.history.size,

@@ -6,9 +6,9 @@ import { endTokens } from "./access/access-commands.js";
 import { endRevocations } from "./access/end-revocations.js";
 import { clearSome } from "./kv/remove.js";
 import { endOverdue } from "./lock/deadlines.js";
-import { endQuietTime } from "./quiet-time.js";
 import type { ReadonlyState, ReplicatedState } from "./replicated-state.js";
 import { settle } from "./settle.js";
+import { endQuietTime } from "./system/quiet-time.js";
 import { fireDueItems } from "./work-queue/due.js";
 
 export function doWhatIsDue(state: ReplicatedState): void {

@@ -9,13 +9,11 @@ import type { Bytes } from "../base/ports.js";
 import type { Access } from "./access/access.js";
 import { keysOf } from "./access/request-keys.js";
 import { withoutHiddenLocks } from "./access/shown-deadlock.js";
-import type { Command, CommandOf, RangeQuery, TxnCommand } from "./command/command.js";
+import type { Command, CommandOf } from "./command/command.js";
 import { EntryReader } from "./command/entry.js";
 import { ENTRY_FORMAT } from "./command/number.js";
 import {
-  type ClaimedResult,
   type CommandResult,
-  type RangeResult,
   type Refusal,
   refuse,
   requestKeyOf,
@@ -24,6 +22,8 @@ import {
 import { checkPermission, execute } from "./command/table.js";
 import { type StateCounters, stateCounters } from "./counters.js";
 import { doWhatIsDue } from "./due.js";
+import type { RangeQuery, TxnCommand } from "./kv/command-types.js";
+import type { RangeResult } from "./kv/declarations.js";
 import type { KeyspaceView } from "./kv/keyspace-stream.js";
 import { KeyspaceStream } from "./kv/keyspace-stream.js";
 import { checkPast, readRange } from "./kv/range.js";
@@ -38,6 +38,7 @@ import { Skipping, skip } from "./skipping.js";
 import { StateDigest } from "./snapshot/digest.js";
 import type { StateView } from "./snapshot/stream.js";
 import { SnapshotStream } from "./snapshot/stream.js";
+import type { ClaimedResult } from "./work-queue/declarations.js";
 import { claimedItems } from "./work-queue/read.js";
 
 const MAX_CLUSTER_TIME_MS = 2 ** 52;
@@ -159,11 +160,11 @@ export class StateMachine {
   }
 
   #forgetRequests(beforeMs: number): void {
-    const { endedRequests, queues, limits } = this.#state;
+    const { endedRequests, lockQueues, limits } = this.#state;
     for (let ended = endedRequests.first(); ended !== undefined; ended = endedRequests.first()) {
       if (ended.endedMs > beforeMs && endedRequests.size <= limits.endedEntriesKept) return;
       endedRequests.shift();
-      queues.forget(ended);
+      lockQueues.forget(ended);
     }
   }
 

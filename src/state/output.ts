@@ -3,8 +3,9 @@
  * never change and may be kept. Implemented by the replica and by tests. Methods may read from the
  * machine, but must not call `apply`.
  */
-import type { CommandResult, EndReason, Grant } from "./command/result.js";
+import type { CommandResult, EndReason } from "./command/result.js";
 import type { Blame } from "./lock/ended.js";
+import type { Grant } from "./lock/views.js";
 import type { Change } from "./watch/change.js";
 
 /** A live lease. Its timer runs on the leader. */

@@ -21,10 +21,10 @@ import type { LockQueue } from "./lock/lock-queue.js";
 import { LockQueues } from "./lock/lock-queues.js";
 import type { LockSettings } from "./lock/settings.js";
 import { WaitGraph } from "./lock/wait-graph.js";
-import { QuietTime } from "./quiet-time.js";
 import { NOTHING_POSTPONED } from "./skipping.js";
 import { Slots } from "./slot/slots.js";
 import { SnapshotQueue } from "./snapshot-queue.js";
+import { QuietTime } from "./system/quiet-time.js";
 import { NEVER, Timestamp } from "./timestamp.js";
 import { History } from "./watch/history.js";
 import { WorkQueues } from "./work-queue/work-queues.js";
@@ -60,7 +60,7 @@ export class ReplicatedState {
 
   // Indexes over it.
   readonly leaseKeys = new LeaseKeys();
-  readonly queues = new LockQueues();
+  readonly lockQueues = new LockQueues();
   readonly waitGraph = new WaitGraph();
   /** Keys of requests that have a deadline. */
   readonly deadlines = new DeadlineHeap<string>();
@@ -168,7 +168,7 @@ type Table =
   | "leaseKeys"
   | "leases"
   | "lockSettings"
-  | "queues"
+  | "lockQueues"
   | "slots"
   | "workQueues";
 type View<T> = Readonly<Omit<T, Mutator>>;

@@ -116,7 +116,7 @@ describe("rights", () => {
       "accessChanged",
       "PERMISSION_DENIED",
     ]);
-    expect(world.recorder.rightsWereTaken).toBe(true);
+    expect(world.recorder.permissionsWereRevoked).toBe(true);
     expect(world.code(world.do(acquire("c", "3")))).toBe("NOT_AUTHENTICATED");
   });
 

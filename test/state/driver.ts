@@ -40,7 +40,7 @@ export type Event =
 
 class Recorder implements MachineOutput {
   events: Event[] = [];
-  rightsWereTaken = false;
+  permissionsWereRevoked = false;
 
   answer(boot: number, number: number, result: CommandResult): void {
     this.events.push({ event: "answer", boot, number, result });
@@ -73,7 +73,7 @@ class Recorder implements MachineOutput {
   itemsClaimable(): void {}
   claimEnded(): void {}
   permissionsRevoked(): void {
-    this.rightsWereTaken = true;
+    this.permissionsWereRevoked = true;
   }
 
   take(): Event[] {

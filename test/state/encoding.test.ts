@@ -1,13 +1,16 @@
 /**
  * The bytes of commands in the log. `testdata/command-bytes.tsv` has one command a line: the first
  * entry format that holds it, its fingerprint, its bytes, and the command. Lines of a released
- * format are never changed. `RECORD=1` adds a line for each kind of command that has none.
+ * format are never changed. `REWRITE=1` adds a line for each kind of command that has none.
  */
+
 import { appendFileSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { Writer } from "../../src/base/codec.js";
 import { nodeBytes as bytes } from "../../src/server/ports/index.js";
+import { Codec } from "../../src/state/command/declare.js";
 import {
+  COMMANDS,
   type Command,
   ENTRY_FORMAT,
   EntryBuilder,
@@ -53,20 +56,6 @@ const lineOf = (command: Command): string => {
   return `${format} ${fingerprint} ${hex} ${JSON.stringify(command)}`;
 };
 
-test("commands have the bytes, fingerprints and formats that were released", () => {
-  const kinds = new Set<string>();
-  for (const line of lines()) {
-    const command = JSON.parse(line.slice(line.indexOf("{"))) as Command;
-    expect(lineOf(command)).toBe(line);
-    const [, , hex = ""] = line.split(" ");
-    const decoded = read(Buffer.from(hex, "hex"), ENTRY_FORMAT).command;
-    expect(decoded).not.toBeNull();
-    if (decoded !== null) expect(encoded(decoded).hex).toBe(hex);
-    kinds.add(command.kind);
-  }
-  expect(kinds.size).toBeGreaterThan(30);
-});
-
 const CHOICES = new Set(["kind", "op", "target", "outcome", "mode", "onAbandon"]);
 
 /** Which fields are there, whatever is in them. */
@@ -77,7 +66,7 @@ function shapeOf(value: unknown, name = ""): string {
   return `{${Object.entries(value).map(([field, inner]) => `${field}:${shapeOf(inner, field)}`)}}`;
 }
 
-test.runIf(process.env.RECORD === "1")("records commands", () => {
+test.runIf(process.env.REWRITE === "1")("records commands", () => {
   const known = new Map<string, Set<string>>();
   const made: Command[] = [];
   for (const line of lines()) {
@@ -100,4 +89,32 @@ test.runIf(process.env.RECORD === "1")("records commands", () => {
     made.push(command);
   }
   for (const command of made) appendFileSync(FILE, `${lineOf(command)}\n`);
+});
+
+test("commands have the bytes, fingerprints and formats that were released", () => {
+  const kinds = new Set<string>();
+  for (const line of lines()) {
+    const command = JSON.parse(line.slice(line.indexOf("{"))) as Command;
+    expect(lineOf(command)).toBe(line);
+    const [, , hex = ""] = line.split(" ");
+    const decoded = read(Buffer.from(hex, "hex"), ENTRY_FORMAT).command;
+    expect(decoded).not.toBeNull();
+    if (decoded !== null) expect(encoded(decoded).hex).toBe(hex);
+    kinds.add(command.kind);
+  }
+  const unrecorded = Object.keys(COMMANDS).filter(kind => !kinds.has(kind));
+  expect(unrecorded, "run this test with REWRITE=1 to record new commands").toEqual([]);
+});
+
+test("a command number that is taken or reserved is rejected, and a free number is named", () => {
+  const taking = (number: number) => ({
+    ...COMMANDS,
+    "a.b": { ...COMMANDS["lease.revoke"], number },
+  });
+  const free = Math.max(...Object.values(COMMANDS).map(({ number }) => number)) + 1;
+  expect(() => new Codec(taking(1))).toThrow(
+    `also used by kv.put; the next free number is ${free}`,
+  );
+  expect(() => new Codec(taking(0), [0])).toThrow("number 0 of a.b is reserved");
+  expect(() => new Codec(taking(free), [0])).not.toThrow();
 });

@@ -237,7 +237,7 @@ class Both {
       const holders = queue.filter(e => e.granted);
       expect(seen.holders.map(e => [e.key, e.token])).toEqual(holders.map(e => [e.key, e.token]));
       expect(seen.holderCount).toBe(holders.length);
-      const queuedRequests = this.world.queues.get(of)?.queuedRequests(0, 100) ?? [];
+      const queuedRequests = this.world.lockQueues.get(of)?.queuedRequests(0, 100) ?? [];
       const tied = queue.filter(e => this.model.isInGraph(e));
       expect(queuedRequests.map(e => e.key)).toEqual(tied.map(e => e.key));
     }

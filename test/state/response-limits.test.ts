@@ -1,8 +1,9 @@
 /** Responses that contain long texts of clients are limited in bytes, and marked as truncated. */
 
 import { describe, expect, test } from "vitest";
-import type { AcquireCommand, Labels } from "../../src/state/command/command.js";
+import type { Labels } from "../../src/state/command/command.js";
 import { inspectLock, listLeaseKeys, listLeases, listLocks } from "../../src/state/index.js";
+import type { AcquireCommand } from "../../src/state/lock/acquire-codec.js";
 import { Driver } from "./driver.js";
 
 const SHORT = { maxRangeBytes: 5_000 };

@@ -7,12 +7,17 @@
  *   proclaim|configure|claim|finish|rule|annotate|yield|break|handover name=value …
  *   tick 5000                     an empty entry at that cluster time
  *   json {command}                any command as JSON
+ *   read listJobs ["", "", 10]    any read function, with its arguments as JSON
  *   at 5000                       cluster time from here on
  *   get|range|inspect|check|entry|lines|lease|history|oldest      reads
  *   restore                       continue from a restored snapshot; its hash must be equal
  *
+ * A new command or read needs no change here: use `json` and `read`.
+ *
  * A command may carry `req=client:number:low`, `session=lease` or `idem=key:fingerprint`.
  */
+
+import * as state from "../../src/state/index.js";
 import {
   type Command,
   checkGrant,
@@ -223,6 +228,13 @@ function read(driver: Driver, line: string): string | null {
     case "tick":
       driver.nowMs = Number(words[0]);
       return driver.apply().map(tell).join("\n");
+    case "read": {
+      const [name = "", ...json] = words;
+      const reads = state as unknown as Record<string, (...args: unknown[]) => unknown>;
+      const run = reads[name];
+      if (run === undefined) throw new Error(`no such read: ${name}`);
+      return plain(run(machine.state, ...JSON.parse(long(json.join(" ")))) ?? null);
+    }
     case "get":
       return plain(readKey(machine.state, String(args.key), args.at as number | undefined));
     case "range": {

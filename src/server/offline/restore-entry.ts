@@ -1,6 +1,6 @@
 /**
  * Builds the log entry that follows a restored copy of the state, which may lack the old cluster's
- * latest changes. See `src/state/restore.ts`.
+ * latest changes. See `src/state/system/restore.ts`.
  */
 import { Writer } from "../../base/codec.js";
 import { type CommandOf, EntryBuilder, encodeCommand } from "../../state/index.js";

@@ -1,12 +1,12 @@
 /** Changes of users, roles and tokens. Each checks first and changes afterwards. */
 import { unreachable } from "../../base/assert.js";
-import type { AccessChange, TokenCreateChange } from "../command/access.js";
 import type { KeySpan } from "../command/command.js";
-import { type AccessChangedResult, type Refusal, refuse } from "../command/result.js";
+import { type Refusal, refuse } from "../command/result.js";
 import { checkRoom, invalid } from "../kv/check.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { isAdmin, ROOT, type User } from "./access.js";
-import { rightsLost } from "./end-revocations.js";
+import type { AccessChange, AccessChangedResult, TokenCreateChange } from "./declarations.js";
+import { permissionsLost } from "./end-revocations.js";
 import { Role, rangeOf } from "./role.js";
 import { ALL_VERBS } from "./verbs.js";
 
@@ -35,7 +35,7 @@ export function applyAccessChange(state: ReplicatedState, change: AccessChange):
   const losers = losersOf(state, change, result.id);
   if (!isGift) state.applying.out.permissionsRevoked(toRecheck(change, result.id, losers));
   // Before format 4, what a role was given counted as a revocation, too.
-  if (!isGift || state.applying.format < 4) rightsLost(state, losers);
+  if (!isGift || state.applying.format < 4) permissionsLost(state, losers);
   return result;
 }
 

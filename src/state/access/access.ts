@@ -3,9 +3,9 @@
  * numbers that are never used again: a user that is removed and added again is another one.
  */
 import { DeadlineHeap } from "../../base/deadline-heap.js";
-import type { AccessMode } from "../command/access.js";
 import type { Caller } from "../command/command.js";
 import { KeyMap } from "../kv/key-map.js";
+import type { AccessMode } from "./declarations.js";
 import { Revocations } from "./revocations.js";
 import { Role } from "./role.js";
 import type { Need } from "./verbs.js";

@@ -15,7 +15,7 @@ import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
 import { announce, fail, tellEnded } from "../work-queue/changes.js";
 import { endClaimLease } from "../work-queue/due.js";
-import { missingRight } from "./held-permissions.js";
+import { missingPermission } from "./held-permissions.js";
 import { HELD_FOR_MS, type Revocation } from "./revocations.js";
 import { NEED } from "./verbs.js";
 
@@ -25,7 +25,7 @@ const LEASES_AT_ONCE = 100;
  * Of one log entry, which may have commands as well. Twice the keys that a lease may have, so that
  * each entry gets further although it counts them anew.
  */
-const MOST_WORK = 20_000;
+const MAX_WORK = 20_000;
 
 /** Shown as who has asked for a lock, or broken it. */
 const BY = "the cluster";
@@ -33,7 +33,7 @@ const BY = "the cluster";
 const FROM_START = { from: "", afterKey: "" } as const;
 
 /** These users may do less than before. */
-export function rightsLost(state: ReplicatedState, users: readonly number[]): void {
+export function permissionsLost(state: ReplicatedState, users: readonly number[]): void {
   const { access, clusterTimeMs, leases } = state;
   if (access.mode !== "on") return;
   for (const user of users)
@@ -50,10 +50,10 @@ export function rightsLost(state: ReplicatedState, users: readonly number[]): vo
 export function endRevocations(state: ReplicatedState): void {
   const { access, applying, clusterTimeMs } = state;
   const before = applying.work;
-  while (applying.work - before < MOST_WORK) {
+  while (applying.work - before < MAX_WORK) {
     const revocation = access.revocations.due(clusterTimeMs);
     if (revocation === undefined) return;
-    if (access.mode === "on") checkSome(state, revocation, before + MOST_WORK);
+    if (access.mode === "on") checkSome(state, revocation, before + MAX_WORK);
     else access.revocations.remove(revocation);
   }
 }
@@ -69,7 +69,7 @@ function checkSome(state: ReplicatedState, revocation: Revocation, untilWork: nu
       return;
     }
     // Before format 5 a lease without keys, and claims that are kept, were examined for free.
-    if (applying.format >= 5) applying.spend((1 + workQueues.claimsOf(lease)) * WORK.record);
+    if (applying.format >= 5) applying.spend((1 + workQueues.countClaims(lease)) * WORK.record);
     if (!revocation.isAsking) checkClaims(state, lease);
     access.revocations.put({ ...revocation, from: `${lease}\0`, afterKey: "" });
     if (applying.work >= untilWork) return;
@@ -101,7 +101,7 @@ function checkLocks(
     // A request for several locks is judged once.
     if (group.length > 0 && group[0] !== key) continue;
     const names = group.length === 0 ? [record.request.name] : state.namesOf(group);
-    const why = missingRight(state, lease, NEED.lock, names);
+    const why = missingPermission(state, lease, NEED.lock, names);
     const { granted } = record.request;
     if (why === null) {
       if (granted && !isAsking) forgetNotice(state, record, BY);
@@ -126,7 +126,7 @@ function checkClaims(state: ReplicatedState, lease: string): void {
     const item = workQueues.claimed(token);
     if (item === undefined) continue;
     const queue = workQueues.ofItem(item);
-    if (missingRight(state, lease, NEED.work, [queue.name]) === null) continue;
+    if (missingPermission(state, lease, NEED.work, [queue.name]) === null) continue;
     applying.spend(WORK.endedKey);
     tellEnded(state, queue, item, "denied");
     fail(state, queue, item, { outcome: "return" });

@@ -8,7 +8,7 @@ import type { Need } from "./verbs.js";
  * null: none is missing. Leases from before rights were enforced may have no user: those are not
  * judged.
  */
-export function missingRight(
+export function missingPermission(
   { access, leases }: ReplicatedState,
   lease: string,
   need: Need,

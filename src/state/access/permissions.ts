@@ -6,12 +6,13 @@
  * of locks are there, and for the others it is a convention.
  */
 import { prefixEnd } from "../../base/byte-string.js";
-import type { Caller, ClaimRef, GrantRef, KeySpan } from "../command/command.js";
+import type { Caller, GrantRef, KeySpan } from "../command/command.js";
 import { type Refusal, refuse } from "../command/result.js";
 import type { KvRecord } from "../kv/record.js";
 import { lockNameOfNewKey } from "../kv/sequence.js";
 import { findRequest, lockNameOf } from "../lock/grant-status.js";
 import type { ReadonlyState } from "../replicated-state.js";
+import type { ClaimRef } from "../work-queue/step-codec.js";
 import { isAdmin, ROOT, type User } from "./access.js";
 import { bypassesPermissions, NOBODY } from "./caller.js";
 import { rangeOf } from "./role.js";

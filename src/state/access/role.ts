@@ -14,14 +14,14 @@ export interface Permission {
 type Range = Omit<Permission, "verbs">;
 
 /** No key is empty: this is the least one. */
-const LEAST_KEY = "\0";
+const MIN_KEY = "\0";
 
 const ROLE_BYTES = 200;
 const PERMISSION_BYTES = 100;
 
 export const rangeOf = (span: KeySpan): Range => {
   const { from, to } = boundsOf(span);
-  return { from: from === "" ? LEAST_KEY : from, to };
+  return { from: from === "" ? MIN_KEY : from, to };
 };
 
 export class Role {

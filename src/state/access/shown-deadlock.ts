@@ -17,9 +17,9 @@ export function withoutHiddenLocks(
   result: CommandResult,
 ): CommandResult {
   if (result.kind !== "refused" || result.code !== "DEADLOCK") return result;
-  const rights = permissionsOf(state, caller);
-  if ("kind" in rights || rights.hasAll) return result;
-  const sees = (name: string): boolean => rights.name(NEED.see, name) === null;
+  const permissions = permissionsOf(state, caller);
+  if ("kind" in permissions || permissions.hasAll) return result;
+  const sees = (name: string): boolean => permissions.name(NEED.see, name) === null;
   const members = (result.details["members"] as readonly Member[]).filter(
     ({ key, waitsFor }) =>
       (key === undefined || sees(lockNameOf(key))) && (waitsFor === undefined || sees(waitsFor)),

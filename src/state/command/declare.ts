@@ -1,4 +1,5 @@
 /** Declares a command: the one place that says what its log entry holds and what it needs. */
+import { assert } from "../../base/assert.js";
 import type { Reader, Writer } from "../../base/codec.js";
 import type { Permissions } from "../access/permissions.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
@@ -7,10 +8,16 @@ import type { CommandResult, Refusal } from "./result.js";
 
 export interface Rules<T> {
   /**
+   * Whether the command may use the reserved part of the deduplication tables (see
+   * `dedup/retention.ts`). It is false for bulk writes of keys, items and sequences, so that they
+   * cannot crowd out locks and leases. The value affects results and must never change once released.
+   */
+  readonly dedupReserve: boolean;
+  /**
    * Why the caller may not have this done; null: it may. It is asked when the command is applied,
    * so what was committed after a right was taken away is refused on every node alike.
    */
-  readonly right: (command: T, rights: Permissions) => Refusal | null;
+  readonly permission: (command: T, permissions: Permissions) => Refusal | null;
   /** What it will cost, from the present state: see work.ts. Absent: nothing that counts. */
   readonly work?: (command: T, state: ReadonlyState) => number;
 }
@@ -55,10 +62,19 @@ export class Codec<Table extends Declarations> {
   readonly #table: Table;
   readonly #byNumber: { kind: string; since: number; fields: AnyDeclaration["fields"] }[] = [];
 
-  constructor(table: Table) {
+  /** @throws AssertionError if a number is reserved or used twice. The message names a free number. */
+  constructor(table: Table, reserved: readonly number[] = []) {
     this.#table = table;
-    for (const [kind, { number, since, fields }] of Object.entries(table))
+    const free = Math.max(...reserved, ...Object.values(table).map(({ number }) => number)) + 1;
+    for (const [kind, { number, since, fields }] of Object.entries(table)) {
+      const other = this.#byNumber[number]?.kind;
+      const problem = other === undefined ? "is reserved" : `is also used by ${other}`;
+      assert(
+        other === undefined && !reserved.includes(number),
+        `number ${number} of ${kind} ${problem}; the next free number is ${free}`,
+      );
       this.#byNumber[number] = { kind, since, fields };
+    }
   }
 
   write(into: Writer, command: Declared<Table>): void {

@@ -5,9 +5,9 @@
  * out.
  */
 import type { Writer } from "../../base/codec.js";
+import { keepFlags, writeKeepingPut } from "../kv/put-codec.js";
 import type { Command, Origin, RequestIdentity } from "./command.js";
 import { KEEPING_PUT, REQUEST_TAG } from "./number.js";
-import { keepFlags, writeKeepingPut } from "./put-codec.js";
 import { COMMAND_CODEC } from "./table.js";
 
 const TWO_32 = 0x1_0000_0000;

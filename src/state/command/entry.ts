@@ -7,15 +7,15 @@ import { DecodeError, Reader, Writer } from "../../base/codec.js";
 import { SHARED_LIMITS } from "../../base/limits.js";
 import type { Bytes } from "../../base/ports.js";
 import { NOBODY } from "../access/caller.js";
+import { put, readKeeping } from "../kv/put-codec.js";
 import { ENTRY_WORK } from "../work.js";
 import type { Caller, Command, Origin, RequestIdentity } from "./command.js";
 import { writeCommand } from "./encode.js";
 import type { Decoding } from "./field.js";
 import { Fingerprint } from "./fingerprint.js";
 import { ENTRY_FORMAT, FIRST_ENTRY_FORMAT, KEEPING_PUT, REQUEST_TAG } from "./number.js";
-import { put, readKeeping } from "./put-codec.js";
 import { RepeatedTexts } from "./repeated.js";
-import { COMMAND_CODEC } from "./table.js";
+import { COMMAND_CODEC, COMMANDS } from "./table.js";
 
 /** Collects one entry. Use: `begin`, then `add` or `encode` for each command, then `finish`. */
 export class EntryBuilder {
@@ -91,8 +91,6 @@ export class EntryBuilder {
   }
 }
 
-const MERE_WRITE = /^(kv|queue|sequence)\./;
-
 /**
  * Reads an entry command by command, without allocating an object for each. After `next()` returned
  * true the fields describe the present command. Never throws on bad bytes: `open` returns false if
@@ -142,8 +140,8 @@ export class EntryReader {
   }
 
   /** Whether the command is more than a write of keys or items: see `dedup/retention.ts`. */
-  get isForLocks(): boolean {
-    return !MERE_WRITE.test(this.command?.kind ?? "");
+  get mayUseReserve(): boolean {
+    return this.command === null || COMMANDS[this.command.kind].dedupReserve;
   }
 
   /** False if this is no entry. With a `format` above ENTRY_FORMAT nothing else was read. */

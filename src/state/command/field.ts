@@ -9,8 +9,8 @@ import type { Reader, Writer } from "../../base/codec.js";
 import type { PrivateLease } from "./command.js";
 
 // Generous bounds of the format. Applying checks the actual limits and names the one exceeded.
-export const TEXT = 2 * 1024 * 1024;
-export const LIST = 100_000;
+export const MAX_STRING_BYTES = 2 * 1024 * 1024;
+export const MAX_LIST_ITEMS = 100_000;
 
 export interface Decoding {
   /** Of the log entry. */
@@ -52,9 +52,9 @@ export type RecordOf<F extends Fields> = { readonly [K in Names<F, false>]: Of<F
   readonly [K in Names<F, true>]?: Exclude<Of<F[K]>, undefined>;
 };
 
-export const text: Field<string> = {
+export const byteString: Field<string> = {
   write: (into, value) => into.string(value),
-  read: (from, name) => from.string(name, TEXT),
+  read: (from, name) => from.string(name, MAX_STRING_BYTES),
 };
 export const count: Field<number> = {
   write: (into, value) => into.count(value),
@@ -65,9 +65,9 @@ export const yesOrNo: Field<boolean> = {
   read: (from, name) => from.boolean(name),
 };
 /** Written as "" when it is absent. */
-export const textOrNone: Field<string | undefined> = {
+export const byteStringOrNone: Field<string | undefined> = {
   write: (into, value) => into.string(value ?? ""),
-  read: (from, name) => from.string(name, TEXT) || undefined,
+  read: (from, name) => from.string(name, MAX_STRING_BYTES) || undefined,
 };
 
 /** The index of a word is its code: append only. `since`: words of later formats. */
@@ -91,7 +91,7 @@ export const list = <T>(item: Field<T>, itemBytes: number): Field<readonly T[]> 
     for (const value of values) item.write(into, value);
   },
   read: (from, name, decoding) => {
-    const size = from.items(name, LIST, itemBytes);
+    const size = from.items(name, MAX_LIST_ITEMS, itemBytes);
     const values: T[] = [];
     for (let i = 0; i < size; i++) values.push(item.read(from, name, decoding, 0));
     return values;
@@ -157,14 +157,17 @@ export const lease = (bit: number): Field<string | PrivateLease> => ({
     else into.count(value.ttlMs);
   },
   read: (from, name, _decoding, bits) =>
-    (bits & bit) === 0 ? from.string(name, TEXT) : { id: "", ttlMs: from.count("ttlMs") },
+    (bits & bit) === 0
+      ? from.string(name, MAX_STRING_BYTES)
+      : { id: "", ttlMs: from.count("ttlMs") },
   flag: { bits: value => (typeof value === "string" ? 0 : bit), known: () => bit },
   last: {
     write: (into, value) => {
       if (typeof value !== "string") into.string(value.id);
     },
     read: (from, value) => {
-      if (typeof value !== "string") (value as { id: string }).id = from.string("lease", TEXT);
+      if (typeof value !== "string")
+        (value as { id: string }).id = from.string("lease", MAX_STRING_BYTES);
     },
   },
 });
@@ -186,7 +189,7 @@ function flagsReader(fields: readonly AnyField[]): (from: Reader, format: number
 }
 
 /** These fields, in this order. */
-export function record<const F extends Fields>(fields: F): Field<RecordOf<F>> {
+export function struct<const F extends Fields>(fields: F): Field<RecordOf<F>> {
   const all: readonly (readonly [string, AnyField])[] = Object.entries(fields);
   const inFlags = all.filter(([, { flag }]) => flag !== undefined);
   const readFlags = flagsReader(inFlags.map(([, field]) => field));

@@ -1,7 +1,8 @@
 /** Fields that several commands have: ranges of keys, grants, labels. */
 import type { Reader, Writer } from "../../base/codec.js";
-import type { ClaimRef, GrantRef, GuardRef, KeySpan, Labels } from "./command.js";
-import { type Field, LIST, TEXT } from "./field.js";
+import type { ClaimRef } from "../work-queue/step-codec.js";
+import type { GrantRef, GuardRef, KeySpan, Labels } from "./command.js";
+import { type Field, MAX_LIST_ITEMS, MAX_STRING_BYTES } from "./field.js";
 import { GRANT_TAG, SPAN_TAG } from "./number.js";
 
 export const span: Field<KeySpan> = { write: writeSpan, read: readSpan };
@@ -22,10 +23,10 @@ export function writeSpan(into: Writer, span: KeySpan): void {
 
 export function readSpan(from: Reader): KeySpan {
   const tag = from.u8("span");
-  if (tag === SPAN_TAG.key) return { key: from.string("key", TEXT) };
-  if (tag === SPAN_TAG.unbounded) return { from: from.string("from", TEXT), to: null };
+  if (tag === SPAN_TAG.key) return { key: from.string("key", MAX_STRING_BYTES) };
+  if (tag === SPAN_TAG.unbounded) return { from: from.string("from", MAX_STRING_BYTES), to: null };
   if (tag !== SPAN_TAG.bounded) throw from.error("span", `is of unknown kind ${tag}`);
-  return { from: from.string("from", TEXT), to: from.string("to", TEXT) };
+  return { from: from.string("from", MAX_STRING_BYTES), to: from.string("to", MAX_STRING_BYTES) };
 }
 
 type OfLease = { readonly name: string; readonly lease: string };
@@ -59,10 +60,10 @@ export function writeGrant(into: Writer, grant: AnyGuard): void {
 function readAnyGuard(from: Reader): AnyGuard {
   const tag = from.u8("grant");
   if (tag === GRANT_TAG.none) return undefined;
-  if (tag === GRANT_TAG.key) return { key: from.string("key", TEXT) };
-  const name = from.string("name", TEXT);
+  if (tag === GRANT_TAG.key) return { key: from.string("key", MAX_STRING_BYTES) };
+  const name = from.string("name", MAX_STRING_BYTES);
   if (tag === GRANT_TAG.token) return { name, token: from.count("token") };
-  if (tag === GRANT_TAG.lease) return { name, lease: from.string("lease", TEXT) };
+  if (tag === GRANT_TAG.lease) return { name, lease: from.string("lease", MAX_STRING_BYTES) };
   if (tag === GRANT_TAG.queue) return { name };
   if (tag === GRANT_TAG.claim) return { queue: name, token: from.count("token") };
   throw from.error("grant", `is of unknown kind ${tag}`);
@@ -110,13 +111,13 @@ export const labels: Field<Labels | undefined> = {
     }
   },
   read: from => {
-    const size = from.items("labels", LIST, 2);
+    const size = from.items("labels", MAX_LIST_ITEMS, 2);
     const all: [string, string][] = [];
     let last: string | null = null;
     for (let i = 0; i < size; i++) {
-      const name = from.string("label", TEXT);
+      const name = from.string("label", MAX_STRING_BYTES);
       if (last !== null && name <= last) throw from.error("labels", "are not in order");
-      all.push([name, from.string("label value", TEXT)]);
+      all.push([name, from.string("label value", MAX_STRING_BYTES)]);
       last = name;
     }
     return size === 0 ? undefined : Object.fromEntries(all);

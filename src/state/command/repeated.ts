@@ -7,7 +7,7 @@
 import type { Bytes } from "../../base/ports.js";
 
 const PLACES = 4096;
-const LONGEST = 32;
+const MAX_LENGTH = 32;
 
 export class RepeatedTexts implements Bytes {
   readonly #bytes: Bytes;
@@ -21,7 +21,7 @@ export class RepeatedTexts implements Bytes {
 
   latin1Read(from: Uint8Array, start: number, end: number): string {
     const length = end - start;
-    if (length > LONGEST) return this.#bytes.latin1Read(from, start, end);
+    if (length > MAX_LENGTH) return this.#bytes.latin1Read(from, start, end);
     if (length === 0) return "";
     let hash = length;
     for (let i = start; i < end; i++) hash = Math.imul(hash ^ (from[i] as number), 0x01000193);

@@ -1,18 +1,24 @@
 /** All commands that the log can hold, and what is done by what their declarations say. */
+
+import { ACCESS, ACCESS_RESULTS, APPLY_ACCESS } from "../access/declarations.js";
 import { permissionsOf } from "../access/permissions.js";
+import { APPLY_KV, KV, KV_RESULTS, KV_STEP_RESULTS } from "../kv/declarations.js";
+import { APPLY_LEASE, LEASE, LEASE_RESULTS } from "../lease/declarations.js";
+import { APPLY_LOCK, LOCK, LOCK_RESULTS } from "../lock/declarations.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
+import { APPLY_SLOT, SLOT, SLOT_RESULTS } from "../slot/declarations.js";
+import { APPLY_SYSTEM, SYSTEM, SYSTEM_RESULTS } from "../system/declarations.js";
 import { FREE_WORK } from "../work.js";
-import { ACCESS, APPLY_ACCESS } from "./access.js";
+import {
+  APPLY_QUEUE,
+  QUEUE,
+  QUEUE_RESULTS,
+  QUEUE_STEP_RESULTS,
+} from "../work-queue/declarations.js";
 import type { Caller } from "./command.js";
 import { type Applied, Codec, type Declaration, type Declared, onlyNodes } from "./declare.js";
-import { APPLY_KV, KV } from "./kv.js";
-import { APPLY_LEASE, LEASE } from "./lease.js";
-import { APPLY_LOCK, LOCK } from "./lock.js";
-import { BASE_ENTRY_FORMAT } from "./number.js";
-import { APPLY_QUEUE, QUEUE } from "./queue.js";
+import { BASE_ENTRY_FORMAT, KEEPING_PUT } from "./number.js";
 import type { CommandResult, Refusal } from "./result.js";
-import { APPLY_SLOT, SLOT } from "./slot.js";
-import { APPLY_SYSTEM, SYSTEM } from "./system.js";
 
 export const COMMANDS = { ...KV, ...LEASE, ...LOCK, ...SLOT, ...SYSTEM, ...QUEUE, ...ACCESS };
 const APPLY: Applied<typeof COMMANDS> = {
@@ -25,11 +31,23 @@ const APPLY: Applied<typeof COMMANDS> = {
   ...APPLY_ACCESS,
 };
 
+export const STEP_RESULTS = { ...KV_STEP_RESULTS, ...QUEUE_STEP_RESULTS };
+export const RESULTS = {
+  ...KV_RESULTS,
+  ...LEASE_RESULTS,
+  ...LOCK_RESULTS,
+  ...SLOT_RESULTS,
+  ...SYSTEM_RESULTS,
+  ...QUEUE_RESULTS,
+  ...ACCESS_RESULTS,
+};
+
 export type CommandKind = keyof typeof COMMANDS;
 export type CommandOf<Kind extends CommandKind> = Declared<typeof COMMANDS, Kind>;
 export type Command = CommandOf<CommandKind>;
 
-export const COMMAND_CODEC = new Codec(COMMANDS);
+/** Number 0 is never valid. Declare a new command with it, and the error names a free number. */
+export const COMMAND_CODEC = new Codec(COMMANDS, [0, KEEPING_PUT]);
 
 const declarationOf = (command: Command): Declaration<Command> =>
   COMMANDS[command.kind] as Declaration<unknown> as Declaration<Command>;
@@ -49,11 +67,11 @@ export function checkPermission(
   caller: Caller,
   command: Command,
 ): Refusal | null {
-  const { right } = declarationOf(command);
-  if (right === onlyNodes) return null;
-  const rights = permissionsOf(state, caller);
-  if ("kind" in rights) return rights;
-  return rights.hasAll ? null : right(command, rights);
+  const { permission } = declarationOf(command);
+  if (permission === onlyNodes) return null;
+  const permissions = permissionsOf(state, caller);
+  if ("kind" in permissions) return permissions;
+  return permissions.hasAll ? null : permission(command, permissions);
 }
 
 /** 0: so little that it is not counted. */

@@ -2,7 +2,9 @@
  * The size at which a stored response counts towards the state's byte limit: an estimate, but the
  * same on every node.
  */
-import type { CommandResult, Grant, RecordView, TxnStepResult } from "../command/result.js";
+import type { CommandResult, TxnStepResult } from "../command/result.js";
+import type { RecordView } from "../kv/declarations.js";
+import type { Grant } from "../lock/views.js";
 
 const ANSWER_BYTES = 120;
 const RECORD_BYTES = 120;

@@ -13,7 +13,7 @@ import { KeyMap } from "../kv/key-map.js";
 import type { StateLimits } from "../limits.js";
 import { answerBytes } from "./answer-bytes.js";
 import { Answers, KeptAnswer } from "./answers.js";
-import { isFull, mostKeptBytes, type NewRow, windowCapacity } from "./retention.js";
+import { isFull, maxKeptBytes, type NewRow, windowCapacity } from "./retention.js";
 import { ClientWindow } from "./window.js";
 
 const KEY_BYTES = 160;
@@ -65,11 +65,11 @@ export type IsLive = (result: CommandResult) => boolean;
  * A claim that will make its own lease has none while it waits: it lives as long as the window of
  * its client. So that windows stay bounded, that holds for no more than `most` of them.
  */
-function orWaiting(isLive: IsLive, most: number): IsLive {
+function orWaiting(isLive: IsLive, maxWaiting: number): IsLive {
   let waiting = 0;
   return result => {
     const waits = result.kind === "claimed" && result.isOpen === true && result.lease === "";
-    return waits ? waiting++ < most : isLive(result);
+    return waits ? waiting++ < maxWaiting : isLive(result);
   };
 }
 
@@ -159,8 +159,8 @@ export class DedupTable {
     assert(window !== null && window.client === client, "keep follows a find");
     assert(window.epoch === this.#epoch, "no snapshot is taken within a command");
     const before = window.bytes;
-    const most = mostKeptBytes(result, this.#bytes, before, limits);
-    window.keep(KeptAnswer.of(number, fingerprint.a, fingerprint.b, result, most));
+    const maxBytes = maxKeptBytes(result, this.#bytes, before, limits);
+    window.keep(KeptAnswer.of(number, fingerprint.a, fingerprint.b, result, maxBytes));
     const capacity = windowCapacity(this.#bytes, limits);
     if (window.isBeyond(capacity))
       window.overflow(capacity, format < 4 ? isLive : orWaiting(isLive, capacity));
@@ -192,7 +192,7 @@ export class DedupTable {
     nowMs: number,
     limits: StateLimits,
   ): void {
-    const small = answerBytes(result) <= mostKeptBytes(result, this.#bytes, 0, limits);
+    const small = answerBytes(result) <= maxKeptBytes(result, this.#bytes, 0, limits);
     this.addKey(new IdempotentAnswer(key, fingerprint, small ? result : null, nowMs), limits);
   }
 

@@ -9,12 +9,12 @@ import type { StateLimits } from "../limits.js";
 /** The tables may use this fraction (1/4) of the state's bytes. */
 const SHARE = 4;
 /** One client's window counts as too large when it holds this many responses of maximum size. */
-const LARGEST_A_WINDOW = 16;
+const MAX_LARGE_ANSWERS_PER_WINDOW = 16;
 /** The largest response stored under memory pressure: enough for the results of most writes. */
 const SMALL_ANSWER_BYTES = 1_024;
 /** Under memory pressure a window has this fraction (1/16) of its capacity, and at least a few. */
 const PRESSED_WINDOW = 16;
-const LEAST_WINDOW = 8;
+const MIN_WINDOW = 8;
 
 /**
  * This share of the space for new rows is reserved for requests about locks, elections, runs and
@@ -26,7 +26,7 @@ const RESERVED_FOR_LOCKS = 1 / 10;
 export interface NewRow {
   /** The log entry's format. */
   readonly format: number;
-  readonly isForLocks: boolean;
+  readonly mayUseReserve: boolean;
 }
 
 /**
@@ -37,15 +37,15 @@ export interface NewRow {
  * may.
  */
 export function isFull(
-  { format, isForLocks }: NewRow,
+  { format, mayUseReserve }: NewRow,
   rows: { readonly size: number; readonly limit: number },
   tableBytes: number,
   limits: StateLimits,
 ): boolean {
-  if (rows.size < rows.limit * (isForLocks || format < 3 ? 1 : 1 - RESERVED_FOR_LOCKS))
+  if (rows.size < rows.limit * (mayUseReserve || format < 3 ? 1 : 1 - RESERVED_FOR_LOCKS))
     return false;
   if (format < 3) return true;
-  const part = isForLocks ? 1 : 1 - RESERVED_FOR_LOCKS;
+  const part = mayUseReserve ? 1 : 1 - RESERVED_FOR_LOCKS;
   return tableBytes * SHARE >= limits.maxStateBytes * part;
 }
 
@@ -58,7 +58,7 @@ function pressed(tableBytes: number, limits: StateLimits): boolean {
 export function windowCapacity(tableBytes: number, limits: StateLimits): number {
   const { requestWindowPerClient } = limits;
   if (!pressed(tableBytes, limits)) return requestWindowPerClient;
-  const few = Math.max(Math.floor(requestWindowPerClient / PRESSED_WINDOW), LEAST_WINDOW);
+  const few = Math.max(Math.floor(requestWindowPerClient / PRESSED_WINDOW), MIN_WINDOW);
   return Math.min(few, requestWindowPerClient);
 }
 
@@ -68,7 +68,7 @@ export function windowCapacity(tableBytes: number, limits: StateLimits): number 
  * that it made. It is small, and there is only one for each lock request that the state had space
  * for. The same holds for a claim of items.
  */
-export function mostKeptBytes(
+export function maxKeptBytes(
   result: CommandResult,
   tableBytes: number,
   windowBytes: number,
@@ -76,7 +76,7 @@ export function mostKeptBytes(
 ): number {
   if (result.kind === "claimed" || requestKeyOf(result) !== "") return Number.POSITIVE_INFINITY;
   if (tableBytes * SHARE >= 2 * limits.maxStateBytes) return 0;
-  const full = windowBytes >= LARGEST_A_WINDOW * limits.maxKeptAnswerBytes;
+  const full = windowBytes >= MAX_LARGE_ANSWERS_PER_WINDOW * limits.maxKeptAnswerBytes;
   if (!full && !pressed(tableBytes, limits)) return limits.maxKeptAnswerBytes;
   return Math.min(SMALL_ANSWER_BYTES, limits.maxKeptAnswerBytes);
 }

@@ -1,9 +1,11 @@
 /** Checks before a key changes: lengths, conditions, guards, leases. Changes nothing. */
-import type { Conditions, GuardRef } from "../command/command.js";
+
+import type { GuardRef } from "../command/command.js";
 import { type Refusal, refuse } from "../command/result.js";
 import { grantStatus, notHeld } from "../lock/grant-status.js";
 import { checkSettings } from "../lock/settings.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
+import type { Conditions } from "./command-types.js";
 import { type KvRecord, viewOf } from "./record.js";
 import { DIGITS, isSequencedForm, lockNameOfNewKey, twentyDigits } from "./sequence.js";
 

@@ -22,10 +22,10 @@ const CLEARING_BYTES = 100;
  * How many keys the end of a lease or lock takes along before it leaves directories to later
  * entries: at least those on the lease itself. About 40 ms of work.
  */
-export const mostAtOnce = ({ maxKeysPerLease }: StateLimits): number => 2 * maxKeysPerLease;
+export const maxAtOnce = ({ maxKeysPerLease }: StateLimits): number => 2 * maxKeysPerLease;
 
 /** How many keys each later entry deletes: about 10 ms of work. */
-export const mostLater = ({ maxKeysPerLease }: StateLimits): number =>
+export const maxLater = ({ maxKeysPerLease }: StateLimits): number =>
   Math.ceil(maxKeysPerLease / 2);
 
 /** Adds it to those that are left, of which a snapshot has all. */

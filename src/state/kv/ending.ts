@@ -27,7 +27,7 @@ export interface Ending {
   /** How many keys this write has removed or, since format 5, passed over. */
   readonly gone: number;
   /** From then on, directories are left to later entries. */
-  readonly most: number;
+  readonly limit: number;
   /** The revision of the write. */
   readonly revision: number;
   record(key: string): KvRecord | undefined;
@@ -98,7 +98,7 @@ function run(walk: Walk): void {
     if (step.step === "lease") endKeysOn(walk, step.lease);
     else if (step.step === "leaseEnd") ending.endLease(step.lease, removal);
     else if (step.step === "directory") open(walk, step.clearing);
-    else if (ending.gone < ending.most) endNext(walk, step);
+    else if (ending.gone < ending.limit) endNext(walk, step);
     else postpone(ending, step);
   }
 }
@@ -130,7 +130,7 @@ function open(walk: Walk, clearing: Clearing): void {
   if (keys === null) return;
   const { from } = clearing;
   const end = endOf(clearing);
-  const room = Math.max(0, ending.most - ending.gone);
+  const room = Math.max(0, ending.limit - ending.gone);
   const rest = keys.count(from, end) > room ? keys.keyAt(keys.rank(from) + room) : undefined;
   if (rest !== undefined) ending.clearLater({ ...clearing, from: rest });
   if (room === 0) return;

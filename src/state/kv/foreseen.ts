@@ -25,13 +25,13 @@ export function countEndingWithRecord(state: ReadonlyState, record: KvRecord | u
 export function countEndingWithLease(state: ReadonlyState, lease: string): number {
   const counted = new Counted(state);
   endLease(counted, lease, { cause: "deleted" });
-  return counted.gone + state.workQueues.claimsOf(lease);
+  return counted.gone + state.workQueues.countClaims(lease);
 }
 
 class Counted implements Ending {
   readonly state: ReadonlyState;
   readonly format: number;
-  readonly most = ENOUGH;
+  readonly limit = ENOUGH;
   readonly revision: number;
   /** Those that were not counted one by one. */
   #others = 0;
@@ -55,7 +55,7 @@ class Counted implements Ending {
 
   keysOn(lease: string): readonly string[] {
     const count = this.state.leaseKeys.count(lease);
-    if (this.gone + count < this.most) return this.state.leaseKeys.sorted(lease);
+    if (this.gone + count < this.limit) return this.state.leaseKeys.sorted(lease);
     this.#others += count;
     return [];
   }

@@ -3,23 +3,23 @@
  * through a layer, and a refused step leaves no trace.
  */
 
-import type { KeySpan, PutCause, PutStep, RangeQuery, TxnStep } from "../command/command.js";
-import {
-  type AppendResult,
-  type DeleteResult,
-  type PutResult,
-  type RangeResult,
-  type RecordView,
-  type Refusal,
-  refuse,
-} from "../command/result.js";
+import type { KeySpan } from "../command/command.js";
+import { type Refusal, refuse } from "../command/result.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
 import { checkFormer, checkLeaseRoom, checkRoom } from "./check.js";
+import type { PutCause, PutStep, RangeQuery, TxnStep } from "./command-types.js";
+import type {
+  AppendResult,
+  DeleteResult,
+  PutResult,
+  RangeResult,
+  RecordView,
+} from "./declarations.js";
 import { PlannedChanges, twice } from "./planned-changes.js";
 import { type PreparedPut, prepareAppend, preparePut } from "./prepare-put.js";
 import { putResult } from "./put.js";
-import { MAX_LOOKED_AT, rangeOver } from "./range.js";
+import { MAX_EXAMINED, rangeOver } from "./range.js";
 import { type KvRecord, viewOf } from "./record.js";
 import { boundsOf, scan } from "./scan.js";
 
@@ -73,14 +73,14 @@ export class Plan {
     const found: KvRecord[] = [];
     let locksSkipped = 0;
     scan(this.#state.kv, this.#changes.layer, boundsOf(span), false, record => {
-      if (skipsLocks && record.request !== null) return ++locksSkipped <= MAX_LOOKED_AT;
+      if (skipsLocks && record.request !== null) return ++locksSkipped <= MAX_EXAMINED;
       found.push(record);
       return this.#changes.hasRoom(found.length);
     });
     this.#scanned += found.length;
     this.#state.applying.waste(locksSkipped * WORK.record);
     if (!this.#changes.hasRoom(found.length)) return this.#changes.tooManyKeys();
-    if (locksSkipped > MAX_LOOKED_AT) return refuse("TOO_MANY_KEYS", { limit: MAX_LOOKED_AT });
+    if (locksSkipped > MAX_EXAMINED) return refuse("TOO_MANY_KEYS", { limit: MAX_EXAMINED });
     const tooLarge = wantPrev ? checkFormer(this.#state, found) : null;
     if (tooLarge !== null) return tooLarge;
     for (const record of found) {

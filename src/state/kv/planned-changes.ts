@@ -4,13 +4,13 @@
  * transaction is only deleted, or never there.
  */
 import { overBudget } from "../apply-context.js";
-import type { PutCause } from "../command/command.js";
 import { type Refusal, refuse } from "../command/result.js";
 import type { Lease } from "../lease/lease.js";
 import { addLease } from "../lease/lease-commands.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { FREE_CHANGES, WORK } from "../work.js";
-import { type Clearing, clearLater, mostAtOnce } from "./clearing.js";
+import { type Clearing, clearLater, maxAtOnce } from "./clearing.js";
+import type { PutCause } from "./command-types.js";
 import { type Ending, endRecord } from "./ending.js";
 import { KeyMap } from "./key-map.js";
 import type { EarlierSteps, PreparedPut } from "./prepare-put.js";
@@ -63,7 +63,7 @@ export class PlannedChanges implements Ending, EarlierSteps {
   readonly layer: Layer = new KeyMap();
   readonly format: number;
   readonly revision: number;
-  readonly most: number;
+  readonly limit: number;
   gone = 0;
   /** Of the state, in bytes. */
   growth = 0;
@@ -93,7 +93,7 @@ export class PlannedChanges implements Ending, EarlierSteps {
     // A plan that will be refused for its work must stop before it has done that work.
     const affordable = applying.allowsOnlyFreeWork ? FREE_CHANGES : Number.POSITIVE_INFINITY;
     this.#maxKeys = Math.min(limits.maxKeysPerCommand, affordable);
-    this.most = Math.min(mostAtOnce(limits), affordable + 1);
+    this.limit = Math.min(maxAtOnce(limits), affordable + 1);
   }
 
   /** How many changes there are: the position of the next one. */

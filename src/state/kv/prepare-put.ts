@@ -2,7 +2,8 @@
  * What a put or an append would write, and why it must be refused. The same for a command of its
  * own and for a step of a transaction. Changes nothing.
  */
-import type { Conditions, Keeping, PrivateLease } from "../command/command.js";
+
+import type { PrivateLease } from "../command/command.js";
 import { type Refusal, refuse } from "../command/result.js";
 import type { Lease } from "../lease/lease.js";
 import { checkNewLease, newLease } from "../lease/lease-commands.js";
@@ -19,6 +20,7 @@ import {
   checkPut,
   checkValue,
 } from "./check.js";
+import type { Conditions, Keeping } from "./command-types.js";
 import { directoryTag } from "./directory.js";
 import { KvRecord, LockRequest, PLAIN_KEY } from "./record.js";
 import { lockNameOfNewKey } from "./sequence.js";
@@ -182,7 +184,7 @@ function plainRequest(
   const shown = state.leases.get(lease);
   return new LockRequest({
     // The queue's own text, if it has one: then its hash is known, and it is stored once.
-    name: state.queues.get(queue)?.name ?? queue,
+    name: state.lockQueues.get(queue)?.name ?? queue,
     sub,
     mode: "exclusive",
     owner: shown?.owner ?? "",

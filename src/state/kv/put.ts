@@ -1,10 +1,12 @@
 /** `kv.put` and `kv.append`: one key, one write, no plan needed. */
 import type { Mutable } from "../../base/mutable.js";
-import type { CommandOf, PutCommand } from "../command/command.js";
-import type { CommandResult, PutResult, Refusal } from "../command/result.js";
+import type { CommandOf } from "../command/command.js";
+import type { CommandResult, Refusal } from "../command/result.js";
 import { addLease } from "../lease/lease-commands.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { checkLeaseRoom, checkRoom } from "./check.js";
+import type { PutCommand } from "./command-types.js";
+import type { PutResult } from "./declarations.js";
 import { type PreparedPut, prepareAppend, preparePut } from "./prepare-put.js";
 import { growth, viewOf } from "./record.js";
 import { leaseBytes, putRecord } from "./write.js";

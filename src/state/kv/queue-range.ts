@@ -4,8 +4,8 @@
  * the longer the queue is.
  */
 import { prefixEnd } from "../../base/byte-string.js";
-import type { RangeQuery } from "../command/command.js";
 import type { ReadonlyState } from "../replicated-state.js";
+import type { RangeQuery } from "./command-types.js";
 import type { KvRecord } from "./record.js";
 import { boundsOf, type Layer } from "./scan.js";
 
@@ -24,20 +24,20 @@ export function firstOfQueue(
   if (!isForQueue(query)) return null;
   const { from, to } = boundsOf(query.span);
   if (!from.endsWith("/") || to !== prefixEnd(from)) return null;
-  const queue = state.queues.get(from.slice(0, -1));
+  const queue = state.lockQueues.get(from.slice(0, -1));
   // Otherwise other keys are among them.
   if (queue === undefined || queue.size !== state.kv.count(from, to)) return null;
   if (layer !== null && layer.count(from, to) > FEW_CHANGED) return null;
-  const { maxCreateRevision: most = Number.POSITIVE_INFINITY, descending = false } = query;
+  const { maxCreateRevision: maximum = Number.POSITIVE_INFINITY, descending = false } = query;
   const found: KvRecord[] = [];
-  const end = queue.createdUpTo(most);
+  const end = queue.createdUpTo(maximum);
   for (let at = 0; at < end && found.length < 2; at++) {
     const key = queue.keyAt(descending ? end - 1 - at : at) ?? "";
     const record = layer?.has(key) === true ? undefined : state.kv.get(key);
     if (record !== undefined) found.push(record);
   }
   layer?.scan(from, to, (_key, record) => {
-    if (record !== null && record.createRevision <= most) found.push(record);
+    if (record !== null && record.createRevision <= maximum) found.push(record);
     return true;
   });
   const sign = descending ? -1 : 1;

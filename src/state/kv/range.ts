@@ -1,9 +1,10 @@
 /** Reads of one key and of ranges: the present state, a past one, or a transaction's view. */
 
-import type { RangeQuery, SortBy } from "../command/command.js";
-import { type RangeResult, type RecordView, type Refusal, refuse } from "../command/result.js";
+import { type Refusal, refuse } from "../command/result.js";
 import type { StateLimits } from "../limits.js";
 import type { ReadonlyState } from "../replicated-state.js";
+import type { RangeQuery, SortBy } from "./command-types.js";
+import type { RangeResult, RecordView } from "./declarations.js";
 import type { KeyMap } from "./key-map.js";
 import { firstOfQueue } from "./queue-range.js";
 import { type KvRecord, viewOf } from "./record.js";
@@ -13,7 +14,7 @@ import { type Bounds, boundsOf, type Layer, layerOfPast, scan, within } from "./
  * How many records one command may examine: those in its ranges and range comparisons, and those
  * that its own earlier steps have changed there. The same limit holds for one read.
  */
-export const MAX_LOOKED_AT = 100_000;
+export const MAX_EXAMINED = 100_000;
 const RECORD_BYTES = 48;
 
 export function readRange(state: ReadonlyState, asked: RangeQuery): RangeResult | Refusal {
@@ -24,10 +25,10 @@ export function readRange(state: ReadonlyState, asked: RangeQuery): RangeResult 
   const layer =
     revision === undefined || revision === state.revision
       ? null
-      : layerOfPast(state, revision, boundsOf(query.span), MAX_LOOKED_AT);
+      : layerOfPast(state, revision, boundsOf(query.span), MAX_EXAMINED);
   const changed = layer === null ? 0 : layer.size;
-  if (changed + unboundedWork(state.kv, query) > MAX_LOOKED_AT) {
-    return refuse("RESULT_TOO_LARGE", { limit: MAX_LOOKED_AT });
+  if (changed + unboundedWork(state.kv, query) > MAX_EXAMINED) {
+    return refuse("RESULT_TOO_LARGE", { limit: MAX_EXAMINED });
   }
   const result = rangeOver(state, layer, query, state.revision);
   return checkWhole(query, result, state.limits) ?? result;
@@ -244,11 +245,11 @@ const FEW = 32;
 /** Selects the first `most` of all added records, as a stable sort would. */
 class FirstFew {
   readonly records: KvRecord[] = [];
-  readonly #most: number;
+  readonly #maximum: number;
   readonly #order: Order;
 
-  constructor(most: number, order: Order) {
-    this.#most = most;
+  constructor(maximum: number, order: Order) {
+    this.#maximum = maximum;
     this.#order = order;
   }
 
@@ -256,9 +257,9 @@ class FirstFew {
     const { records } = this;
     let at = records.length;
     while (at > 0 && this.#order(record, records[at - 1] as KvRecord) < 0) at--;
-    if (at >= this.#most) return;
+    if (at >= this.#maximum) return;
     records.splice(at, 0, record);
-    if (records.length > this.#most) records.pop();
+    if (records.length > this.#maximum) records.pop();
   }
 }
 

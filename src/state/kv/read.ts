@@ -1,7 +1,8 @@
 /** Reads of a single key. Ranges are read in `range.ts`. */
 
-import type { RecordView, Refusal } from "../command/result.js";
+import type { Refusal } from "../command/result.js";
 import type { ReadonlyState } from "../replicated-state.js";
+import type { RecordView } from "./declarations.js";
 import { checkPast } from "./range.js";
 import { viewOf } from "./record.js";
 import { recordOfPast } from "./scan.js";

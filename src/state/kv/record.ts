@@ -3,8 +3,8 @@
  * map, the history and snapshots. A class with one shape, since there are millions.
  */
 import type { Labels } from "../command/command.js";
-import type { RecordView } from "../command/result.js";
 import type { Timestamp } from "../timestamp.js";
+import type { RecordView } from "./declarations.js";
 
 /**
  * How a request wants to hold: alone, beside other readers, or with one of a semaphore's permits.

@@ -5,8 +5,8 @@ import { FREE_WORK, WORK } from "../work.js";
 import {
   type Clearing,
   clearLater,
-  mostAtOnce,
-  mostLater,
+  maxAtOnce,
+  maxLater,
   removalOf,
   takeClearing,
 } from "./clearing.js";
@@ -46,7 +46,7 @@ export function endOwnLeasesLeft(state: ReplicatedState): void {
     const isUnused =
       state.leases.has(lease) &&
       state.leaseKeys.count(lease) === 0 &&
-      state.workQueues.claimsOf(lease) === 0;
+      state.workQueues.countClaims(lease) === 0;
     if (isUnused) endLeaseWithin(state, lease, { cause: "deleted" });
   }
 }
@@ -88,12 +88,12 @@ class LiveEnding implements Ending {
   get gone(): number {
     return this.state.applying.gone;
   }
-  get most(): number {
+  get limit(): number {
     const { applying, limits } = this.state;
     if (applying.format < 4) return Number.POSITIVE_INFINITY;
-    const most = mostAtOnce(limits);
+    const limit = maxAtOnce(limits);
     // Releases are never refused, so only this limits an entry that holds many of them.
-    return applying.format >= 5 && applying.goneBefore >= most ? 0 : most;
+    return applying.format >= 5 && applying.goneBefore >= limit ? 0 : limit;
   }
   get revision(): number {
     return this.state.revision;
@@ -142,8 +142,8 @@ class LiveEnding implements Ending {
 class LaterEnding extends LiveEnding {
   #hasBegun = false;
 
-  override get most(): number {
-    return mostLater(this.state.limits);
+  override get limit(): number {
+    return maxLater(this.state.limits);
   }
   override get revision(): number {
     return this.#hasBegun ? this.state.revision : this.state.revision + 1;

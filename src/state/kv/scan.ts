@@ -122,7 +122,7 @@ export function layerOfPast(
   state: ReadonlyState,
   revision: number,
   bounds: Bounds,
-  most: number,
+  limit: number,
 ): Layer {
   const layer: Layer = new KeyMap();
   const walk = state.history.walkFrom(revision + 1);
@@ -130,7 +130,7 @@ export function layerOfPast(
     const { key } = change;
     if (!within(bounds, key) || layer.has(key)) continue;
     layer.set(key, change.prev);
-    if (layer.size > most) break;
+    if (layer.size > limit) break;
   }
   return layer;
 }

@@ -4,18 +4,9 @@
  */
 import { assert } from "../../base/assert.js";
 import { overBudget } from "../apply-context.js";
-import type {
-  Compare,
-  CompareOperator,
-  RangeQuery,
-  Txn,
-  TxnCommand,
-  TxnStep,
-} from "../command/command.js";
 import { ENTRY_FORMAT } from "../command/number.js";
 import {
   type CommandResult,
-  type RangeResult,
   type Refusal,
   refuse,
   type TxnResult,
@@ -28,11 +19,20 @@ import type { ReplicatedState } from "../replicated-state.js";
 import { FREE_WORK, WORK } from "../work.js";
 import { QueuePlan } from "../work-queue/plan.js";
 import { checkGuard, checkName, invalid } from "./check.js";
+import type {
+  Compare,
+  CompareOperator,
+  RangeQuery,
+  Txn,
+  TxnCommand,
+  TxnStep,
+} from "./command-types.js";
+import type { RangeResult } from "./declarations.js";
 import { Plan } from "./plan.js";
 import {
   checkPast,
   checkWhole,
-  MAX_LOOKED_AT,
+  MAX_EXAMINED,
   pageSize,
   readRange,
   unboundedWork,
@@ -288,21 +288,21 @@ class Run {
     }
     let all = true;
     let seen = 0;
-    const most = state.applying.allowsOnlyFreeWork ? FREE_WORK / WORK.record : MAX_LOOKED_AT;
+    const maximum = state.applying.allowsOnlyFreeWork ? FREE_WORK / WORK.record : MAX_EXAMINED;
     scan(state.kv, null, boundsOf(compare.span), false, record => {
       seen++;
       all = recordHolds(compare, record);
-      return all && seen + this.#lookedAt <= most;
+      return all && seen + this.#lookedAt <= maximum;
     });
     // `#look` does not count work that exceeds the limit, but this scan has already been done.
-    if (seen + this.#lookedAt > MAX_LOOKED_AT) state.applying.waste(seen * WORK.record);
+    if (seen + this.#lookedAt > MAX_EXAMINED) state.applying.waste(seen * WORK.record);
     this.refusal = this.#look(seen) ?? this.refusal;
     return seen === 0 ? absentHolds(compare) : all;
   }
 
   #look(records: number): Refusal | null {
     this.#lookedAt += records;
-    if (this.#lookedAt > MAX_LOOKED_AT) return refuse("TOO_MANY_KEYS", { limit: MAX_LOOKED_AT });
+    if (this.#lookedAt > MAX_EXAMINED) return refuse("TOO_MANY_KEYS", { limit: MAX_EXAMINED });
     return this.#state.applying.take(records * WORK.record);
   }
 }

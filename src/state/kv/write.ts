@@ -3,7 +3,7 @@
  * count, events. Callers have checked the change; nothing is refused here.
  */
 import { assert } from "../../base/assert.js";
-import type { Labels, PutCause } from "../command/command.js";
+import type { Labels } from "../command/command.js";
 import { EndedLease } from "../lease/lease.js";
 import { EndedRequest } from "../lock/ended.js";
 import type { LockQueue } from "../lock/lock-queue.js";
@@ -12,6 +12,7 @@ import type { ReplicatedState } from "../replicated-state.js";
 import type { ClaimOutcome } from "../slot/slots.js";
 import { type Cause, Change } from "../watch/change.js";
 import { endClaims } from "../work-queue/changes.js";
+import type { PutCause } from "./command-types.js";
 import {
   DEFAULTS,
   type KvRecord,
@@ -73,7 +74,7 @@ export function startLockDelay(state: ReplicatedState, record: KvRecord, delayMs
   });
   state.waitGraph.leave(record);
   forgetMoves(state, record, request);
-  state.queues.get(request.name)?.quit(record);
+  state.lockQueues.get(request.name)?.quit(record);
   state.kv.set(key, staying);
   state.bytes += recordBytes(staying) - recordBytes(record);
   state.leaseKeys.delete(lease, key);
@@ -93,7 +94,7 @@ export function closeLease(state: ReplicatedState, id: string, { cause }: Remova
   assert(lease !== undefined, "only a live lease can end");
   state.leases.delete(id);
   state.bytes -= leaseBytes(lease);
-  if (state.workQueues.claimsOf(id) > 0) endClaims(state, id);
+  if (state.workQueues.countClaims(id) > 0) endClaims(state, id);
   state.endedLeases.push(new EndedLease(id, cause, state.clusterTimeMs));
   state.dedup.leaseEnded(id, state.clusterTimeMs, state.limits);
   state.applying.out.leaseEnded(lease, cause);
@@ -133,7 +134,7 @@ export function indexRequest(
   record: KvRecord,
   request: LockRequest,
 ): LockQueue {
-  const queue = state.queues.enter(record, request.name);
+  const queue = state.lockQueues.enter(record, request.name);
   const { deadlineMs, was } = request.extra;
   if (record.lease !== "") state.waitGraph.enter(record, queue);
   if (deadlineMs > 0) state.deadlines.set(record.key, deadlineMs);
@@ -147,9 +148,9 @@ function leaveQueue(
   request: LockRequest,
   removal: Removal,
 ): void {
-  const queue = state.queues.get(request.name);
+  const queue = state.lockQueues.get(request.name);
   assert(queue !== undefined, "a lock request is in a queue");
-  state.queues.leave(record, queue);
+  state.lockQueues.leave(record, queue);
   if (request.extra.deadlineMs > 0) state.deadlines.delete(record.key);
   forgetMoves(state, record, request);
   state.touch(queue);
@@ -171,7 +172,7 @@ function reportEnd(
   request: LockRequest,
   removal: Removal,
 ): void {
-  const queue = state.queues.get(request.name);
+  const queue = state.lockQueues.get(request.name);
   assert(queue !== undefined, "a lock request is in a queue");
   const { granted } = request;
   const reason = removal.cause;

@@ -108,7 +108,7 @@ export function applyLeaseExpire(
   for (const lease of command.leases) {
     const { sinceIndex } = state.leases.get(lease) ?? { sinceIndex: Number.POSITIVE_INFINITY };
     if (sinceIndex > command.asOfIndex) continue;
-    keys += foreseenKeys(state, lease) + state.workQueues.claimsOf(lease);
+    keys += foreseenKeys(state, lease) + state.workQueues.countClaims(lease);
     if (count > 0 && (keys > maxKeysPerCommand || state.applying.isSpent)) break;
     endLease(state, lease, "expired");
     count++;
@@ -124,7 +124,7 @@ const foreseenKeys = (state: ReplicatedState, lease: string): number =>
 function endLease(state: ReplicatedState, lease: string, reason: "expired" | "revoked"): void {
   const { applying, leaseKeys, workQueues } = state;
   const foreseen = foreseenKeys(state, lease);
-  const claims = workQueues.claimsOf(lease);
+  const claims = workQueues.countClaims(lease);
   if (leaseKeys.count(lease) > 0) state.beginWrite();
   const gone = endLeaseWithin(state, lease, { cause: reason });
   const keys = applying.format >= 4 ? gone : foreseen;

@@ -2,12 +2,13 @@
  * `lock.acquire`: enters one queue, or several at once. A request that is not granted at once
  * waits; admit.ts grants it when it is next.
  */
-import type { AcquireCommand } from "../command/command.js";
+
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
 import { checkLease, checkLeaseRoom, checkName, checkValue, invalid } from "../kv/check.js";
 import { DEFAULTS } from "../kv/record.js";
 import { checkNewLease, checkShown } from "../lease/lease-commands.js";
 import type { ReplicatedState } from "../replicated-state.js";
+import type { AcquireCommand } from "./acquire-codec.js";
 import { mayHold } from "./admit.js";
 import { checkDeadlock } from "./deadlock.js";
 import { enter } from "./enter.js";
@@ -86,7 +87,7 @@ function checkAgain(
   const { actor = "", mode = "exclusive" } = command;
   if (actor === "") return null;
   for (const name of names) {
-    const key = state.queues.get(name)?.keyOfActor(lease, actor);
+    const key = state.lockQueues.get(name)?.keyOfActor(lease, actor);
     if (key === undefined) continue;
     const standing = state.kv.get(key)?.request?.mode ?? mode;
     const isOther = standing !== mode;
@@ -115,7 +116,7 @@ function holdAtOnce(
 ): boolean {
   if (state.isQuiet) return false;
   for (const name of names) {
-    const queue = state.queues.get(name);
+    const queue = state.lockQueues.get(name);
     if (queue === undefined || queue.size === 0) continue;
     if (queue.granted < queue.size || !mayHold(state, queue, mode)) return false;
   }
@@ -126,7 +127,7 @@ function lockHeld(state: ReplicatedState, names: readonly string[]): Refusal {
   let position = 0;
   let blocked = names[0] ?? "";
   for (const name of names) {
-    const queue = state.queues.get(name);
+    const queue = state.lockQueues.get(name);
     const ahead = queue === undefined ? 0 : queue.size - queue.granted + 1;
     if (queue === undefined || queue.size === 0 || ahead <= position) continue;
     position = ahead;

@@ -6,9 +6,8 @@
  * each.
  */
 import { assert } from "../../base/assert.js";
-import { missingRight } from "../access/held-permissions.js";
+import { missingPermission } from "../access/held-permissions.js";
 import { NEED } from "../access/verbs.js";
-import type { Grant, GrantPart } from "../command/result.js";
 import {
   type KvRecord,
   type LockMode,
@@ -20,6 +19,7 @@ import { removeRecord } from "../kv/remove.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import type { LockQueue } from "./lock-queue.js";
 import { permitsOf } from "./settings.js";
+import type { Grant, GrantPart } from "./views.js";
 
 /** Grants all requests that are next, queue by queue, in the order in which the queues changed. */
 export function settleQueues(state: ReplicatedState): void {
@@ -29,7 +29,7 @@ export function settleQueues(state: ReplicatedState): void {
     const queue = touched[i];
     assert(queue !== undefined, "a list has no holes");
     queue.touched = false;
-    if (queue.size === 0) state.queues.dropIfUnused(queue);
+    if (queue.size === 0) state.lockQueues.dropIfUnused(queue);
     else while (admitNext(state, queue)) {}
   }
   touched.length = 0;
@@ -65,7 +65,7 @@ function isStillAllowed(
   group: readonly string[],
 ): boolean {
   const names = group.length === 0 ? [name] : state.namesOf(group);
-  return missingRight(state, lease, NEED.lock, names) === null;
+  return missingPermission(state, lease, NEED.lock, names) === null;
 }
 
 /** Whether a request of this mode may hold beside the present holders of the queue. */
@@ -85,7 +85,7 @@ export function mayHold(state: ReplicatedState, queue: LockQueue, mode: LockMode
 function admitGroup(state: ReplicatedState, group: readonly string[]): boolean {
   for (const key of group) {
     const { request } = recordIn(state, key);
-    const queue = state.queues.get(request.name);
+    const queue = state.lockQueues.get(request.name);
     assert(queue !== undefined, "a lock request is in a queue");
     if (queue.keyAt(queue.granted) !== key || !mayHold(state, queue, request.mode)) return false;
   }
@@ -95,7 +95,7 @@ function admitGroup(state: ReplicatedState, group: readonly string[]): boolean {
   );
   for (const key of group) {
     const record = recordIn(state, key);
-    const queue = state.queues.get(record.request.name);
+    const queue = state.lockQueues.get(record.request.name);
     assert(queue !== undefined, "a lock request is in a queue");
     hold(state, queue, record, record.request, maxHoldMs);
   }
@@ -158,7 +158,7 @@ export function extraOfGrant(
   extra: LockRequestOptions,
   maxHoldMs: number,
 ): LockRequestOptions {
-  const queue = mode === "shared" ? state.queues.get(name) : undefined;
+  const queue = mode === "shared" ? state.lockQueues.get(name) : undefined;
   const fence = queue === undefined ? 0 : runFence(state, queue);
   if (fence === 0 && maxHoldMs === 0) return extra;
   const deadlineMs = maxHoldMs === 0 ? 0 : state.clusterTimeMs + maxHoldMs;

@@ -8,8 +8,8 @@ import {
   type LockSettings,
   permitsOf,
   ruleView,
+  ruleViewOf,
   settingsBytes,
-  settingsOf,
 } from "./settings.js";
 
 /**
@@ -36,9 +36,9 @@ export function applyLockConfigure(
     state.lockSettings.delete(name);
     state.bytes -= settingsBytes(before);
   }
-  const queue = state.queues.get(name);
+  const queue = state.lockQueues.get(name);
   if (queue !== undefined) state.touch(queue);
-  return { kind: "lockConfigured", name, rule: settingsOf(state, name) };
+  return { kind: "lockConfigured", name, rule: ruleViewOf(state, name) };
 }
 
 function checkConfigure(
@@ -51,7 +51,7 @@ function checkConfigure(
   if (lockDelayMs !== undefined && lockDelayMs > maxLockDelayMs) return invalid("lockDelayMs");
   if (maxHoldMs !== undefined && maxHoldMs > maxHoldLimitMs) return invalid("maxHoldMs");
   if (permits === undefined || permits === 0) return null;
-  const queue = state.queues.get(name);
+  const queue = state.lockQueues.get(name);
   const isLock = queue !== undefined && queue.size > 0 && permitsOf(state, queue) === 0;
   if (!isLock) return null;
   return refuse("RULE_MISMATCH", { name, rule: ruleView(0, state.settingsOf(name)) });
@@ -64,7 +64,7 @@ function nextRule(
 ): LockSettings {
   const { name } = command;
   const permits = command.permits ?? before?.permits ?? 0;
-  const queue = state.queues.get(name);
+  const queue = state.lockQueues.get(name);
   const standing = queue === undefined ? 0 : (headRequest(state, queue)?.extra.permits ?? 0);
   const declared = before !== undefined && before.declared > 0 ? before.declared : standing;
   return {

@@ -12,10 +12,10 @@
  * (`wait-graph.ts`).
  */
 import { assert } from "../../base/assert.js";
-import type { AcquireCommand } from "../command/command.js";
 import { type Refusal, refuse } from "../command/result.js";
 import type { LockMode } from "../kv/record.js";
 import type { ReplicatedState } from "../replicated-state.js";
+import type { AcquireCommand } from "./acquire-codec.js";
 import type { LockQueue } from "./lock-queue.js";
 import { permitsOf } from "./settings.js";
 import { type QueuedRequest, threadOf } from "./wait-graph.js";
@@ -148,7 +148,7 @@ class Search {
 
   /** Adds a wait of the requester, as the last one in this queue. */
   want(name: string, mode: LockMode): void {
-    const queue = this.#state.queues.get(name);
+    const queue = this.#state.lockQueues.get(name);
     if (queue !== undefined) this.#addWait(this.#asker, queue, queue.size, mode);
   }
 

@@ -1,7 +1,6 @@
 /** How requests enter their queues: those of `lock.acquire`, and the claim of a scheduled run. */
 import { assert } from "../../base/assert.js";
-import type { AcquireCommand } from "../command/command.js";
-import type { GrantedResult, Refusal, WaitingResult } from "../command/result.js";
+import type { Refusal } from "../command/result.js";
 import { checkRoom } from "../kv/check.js";
 import {
   KvRecord,
@@ -14,7 +13,9 @@ import { leaseBytes, putRecord } from "../kv/write.js";
 import { addLease, newLease } from "../lease/lease-commands.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { NEVER } from "../timestamp.js";
+import type { AcquireCommand } from "./acquire-codec.js";
 import { extraOfGrant, grantOf, shortestHold } from "./admit.js";
+import type { GrantedResult, WaitingResult } from "./declarations.js";
 import { presentOf } from "./grant-status.js";
 
 /** What the command says of its requests. */

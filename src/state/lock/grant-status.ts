@@ -1,16 +1,7 @@
 /** Finds the request that a client names, and returns its status. */
 import { ByteBudget } from "../byte-budget.js";
 import type { GrantRef } from "../command/command.js";
-import {
-  type AskedView,
-  type EndReason,
-  type EntryEndedResult,
-  type GrantedResult,
-  type LockRequestView,
-  type Refusal,
-  refuse,
-  type WaitingResult,
-} from "../command/result.js";
+import { type EndReason, type Refusal, refuse } from "../command/result.js";
 import {
   type ActiveRequest,
   type Asked,
@@ -22,7 +13,9 @@ import {
 import { DIGITS, isSequencedForm, lastSegment } from "../kv/sequence.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import { grantOf, tokenOf } from "./admit.js";
+import type { EntryEndedResult, GrantedResult, WaitingResult } from "./declarations.js";
 import type { EndedRequest } from "./ended.js";
+import type { AskedView, LockRequestView } from "./views.js";
 
 /** Part of the results of commands: changing it makes replicas of different versions diverge. */
 const HOLDERS_SHOWN = 16;
@@ -70,7 +63,7 @@ export function findRequest(state: ReadonlyState, grant: GrantRef): ActiveReques
 
 function recordOf(state: ReadonlyState, grant: GrantRef): KvRecord | undefined {
   if ("key" in grant) return state.kv.get(currentKey(state, grant.key));
-  const key = state.queues.get(grant.name)?.keyOfToken(grant.token);
+  const key = state.lockQueues.get(grant.name)?.keyOfToken(grant.token);
   return key === undefined ? undefined : state.kv.get(key);
 }
 
@@ -104,13 +97,13 @@ function isAmbiguous(state: ReadonlyState, grant: GrantRef, ended: EndedRequest 
 
 /** The head of a queue, if its lease lives. In an exclusive queue it is the holder. */
 export function headRecord(state: ReadonlyState, name: string): ActiveRequest | undefined {
-  const key = state.queues.get(name)?.keyAt(0);
+  const key = state.lockQueues.get(name)?.keyAt(0);
   const record = key === undefined ? undefined : state.kv.get(key);
   return isActiveRequest(record) ? record : undefined;
 }
 
 function currentTokenOf(state: ReadonlyState, name: string): number | undefined {
-  const queue = state.queues.get(name);
+  const queue = state.lockQueues.get(name);
   // Behind a reader in its lock delay, other readers may hold.
   for (let at = 0; queue !== undefined && at < Math.min(queue.granted, HOLDERS_SHOWN); at++) {
     const key = queue.keyAt(at);
@@ -219,11 +212,11 @@ export function deepestPosition(
 }
 
 function isHeld(state: ReadonlyState, name: string): boolean {
-  return (state.queues.get(name)?.granted ?? 0) > 0;
+  return (state.lockQueues.get(name)?.granted ?? 0) > 0;
 }
 
 function positionIn(state: ReadonlyState, record: KvRecord, name: string): number {
-  const queue = state.queues.get(name);
+  const queue = state.lockQueues.get(name);
   return queue === undefined ? 0 : Math.max(1, queue.rank(record) - queue.granted + 1);
 }
 
@@ -265,7 +258,7 @@ export function holderViews(
   name: string,
   budget: ByteBudget = holdersBudget(),
 ): LockRequestView[] {
-  const granted = state.queues.get(name)?.granted ?? 0;
+  const granted = state.lockQueues.get(name)?.granted ?? 0;
   return requestViews(state, name, 0, Math.min(granted, HOLDERS_SHOWN), budget);
 }
 
@@ -278,7 +271,7 @@ export function requestViews(
   budget: ByteBudget,
 ): LockRequestView[] {
   const views: LockRequestView[] = [];
-  for (const key of state.queues.get(name)?.keys(position, limit) ?? []) {
+  for (const key of state.lockQueues.get(name)?.keys(position, limit) ?? []) {
     const record = state.kv.get(key);
     if (record === undefined || record.request === null) continue;
     if (!budget.take(shownBytes(record, record.request))) break;

@@ -4,17 +4,13 @@
  */
 import { assert } from "../../base/assert.js";
 import type { CommandOf, GrantRef } from "../command/command.js";
-import {
-  type CommandResult,
-  type EntryEndedResult,
-  type Refusal,
-  refuse,
-} from "../command/result.js";
+import { type CommandResult, type Refusal, refuse } from "../command/result.js";
 import { checkRoom, checkValue, invalid } from "../kv/check.js";
 import { type ActiveRequest, compactExtra, growth, isActiveRequest } from "../kv/record.js";
 import { removeRecord } from "../kv/remove.js";
 import { putRecord } from "../kv/write.js";
 import type { ReplicatedState } from "../replicated-state.js";
+import type { EntryEndedResult } from "./declarations.js";
 import {
   currentKey,
   deepestPosition,

@@ -71,11 +71,11 @@ export class LockQueue {
   }
 
   /** Remembers a request that left; replaces the oldest if there are `most` already. */
-  show(ended: EndedRequest, most: number): void {
+  show(ended: EndedRequest, maximum: number): void {
     const ring = this.#recent;
-    if (most < 1) return;
+    if (maximum < 1) return;
     ended.queue = this;
-    if (ring.length < most) {
+    if (ring.length < maximum) {
       assert(this.#oldest === 0, "a ring that grows begins at 0");
       ring.push(ended);
       return;

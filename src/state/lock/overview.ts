@@ -18,23 +18,23 @@ export interface LockFacts {
 export function scanLocks(
   state: ReadonlyState,
   after: string,
-  most: number,
+  limit: number,
   visit: (facts: LockFacts) => void,
 ): string | null {
   let visited = 0;
   let next: string | null = null;
-  state.queues.scan(after === "" ? "" : `${after}\0`, null, queue => {
+  state.lockQueues.scan(after === "" ? "" : `${after}\0`, null, queue => {
     const { name } = queue;
     visit(factsOf(state, name, queue));
     visited++;
-    if (visited >= most) next = name;
+    if (visited >= limit) next = name;
     return next === null;
   });
   return next;
 }
 
 export const lockFacts = (state: ReadonlyState, name: string): LockFacts =>
-  factsOf(state, name, state.queues.get(name));
+  factsOf(state, name, state.lockQueues.get(name));
 
 function factsOf(state: ReadonlyState, name: string, queue: LockQueue | undefined): LockFacts {
   const granted = queue?.granted ?? 0;
@@ -54,11 +54,11 @@ function factsOf(state: ReadonlyState, name: string, queue: LockQueue | undefine
 }
 
 /** From so many remembered grants on one can say what is usual. */
-const FEWEST = 3;
+const MIN_SAMPLES = 3;
 
 /** How long the longest of its last grants was held; null: too few are remembered. */
 export function usualHoldMs(state: ReadonlyState, name: string): number | null {
-  const held = (state.queues.get(name)?.recent() ?? []).filter(one => one.held);
-  if (held.length < FEWEST) return null;
+  const held = (state.lockQueues.get(name)?.recent() ?? []).filter(one => one.held);
+  if (held.length < MIN_SAMPLES) return null;
   return Math.max(...held.map(({ sinceMs, endedMs }) => endedMs - sinceMs));
 }

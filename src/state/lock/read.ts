@@ -3,7 +3,7 @@
 import { prefixEnd } from "../../base/byte-string.js";
 import { ByteBudget } from "../byte-budget.js";
 import type { GrantRef } from "../command/command.js";
-import type { EndReason, LockRequestView, RuleView } from "../command/result.js";
+import type { EndReason } from "../command/result.js";
 import { isActiveRequest } from "../kv/record.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import type { Blame, EndedRequest } from "./ended.js";
@@ -19,7 +19,8 @@ import {
   requestViews,
 } from "./grant-status.js";
 import { type QueuePosition, queuePositionOf } from "./lock-queue.js";
-import { settingsOf } from "./settings.js";
+import { ruleViewOf } from "./settings.js";
+import type { LockRequestView, RuleView } from "./views.js";
 
 /** The status of a grant. `request` is present only while it is held. */
 export type GrantStatus =
@@ -114,13 +115,13 @@ export function checkGrant(state: ReadonlyState, grant: GrantRef): GrantStatus {
 
 /** As much as fits in a response: first holders, then waiters, ended requests and stray keys. */
 export function inspectLock(state: ReadonlyState, name: string, maxWaiters: number): LockQueueView {
-  const queue = state.queues.get(name);
+  const queue = state.lockQueues.get(name);
   const size = queue?.size ?? 0;
   const granted = queue?.granted ?? 0;
   const budget = new ByteBudget(state.limits.maxRangeBytes);
   return {
     name,
-    rule: settingsOf(state, name),
+    rule: ruleViewOf(state, name),
     holders: requestViews(state, name, 0, Math.min(granted, maxWaiters), budget),
     holderCount: granted,
     waiters: requestViews(state, name, granted, maxWaiters, budget),
@@ -134,10 +135,10 @@ export function inspectLock(state: ReadonlyState, name: string, maxWaiters: numb
 export function leasesInQueue(
   state: ReadonlyState,
   name: string,
-  most: number,
+  limit: number,
 ): ReadonlyMap<string, QueuePosition> {
   const found = new Map<string, QueuePosition>();
-  for (const key of state.queues.get(name)?.keys(0, most) ?? []) {
+  for (const key of state.lockQueues.get(name)?.keys(0, limit) ?? []) {
     const record = state.kv.get(key);
     if (record === undefined || record.lease === "" || found.has(record.lease)) continue;
     found.set(record.lease, queuePositionOf(record));
@@ -190,7 +191,7 @@ function searchStrays(state: ReadonlyState, from: string, to: string, found: str
 }
 
 /** The most queues, or holders in them, that one read examines. */
-const MOST_LOOKED_AT = 10_000;
+const MAX_EXAMINED = 10_000;
 
 /** With an owner: only queues in which it holds. Always at least one queue, whatever its size. */
 export function listLocks(
@@ -206,33 +207,37 @@ export function listLocks(
   let last = "";
   const budget = new ByteBudget(state.limits.maxRangeBytes);
   const from = after > prefix || after === prefix ? `${after}\0` : prefix;
-  state.queues.scan(after === "" ? prefix : from, prefixEnd(prefix), ({ name, size, granted }) => {
-    if (size === 0) return true;
-    more = queues.length >= limit || looked >= MOST_LOOKED_AT;
-    if (more) return false;
-    looked += 1;
-    if (owner !== null) {
-      looked += Math.min(granted, MOST_LOOKED_AT);
-      if (!holdsIn(state, name, owner)) {
-        last = name;
-        return true;
+  state.lockQueues.scan(
+    after === "" ? prefix : from,
+    prefixEnd(prefix),
+    ({ name, size, granted }) => {
+      if (size === 0) return true;
+      more = queues.length >= limit || looked >= MAX_EXAMINED;
+      if (more) return false;
+      looked += 1;
+      if (owner !== null) {
+        looked += Math.min(granted, MAX_EXAMINED);
+        if (!holdsIn(state, name, owner)) {
+          last = name;
+          return true;
+        }
       }
-    }
-    const ofHolders = holdersBudget();
-    const holders = holderViews(state, name, ofHolders);
-    more = !budget.take(QUEUE_BYTES + name.length + ofHolders.takenBytes);
-    if (more) return false;
-    last = name;
-    const rule = settingsOf(state, name);
-    queues.push({ name, rule, holders, holderCount: granted, waiterCount: size - granted });
-    return true;
-  });
+      const ofHolders = holdersBudget();
+      const holders = holderViews(state, name, ofHolders);
+      more = !budget.take(QUEUE_BYTES + name.length + ofHolders.takenBytes);
+      if (more) return false;
+      last = name;
+      const rule = ruleViewOf(state, name);
+      queues.push({ name, rule, holders, holderCount: granted, waiterCount: size - granted });
+      return true;
+    },
+  );
   return { queues, more, ...(more ? { next: last } : {}) };
 }
 
 function holdsIn(state: ReadonlyState, name: string, owner: string): boolean {
-  const queue = state.queues.get(name);
-  for (const key of queue?.keys(0, Math.min(queue.granted, MOST_LOOKED_AT)) ?? [])
+  const queue = state.lockQueues.get(name);
+  for (const key of queue?.keys(0, Math.min(queue.granted, MAX_EXAMINED)) ?? [])
     if (state.kv.get(key)?.request?.owner === owner) return true;
   return false;
 }

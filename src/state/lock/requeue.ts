@@ -46,7 +46,7 @@ export function planRequeue(
   if (!isActiveRequest(record) || record.request.name !== name || record.request.granted) {
     return refuse("NOT_IN_LINE", { name, key: to });
   }
-  const queue = state.queues.get(name);
+  const queue = state.lockQueues.get(name);
   assert(queue !== undefined, "a lock request is in a queue");
   const ahead = queue.rank(record) - queue.granted;
   const limit = state.limits.maxMovesPerCommand;
@@ -83,7 +83,7 @@ function requeueOne(state: ReplicatedState, record: ActiveRequest): void {
   const revision = state.beginWrite();
   const key = state.keys.of(name, revision);
   removeForMove(state, record, key);
-  if (ownsLease) ownAnew(state, record.lease, key);
+  if (ownsLease) takeOwnership(state, record.lease, key);
   putRecord(state, undefined, entered(record, key, revision));
   const { key: oldKey, lease } = record;
   state.applying.out.moved({ name, key: oldKey, newKey: key, newToken: revision, lease });
@@ -106,7 +106,7 @@ function entered(
   });
 }
 
-function ownAnew(state: ReplicatedState, id: string, key: string): void {
+function takeOwnership(state: ReplicatedState, id: string, key: string): void {
   const lease = state.leases.get(id);
   assert(lease !== undefined, "a request's lease is live");
   state.leases.set(id, lease.with({ belongsTo: key }));

@@ -3,10 +3,11 @@
  * lease expired. Whether a queue is a lock or a semaphore follows from its requests. Configured
  * settings are stored apart from the queue and outlive it.
  */
-import { type Refusal, type RuleView, refuse } from "../command/result.js";
+import { type Refusal, refuse } from "../command/result.js";
 import type { LockMode, LockRequest } from "../kv/record.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import type { LockQueue } from "./lock-queue.js";
+import type { RuleView } from "./views.js";
 
 /** What was configured for a queue. Immutable; part of the state. */
 export interface LockSettings {
@@ -52,7 +53,7 @@ export function checkSettings(
   permits: number,
 ): Refusal | null {
   const rule = state.settingsOf(name);
-  const queue = state.queues.get(name);
+  const queue = state.lockQueues.get(name);
   const standing = queue === undefined ? 0 : permitsOf(state, queue);
   const inForce = standing > 0 ? standing : (rule?.permits ?? 0);
   if (mode === "permit") {
@@ -73,8 +74,8 @@ export function ruleView(permits: number, rule: LockSettings | undefined): RuleV
 }
 
 /** The settings of a queue, as shown. */
-export function settingsOf(state: ReadonlyState, name: string): RuleView {
+export function ruleViewOf(state: ReadonlyState, name: string): RuleView {
   const rule = state.settingsOf(name);
-  const queue = state.queues.get(name);
+  const queue = state.lockQueues.get(name);
   return ruleView(queue === undefined ? (rule?.permits ?? 0) : permitsOf(state, queue), rule);
 }

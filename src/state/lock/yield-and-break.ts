@@ -89,7 +89,7 @@ function one(state: ReplicatedState, grant: GrantRef): ActiveRequest[] | Refusal
 }
 
 function all(state: ReplicatedState, name: string): ActiveRequest[] | Refusal {
-  const queue = state.queues.get(name);
+  const queue = state.lockQueues.get(name);
   const held: ActiveRequest[] = [];
   const limit = state.limits.maxMovesPerCommand;
   if (queue !== undefined && queue.granted > limit)
@@ -140,7 +140,7 @@ export function applyBreak(
     return scheduleBreak(state, found.held, afterMs, { by, why });
   }
   // Readers share one token. One of them may be in its lock delay while others hold.
-  const holding = "name" in grant ? (state.queues.get(grant.name)?.granted ?? 0) : 1;
+  const holding = "name" in grant ? (state.lockQueues.get(grant.name)?.granted ?? 0) : 1;
   if (found.held === null && found.reason === "ambiguous" && holding > 1) {
     return refuse("AMBIGUOUS_GRANT", named(grant));
   }
@@ -187,7 +187,8 @@ function scheduleBreak(
 
 /** The request of a grant whose lease has expired, while the lock delay lasts. */
 function requestInLockDelay(state: ReplicatedState, grant: GrantRef) {
-  const key = "key" in grant ? grant.key : state.queues.get(grant.name)?.keyOfToken(grant.token);
+  const key =
+    "key" in grant ? grant.key : state.lockQueues.get(grant.name)?.keyOfToken(grant.token);
   const record = key === undefined ? undefined : state.kv.get(key);
   return record !== undefined && record.request !== null && record.lease === "" ? record : null;
 }

@@ -42,7 +42,7 @@ export interface SlotRunList {
 }
 
 /** How many queues are examined for claims that are held now. */
-const MOST_LOOKED_AT = 10_000;
+const MAX_EXAMINED = 10_000;
 const RUN_BYTES = 128;
 
 /** The greatest slot first; only those below `before`, if given. */
@@ -118,7 +118,7 @@ function heldBefore(state: ReadonlyState, { job, slot, token }: ClosedSlot): { h
 function claimedRuns(state: ReadonlyState, job: string, before: number): SlotRun[] {
   const runs: SlotRun[] = [];
   let looked = 0;
-  state.queues.scan(Slots.queueOf(job, 0), Slots.queueOf(job, before), queue => {
+  state.lockQueues.scan(Slots.queueOf(job, 0), Slots.queueOf(job, before), queue => {
     const [key = ""] = queue.size === 0 ? [] : queue.keys(0, 1);
     const record = state.kv.get(key);
     const request = record?.request ?? null;
@@ -133,7 +133,7 @@ function claimedRuns(state: ReadonlyState, job: string, before: number): SlotRun
         owner: request.owner,
         heldMs: Math.max(0, state.clusterTimeMs - request.grantedAt.ms),
       });
-    return ++looked < MOST_LOOKED_AT;
+    return ++looked < MAX_EXAMINED;
   });
   return runs;
 }

@@ -65,7 +65,7 @@ function checkOpen(
     return refuse("SLOT_CLOSED", { job, slot, outcome, ...(note === "" ? {} : { note }) });
   }
   const queue = Slots.queueOf(job, slot);
-  if ((state.queues.get(queue)?.size ?? 0) > 0) {
+  if ((state.lockQueues.get(queue)?.size ?? 0) > 0) {
     return refuse("SLOT_TAKEN", { job, slot, holders: holderViews(state, queue) });
   }
   if (lateMs === undefined || state.wallTimeMs - slot <= lateMs) return null;

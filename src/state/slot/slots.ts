@@ -72,14 +72,14 @@ export class Slots {
   }
 
   /** Remembers a run that is over, and forgets the job's oldest if there are too many. */
-  close(ended: ClosedSlot, most: number): void {
+  close(ended: ClosedSlot, limit: number): void {
     const { job, slot } = ended;
     const known = this.jobs.get(job);
     if (known !== undefined && slot < known.floor) return;
     this.add(ended);
     let floor = known?.floor ?? 0;
     let closed = (known?.closed ?? 0) + 1;
-    while (closed > most) {
+    while (closed > limit) {
       const oldest = this.#oldest(job);
       if (oldest === undefined) break;
       this.closed.delete(keyOf(job, oldest.slot));

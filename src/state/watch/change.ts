@@ -1,5 +1,5 @@
 /** One change of one key, as stored in the history and sent to watchers. Immutable. */
-import type { PutCause } from "../command/command.js";
+import type { PutCause } from "../kv/command-types.js";
 import { type KvRecord, textBytes } from "../kv/record.js";
 
 /** The cause of a change; for a deletion, why the key was removed. */

@@ -8,7 +8,7 @@ import type { Change } from "./change.js";
  * How many changes one call examines, so that a cursor over a rarely changed key does not block the
  * node.
  */
-const MAX_LOOKED_AT = 10_000;
+const MAX_EXAMINED = 10_000;
 
 /** Opens a cursor over the changes of keys in [from, to), starting at `fromRevision` (inclusive). */
 export function readHistory(
@@ -71,7 +71,7 @@ export class HistoryCursor {
     for (let change = walk.next(); change !== undefined; change = walk.next()) {
       // Stop only between revisions, so that none is returned in parts.
       if (change.revision !== this.#position) {
-        if (found.length >= maxChanges || seen >= MAX_LOOKED_AT) {
+        if (found.length >= maxChanges || seen >= MAX_EXAMINED) {
           this.#position = change.revision;
           this.#looks += seen;
           return found;

@@ -15,14 +15,14 @@ import { itemKey, type QueueItem, stateOf } from "./item.js";
 
 // Part of the log entry format: they decide what apply does.
 /** Before, the deaths may have had other causes, and all are tried at once. */
-const LEAST_DEATHS = 3;
+const MIN_DEATHS = 3;
 /**
  * How long after the end of its own pause an item waits for the item before it, which may take
  * days. So the pause of a held item ends at `dueMs - HELD_MS`.
  */
 const HELD_MS = 3_600_000;
 /** As many as one lease may have. */
-const MOST_APART = 1_000;
+const MAX_APART = 1_000;
 
 const keyOf = ({ queue, id }: QueueItem): string => itemKey(queue, id);
 
@@ -38,7 +38,7 @@ export function tryApart(state: ReplicatedState, ended: readonly Ended[]): void 
   let last = "";
   for (const { item, waited } of ended) {
     const { maxAttempts } = state.workQueues.ofItem(item).settings;
-    if (item.dead || item.deaths < Math.max(LEAST_DEATHS, maxAttempts / 2)) continue;
+    if (item.dead || item.deaths < Math.max(MIN_DEATHS, maxAttempts / 2)) continue;
     const waiting = waited === undefined ? undefined : lastAfter(state, keyOf(waited));
     holdBehind(state, waiting ?? items.get(last), items.get(keyOf(item)));
     if (waiting === undefined) last = keyOf(item);
@@ -75,7 +75,7 @@ export function tryNext(state: ReplicatedState, over: QueueItem): void {
 /** The last of those that wait, beginning with `first`; undefined: there are too many. */
 function lastAfter(state: ReplicatedState, first: string): QueueItem | undefined {
   let item = state.workQueues.items.get(first);
-  for (let seen = 1; seen < MOST_APART && item !== undefined; seen++) {
+  for (let seen = 1; seen < MAX_APART && item !== undefined; seen++) {
     const next = waitingFor(state, item);
     if (next === undefined) return item;
     item = next;

@@ -34,11 +34,11 @@ export function applyQueueClaim(
       : (checkNewLease(state, lease.id, lease.ttlMs) ?? checkShown(state, owner, {})));
   if (refused !== null) return refused;
   const id = typeof lease === "string" ? lease : lease.id;
-  const room = MAX_CLAIMS_PER_LEASE - workQueues.claimsOf(id);
+  const room = MAX_CLAIMS_PER_LEASE - workQueues.countClaims(id);
   if (room <= 0) return refuse("LEASE_FULL", { limit: MAX_CLAIMS_PER_LEASE });
   const queue = workQueues.get(name);
-  const most = state.isQuiet ? 0 : Math.min(limit, room, queue?.claimable ?? 0);
-  if (queue === undefined || most === 0) return NOTHING;
+  const maxItems = state.isQuiet ? 0 : Math.min(limit, room, queue?.claimable ?? 0);
+  if (queue === undefined || maxItems === 0) return NOTHING;
   if (typeof lease !== "string") {
     const made = newLease(state, lease, CLAIM_LEASE, { owner });
     const full = checkRoom(state, leaseBytes(made));
@@ -46,17 +46,17 @@ export function applyQueueClaim(
     addLease(state, made);
   }
   const token = workQueues.counter + 1;
-  const count = take(state, queue, id, most);
+  const count = take(state, queue, id, maxItems);
   state.applying.spend(count > 1 ? count * WORK.change : 0);
   return { kind: "claimed", token, count, lease: id, ttlMs: state.leases.get(id)?.ttlMs ?? 0 };
 }
 
 /** Claims up to `most` items, as many as fit in a response, and at least one. */
-function take(state: ReplicatedState, queue: WorkQueue, lease: string, most: number): number {
+function take(state: ReplicatedState, queue: WorkQueue, lease: string, maxItems: number): number {
   const { workQueues, clusterTimeMs, limits } = state;
   const { maxRunMs } = queue.settings;
   const budget = new ByteBudget(limits.maxRangeBytes);
-  for (let count = 0; count < most; count++) {
+  for (let count = 0; count < maxItems; count++) {
     const id = queue.ready.take();
     const item = id === undefined ? undefined : workQueues.item(queue, id);
     if (item === undefined) return count;
@@ -74,5 +74,5 @@ function take(state: ReplicatedState, queue: WorkQueue, lease: string, most: num
     });
     freeDedupeKey(state, queue, item);
   }
-  return most;
+  return maxItems;
 }

@@ -13,12 +13,12 @@ import type { WorkQueue } from "./work-queue.js";
 export const CLAIM_LEASE = "queue.claim";
 
 /** How many items a log entry or command may change in addition to those that it names. */
-export const MOST_CHANGES = 1_000;
+export const MAX_CHANGES = 1_000;
 
 /** A lease created for a claim ends with the last of its items. */
 export function endClaimLease(state: ReplicatedState, lease: string): void {
   if (state.leases.get(lease)?.belongsTo !== CLAIM_LEASE) return;
-  const isUsed = state.workQueues.claimsOf(lease) > 0 || state.leaseKeys.count(lease) > 0;
+  const isUsed = state.workQueues.countClaims(lease) > 0 || state.leaseKeys.count(lease) > 0;
   if (!isUsed) endLeaseWithin(state, lease, { cause: "released" });
 }
 
@@ -30,7 +30,7 @@ export function fireDueItems(state: ReplicatedState): void {
   const { due } = workQueues;
   const touched = new Set<WorkQueue>();
   let changes = 0;
-  for (; changes < MOST_CHANGES; changes++) {
+  for (; changes < MAX_CHANGES; changes++) {
     const key = due.popDue(nowMs);
     if (key === undefined) break;
     const item = workQueues.items.get(key);

@@ -3,17 +3,11 @@
  * is planned, and sees those before it; `commit` does them in their order. Nothing changes before.
  */
 import { assert } from "../../base/assert.js";
-import type { ClaimRef, PushedItem, QueueStep } from "../command/command.js";
-import {
-  type ItemAckedResult,
-  type PushedResult,
-  type Refusal,
-  refuse,
-  type SequenceResult,
-} from "../command/result.js";
+import { type Refusal, refuse } from "../command/result.js";
 import { checkValue, invalid } from "../kv/check.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { announce, enter, remove } from "./changes.js";
+import type { ItemAckedResult, PushedResult, SequenceResult } from "./declarations.js";
 import { endClaimLease } from "./due.js";
 import {
   type ItemNumbers,
@@ -24,6 +18,7 @@ import {
   type QueueItem,
 } from "./item.js";
 import { DEFAULT_SETTINGS } from "./settings.js";
+import type { ClaimRef, PushedItem, QueueStep } from "./step-codec.js";
 import type { WorkQueue } from "./work-queue.js";
 
 // Part of the log entry format: they decide what apply does.

@@ -1,15 +1,16 @@
 /** The commands of work queues and sequences. Each checks first and changes afterwards. */
-import type { CommandOf, QueueStep } from "../command/command.js";
+import type { CommandOf } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
 import { checkRoom, invalid } from "../kv/check.js";
 import { applyTxn } from "../kv/txn.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { FREE_CHANGES, WORK } from "../work.js";
 import { announce, endDelay, enter, fail, remove, tellEnded } from "./changes.js";
-import { endClaimLease, MOST_CHANGES } from "./due.js";
+import { endClaimLease, MAX_CHANGES } from "./due.js";
 import { itemKey, type QueueItem, stateOf } from "./item.js";
 import { checkQueueName, MAX_DELAY_MS, QueuePlan } from "./plan.js";
 import { COUNTED_SETTINGS, type QueueSettings } from "./settings.js";
+import type { QueueStep } from "./step-codec.js";
 import type { QueuePause, WorkQueue } from "./work-queue.js";
 
 // Part of the log entry format: they decide what apply does.
@@ -154,11 +155,11 @@ function chosen(
   }
   if (ids.length > 0) return { items, more: false };
   // If the budget is used up, one item more than is free already decides the refusal.
-  const most = applying.allowsOnlyFreeWork ? FREE_CHANGES + 1 : MOST_CHANGES;
+  const limit = applying.allowsOnlyFreeWork ? FREE_CHANGES + 1 : MAX_CHANGES;
   let more = false;
   const visit = (key: string): boolean => {
     const item = workQueues.items.get(key);
-    more = items.length === most;
+    more = items.length === limit;
     if (item !== undefined && !more) items.push(item);
     return !more;
   };
@@ -178,7 +179,7 @@ export function applyQueueRequeue(
   command: CommandOf<"queue.requeue">,
 ): CommandResult {
   const { workQueues, clusterTimeMs } = state;
-  if (command.ids.length > MOST_CHANGES) return invalid("ids");
+  if (command.ids.length > MAX_CHANGES) return invalid("ids");
   const { items, more } = chosen(
     state,
     command,
@@ -220,7 +221,7 @@ export function applyQueuePurge(
   command: CommandOf<"queue.purge">,
 ): CommandResult {
   const { workQueues } = state;
-  if (command.ids.length > MOST_CHANGES) return invalid("ids");
+  if (command.ids.length > MAX_CHANGES) return invalid("ids");
   const { items, more } = chosen(state, command, command.onlyDead);
   if (items.length === 0 && command.ids.length > 0)
     return refuse("NO_SUCH_ITEM", { name: command.name });

@@ -1,7 +1,7 @@
 /** What is shown of work queues: as much as an answer may hold. */
 import { ByteBudget } from "../byte-budget.js";
-import type { ClaimedResult } from "../command/result.js";
 import type { ReadonlyState } from "../replicated-state.js";
+import type { ClaimedResult } from "./declarations.js";
 import { type ItemState, itemBytes, itemKey, type QueueItem } from "./item.js";
 import { DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
 import type { QueuePause, WorkQueue } from "./work-queue.js";

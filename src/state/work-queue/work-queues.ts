@@ -122,7 +122,7 @@ export class WorkQueues {
     for (const item of this.#claims.values()) yield [this.ofItem(item).name, item.lease];
   }
 
-  claimsOf(lease: string): number {
+  countClaims(lease: string): number {
     return this.#tokensOfLease.get(lease)?.size ?? 0;
   }
 

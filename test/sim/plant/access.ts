@@ -18,7 +18,7 @@ export const ACCESS: readonly Bug[] = [
   {
     name: "a wait outlasts its right",
     file: "dist/state/access/access-commands.js",
-    find: "rightsLost(state, losers);",
+    find: "permissionsLost(state, losers);",
     replace: "void 0;",
     withinSeeds: 10,
     why: "a request without a right keeps others from a lock",

@@ -1,0 +1,106 @@
+/**
+ * Changes of users, roles and API tokens. The log holds hashes only: passwords and tokens are
+ * hashed on the node that receives them.
+ */
+
+import {
+  type Applied,
+  Codec,
+  command,
+  type Declaration,
+  type Declared,
+  type Rules,
+} from "../command/declare.js";
+import { byteString, count, type Field, oneOf, struct } from "../command/field.js";
+import { span } from "../command/parts.js";
+import type { Refusal, Results, ResultTable } from "../command/result.js";
+import * as shape from "../command/shape.js";
+import { applyAccessChange } from "./access-commands.js";
+import type { Permissions } from "./permissions.js";
+
+/** `report`: as `off`, and nodes report what `on` would refuse. */
+export const ACCESS_MODES = ["off", "report", "on"] as const;
+export type AccessMode = (typeof ACCESS_MODES)[number];
+
+const admin = (_change: unknown, permissions: Permissions): Refusal | null => permissions.admin();
+/** Users may change their own password, and make and revoke their own tokens. */
+const self = ({ user }: { readonly user: string }, permissions: Permissions): Refusal | null =>
+  permissions.self(user);
+
+/** `password`: its hash, in whatever form the nodes check; "": there is none. */
+const password = struct({ user: byteString, password: byteString });
+const roleOfUser = struct({ user: byteString, role: byteString });
+
+/** Declares one kind of change. Changes are numbered separately from commands. */
+const subcommand = <T>(
+  number: number,
+  since: number,
+  fields: Field<T>,
+  permission: Rules<NoInfer<T>>["permission"],
+): Declaration<T> => command(number, since, fields, { dedupReserve: true, permission });
+
+const CHANGES = {
+  "auth.configure": subcommand(0, 3, struct({ mode: oneOf(ACCESS_MODES) }), admin),
+  "user.add": subcommand(1, 3, password, admin),
+  "user.password": subcommand(2, 3, password, self),
+  "user.remove": subcommand(3, 3, struct({ user: byteString }), admin),
+  "user.grant": subcommand(4, 3, roleOfUser, admin),
+  "user.revoke": subcommand(5, 3, roleOfUser, admin),
+  "role.add": subcommand(6, 3, struct({ role: byteString }), admin),
+  "role.remove": subcommand(7, 3, struct({ role: byteString }), admin),
+  /** What the role may do in this range from now on. `verbs`: bits of `VERB_BIT`; 0: nothing. */
+  "role.permit": subcommand(8, 3, struct({ role: byteString, span, verbs: count }), admin),
+  /**
+   * Of a token that is there already, the time begins anew. Sessions were renewed in this way
+   * before format 4.
+   */
+  "token.create": subcommand(
+    9,
+    3,
+    struct({
+      user: byteString,
+      /** SHA-256 of the token: 32 bytes. */
+      hash: byteString,
+      label: byteString,
+      ttlMs: count,
+      /** Of a session: the password by which it was opened, and with which it ends. 0: of none. */
+      passwordId: count,
+    }),
+    self,
+  ),
+  "token.revoke": subcommand(10, 3, struct({ id: count }), ({ id }, permissions) =>
+    permissions.token(id),
+  ),
+  /** Its time begins anew, unless it has ended. Proposed only by nodes, for sessions in use. */
+  "token.renew": subcommand(11, 4, struct({ id: count }), admin),
+};
+
+export type AccessChange = Declared<typeof CHANGES>;
+export type TokenCreateChange = Declared<typeof CHANGES, "token.create">;
+
+const codec = new Codec(CHANGES);
+const change: Field<AccessChange> = {
+  write: (into, one) => codec.write(into, one),
+  read: (from, name, decoding) => codec.read(from, from.u8(name), decoding),
+  newer: (one, format) => codec.newer(one, format),
+};
+const changePermission = (one: AccessChange, permissions: Permissions): Refusal | null =>
+  CHANGES[one.kind].permission(one as never, permissions);
+
+export const ACCESS = {
+  "access.change": command(64, 3, struct({ change }), {
+    dedupReserve: true,
+    permission: ({ change }, permissions) => changePermission(change, permissions),
+  }),
+};
+
+export const ACCESS_RESULTS = {
+  /** `changed`: false if it was so already. `id`: of the user, role or token; 0: of none. */
+  accessChanged: { changed: shape.flag, id: shape.count },
+} satisfies ResultTable;
+
+export type AccessChangedResult = Results<typeof ACCESS_RESULTS>["accessChanged"];
+
+export const APPLY_ACCESS: Applied<typeof ACCESS> = {
+  "access.change": (state, { change }) => applyAccessChange(state, change),
+};

@@ -1,0 +1,29 @@
+/** Building blocks for the permission checks of several features. */
+
+import type { PrivateLease } from "../command/command.js";
+import type { Refusal } from "../command/result.js";
+import type { ClaimRef } from "../work-queue/step-codec.js";
+import type { Permissions } from "./permissions.js";
+import { NEED } from "./verbs.js";
+
+export function firstRefusal<T>(
+  all: readonly T[],
+  refusal: (one: T) => Refusal | null,
+): Refusal | null {
+  for (const one of all) {
+    const refused = refusal(one);
+    if (refused !== null) return refused;
+  }
+  return null;
+}
+
+/** A lease that the caller names; one that is made for the command is its own. */
+export const existingLease = (lease: string | PrivateLease | undefined): string =>
+  typeof lease === "string" ? lease : "";
+
+/** Numbers of an item are for those who may work on it. */
+export const sequencePermission = (
+  { name, item }: { readonly name: string; readonly item?: ClaimRef },
+  permissions: Permissions,
+): Refusal | null =>
+  permissions.name(NEED.append, name) ?? (item === undefined ? null : permissions.claim(item));

@@ -1,0 +1,72 @@
+/** The tags and flag bits of key-value commands in the log. A number is never reused. */
+
+export const KEEP_FLAG = { value: 1, lease: 2 } as const;
+
+/**
+ * All from `keepingPut` on since format 3. `richPut`: a put whose flags say what it has beside a
+ * plain one. `leasedAppend`: an append with a lease of its own; the ids of such leases follow the
+ * whole transaction. `numberedAppend`: its sequence, followed by the append.
+ */
+export const STEP_TAG = {
+  put: 1,
+  append: 2,
+  delete: 3,
+  range: 4,
+  txn: 5,
+  keepingPut: 6,
+  richPut: 7,
+  leasedAppend: 8,
+  push: 9,
+  ack: 10,
+  draw: 11,
+  numberedAppend: 12,
+} as const;
+
+/** Of `richPut`; the first two are those of `KEEP_FLAG`. */
+export const RICH_FLAG = { privateLease: 4, directory: 8, cause: 16 } as const;
+
+export const PUT_CAUSES = ["set", "create", "update", "compareAndSwap", "refresh"] as const;
+
+export const COMPARE_TARGETS = [
+  "version",
+  "createRevision",
+  "modRevision",
+  "value",
+  "lease",
+  "heldBy",
+] as const;
+
+export const COMPARE_OPERATORS = ["=", "!=", "<", ">"] as const;
+
+export const SORT_FIELDS = ["key", "value", "version", "createRevision", "modRevision"] as const;
+
+/** Bits of the flags of put and delete. A bit that the format does not know is refused. */
+export const WRITE_FLAG = {
+  lease: 1,
+  prevExistTrue: 2,
+  prevExistFalse: 4,
+  prevRevision: 8,
+  prevValue: 16,
+  heldBy: 32,
+  prev: 64,
+  /** Since format 3. Of a put: its lease is made with it. */
+  privateLease: 128,
+  /** Since format 3. Of a delete. */
+  skipsLocks: 128,
+} as const;
+
+export const RANGE_FLAG = {
+  limit: 1,
+  after: 2,
+  descending: 4,
+  keysOnly: 8,
+  countOnly: 16,
+  minCreateRevision: 32,
+  maxCreateRevision: 64,
+  minModRevision: 128,
+  maxModRevision: 256,
+  /** This and what follows since format 3. */
+  revision: 512,
+  whole: 1024,
+  countAll: 2048,
+} as const;

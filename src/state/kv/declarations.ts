@@ -1,0 +1,148 @@
+/** Commands that write keys. */
+
+import { NEED } from "../access/verbs.js";
+import { type Applied, command } from "../command/declare.js";
+import {
+  byteString,
+  byteStringOrNone,
+  count,
+  flagged,
+  flags,
+  option,
+  struct,
+  yesNoOrNone,
+} from "../command/field.js";
+import { guard, guardOrNone, span } from "../command/parts.js";
+import type { Results, ResultTable } from "../command/result.js";
+import * as shape from "../command/shape.js";
+import { WORK } from "../work.js";
+import { WRITE_FLAG } from "./codes.js";
+import { applyCompact, changesBefore } from "./compact.js";
+import { applyDelete } from "./delete.js";
+import { deleteWork, txnWork } from "./estimate-work.js";
+import {
+  appendPermission,
+  deletePermission,
+  guardPermission,
+  putPermission,
+  txnPermission,
+} from "./permission-checks.js";
+import { applyAppend, applyPut } from "./put.js";
+import { put } from "./put-codec.js";
+import { applyTxn } from "./txn.js";
+import { txn } from "./txn-codec.js";
+
+export const KV = {
+  "kv.put": command(1, 2, put, { dedupReserve: false, permission: putPermission }),
+  /**
+   * Creates `<prefix>/<its revision in 20 digits>`. With a lease this is a request in queue
+   * `prefix`.
+   */
+  "kv.append": command(
+    2,
+    2,
+    struct({ prefix: byteString, value: byteString, lease: byteStringOrNone, heldBy: guardOrNone }),
+    {
+      dedupReserve: false,
+      permission: ({ prefix, lease, heldBy }, permissions) =>
+        appendPermission(prefix, lease, permissions) ?? guardPermission(heldBy, permissions),
+    },
+  ),
+  /**
+   * With a range, of the conditions only `heldBy` and `prevExist: true` (at least one key) make
+   * sense.
+   */
+  "kv.delete": command(
+    3,
+    2,
+    struct({
+      flags,
+      span,
+      prevExist: yesNoOrNone(WRITE_FLAG.prevExistTrue, WRITE_FLAG.prevExistFalse),
+      prevRevision: flagged(WRITE_FLAG.prevRevision, count),
+      prevValue: flagged(WRITE_FLAG.prevValue, byteString),
+      heldBy: flagged(WRITE_FLAG.heldBy, guard),
+      prev: option(WRITE_FLAG.prev),
+      /** Leave requests of locks, elections and runs where they are. */
+      skipsLocks: option(WRITE_FLAG.skipsLocks, 3),
+    }),
+    {
+      dedupReserve: false,
+      permission: deletePermission,
+      work: ({ span }, state) => deleteWork(state, span),
+    },
+  ),
+  "kv.txn": command(4, 2, txn, {
+    dedupReserve: false,
+    permission: txnPermission,
+    work: (txn, state) => txnWork(state, txn),
+  }),
+  /**
+   * Forgets all changes before `revision`: earlier revisions can neither be read nor watched any
+   * more.
+   */
+  "kv.compact": command(5, 3, struct({ revision: count }), {
+    dedupReserve: false,
+    permission: (_command, permissions) => permissions.span(NEED.write, { from: "", to: null }),
+    work: ({ revision }, state) => changesBefore(state, revision) * WORK.record,
+  }),
+};
+
+/** A record as returned to callers. */
+const recordView = shape.record({
+  key: shape.text,
+  /** Absent where only keys were asked for. */
+  value: shape.optional(shape.text),
+  createRevision: shape.count,
+  modRevision: shape.count,
+  version: shape.count,
+  /** Absent when it has none. */
+  lease: shape.optional(shape.text),
+});
+export type RecordView = shape.Of<typeof recordView>;
+
+/** Results that a step of a transaction can also have. */
+export const KV_STEP_RESULTS = {
+  put: {
+    key: shape.text,
+    revision: shape.count,
+    created: shape.flag,
+    prev: shape.optional(recordView),
+    /** The lease that was made for it. */
+    lease: shape.optional(shape.text),
+  },
+  /** `number`: that a sequence gave it. */
+  append: { key: shape.text, revision: shape.count, number: shape.optional(shape.count) },
+  delete: {
+    deleted: shape.count,
+    /** Of the delete, or the present one when nothing was deleted. */
+    revision: shape.count,
+    prev: shape.optional(shape.list(recordView)),
+    /** How many lock requests were skipped; absent when there were none. */
+    locksSkipped: shape.optional(shape.count),
+  },
+  /** `count`: all that match, whatever the limit. Of a step only. */
+  range: {
+    records: shape.list(recordView),
+    count: shape.count,
+    more: shape.flag,
+    revision: shape.count,
+  },
+} satisfies ResultTable;
+
+export const KV_RESULTS = {
+  compacted: { revision: shape.count },
+} satisfies ResultTable;
+
+export type PutResult = Results<typeof KV_STEP_RESULTS>["put"];
+export type AppendResult = Results<typeof KV_STEP_RESULTS>["append"];
+export type DeleteResult = Results<typeof KV_STEP_RESULTS>["delete"];
+export type RangeResult = Results<typeof KV_STEP_RESULTS>["range"];
+
+export const APPLY_KV: Applied<typeof KV> = {
+  "kv.put": applyPut,
+  "kv.append": applyAppend,
+  "kv.delete": applyDelete,
+  "kv.txn": applyTxn,
+  "kv.compact": applyCompact,
+};

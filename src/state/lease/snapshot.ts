@@ -1,0 +1,71 @@
+/** Leases, live and ended, in a snapshot. */
+
+import type { Reader, Writer } from "../../base/codec.js";
+import { END_REASONS } from "../command/result.js";
+import { leaseBytes } from "../kv/write.js";
+import {
+  ITEM,
+  readLabels,
+  readText,
+  readWord,
+  writeLabels,
+  writeWord,
+} from "../snapshot/format.js";
+import type { Section } from "../snapshot/section.js";
+import { EndedLease, Lease } from "./lease.js";
+
+function writeLease(into: Writer, lease: Lease, format: number): void {
+  into.string(lease.id);
+  into.count(lease.ttlMs);
+  into.string(lease.owner);
+  writeLabels(into, lease.labels);
+  into.string(lease.belongsTo);
+  into.count(lease.sinceIndex);
+  if (format >= 3) into.count(lease.user);
+}
+
+function readLease(from: Reader, format: number): Lease {
+  return new Lease({
+    id: readText(from, "lease"),
+    ttlMs: from.count("ttlMs"),
+    owner: readText(from, "owner"),
+    labels: readLabels(from),
+    belongsTo: readText(from, "belongsTo"),
+    sinceIndex: from.count("sinceIndex"),
+    user: format < 3 ? 0 : from.count("user"),
+  });
+}
+
+function writeEndedLease(into: Writer, ended: EndedLease): void {
+  into.string(ended.id);
+  writeWord(into, END_REASONS, ended.reason);
+  into.count(ended.endedMs);
+}
+
+function readEndedLease(from: Reader): EndedLease {
+  const id = readText(from, "lease");
+  const reason = readWord(from, END_REASONS, "reason");
+  return new EndedLease(id, reason, from.count("endedMs"));
+}
+
+export const LEASES: Section = {
+  parts: ({ leases, entryFormat }, out) => [
+    out.all(leases, ITEM.lease, (into, lease) => writeLease(into, lease, entryFormat)),
+  ],
+  load: state => ({
+    [ITEM.lease]: from => {
+      const lease = readLease(from, state.entryFormat);
+      state.leases.set(lease.id, lease);
+      state.bytes += leaseBytes(lease);
+    },
+  }),
+};
+
+export const ENDED_LEASES: Section = {
+  parts: ({ endedLeases }, out) => [
+    out.queue(endedLeases.walk(), ITEM.endedLease, writeEndedLease),
+  ],
+  load: ({ endedLeases }) => ({
+    [ITEM.endedLease]: from => endedLeases.push(readEndedLease(from)),
+  }),
+};

@@ -1,0 +1,9 @@
+/** The shapes that report why a lease or a lock request ended. */
+
+import { END_REASONS } from "../command/result.js";
+import * as shape from "../command/shape.js";
+
+export const reason = shape.oneOf(...END_REASONS);
+
+/** Present when it had ended before. */
+export const ended = shape.optional(shape.record({ reason }));

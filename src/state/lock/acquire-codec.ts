@@ -1,0 +1,104 @@
+/**
+ * `lock.acquire` in the log, by hand: it is one of the commands that a busy cluster applies most.
+ */
+
+import type { Labels, PrivateLease } from "../command/command.js";
+import { type Field, MAX_LIST_ITEMS, MAX_STRING_BYTES } from "../command/field.js";
+import { labels as labelsField } from "../command/parts.js";
+import type { LockMode } from "../kv/record.js";
+
+export const LOCK_MODES = ["exclusive", "shared", "permit"] as const;
+
+export interface AcquireCommand {
+  readonly kind: "lock.acquire";
+  readonly name: string;
+  /** An existing lease, or the private one to create. */
+  readonly lease: string | PrivateLease;
+  /** The request's value: an election's proclamation. Default "". */
+  readonly value?: string;
+  readonly owner?: string;
+  readonly labels?: Labels;
+  readonly actor?: string;
+  /** Default exclusive. Shared: a reader. Permit: one of a semaphore's `permits`. */
+  readonly mode?: LockMode;
+  /** With mode permit only: how many may hold at once. All requests must give the same number. */
+  readonly permits?: number;
+  /** Acquire all of these or none; `name` is the first of them. Not for semaphores. */
+  readonly names?: readonly string[];
+  /** False: if it cannot be granted at once, refuse with `LOCK_HELD` and write nothing. */
+  readonly wait: boolean;
+}
+
+const FLAG = {
+  privateLease: 1,
+  value: 2,
+  owner: 4,
+  labels: 8,
+  actor: 16,
+  wait: 32,
+  permits: 64,
+  names: 128,
+} as const;
+
+export const acquire: Field<AcquireCommand> = {
+  write: (into, command) => {
+    const { lease, value = "", owner = "", labels = {}, actor = "" } = command;
+    const { mode = "exclusive", permits = 0, names = [] } = command;
+    const isLabelled = Object.keys(labels).length > 0;
+    let flags = command.wait ? FLAG.wait : 0;
+    if (typeof lease !== "string") flags |= FLAG.privateLease;
+    if (value !== "") flags |= FLAG.value;
+    if (owner !== "") flags |= FLAG.owner;
+    if (isLabelled) flags |= FLAG.labels;
+    if (actor !== "") flags |= FLAG.actor;
+    if (permits > 0) flags |= FLAG.permits;
+    if (names.length > 0) flags |= FLAG.names;
+    into.u8(LOCK_MODES.indexOf(mode));
+    into.u8(flags);
+    into.string(command.name);
+    if (value !== "") into.string(value);
+    if (owner !== "") into.string(owner);
+    if (isLabelled) labelsField.write(into, labels);
+    if (actor !== "") into.string(actor);
+    if (permits > 0) into.count(permits);
+    if (names.length > 0) {
+      into.count(names.length);
+      for (const one of names) into.string(one);
+    }
+    if (typeof lease !== "string") into.count(lease.ttlMs);
+    into.string(typeof lease === "string" ? lease : lease.id);
+  },
+  read: (from, _name, decoding) => {
+    const mode = LOCK_MODES[from.u8("mode")];
+    if (mode === undefined) throw from.error("mode", "is unknown to this format");
+    const flags = from.u8("flags");
+    const name = from.string("name", MAX_STRING_BYTES);
+    const value = (flags & FLAG.value) === 0 ? "" : from.string("value", MAX_STRING_BYTES);
+    const owner = (flags & FLAG.owner) === 0 ? "" : from.string("owner", MAX_STRING_BYTES);
+    const labels =
+      (flags & FLAG.labels) === 0 ? undefined : labelsField.read(from, "labels", decoding, 0);
+    const actor = (flags & FLAG.actor) === 0 ? "" : from.string("actor", MAX_STRING_BYTES);
+    const wait = (flags & FLAG.wait) !== 0;
+    const permits = (flags & FLAG.permits) === 0 ? 0 : from.count("permits");
+    const names: string[] = [];
+    const size = (flags & FLAG.names) === 0 ? 0 : from.items("names", MAX_LIST_ITEMS, 1);
+    for (let i = 0; i < size; i++) names.push(from.string("name", MAX_STRING_BYTES));
+    let lease: AcquireCommand["lease"];
+    if ((flags & FLAG.privateLease) === 0) {
+      lease = from.string("lease", MAX_STRING_BYTES);
+    } else {
+      const ttlMs = from.count("ttlMs");
+      decoding.end = from.offset;
+      lease = { id: from.string("lease", MAX_STRING_BYTES), ttlMs };
+    }
+    const base = { kind: "lock.acquire", name, lease, value, owner, actor, wait } as const;
+    if (labels === undefined && mode === "exclusive" && size === 0) return base;
+    return {
+      ...base,
+      ...(labels === undefined ? {} : { labels }),
+      ...(mode === "exclusive" ? {} : { mode }),
+      ...(permits === 0 ? {} : { permits }),
+      ...(size === 0 ? {} : { names }),
+    };
+  },
+};

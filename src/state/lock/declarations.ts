@@ -1,0 +1,184 @@
+/** Commands about lock queues and the requests in them. */
+
+import { existingLease, firstRefusal } from "../access/permission-checks.js";
+import { NEED } from "../access/verbs.js";
+import { type Applied, command, onlyNodes } from "../command/declare.js";
+import {
+  byteString,
+  byteStringOrNone,
+  count,
+  flagged,
+  flags,
+  struct,
+  volatile,
+} from "../command/field.js";
+import { grant, grantOrLease, grantOrQueue } from "../command/parts.js";
+import type { Results, ResultTable } from "../command/result.js";
+import * as shape from "../command/shape.js";
+import { endWork } from "../kv/estimate-work.js";
+import { ended, reason } from "../lease/views.js";
+import { WORK } from "../work.js";
+import { applyAcquire } from "./acquire.js";
+import { acquire } from "./acquire-codec.js";
+import { applyLockConfigure } from "./configure-lock.js";
+import { grantWork, handOverWork } from "./estimate-work.js";
+import { applyAnnotate, applyCancel, applyProclaim, applyRelease } from "./lock-commands.js";
+import { grantView, lockRequestView, ruleView } from "./views.js";
+import { applyBreak, applyYield } from "./yield-and-break.js";
+
+export const LOCK = {
+  "lock.acquire": command(16, 2, acquire, {
+    dedupReserve: true,
+    permission: ({ name, names = [name], lease }, permissions) =>
+      firstRefusal(names, one => permissions.name(NEED.lock, one)) ??
+      permissions.lease(existingLease(lease)),
+  }),
+  /**
+   * Cancels a wait. If the request was already granted, the response is the grant, which stays
+   * held.
+   */
+  "lock.cancel": command(17, 2, struct({ key: byteString }), {
+    dedupReserve: true,
+    permission: onlyNodes,
+    work: ({ key }, state) => endWork(state, state.kv.get(state.movedKey(key))),
+  }),
+  "lock.release": command(18, 2, struct({ grant }), {
+    dedupReserve: true,
+    permission: ({ grant }, permissions) => permissions.grant(NEED.break, grant),
+    work: grantWork,
+  }),
+  /** Changes a queue's settings. Absent ones stay as they are; 0 removes one. */
+  "lock.configure": command(
+    19,
+    2,
+    struct({
+      flags,
+      name: byteString,
+      permits: flagged(1, count),
+      lockDelayMs: flagged(2, count),
+      maxHoldMs: flagged(4, count),
+    }),
+    {
+      dedupReserve: true,
+      permission: ({ name }, permissions) => permissions.name(NEED.configure, name),
+    },
+  ),
+  /** Progress that a holder reports, for people. */
+  "lock.annotate": command(20, 2, struct({ grant, progress: byteString }), {
+    dedupReserve: true,
+    permission: ({ grant }, permissions) => permissions.grant(NEED.write, grant),
+  }),
+  /**
+   * Requests holders to release; ends no grant. `grant`: one, or all holders of the queue. `to`:
+   * the key of a request that waits in the same queue and is to be granted next.
+   */
+  "lock.yield": command(
+    21,
+    2,
+    struct({
+      grant: grantOrQueue,
+      graceMs: count,
+      to: byteStringOrNone,
+      by: byteStringOrNone,
+      why: byteStringOrNone,
+    }),
+    {
+      dedupReserve: true,
+      permission: ({ grant }, permissions) =>
+        "key" in grant || "token" in grant
+          ? permissions.grant(NEED.break, grant)
+          : permissions.name(NEED.break, grant.name),
+      work: ({ grant }, state) =>
+        "name" in grant && !("token" in grant)
+          ? (state.lockQueues.get(grant.name)?.granted ?? 0) * WORK.yieldRequest
+          : 0,
+    },
+  ),
+  /**
+   * Ends the grant of another client. `afterMs`: the holder is requested to release and has this
+   * long to do so; absent: the grant ends at once. The node measures it anew on each retry.
+   */
+  "lock.break": command(
+    22,
+    2,
+    struct({
+      grant,
+      flags,
+      by: byteStringOrNone,
+      why: byteStringOrNone,
+      afterMs: volatile(flagged(1, count, ms => ms > 0)),
+    }),
+    {
+      dedupReserve: true,
+      permission: ({ grant }, permissions) => permissions.grant(NEED.break, grant),
+      work: grantWork,
+    },
+  ),
+  /**
+   * Releases a lock to a chosen waiter, which is granted next, before all ahead of it. `to`: the
+   * key of its request.
+   */
+  "lock.handOver": command(23, 2, struct({ grant, to: byteString }), {
+    dedupReserve: true,
+    permission: ({ grant }, permissions) => permissions.grant(NEED.break, grant),
+    work: handOverWork,
+  }),
+  "election.proclaim": command(24, 2, struct({ grant: grantOrLease, value: byteString }), {
+    dedupReserve: true,
+    permission: ({ grant }, permissions) =>
+      "lease" in grant
+        ? (permissions.name(NEED.see, grant.name) ?? permissions.lease(grant.lease))
+        : permissions.grant(NEED.write, grant),
+  }),
+};
+
+export const LOCK_RESULTS = {
+  granted: { grant: grantView },
+  /** The request is queued. A repeated request gets the same key. */
+  waiting: {
+    name: shape.text,
+    key: shape.text,
+    lease: shape.text,
+    ttlMs: shape.count,
+    /** The position in the queue; 1 is next. */
+    position: shape.count,
+    /** The cluster's time when it entered the queue. */
+    enteredMs: shape.count,
+  },
+  /**
+   * The result of a repeated acquire or of a cancel whose lock request has ended. `granted`: it had
+   * been held. Reason `forgotten`: its end is no longer remembered.
+   */
+  entryEnded: { key: shape.text, reason, granted: shape.flag },
+  /** `position`: how many were ahead of it. */
+  cancelled: { key: shape.text, position: shape.count, holders: shape.list(lockRequestView) },
+  released: { released: shape.flag, ended },
+  proclaimed: { key: shape.text, token: shape.count, revision: shape.count },
+  lockConfigured: { name: shape.text, rule: ruleView },
+  annotated: {},
+  /** Keys of the holders that were asked. */
+  yieldAsked: { keys: shape.list(shape.text) },
+  broken: {
+    broken: shape.flag,
+    /** Present while the holder still has time to release; then the grant is broken. */
+    pending: shape.optional(shape.record({ key: shape.text, endsMs: shape.count })),
+    ended,
+  },
+} satisfies ResultTable;
+
+export type GrantedResult = Results<typeof LOCK_RESULTS>["granted"];
+export type WaitingResult = Results<typeof LOCK_RESULTS>["waiting"];
+export type EntryEndedResult = Results<typeof LOCK_RESULTS>["entryEnded"];
+export type ReleasedResult = Results<typeof LOCK_RESULTS>["released"];
+
+export const APPLY_LOCK: Applied<typeof LOCK> = {
+  "lock.acquire": applyAcquire,
+  "lock.cancel": applyCancel,
+  "lock.release": applyRelease,
+  "lock.configure": applyLockConfigure,
+  "lock.annotate": applyAnnotate,
+  "lock.yield": applyYield,
+  "lock.break": applyBreak,
+  "lock.handOver": applyRelease,
+  "election.proclaim": applyProclaim,
+};

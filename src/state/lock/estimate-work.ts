@@ -1,0 +1,24 @@
+/** Estimates the work of ending a grant. See `work.ts`. */
+
+import type { GrantRef } from "../command/command.js";
+import { endWork } from "../kv/estimate-work.js";
+import type { ReadonlyState } from "../replicated-state.js";
+import { WORK } from "../work.js";
+import { findRequest } from "./grant-status.js";
+
+type OfGrant = { readonly grant: GrantRef };
+
+/** The end of one grant. */
+export const grantWork = ({ grant }: OfGrant, state: ReadonlyState): number =>
+  endWork(state, findRequest(state, grant));
+
+export function handOverWork(
+  command: OfGrant & { readonly to: string },
+  state: ReadonlyState,
+): number {
+  const name = state.kv.get(state.movedKey(command.to))?.request?.name ?? "";
+  const queue = state.lockQueues.get(name);
+  const waiting = queue === undefined ? 0 : queue.size - queue.granted;
+  const moves = Math.min(waiting, state.limits.maxMovesPerCommand) * WORK.move;
+  return moves + grantWork(command, state);
+}

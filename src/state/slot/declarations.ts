@@ -1,0 +1,87 @@
+/** Commands of scheduled runs. */
+
+import { existingLease } from "../access/permission-checks.js";
+import { NEED } from "../access/verbs.js";
+import { type Applied, command } from "../command/declare.js";
+import {
+  byteString,
+  byteStringOrNone,
+  count,
+  either,
+  flagged,
+  flags,
+  lease,
+  oneOf,
+  option,
+  struct,
+} from "../command/field.js";
+import { grant, labels } from "../command/parts.js";
+import type { ResultTable } from "../command/result.js";
+import * as shape from "../command/shape.js";
+import { grantWork } from "../lock/estimate-work.js";
+import { WORK } from "../work.js";
+import { applySlotClaim, applySlotFinish, applySlotForget } from "./slot-commands.js";
+
+export const SLOT = {
+  /** Claims one run of a job. At most one client holds the claim at a time, and none afterwards. */
+  "slot.claim": command(
+    28,
+    2,
+    struct({
+      flags,
+      onAbandon: either(2, "reclaim", "close"),
+      /** Claims also a run that has ended, unless it is done. Its former outcome is forgotten. */
+      retry: option(8, 3),
+      job: byteString,
+      slot: count,
+      /** Refuse if the wall clock is later than the slot by more than this. */
+      lateMs: flagged(4, count),
+      owner: byteStringOrNone,
+      labels,
+      lease: lease(1),
+    }),
+    {
+      dedupReserve: true,
+      permission: ({ job, lease }, permissions) =>
+        permissions.name(NEED.lock, job) ?? permissions.lease(existingLease(lease)),
+    },
+  ),
+  /**
+   * Ends a claim with an outcome. The run is over then, unless it is unused: the work never began,
+   * so the run can be claimed again. `note`: shown to people.
+   */
+  "slot.finish": command(
+    29,
+    2,
+    struct({
+      grant,
+      outcome: oneOf(["done", "failed", "unused"], { unused: 3 }),
+      note: byteStringOrNone,
+    }),
+    {
+      dedupReserve: true,
+      permission: ({ grant }, permissions) => permissions.grant(NEED.write, grant),
+      work: grantWork,
+    },
+  ),
+  /** Forgets a job with all runs that are over. They could be claimed again. */
+  "slot.forget": command(30, 3, struct({ job: byteString }), {
+    dedupReserve: true,
+    permission: ({ job }, permissions) => permissions.name(NEED.write, job),
+    work: ({ job }, state) => (state.slots.job(job)?.closed ?? 0) * WORK.change,
+  }),
+};
+
+export const SLOT_RESULTS = {
+  slotFinished: {
+    job: shape.text,
+    slot: shape.count,
+    outcome: shape.oneOf("done", "failed", "unused"),
+  },
+} satisfies ResultTable;
+
+export const APPLY_SLOT: Applied<typeof SLOT> = {
+  "slot.claim": applySlotClaim,
+  "slot.finish": applySlotFinish,
+  "slot.forget": applySlotForget,
+};

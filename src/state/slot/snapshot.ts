@@ -1,0 +1,60 @@
+/** Jobs and their closed runs in a snapshot. Claimed runs are lock requests. */
+
+import type { Reader, Writer } from "../../base/codec.js";
+import { ITEM, readText, readWord, writeWord } from "../snapshot/format.js";
+import type { Section } from "../snapshot/section.js";
+import type { ClosedSlot, SlotJob, SlotOutcome } from "./slots.js";
+
+/** The index of a word is its code in the snapshot, so this list is append-only. */
+const OUTCOMES: readonly SlotOutcome[] = ["done", "failed", "abandoned"];
+
+function writeJob(into: Writer, job: SlotJob): void {
+  into.string(job.name);
+  into.count(job.floor);
+  into.count(job.closed);
+}
+
+function readJob(from: Reader): SlotJob {
+  return { name: readText(from, "job"), floor: from.count("floor"), closed: from.count("closed") };
+}
+
+function writeClosedSlot(into: Writer, slot: ClosedSlot, format: number): void {
+  into.string(slot.job);
+  into.count(slot.slot);
+  writeWord(into, OUTCOMES, slot.outcome);
+  into.string(slot.note);
+  into.count(slot.token);
+  into.string(slot.owner);
+  into.count(slot.endedWallMs);
+  // 0: not known.
+  if (format >= 3) into.count(slot.heldMs === null ? 0 : slot.heldMs + 1);
+}
+
+function readClosedSlot(from: Reader, format: number): ClosedSlot {
+  return {
+    job: readText(from, "job"),
+    slot: from.count("slot"),
+    outcome: readWord(from, OUTCOMES, "outcome"),
+    note: readText(from, "note"),
+    token: from.count("token"),
+    owner: readText(from, "owner"),
+    endedWallMs: from.count("endedWallMs"),
+    heldMs: format < 3 ? null : readHeldMs(from),
+  };
+}
+
+function readHeldMs(from: Reader): number | null {
+  const held = from.count("heldMs");
+  return held === 0 ? null : held - 1;
+}
+
+export const SLOTS: Section = {
+  parts: ({ slots, entryFormat }, out) => [
+    out.all(slots.jobs, ITEM.job, writeJob),
+    out.all(slots.closed, ITEM.slot, (into, slot) => writeClosedSlot(into, slot, entryFormat)),
+  ],
+  load: state => ({
+    [ITEM.job]: from => state.slots.setJob(readJob(from)),
+    [ITEM.slot]: from => state.slots.add(readClosedSlot(from, state.entryFormat)),
+  }),
+};

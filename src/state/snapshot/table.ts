@@ -1,0 +1,28 @@
+/** The sections of a snapshot. Their order is part of the format. */
+
+import { ACCESS_CONTROL } from "../access/snapshot.js";
+import { RESPONSES } from "../dedup/snapshot.js";
+import { CLEARINGS, KEYS } from "../kv/snapshot.js";
+import { ENDED_LEASES, LEASES } from "../lease/snapshot.js";
+import { ENDED_REQUESTS, LOCK_SETTINGS } from "../lock/snapshot.js";
+import { SLOTS } from "../slot/snapshot.js";
+import { QUIET_TIME, SKIPPED } from "../system/snapshot.js";
+import { HISTORY } from "../watch/snapshot.js";
+import { WORK_QUEUES } from "../work-queue/snapshot.js";
+import type { Section } from "./section.js";
+
+export const SECTIONS: readonly Section[] = [
+  KEYS,
+  LEASES,
+  LOCK_SETTINGS,
+  SLOTS,
+  QUIET_TIME,
+  WORK_QUEUES,
+  ACCESS_CONTROL,
+  SKIPPED,
+  CLEARINGS,
+  ENDED_LEASES,
+  ENDED_REQUESTS,
+  HISTORY,
+  RESPONSES,
+];

@@ -1,0 +1,20 @@
+/** `system.configure`: replicated limits, set by nodes through the log. */
+import type { CommandOf } from "../command/command.js";
+import type { CommandResult } from "../command/result.js";
+import type { ReplicatedState } from "../replicated-state.js";
+
+export function applyConfigure(
+  state: ReplicatedState,
+  command: CommandOf<"system.configure">,
+): CommandResult {
+  const { limits } = state;
+  state.limits = {
+    ...limits,
+    maxStateBytes: command.maxStateBytes ?? limits.maxStateBytes,
+    historyRevisions: Math.max(command.historyRevisions ?? limits.historyRevisions, 1),
+    historyBytes: command.historyBytes ?? limits.historyBytes,
+  };
+  const { historyRevisions, historyBytes } = state.limits;
+  state.history.slide(state.revision, historyRevisions, historyBytes);
+  return { kind: "configured" };
+}

@@ -1,0 +1,66 @@
+/**
+ * The settings of a work queue in `queue.configure`: a bit for each number, a byte for each switch.
+ */
+import type { Mutable } from "../../base/mutable.js";
+import { type Field, MAX_STRING_BYTES } from "../command/field.js";
+import { COUNTED_SETTINGS, type QueueSettings, SWITCHED_SETTINGS } from "./settings.js";
+
+export interface QueueConfiguration {
+  readonly name: string;
+  readonly settings: Partial<QueueSettings>;
+  /** With `paused: true`, for people: who pauses it, and why. Since format 4. */
+  readonly by?: string;
+  readonly why?: string;
+}
+
+/** In place of the word for `paused`: it is paused, and who does it and why follows. */
+const PAUSED_BY = 3;
+
+export const queueSettings: Field<QueueConfiguration> = {
+  write: (into, { name: queue, settings, by = "", why = "" }) => {
+    into.string(queue);
+    into.u8(
+      COUNTED_SETTINGS.reduce(
+        (bits, name, bit) => (settings[name] === undefined ? bits : bits | (1 << bit)),
+        0,
+      ),
+    );
+    for (const name of COUNTED_SETTINGS) {
+      const value = settings[name];
+      if (value !== undefined) into.count(value);
+    }
+    for (const name of SWITCHED_SETTINGS) {
+      const value = settings[name];
+      if (name === "paused" && value === true && (by !== "" || why !== "")) {
+        into.u8(PAUSED_BY);
+        into.string(by);
+        into.string(why);
+      } else into.u8(value === undefined ? 0 : value ? 2 : 1);
+    }
+  },
+  read: (from, _name, { format }) => {
+    const queue = from.string("name", MAX_STRING_BYTES);
+    const flags = from.u8("flags");
+    if (flags >= 1 << COUNTED_SETTINGS.length)
+      throw from.error("flags", `${flags} has bits unknown to this format`);
+    const settings: Partial<Mutable<QueueSettings>> = {};
+    let said = {};
+    COUNTED_SETTINGS.forEach((name, bit) => {
+      if ((flags & (1 << bit)) !== 0) settings[name] = from.count(name);
+    });
+    for (const name of SWITCHED_SETTINGS) {
+      const value = from.u8(name);
+      const isReasoned = name === "paused" && value === PAUSED_BY && format >= 4;
+      if (value > 2 && !isReasoned) throw from.error(name, "is unknown to this format");
+      if (value > 0) settings[name] = value >= 2;
+      if (isReasoned)
+        said = {
+          by: from.string("by", MAX_STRING_BYTES),
+          why: from.string("why", MAX_STRING_BYTES),
+        };
+    }
+    return { name: queue, settings, ...said };
+  },
+  newer: ({ by, why }, format) =>
+    format >= 4 || (by === undefined && why === undefined) ? null : "why",
+};

@@ -1,0 +1,168 @@
+/** Work queues, their items, and sequences in a snapshot. */
+
+import type { Reader, Writer } from "../../base/codec.js";
+import { ITEM, readText } from "../snapshot/format.js";
+import type { Section } from "../snapshot/section.js";
+import { type ItemNumbers, MAX_SEQUENCES_PER_ITEM, NO_NUMBERS, type QueueItem } from "./item.js";
+import { COUNTED_SETTINGS, DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
+import type { QueuePause, QueueRecord } from "./work-queue.js";
+import type { Sequence, TakenKey } from "./work-queues.js";
+
+/** In place of the word for `paused`, since format 4: it is, and who did it follows. */
+const PAUSED_BY = 2;
+
+function writeWorkQueue(into: Writer, record: QueueRecord): void {
+  const { name, number, settings, pause } = record;
+  into.string(name);
+  into.count(number);
+  for (const one of COUNTED_SETTINGS) into.count(settings[one]);
+  into.boolean(settings.blockOnDead);
+  into.u8(pause !== null ? PAUSED_BY : settings.paused ? 1 : 0);
+  if (pause === null) return;
+  into.count(pause.atMs);
+  into.string(pause.by);
+  into.string(pause.why);
+}
+
+function readWorkQueue(from: Reader): QueueRecord {
+  const name = readText(from, "name");
+  const number = from.count("number");
+  const settings: { -readonly [Name in keyof QueueSettings]: QueueSettings[Name] } = {
+    ...DEFAULT_SETTINGS,
+  };
+  for (const one of COUNTED_SETTINGS) settings[one] = from.count(one);
+  settings.blockOnDead = from.boolean("blockOnDead");
+  const paused = from.u8("paused");
+  if (paused > PAUSED_BY) throw from.error("paused", "is unknown to this format");
+  settings.paused = paused > 0;
+  return { name, number, settings, pause: paused === PAUSED_BY ? readPause(from) : null };
+}
+
+const readPause = (from: Reader): QueuePause => ({
+  atMs: from.count("atMs"),
+  by: readText(from, "by"),
+  why: readText(from, "why"),
+});
+
+function writeQueueItem(into: Writer, item: QueueItem, format: number): void {
+  into.count(item.queue);
+  into.count(item.id);
+  into.string(item.value);
+  into.string(item.group);
+  into.string(item.dedupeKey);
+  into.count(item.pushedMs);
+  into.count(item.place);
+  into.count(item.turn);
+  into.count(item.attempt);
+  into.count(item.token);
+  into.string(item.lease);
+  into.count(item.dueMs);
+  into.boolean(item.dead);
+  into.boolean(item.blocks);
+  into.count(item.sinceMs);
+  into.string(item.error);
+  into.count(item.numbers.length);
+  for (const { sequence, first, last } of item.numbers) {
+    into.string(sequence);
+    into.count(first);
+    into.count(last);
+  }
+  if (format < 4) return;
+  into.count(item.deaths);
+  into.boolean(item.isHeld);
+  into.string(item.next);
+}
+
+function readQueueItem(from: Reader, format: number): QueueItem {
+  return {
+    queue: from.count("queue"),
+    id: from.count("id"),
+    value: readText(from, "value"),
+    group: readText(from, "group"),
+    dedupeKey: readText(from, "dedupeKey"),
+    pushedMs: from.count("pushedMs"),
+    place: from.count("place"),
+    turn: from.count("turn"),
+    attempt: from.count("attempt"),
+    token: from.count("token"),
+    lease: readText(from, "lease"),
+    dueMs: from.count("dueMs"),
+    dead: from.boolean("dead"),
+    blocks: from.boolean("blocks"),
+    sinceMs: from.count("sinceMs"),
+    error: readText(from, "error"),
+    numbers: readNumbers(from),
+    deaths: format < 4 ? 0 : from.count("deaths"),
+    isHeld: format < 4 ? false : from.boolean("isHeld"),
+    next: format < 4 ? "" : readText(from, "next"),
+  };
+}
+
+function readNumbers(from: Reader): readonly ItemNumbers[] {
+  const size = from.items("numbers", MAX_SEQUENCES_PER_ITEM, 3);
+  if (size === 0) return NO_NUMBERS;
+  const numbers: ItemNumbers[] = [];
+  for (let i = 0; i < size; i++) {
+    const sequence = readText(from, "sequence");
+    numbers.push({ sequence, first: from.count("first"), last: from.count("last") });
+  }
+  return numbers;
+}
+
+function writeTakenKey(into: Writer, taken: TakenKey): void {
+  into.count(taken.queue);
+  into.string(taken.key);
+  into.count(taken.id);
+  into.count(taken.untilMs);
+}
+
+function readTakenKey(from: Reader): TakenKey {
+  return {
+    queue: from.count("queue"),
+    key: readText(from, "key"),
+    id: from.count("id"),
+    untilMs: from.count("untilMs"),
+  };
+}
+
+function writeSequence(into: Writer, { name, next }: Sequence): void {
+  into.string(name);
+  into.count(next);
+}
+
+function readSequence(from: Reader): Sequence {
+  return { name: readText(from, "name"), next: from.count("next") };
+}
+
+export const WORK_QUEUES: Section = {
+  parts: ({ entryFormat, workQueues: { counter, records, items, takenKeys, sequences } }, out) => [
+    out.one(counter > 0, ITEM.counter, into => into.count(counter)),
+    out.all(records, ITEM.workQueue, writeWorkQueue),
+    out.all(items, ITEM.queueItem, (into, item) => writeQueueItem(into, item, entryFormat)),
+    out.all(takenKeys, ITEM.takenKey, writeTakenKey),
+    out.all(sequences, ITEM.sequence, writeSequence),
+  ],
+  load: state => {
+    const { workQueues, leases } = state;
+    return {
+      [ITEM.counter]: from => {
+        workQueues.counter = from.count("counter");
+      },
+      [ITEM.workQueue]: from => workQueues.add(readWorkQueue(from)),
+      [ITEM.queueItem]: from => {
+        const item = readQueueItem(from, state.entryFormat);
+        if (!workQueues.has(item)) throw from.error("item", "belongs to no queue");
+        if (item.token > 0 && !leases.has(item.lease))
+          throw from.error("item", "has no live lease");
+        workQueues.put(workQueues.ofItem(item), null, item);
+      },
+      [ITEM.takenKey]: from => {
+        const taken = readTakenKey(from);
+        if (!workQueues.has(taken)) throw from.error("dedupe key", "belongs to no queue");
+        workQueues.takeKey(taken);
+      },
+      [ITEM.sequence]: from => workQueues.setSequence(readSequence(from)),
+      finish: () => workQueues.index(),
+    };
+  },
+};

@@ -1,0 +1,71 @@
+/** Pushes, acknowledgements and draws, which can also be steps of a transaction. */
+
+import type { Reader, Writer } from "../../base/codec.js";
+import {
+  byteString,
+  count,
+  type Decoding,
+  type Field,
+  flagged,
+  flags,
+  list,
+  type Of,
+  struct,
+} from "../command/field.js";
+import { STEP_TAG } from "../kv/codes.js";
+
+const pushedItem = struct({
+  flags,
+  value: byteString,
+  /** Items of one group are worked on one after another. */
+  group: flagged(1, byteString),
+  delayMs: flagged(2, count),
+  /** While it is taken, a push under the same key adds nothing. */
+  dedupeKey: flagged(4, byteString),
+  /** How long the key is taken at least. */
+  dedupeMs: flagged(8, count),
+});
+export type PushedItem = Of<typeof pushedItem>;
+export const pushedItems = list(pushedItem, 2);
+
+/** The claim on an item. */
+export interface ClaimRef {
+  readonly queue: string;
+  readonly token: number;
+}
+
+export const claimOrNone: Field<ClaimRef | undefined> = {
+  write: (into, claim) => {
+    into.boolean(claim !== undefined);
+    if (claim === undefined) return;
+    into.string(claim.queue);
+    into.count(claim.token);
+  },
+  read: (from, name, decoding) => {
+    if (!from.boolean(name)) return undefined;
+    return { queue: byteString.read(from, "queue", decoding, 0), token: from.count("token") };
+  },
+};
+
+const STEPS = {
+  push: struct({ name: byteString, items: pushedItems }),
+  ack: struct({ name: byteString, token: count }),
+  draw: struct({ name: byteString, count, item: claimOrNone }),
+};
+
+/** The same as the commands of these names. */
+export type QueueStep = {
+  [Op in keyof typeof STEPS]: { readonly op: Op } & Of<(typeof STEPS)[Op]>;
+}[keyof typeof STEPS];
+
+/** Behind the step's tag. */
+export const writeQueueStep = (into: Writer, step: QueueStep): void =>
+  (STEPS[step.op] as Field<QueueStep>).write(into, step);
+
+/** null: the tag is that of no such step. */
+export function readQueueStep(from: Reader, tag: number, decoding: Decoding): QueueStep | null {
+  if (tag === STEP_TAG.push) return { op: "push", ...STEPS.push.read(from, "push", decoding, 0) };
+  if (tag === STEP_TAG.ack) return { op: "ack", ...STEPS.ack.read(from, "ack", decoding, 0) };
+  if (tag === STEP_TAG.draw) return { op: "draw", ...STEPS.draw.read(from, "draw", decoding, 0) };
+  return null;
+}

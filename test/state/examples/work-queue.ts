@@ -1,0 +1,113 @@
+/** Examples of work queue and sequence commands. */
+
+import { pushedItems } from "../random/steps.js";
+import type { Subjects } from "../random/subjects.js";
+import { LEASE, type PermissionCases, type Recipes } from "./example.js";
+
+type Kind = keyof typeof import("../../../src/state/work-queue/declarations.js").QUEUE;
+
+export function queueCommands(of: Subjects): Recipes<Kind> {
+  const { dice } = of;
+  const claimed = () => {
+    const { queue: name, token } = of.claim();
+    return { name, token };
+  };
+  return {
+    "queue.push": [5, () => ({ kind: "queue.push", name: of.name(), items: pushedItems(of) })],
+    "queue.claim": [
+      6,
+      () => ({
+        kind: "queue.claim",
+        name: of.name(),
+        lease: of.anyLease(),
+        limit: 1 + dice.below(3),
+        asksAgain: dice.in(2),
+        ...dice.maybe(5, () => ({ owner: of.value() })),
+      }),
+    ],
+    "queue.extend": [2, () => ({ kind: "queue.extend", ...claimed() })],
+    "queue.ack": [
+      4,
+      () => ({
+        kind: "queue.ack",
+        ...claimed(),
+        puts: dice.some(1, () => ({ key: of.key(), value: of.value() })),
+      }),
+    ],
+    "queue.nack": [
+      4,
+      () => ({
+        kind: "queue.nack",
+        ...claimed(),
+        outcome: dice.one("retry", "return", "dead"),
+        ...dice.maybe(2, () => ({ delayMs: dice.one(0, 5_000) })),
+        error: dice.one("", "e"),
+      }),
+    ],
+    "queue.configure": [
+      2,
+      () => ({
+        kind: "queue.configure",
+        name: of.name(),
+        settings: {
+          ...dice.maybe(2, () => ({ maxAttempts: dice.one(0, 1, 3) })),
+          ...dice.maybe(2, () => ({ maxRunMs: dice.one(0, 9_000) })),
+          ...dice.maybe(5, () => ({ paused: dice.in(2) })),
+          ...dice.maybe(3, () => ({ blockOnDead: dice.in(2) })),
+          ...dice.maybe(3, () => ({ maxClaimed: dice.one(0, 1, 2) })),
+          ...dice.maybe(5, () => ({ maxItems: dice.one(3, 100) })),
+          ...dice.maybe(3, () => ({ retryMs: dice.one(0, 1_000, 4_000) })),
+          ...dice.maybe(5, () => ({ retryMaxMs: dice.one(0, 2_000) })),
+        },
+        ...dice.maybe(5, () => ({ settings: { paused: true }, by: "ana", why: of.value() })),
+      }),
+    ],
+    "queue.requeue": [
+      2,
+      () => {
+        const name = of.name();
+        return { kind: "queue.requeue", name, ids: of.items(name) };
+      },
+    ],
+    "queue.purge": [
+      1,
+      () => {
+        const name = of.name();
+        return { kind: "queue.purge", name, ids: of.items(name), onlyDead: dice.in(2) };
+      },
+    ],
+    "sequence.next": [
+      2,
+      () => ({
+        kind: "sequence.next",
+        name: of.name(),
+        count: 1 + dice.below(3),
+        ...dice.maybe(2, () => ({ count: 1, item: of.claim() })),
+      }),
+    ],
+    "sequence.set": [
+      1,
+      () => ({ kind: "sequence.set", name: of.name(), next: 1 + dice.below(12) }),
+    ],
+    "sequence.drop": [
+      1,
+      () => ({ kind: "sequence.drop", name: of.name(), next: 1 + dice.below(12) }),
+    ],
+  };
+}
+
+export const queuePermissions = (): PermissionCases<Kind> => ({
+  "queue.push": [[{ kind: "queue.push", name: "q", items: [{ value: "" }] }, "append write"]],
+  "queue.claim": [
+    [{ kind: "queue.claim", name: "q", lease: LEASE, limit: 1, asksAgain: false }, "work write"],
+  ],
+  "queue.ack": [[{ kind: "queue.ack", name: "q", token: 1, puts: [] }, "work write"]],
+  "queue.extend": [[{ kind: "queue.extend", name: "q", token: 1 }, "work write"]],
+  "queue.nack": [[{ kind: "queue.nack", name: "q", token: 1, outcome: "dead" }, "work write"]],
+  "queue.configure": [[{ kind: "queue.configure", name: "q", settings: {} }, "configure"]],
+  "queue.requeue": [[{ kind: "queue.requeue", name: "q", ids: [] }, "write"]],
+  "queue.purge": [[{ kind: "queue.purge", name: "q", ids: [], onlyDead: true }, "write"]],
+  "sequence.next": [[{ kind: "sequence.next", name: "s", count: 1 }, "append write"]],
+  "sequence.set": [[{ kind: "sequence.set", name: "s", next: 2 }, "write"]],
+  "sequence.drop": [[{ kind: "sequence.drop", name: "s", next: 1 }, "write"]],
+});
