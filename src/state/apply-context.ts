@@ -12,17 +12,19 @@ export class ApplyContext {
   /** The format in which the entry was written. It decides which rules apply to its commands. */
   format = 0;
   out: MachineOutput = SILENT;
-  /** On whose behalf the present command comes. */
+  /** The user who sent the current command. */
   user = NOBODY.user;
-  /** Queue positions that deadlock detection has looked at for this entry (`lock/deadlock.ts`). */
+  /**
+   * The queue positions that deadlock detection has examined in this entry (`lock/deadlock.ts`).
+   */
   deadlockLooks = 0;
-  /** The position of the next change within the present write. */
+  /** The position of the next change within the current write. */
   sub = 0;
-  /** Queues that may have a request to grant when the command ends. */
+  /** Lock queues that may have a request to grant when the command finishes. */
   readonly touched: LockQueue[] = [];
   /** Private leases whose key this command has deleted or moved to another lease. */
   readonly ownLeasesLeft: string[] = [];
-  /** How many keys have gone with others: in this command, or in what was due before. */
+  /** The number of keys deleted in cascades by this command, or by the deadlines before it. */
   gone = 0;
   /** The sum of `gone` over all that the entry did before the current command. */
   goneBefore = 0;
@@ -55,7 +57,7 @@ export class ApplyContext {
     return this.#work;
   }
 
-  /** The entry has used up its budget. Entries of older formats have none. */
+  /** Whether the entry has used up its budget. Entries before format 3 have no budget. */
   get isSpent(): boolean {
     return this.#work >= MAX_WORK && this.format >= 3;
   }

@@ -1,6 +1,6 @@
 /**
- * Limits the size of a response by the texts that callers can make long, and is asked before
- * anything is built. The first item always fits. After the first that does not fit, none does.
+ * Limits the size of a response by counting the strings whose length callers control, before each
+ * item is built. The first item always fits. Once an item does not fit, no later item does.
  */
 export class ByteBudget {
   readonly #limitBytes: number;
@@ -15,7 +15,7 @@ export class ByteBudget {
     return this.#takenBytes;
   }
 
-  /** False: neither this item nor any after it fits. */
+  /** Returns false if this item, and therefore every later item, does not fit. */
   take(bytes: number): boolean {
     const isFirst = this.#takenBytes === 0;
     if (!isFirst && this.#takenBytes + bytes > this.#limitBytes) this.#full = true;

@@ -1,6 +1,6 @@
 /**
- * Deadlines in cluster time. When an entry begins, what is due is done before its commands: as much
- * as one entry may. The rest is still due when the next entry comes.
+ * Processes deadlines in cluster time. Before the commands of an entry run, the deadlines that have
+ * passed are handled, up to the limits for one entry. The rest are left for the next entry.
  */
 import { endTokens } from "./access/access-commands.js";
 import { endRevocations } from "./access/end-revocations.js";
@@ -27,7 +27,7 @@ function settled(state: ReplicatedState, change: (state: ReplicatedState) => voi
   settle(state, before);
 }
 
-/** The next one; Infinity: there is none. */
+/** Returns the next deadline, or Infinity. The leader appends an entry at that time. */
 export function nextDeadlineMs(state: ReadonlyState): number {
   const { access, clearings, clusterTimeMs, deadlines, postponed, quietTime, workQueues } = state;
   const clearing = clearings.size > 0 ? clusterTimeMs : Number.POSITIVE_INFINITY;

@@ -1,4 +1,4 @@
-/** What other modules may import from the state. */
+/** The public interface of the state machine. */
 export type { Access, ApiToken, User } from "./access/access.js";
 export { bypassesPermissions, CLUSTER, LOCAL_ADMIN, NOBODY } from "./access/caller.js";
 export type * from "./access/declarations.js";

@@ -1,4 +1,4 @@
-/** Changes of users, roles and tokens. Each checks first and changes afterwards. */
+/** Applies changes to users, roles and tokens. Each function validates before it modifies. */
 import { unreachable } from "../../base/assert.js";
 import type { KeySpan } from "../command/command.js";
 import { type Refusal, refuse } from "../command/result.js";
@@ -10,7 +10,7 @@ import { permissionsLost } from "./end-revocations.js";
 import { Role, rangeOf } from "./role.js";
 import { ALL_VERBS } from "./verbs.js";
 
-// Part of the log entry format: they decide what apply does.
+// These limits affect the results of commands, so they are part of the log entry format.
 const MAX_USERS = 10_000;
 const MAX_ROLES = 1_000;
 const MAX_ROLES_OF_USER = 100;
@@ -20,7 +20,7 @@ const MAX_TOKENS = 100_000;
 const MAX_TOKEN_TTL_MS = 315_360_000_000;
 const MAX_PASSWORD_BYTES = 512;
 const HASH_BYTES = 32;
-/** Of one log entry. */
+/** The maximum number of expired tokens that one log entry removes. */
 const MAX_ENDED_TOKENS = 1_000;
 
 type Result = AccessChangedResult | Refusal;
@@ -34,12 +34,12 @@ export function applyAccessChange(state: ReplicatedState, change: AccessChange):
   if (GIVES.has(change.kind)) return result;
   const losers = losersOf(state, change, result.id);
   if (!isGift) state.applying.out.permissionsRevoked(toRecheck(change, result.id, losers));
-  // Before format 4, what a role was given counted as a revocation, too.
+  // Before format 4, granting a permission to a role also counted as a revocation.
   if (!isGift || state.applying.format < 4) permissionsLost(state, losers);
   return result;
 }
 
-/** Whose streams and waits may have to end; null: everybody's. */
+/** Returns the users or credentials whose streams and waits must be rechecked, or null for all. */
 function toRecheck(
   { kind }: AccessChange,
   id: number,
@@ -49,14 +49,14 @@ function toRecheck(
   return kind === "user.password" || kind === "token.revoke" ? [id] : losers;
 }
 
-/** To be asked before it is applied. */
+/** Whether the change only adds permissions. Call this before the change is applied. */
 function givesOnly({ roles }: Access, change: AccessChange): boolean {
   if (change.kind !== "role.permit") return GIVES.has(change.kind);
   const before = roles.get(change.role)?.verbsIn(change.span) ?? 0;
   return (before & ~change.verbs) === 0;
 }
 
-/** Who may do less than before, whatever was shown. `id`: of the user or role that was changed. */
+/** Returns the users who may have lost permissions. `id` is the user or role that was changed. */
 function losersOf(
   { access, leases }: ReplicatedState,
   { kind }: AccessChange,
@@ -67,7 +67,7 @@ function losersOf(
   return kind === "auth.configure" ? leases.owners() : [];
 }
 
-/** After these nobody may do less than before. */
+/** Changes that never remove a permission from any user. */
 const GIVES: ReadonlySet<AccessChange["kind"]> = new Set([
   "user.add",
   "user.grant",
@@ -113,7 +113,7 @@ const UNCHANGED: Result = { kind: "accessChanged", changed: false, id: 0 };
 const noSuchUser = (user: string): Refusal => refuse("NO_SUCH_USER", { user });
 const noSuchRole = (role: string): Refusal => refuse("NO_SUCH_ROLE", { role });
 
-/** Who could not be called by a name that was cut. */
+/** Rejects empty and overlong names. A truncated name could not identify its user or role. */
 function checkText({ limits }: ReplicatedState, name: string, text: string): Refusal | null {
   return text === "" || text.length > limits.maxOwnerBytes ? invalid(name) : null;
 }
@@ -148,7 +148,7 @@ function addUser(state: ReplicatedState, name: string, password: string): Result
 const checkPassword = (hash: string): Refusal | null =>
   hash.length > MAX_PASSWORD_BYTES ? invalid("password") : null;
 
-/** Sessions that were opened by the former password end with it. */
+/** Also revokes the sessions that were opened with the previous password. */
 function setPassword({ access }: ReplicatedState, name: string, password: string): Result {
   const user = access.users.get(name);
   if (user === undefined) return noSuchUser(name);
@@ -160,7 +160,7 @@ function setPassword({ access }: ReplicatedState, name: string, password: string
   return changed(user.id);
 }
 
-/** While rights are enforced, somebody must be able to change them. */
+/** While access control is enforced, at least one administrator must remain. */
 const isLastAdmin = ({ mode, admins }: Access, user: User): boolean =>
   mode === "on" && admins === 1 && isAdmin(user);
 
@@ -209,7 +209,7 @@ function addRole(state: ReplicatedState, name: string): Result {
   return changed(role.id);
 }
 
-/** Users may still have its number, which is never given again. */
+/** Users may keep the role's id in their lists. That is harmless, because ids are never reused. */
 function removeRole({ access }: ReplicatedState, name: string): Result {
   const role = access.roles.get(name);
   if (role === undefined) return noSuchRole(name);
@@ -242,7 +242,7 @@ function createToken(state: ReplicatedState, change: TokenCreateChange): Result 
   const { hash, label, ttlMs, passwordId } = change;
   const user = access.users.get(change.user);
   if (user === undefined) return noSuchUser(change.user);
-  // The password was changed while it was checked.
+  // The password was changed while the node was verifying it.
   if (passwordId !== 0 && passwordId !== user.passwordId)
     return refuse("NOT_AUTHENTICATED", { reason: "password" });
   if (hash.length !== HASH_BYTES) return invalid("hash");
@@ -269,14 +269,14 @@ function revokeToken({ access }: ReplicatedState, id: number): Result {
   return changed(id);
 }
 
-/** A session that was revoked while a node proposed this stays revoked. */
+/** A session that was revoked after the renewal was proposed stays revoked. */
 function renewToken({ access, clusterTimeMs }: ReplicatedState, id: number): Result {
   const token = access.token(id);
   if (token !== undefined) access.putToken({ ...token, endsMs: clusterTimeMs + token.ttlMs });
   return UNCHANGED;
 }
 
-/** Removes tokens whose time is over, as many as one entry may. */
+/** Removes expired tokens, up to the limit for one entry. */
 export function endTokens({ access, clusterTimeMs, applying }: ReplicatedState): void {
   const ended: number[] = [];
   for (let left = MAX_ENDED_TOKENS; left > 0; left--) {

@@ -1,6 +1,6 @@
 /**
- * Users, roles, API tokens, and whether rights are enforced. Users, passwords and tokens have
- * numbers that are never used again: a user that is removed and added again is another one.
+ * Users, roles, API tokens and the access control mode. The ids of users, passwords and tokens are
+ * never reused, so a user who is removed and added again is a different user.
  */
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import type { Caller } from "../command/command.js";
@@ -10,10 +10,10 @@ import { Revocations } from "./revocations.js";
 import { Role } from "./role.js";
 import type { Need } from "./verbs.js";
 
-/** The role that may do everything. It is there from the start and cannot be changed. */
+/** The role that has every permission. It always exists and cannot be changed. */
 export const ROOT: Role = new Role(0, "root", []);
 
-/** Those below are no users: see `CALLER`. */
+/** Lower ids are reserved for the built-in callers in `caller.ts`. */
 export const FIRST_ID = 16;
 
 const USER_BYTES = 200;
@@ -22,11 +22,11 @@ const TOKEN_BYTES = 250;
 export interface User {
   readonly id: number;
   readonly name: string;
-  /** Its hash; "": none. */
+  /** The password's hash, or "" if the user has no password. */
   readonly password: string;
-  /** Which of all passwords it is; 0: none. */
+  /** The id of the current password, or 0 if the user has no password. */
   readonly passwordId: number;
-  /** In ascending order. Those of removed roles may still be there, and mean nothing. */
+  /** Role ids in ascending order. Ids of removed roles may remain and are ignored. */
   readonly roleIds: readonly number[];
 }
 
@@ -34,13 +34,13 @@ export interface ApiToken {
   readonly id: number;
   /** SHA-256 of the secret. */
   readonly hash: string;
-  /** The user's number. */
+  /** The user's id. */
   readonly user: number;
   readonly label: string;
-  /** As in `TokenCreateChange`. */
+  /** For a session, the id of the password that opened it. Otherwise 0. */
   readonly passwordId: number;
   readonly ttlMs: number;
-  /** Cluster time. */
+  /** The cluster time at which the token expires. */
   readonly endsMs: number;
 }
 
@@ -52,21 +52,21 @@ const tokenBytes = ({ label }: ApiToken): number => TOKEN_BYTES + label.length;
 
 export class Access {
   mode: AccessMode = "off";
-  /** Cluster time since which rights are enforced, if they are. */
+  /** The cluster time since which permissions have been enforced, or 0. */
   enforcedMs = 0;
-  /** Grows with each change. */
+  /** Increases with each change. */
   revision = 1;
   nextId = FIRST_ID;
-  /** By name. */
+  /** Users by name. */
   readonly users = new KeyMap<User>();
   readonly roles = new KeyMap<Role>();
-  /** By hash. */
+  /** Tokens by hash. */
   readonly tokens = new KeyMap<ApiToken>();
   readonly revocations = new Revocations();
-  /** Of users, roles and tokens. */
+  /** The total size of users, roles and tokens. */
   bytes = 0;
 
-  // Indexes over it.
+  // Indexes over the data above.
   readonly #usersById = new Map<number, User>();
   readonly #rolesById = new Map<number, Role>([[ROOT.id, ROOT]]);
   readonly #tokensById = new Map<number, ApiToken>();
@@ -91,7 +91,7 @@ export class Access {
     return name === ROOT.name ? ROOT : this.roles.get(name);
   }
 
-  /** In order of their numbers. */
+  /** Returns the user's tokens in order of id. */
   tokensOf(user: number): readonly ApiToken[] {
     const ids = [...(this.#tokensOf.get(user) ?? [])].sort((a, b) => a - b);
     return ids.flatMap(id => this.#tokensById.get(id) ?? []);
@@ -168,7 +168,7 @@ export class Access {
     if (ids?.size === 0) this.#tokensOf.delete(token.user);
   }
 
-  /** The user for whom a caller speaks; undefined: what it showed counts no more. */
+  /** Returns the caller's user, or undefined if the user or the credential has been revoked. */
   userOf({ user: id, credential }: Caller): User | undefined {
     const user = this.#usersById.get(id);
     if (user === undefined || credential === 0 || credential === user.passwordId) return user;
@@ -176,8 +176,8 @@ export class Access {
   }
 
   /**
-   * Whether all of the range is allowed by the roles of the user together. `to` null: it has no
-   * end.
+   * Whether the user's roles together cover the whole range. If `to` is null, the range is
+   * unbounded.
    */
   allows(user: User, { bits }: Need, from: string, to: string | null): boolean {
     if (isAdmin(user)) return true;

@@ -18,16 +18,16 @@ import * as shape from "../command/shape.js";
 import { applyAccessChange } from "./access-commands.js";
 import type { Permissions } from "./permissions.js";
 
-/** `report`: as `off`, and nodes report what `on` would refuse. */
+/** Mode `report` behaves like `off`, but nodes report the calls that `on` would reject. */
 export const ACCESS_MODES = ["off", "report", "on"] as const;
 export type AccessMode = (typeof ACCESS_MODES)[number];
 
 const admin = (_change: unknown, permissions: Permissions): Refusal | null => permissions.admin();
-/** Users may change their own password, and make and revoke their own tokens. */
+/** Users may change their own password, and create and revoke their own tokens. */
 const self = ({ user }: { readonly user: string }, permissions: Permissions): Refusal | null =>
   permissions.self(user);
 
-/** `password`: its hash, in whatever form the nodes check; "": there is none. */
+/** `password` is a hash in a form that the nodes can verify, or "" for no password. */
 const password = struct({ user: byteString, password: byteString });
 const roleOfUser = struct({ user: byteString, role: byteString });
 
@@ -48,11 +48,11 @@ const CHANGES = {
   "user.revoke": subcommand(5, 3, roleOfUser, admin),
   "role.add": subcommand(6, 3, struct({ role: byteString }), admin),
   "role.remove": subcommand(7, 3, struct({ role: byteString }), admin),
-  /** What the role may do in this range from now on. `verbs`: bits of `VERB_BIT`; 0: nothing. */
+  /** Sets the role's verbs for this range. `verbs` holds bits of `VERB_BIT`; 0 removes them all. */
   "role.permit": subcommand(8, 3, struct({ role: byteString, span, verbs: count }), admin),
   /**
-   * Of a token that is there already, the time begins anew. Sessions were renewed in this way
-   * before format 4.
+   * Creates a token, or restarts the TTL of an existing token. Before format 4, sessions were
+   * renewed this way.
    */
   "token.create": subcommand(
     9,
@@ -63,7 +63,7 @@ const CHANGES = {
       hash: byteString,
       label: byteString,
       ttlMs: count,
-      /** Of a session: the password by which it was opened, and with which it ends. 0: of none. */
+      /** For a session, the password that opened it; changing it ends the session. Otherwise 0. */
       passwordId: count,
     }),
     self,
@@ -71,7 +71,7 @@ const CHANGES = {
   "token.revoke": subcommand(10, 3, struct({ id: count }), ({ id }, permissions) =>
     permissions.token(id),
   ),
-  /** Its time begins anew, unless it has ended. Proposed only by nodes, for sessions in use. */
+  /** Restarts the TTL of a live token. Only nodes propose this, for sessions that are in use. */
   "token.renew": subcommand(11, 4, struct({ id: count }), admin),
 };
 
@@ -95,7 +95,9 @@ export const ACCESS = {
 };
 
 export const ACCESS_RESULTS = {
-  /** `changed`: false if it was so already. `id`: of the user, role or token; 0: of none. */
+  /**
+   * `changed` is false if nothing had to change. `id` identifies the user, role or token, or is 0.
+   */
   accessChanged: { changed: shape.flag, id: shape.count },
 } satisfies ResultTable;
 

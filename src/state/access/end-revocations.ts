@@ -1,12 +1,13 @@
 /**
- * What a user has lost the right to does not stay with it. Its waits end at once. Locks that it
- * holds end a minute later, as if they were broken, and so do its claims on queue items. Until then
- * the holder is asked to release, and a right that was taken by mistake can be given back:
+ * Takes away what a user holds without permission after a revocation. The user's waits are
+ * cancelled immediately. Held locks are broken a minute later, and claimed queue items are returned
+ * at the same time. During that minute the holder is asked to release, and a permission that was
+ * revoked by mistake can be granted again:
  *
- *     12:00:00  `role revoke`: ana may not lock "jobs/" any more, and is asked to release jobs/42
- *     12:00:40  `role grant`: she may again; nothing ends
+ *     12:00:00  `role revoke`: ana may no longer lock "jobs/" and is asked to release jobs/42
+ *     12:00:40  `role grant`: she has the permission again and keeps the lock
  *
- * Without the minute, one wrong command could end all locks of a fleet.
+ * Without this grace period, one wrong command could break all the locks of a fleet.
  */
 import { isActiveRequest } from "../kv/record.js";
 import { removeRecord } from "../kv/remove.js";
@@ -19,20 +20,21 @@ import { missingPermission } from "./held-permissions.js";
 import { HELD_FOR_MS, type Revocation } from "./revocations.js";
 import { NEED } from "./verbs.js";
 
-// Part of the log entry format: they decide what apply does.
+// These limits affect the results of commands, so they are part of the log entry format.
 const LEASES_AT_ONCE = 100;
 /**
- * Of one log entry, which may have commands as well. Twice the keys that a lease may have, so that
- * each entry gets further although it counts them anew.
+ * The budget for revocations in one log entry, in addition to the entry's commands. It is twice the
+ * maximum number of keys on a lease, so each entry makes progress even though it counts the lease's
+ * keys again.
  */
 const MAX_WORK = 20_000;
 
-/** Shown as who has asked for a lock, or broken it. */
+/** The name shown as the party that asked for a lock or broke it. */
 const BY = "the cluster";
 
 const FROM_START = { from: "", afterKey: "" } as const;
 
-/** These users may do less than before. */
+/** Schedules a check of everything these users hold, because they may have lost permissions. */
 export function permissionsLost(state: ReplicatedState, users: readonly number[]): void {
   const { access, clusterTimeMs, leases } = state;
   if (access.mode !== "on") return;
@@ -46,7 +48,7 @@ export function permissionsLost(state: ReplicatedState, users: readonly number[]
       });
 }
 
-/** Does what is due, as much as one entry may. */
+/** Processes the revocations that are due, up to the budget for one entry. */
 export function endRevocations(state: ReplicatedState): void {
   const { access, applying, clusterTimeMs } = state;
   const before = applying.work;
@@ -80,7 +82,7 @@ function checkSome(state: ReplicatedState, revocation: Revocation, untilWork: nu
   else access.revocations.remove(revocation);
 }
 
-/** The last key that was judged, if the entry may do no more; null: all were. */
+/** Returns the last key that was checked if the budget ran out, or null if all were checked. */
 function checkLocks(
   state: ReplicatedState,
   lease: string,
@@ -95,10 +97,10 @@ function checkLocks(
     if (state.applying.work >= untilWork) return reached;
     reached = key;
     const record = state.kv.get(key);
-    // It may have gone with another one.
+    // The request may have been removed together with an earlier key.
     if (!isActiveRequest(record)) continue;
     const group = state.groupOf(record);
-    // A request for several locks is judged once.
+    // A request for several locks is checked only once.
     if (group.length > 0 && group[0] !== key) continue;
     const names = group.length === 0 ? [record.request.name] : state.namesOf(group);
     const why = missingPermission(state, lease, NEED.lock, names);
@@ -109,7 +111,7 @@ function checkLocks(
       state.applying.spend(WORK.endedKey);
       giveNotice(state, record, { by: BY, why }, endMs);
     } else {
-      // Mostly a lease ends with it.
+      // Removing the request usually ends a lease as well.
       state.applying.spend(2 * WORK.endedKey);
       state.beginWrite();
       const broken = { cause: "broken", blame: { by: BY, why }, isDenied: true } as const;
@@ -119,7 +121,7 @@ function checkLocks(
   return null;
 }
 
-/** Their items return to the queue. It is no failed attempt: the worker did nothing wrong. */
+/** Returns forbidden claims to their queues. This does not count as a failed attempt. */
 function checkClaims(state: ReplicatedState, lease: string): void {
   const { applying, workQueues } = state;
   for (const token of workQueues.tokensOf(lease)) {

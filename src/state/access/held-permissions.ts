@@ -1,12 +1,12 @@
-/** Whether users may still have what belongs to their leases: locks, waits, queue items. */
+/** Checks whether a user may keep the locks, waits and queue items that belong to a lease. */
 import type { ReplicatedState } from "../replicated-state.js";
 import { FIRST_ID } from "./access.js";
 import type { Need } from "./verbs.js";
 
 /**
- * Which right to all of these names the user of the lease does not have (any more), for people;
- * null: none is missing. Leases from before rights were enforced may have no user: those are not
- * judged.
+ * Describes the permission that the lease's user lacks for these names, or returns null if none is
+ * missing. Leases created before access control was enforced may have no user and are not checked.
+ * The text is stored in the replicated state, so it must not change.
  */
 export function missingPermission(
   { access, leases }: ReplicatedState,

@@ -17,11 +17,11 @@ export function firstRefusal<T>(
   return null;
 }
 
-/** A lease that the caller names; one that is made for the command is its own. */
+/** Returns the lease that the command names, or "" if it has none or creates its own. */
 export const existingLease = (lease: string | PrivateLease | undefined): string =>
   typeof lease === "string" ? lease : "";
 
-/** Numbers of an item are for those who may work on it. */
+/** Allocating numbers for an item also requires permission to work on that item. */
 export const sequencePermission = (
   { name, item }: { readonly name: string; readonly item?: ClaimRef },
   permissions: Permissions,

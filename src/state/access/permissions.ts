@@ -1,9 +1,10 @@
 /**
- * What one caller may do. Each method answers null if it may, and else the refusal, which names the
- * missing right and nothing that the caller may not see.
+ * The permission checks for one caller. Each method returns null if the action is allowed.
+ * Otherwise it returns a refusal that names the missing permission and reveals nothing that the
+ * caller may not see.
  *
- * A lock, election, job, queue or sequence called NAME is judged as the keys below `NAME/`: those
- * of locks are there, and for the others it is a convention.
+ * A lock, election, job, queue or sequence called NAME is checked as the key range below `NAME/`.
+ * The keys of a lock really are in that range; for the others it is a convention.
  */
 import { prefixEnd } from "../../base/byte-string.js";
 import type { Caller, GrantRef, KeySpan } from "../command/command.js";
@@ -23,7 +24,7 @@ type Where = Readonly<Record<string, unknown>>;
 export class Permissions {
   readonly #state: ReadonlyState;
   readonly #caller: Caller;
-  /** null: all rights. */
+  /** Null if the caller bypasses all checks. */
   readonly #user: User | null;
 
   constructor(state: ReadonlyState, caller: Caller, user: User | null) {
@@ -41,17 +42,17 @@ export class Permissions {
     return refuse("PERMISSION_DENIED", { user: this.#user?.name, role: ROOT.name });
   }
 
-  /** What a user may do with its own record, if it has shown more than a token of it. */
+  /** Users may change their own account, unless they authenticated with a token. */
   self(name: string): Refusal | null {
     return this.#user?.name === name && !this.#hasToken ? null : this.admin();
   }
 
-  /** Its own record is shown to each user. */
+  /** Users may see their own account. */
   sees(name: string): Refusal | null {
     return this.#user?.name === name ? null : this.admin();
   }
 
-  /** So are the roles that it has. */
+  /** Users may see their own roles. */
   has(role: string): Refusal | null {
     const own = this.#user === null ? [] : this.#state.access.rolesOf(this.#user);
     return own.some(({ name }) => name === role) ? null : this.admin();
@@ -71,21 +72,21 @@ export class Permissions {
     return this.#allows(need, `${name}/`, `${name}0`) ? null : this.#denied(need, { name });
   }
 
-  /** The first key of each of the caller's permissions that satisfy `need`, in no order. */
+  /** Returns the first key of each of the caller's ranges that satisfy `need`, unordered. */
   rangeStarts({ bits }: Need): string[] {
     const roles = this.#user === null ? [] : this.#state.access.rolesOf(this.#user);
     const permissions = roles.flatMap(role => role.permissions);
     return permissions.filter(({ verbs }) => (verbs & bits) !== 0).map(({ from }) => from);
   }
 
-  /** To keep a lease, to end it, or to put something on it: only for who made it. */
+  /** Only the creator of a lease may keep it alive, revoke it or attach something to it. */
   lease(id: string): Refusal | null {
     const lease = this.#state.leases.get(id);
     if (lease === undefined || this.#isOwner(lease.user) || this.hasAll) return null;
     return refuse("PERMISSION_DENIED", { user: this.#user?.name, lease: id });
   }
 
-  /** Something that belongs to a grant. One's own needs no right, another's needs `need`. */
+  /** Users may always act on their own grants. Acting on another user's grant requires `need`. */
   grant(need: Need, grant: GrantRef): Refusal | null {
     if (this.hasAll) return null;
     if (this.#state.entryFormat < 4) return this.#grantBefore4(need, grant);
@@ -93,7 +94,7 @@ export class Permissions {
     const name = record?.request.name ?? ("key" in grant ? lockNameOf(grant.key) : grant.name);
     const owner = record === undefined ? undefined : this.#ownerOf(record);
     if (owner !== undefined && owner === this.#caller.user) return null;
-    // The error is the same whether there is such a grant or not.
+    // The error is the same whether or not the grant exists.
     if (this.name(NEED.see, name) !== null) return this.#denied(need, { name });
     // Users who could have held it may see how it ended.
     if (record === undefined) return null;
@@ -110,7 +111,7 @@ export class Permissions {
     return this.name(owner === NOBODY.user ? NEED.lock : need, name);
   }
 
-  /** To finish an item, or keep it: also for who has claimed it and lost the right since. */
+  /** The user who claimed an item may finish or extend it, even after losing the permission. */
   claim({ queue, token }: ClaimRef): Refusal | null {
     const { leases, workQueues } = this.#state;
     const lease = workQueues.claimedIn(queue, token)?.lease ?? "";
@@ -118,20 +119,20 @@ export class Permissions {
     return isOwn ? null : this.name(NEED.work, queue);
   }
 
-  /** Keys that are read. One's own lock request tells nothing new. */
+  /** Checks a read of keys. Users may always read their own lock requests. */
   read(span: KeySpan): Refusal | null {
     return "key" in span && this.ownsKey(span.key) ? null : this.span(NEED.read, span);
   }
 
-  /** Whether the key is a lock request on a lease of the caller's. */
+  /** Whether the key is a lock request on one of the caller's leases. */
   ownsKey(key: string): boolean {
     const record = this.#state.kv.get(key);
     return record !== undefined && this.#ownerOf(record) === this.#caller.user;
   }
 
   /**
-   * `lease`: the one that the key is to be attached to; "": none. `isFirst`: nothing is deleted
-   * before, so that a lock request stays one.
+   * Checks a put that attaches the key to `lease`, or to no lease if it is "". `isFirst` means that
+   * no delete precedes the put, so an existing lock request is still a lock request.
    */
   put(key: string, lease: string, isFirst = true): Refusal | null {
     if (isFirst && this.ownsKey(key)) return null;
@@ -147,17 +148,21 @@ export class Permissions {
     return credential === id || (isOwn && !this.#hasToken) ? null : this.admin();
   }
 
-  /** Who may have done more: a token makes no tokens, which would outlive it. */
+  /** Whether the caller used a token. A token may not create tokens, which could outlive it. */
   get #hasToken(): boolean {
     return this.#state.access.token(this.#caller.credential) !== undefined;
   }
 
-  /** Of a lock request; undefined: it is none, or has no lease any more. */
+  /**
+   * Returns the user of a lock request, or undefined if it is a plain key or has lost its lease.
+   */
   #ownerOf({ request, lease }: KvRecord): number | undefined {
     return request === null ? undefined : this.#state.leases.get(lease)?.user;
   }
 
-  /** Also of a lease that nobody made, as long as rights were not enforced. */
+  /**
+   * A lease that was created anonymously, before access control was enforced, belongs to everyone.
+   */
   #isOwner(user: number): boolean {
     return user === NOBODY.user || user === this.#caller.user;
   }
@@ -177,7 +182,7 @@ function shownRange(span: Exclude<KeySpan, { readonly key: string }>): Where {
   return to === null ? { key: from, toEnd: true } : { key: from, rangeEnd: to };
 }
 
-/** The caller's rights, whether they are enforced or not; a refusal: it is nobody. */
+/** Returns the caller's permissions in any mode, or a refusal if the caller is unauthenticated. */
 export function permissionsOf(state: ReadonlyState, caller: Caller): Permissions | Refusal {
   if (bypassesPermissions(caller)) return new Permissions(state, caller, null);
   const user = state.access.userOf(caller);

@@ -1,18 +1,19 @@
 /**
- * Idempotency keys are easily guessed (`order-42`). So while rights are enforced each user has its
- * own: nobody sees or blocks the responses of others. A request may have been sent first before
- * rights were switched on or off; then its response is found under the key's other form.
+ * Idempotency keys are easy to guess (`order-42`). While access control is enforced, each user
+ * therefore has a separate namespace and cannot see or block the responses of other users. If the
+ * first attempt of a request came before access control was switched on or off, its response is
+ * found under the other form of the key.
  */
 import type { Caller } from "../command/command.js";
 import type { Access } from "./access.js";
 
 interface Keys {
   readonly own: string;
-  /** Null: there never were any users. */
+  /** The other form of the key, or null if access control was never configured. */
   readonly former: string | null;
 }
 
-/** No HTTP header has the byte that separates key and user. */
+/** Key and user are separated by a zero byte, which cannot occur in an HTTP header. */
 export function keysOf({ mode, revision }: Access, { user }: Caller, key: string): Keys {
   if (revision === 1) return { own: key, former: null };
   const ofUser = `${key}\0${user}`;

@@ -1,26 +1,29 @@
 /**
- * Users from whom a right was taken, until what they hold without it has ended: see
+ * Tracks users who lost a permission, until everything they hold without it has been released. See
  * `end-revocations.ts`.
  */
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 
 /**
- * How long somebody keeps what it has no right to any more. Part of the log entry format, since it
- * decides what apply does.
+ * How long a user keeps a lock or an item after losing the permission for it. The value affects the
+ * results of log entries, so it is part of their format.
  */
 export const HELD_FOR_MS = 60_000;
 
-/** Immutable. */
+/** The progress of one user's revocation. It is immutable. */
 export interface Revocation {
-  /** The user's number. */
+  /** The user's id. */
   readonly user: number;
-  /** True: its waits end, and it is asked to release what it holds. False: what it holds ends. */
+  /**
+   * True in the first pass, which cancels waits and asks holders to release. False in the second
+   * pass, which breaks the locks.
+   */
   readonly isAsking: boolean;
-  /** Cluster time at which what it holds ends. */
+  /** The cluster time at which the second pass starts. */
   readonly endMs: number;
-  /** Its leases with lesser ids have been looked at, */
+  /** The user's leases with lower ids have already been checked. */
   readonly from: string;
-  /** and of the lease `from` the keys up to this one; "": none. */
+  /** The last key of lease `from` that has been checked, or "". */
   readonly afterKey: string;
 }
 
@@ -28,7 +31,7 @@ export class Revocations {
   readonly #byUser = new Map<number, Revocation>();
   readonly #due = new DeadlineHeap<number>();
 
-  /** In order of their users. */
+  /** Returns all revocations in order of user id. */
   all(): readonly Revocation[] {
     return [...this.#byUser.values()].sort((a, b) => a.user - b.user);
   }
@@ -47,7 +50,7 @@ export class Revocations {
     this.#due.delete(user);
   }
 
-  /** The first one that is due. */
+  /** Returns the first revocation that is due. */
   due(nowMs: number): Revocation | undefined {
     const user = this.#due.nextDeadline() <= nowMs ? this.#due.nextId() : undefined;
     return user === undefined ? undefined : this.#byUser.get(user);

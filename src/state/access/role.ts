@@ -1,11 +1,11 @@
-/** A role: what it may do in which ranges of keys. Never changes; a change makes another one. */
+/** A role grants verbs on ranges of keys. Roles are immutable; a change creates a new object. */
 import type { KeySpan } from "../command/command.js";
 import { boundsOf } from "../kv/scan.js";
 
 /** A half-open range of keys, with the verbs that are allowed there. */
 export interface Permission {
   readonly from: string;
-  /** Exclusive; null: no end. */
+  /** The exclusive end, or null if the range is unbounded. */
   readonly to: string | null;
   /** Bits of `VERB_BIT`. */
   readonly verbs: number;
@@ -13,7 +13,7 @@ export interface Permission {
 
 type Range = Omit<Permission, "verbs">;
 
-/** No key is empty: this is the least one. */
+/** The smallest possible key, since keys cannot be empty. */
 const MIN_KEY = "\0";
 
 const ROLE_BYTES = 200;
@@ -27,9 +27,9 @@ export const rangeOf = (span: KeySpan): Range => {
 export class Role {
   readonly id: number;
   readonly name: string;
-  /** By (from, to), each range once. */
+  /** Sorted by (from, to). Each range occurs once. */
   readonly permissions: readonly Permission[];
-  /** For some verbs, where any of them is allowed: ranges in order, without overlaps. */
+  /** For each set of verbs, a cache of the sorted, disjoint ranges that allow any of them. */
   readonly #allowed = new Map<number, readonly Range[]>();
 
   constructor(id: number, name: string, permissions: readonly Permission[]) {
@@ -45,7 +45,7 @@ export class Role {
     return bytes;
   }
 
-  /** With these verbs in exactly this range; 0: it has no permission of its own any more. */
+  /** Returns a copy with these verbs for exactly this range. With 0, the range is removed. */
   permit(span: KeySpan, verbs: number): Role {
     const { from, to } = rangeOf(span);
     const others = this.permissions.filter(one => one.from !== from || one.to !== to);
@@ -53,15 +53,15 @@ export class Role {
     return new Role(this.id, this.name, others.sort(inOrder));
   }
 
-  /** The verbs of exactly this range. */
+  /** Returns the verbs that were granted for exactly this range. */
   verbsIn(span: KeySpan): number {
     const { from, to } = rangeOf(span);
     return this.permissions.find(one => one.from === from && one.to === to)?.verbs ?? 0;
   }
 
   /**
-   * Up to where any of these verbs is allowed without a gap, from `key` on: exclusive, null for no
-   * end; undefined: not even there.
+   * Returns the exclusive end of the contiguous range around `key` that allows any of these verbs.
+   * Returns null if that range is unbounded, and undefined if `key` itself is not allowed.
    */
   allowedUntil(bits: number, key: string): string | null | undefined {
     const ranges = this.#rangesFor(bits);

@@ -1,4 +1,4 @@
-/** A deadlock leads over the locks of others: those that the caller may not see are left out. */
+/** Removes the locks that the caller may not see from the cycle reported in a deadlock error. */
 import type { Caller } from "../command/command.js";
 import type { CommandResult } from "../command/result.js";
 import { lockNameOf } from "../lock/grant-status.js";

@@ -1,9 +1,9 @@
-/** What permissions allow, and which of them an action needs. */
+/** The verbs that a permission can allow, and the verbs that each action needs. */
 import type { ParamsOf } from "holdfast-protocol";
 
 export type Verb = ParamsOf<"role.grant">["verbs"][number];
 
-/** Their bits in log entries and snapshots: never used for another one. */
+/** The bit of each verb in log entries and snapshots. A bit is never reused. */
 export const VERB_BIT: Readonly<Record<Verb, number>> = {
   read: 1,
   write: 2,
@@ -25,9 +25,9 @@ export const bitsOf = (verbs: readonly Verb[]): number =>
   verbs.reduce((bits, verb) => bits | VERB_BIT[verb], 0);
 
 export interface Need {
-  /** Of the verbs that suffice, the one that an administrator would grant. */
+  /** The sufficient verb that an administrator would normally grant. Errors name it. */
   readonly verb: Verb;
-  /** Any of these suffices. */
+  /** Any one of these verbs is sufficient. */
   readonly bits: number;
 }
 
@@ -36,7 +36,10 @@ const need = (verb: Verb, ...others: readonly Verb[]): Need => ({
   bits: bitsOf([verb, ...others]),
 });
 
-/** `write` includes all but reading and settings: who may delete keys can end every lock. */
+/**
+ * `write` implies every verb except `read` and `configure`, because a user who may delete keys can
+ * remove any lock anyway.
+ */
 export const NEED = {
   read: need("read"),
   write: need("write"),
@@ -45,6 +48,6 @@ export const NEED = {
   append: need("append", "write"),
   work: need("work", "write"),
   configure: need("configure"),
-  /** To see who holds a lock, or how long a queue is. */
+  /** Seeing who holds a lock, or how long a queue is. */
   see: need("read", "write", "lock", "break", "work", "configure"),
 } as const;

@@ -1,4 +1,4 @@
-/** Declares a command: the one place that says what its log entry holds and what it needs. */
+/** The declaration of a command, which defines its encoding, its permission and its cost. */
 import { assert } from "../../base/assert.js";
 import type { Reader, Writer } from "../../base/codec.js";
 import type { Permissions } from "../access/permissions.js";
@@ -14,18 +14,18 @@ export interface Rules<T> {
    */
   readonly dedupReserve: boolean;
   /**
-   * Why the caller may not have this done; null: it may. It is asked when the command is applied,
-   * so what was committed after a right was taken away is refused on every node alike.
+   * Returns a refusal if the caller lacks permission. The check runs when the command is applied,
+   * so every node rejects a command that was committed after a revocation.
    */
   readonly permission: (command: T, permissions: Permissions) => Refusal | null;
-  /** What it will cost, from the present state: see work.ts. Absent: nothing that counts. */
+  /** Estimates the command's work (see `work.ts`). Omit it if the work is always negligible. */
   readonly work?: (command: T, state: ReadonlyState) => number;
 }
 
 export interface Declaration<T> extends Rules<T> {
-  /** In the log: never used for another one. */
+  /** Identifies the command in the log. A number is never reused. */
   readonly number: number;
-  /** The first log entry format that has it. */
+  /** The first log entry format that supports the command. */
   readonly since: number;
   readonly fields: Field<T>;
 }
@@ -37,9 +37,9 @@ export const command = <T>(
   rules: Rules<NoInfer<T>>,
 ): Declaration<T> => ({ number, since, fields, ...rules });
 
-/** For every user. */
+/** Allows the command for every authenticated user. */
 export const anyUser = (): null => null;
-/** Proposed only by nodes, so no user's rights apply. */
+/** Marks a command that only nodes propose, so no permission is checked. */
 export const onlyNodes = (): null => null;
 
 // biome-ignore lint/suspicious/noExplicitAny: declarations of all commands stand in one table
@@ -57,12 +57,12 @@ export type Applied<Table extends Declarations> = {
   ) => CommandResult;
 };
 
-/** Reads and writes whatever is declared in a table. */
+/** Encodes and decodes the commands of a table. */
 export class Codec<Table extends Declarations> {
   readonly #table: Table;
   readonly #byNumber: { kind: string; since: number; fields: AnyDeclaration["fields"] }[] = [];
 
-  /** @throws AssertionError if a number is reserved or used twice. The message names a free number. */
+  /** Throws, naming a free number, if a command's number is reserved or used twice. */
   constructor(table: Table, reserved: readonly number[] = []) {
     this.#table = table;
     const free = Math.max(...reserved, ...Object.values(table).map(({ number }) => number)) + 1;
@@ -93,8 +93,8 @@ export class Codec<Table extends Declarations> {
   }
 
   /**
-   * The name of the operation or parameter that entries of `format` cannot hold; null: they can
-   * hold the whole command.
+   * Returns the name of the command or parameter that entries of `format` cannot hold, or null if
+   * they can hold the whole command.
    */
   newer(command: Declared<Table>, format: number): string | null {
     const { since, fields } = this.#table[command.kind] as AnyDeclaration;

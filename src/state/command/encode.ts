@@ -1,8 +1,8 @@
 /**
- * Encodes commands. Each is encoded once, by the node that its client is connected to; the same
- * bytes go to the leader, the WAL and the peers, and are applied. What a node draws at random (a
- * lease's id) or measures for a request stands last, so that the request's fingerprint can leave it
- * out.
+ * Encodes commands. The node that received the request encodes its command once, and the same bytes
+ * are sent to the leader, written to the WAL, replicated and applied. Values that differ between
+ * retries, such as a generated lease id, are encoded last so that the request's fingerprint can
+ * exclude them.
  */
 import type { Writer } from "../../base/codec.js";
 import { keepFlags, writeKeepingPut } from "../kv/put-codec.js";
@@ -12,10 +12,7 @@ import { COMMAND_CODEC } from "./table.js";
 
 const TWO_32 = 0x1_0000_0000;
 
-/**
- * Appends the command to `into`; the caller frames it. `work`: as `StateMachine.estimateWork`
- * says.
- */
+/** Appends the command to `into` without a length prefix. `work` comes from `estimateWork`. */
 export function writeCommand(
   into: Writer,
   command: Command,
@@ -46,8 +43,8 @@ export function writeCommand(
 }
 
 /**
- * The command for `EntryBuilder` or for forwarding, which copy it. Drop it then: it shares memory
- * with others.
+ * Encodes a command for `EntryBuilder` or for forwarding, both of which copy it. Do not keep the
+ * result, because it shares memory with other commands.
  */
 export function encodeCommand(
   scratch: Writer,

@@ -17,7 +17,7 @@ import { ENTRY_FORMAT, FIRST_ENTRY_FORMAT, KEEPING_PUT, REQUEST_TAG } from "./nu
 import { RepeatedTexts } from "./repeated.js";
 import { COMMAND_CODEC, COMMANDS } from "./table.js";
 
-/** Collects one entry. Use: `begin`, then `add` or `encode` for each command, then `finish`. */
+/** Builds one entry. Call `begin`, then `add` or `encode` for each command, then `finish`. */
 export class EntryBuilder {
   readonly #into: Writer;
   readonly #scratch: Writer;
@@ -69,7 +69,7 @@ export class EntryBuilder {
     this.add(this.#scratch.view());
   }
 
-  /** The estimate of the node that encoded it; 0 for nearly all commands. */
+  /** Returns the work that the encoding node estimated, which is 0 for nearly all commands. */
   #workOf(encoded: Uint8Array): number {
     const head = this.#head;
     head.reset(encoded);
@@ -84,7 +84,7 @@ export class EntryBuilder {
     }
   }
 
-  /** The payload as a separate byte array. */
+  /** Returns the payload as a separate byte array. */
   finish(): Uint8Array {
     this.#commands = 0;
     return this.#into.finish();
@@ -92,10 +92,10 @@ export class EntryBuilder {
 }
 
 /**
- * Reads an entry command by command, without allocating an object for each. After `next()` returned
- * true the fields describe the present command. Never throws on bad bytes: `open` returns false if
- * the header cannot be read, `next` ends at the first broken frame, and `command` is null if the
- * frame is whole but its content is not.
+ * Reads an entry command by command, reusing its own fields to avoid allocations. After `next()`
+ * returns true, the fields describe the current command. Invalid bytes never cause an exception:
+ * `open` returns false if the header is unreadable, `next` stops at the first broken frame, and
+ * `command` is null if the frame is intact but its content is invalid.
  */
 export class EntryReader {
   readonly #entry: Reader;
@@ -111,21 +111,21 @@ export class EntryReader {
 
   originBoot = 0;
   originNumber = 0;
-  /** On whose behalf, as numbers: an object for each command would cost time. */
+  /** The caller is kept as two numbers, because an object for each command would cost time. */
   callerUser = NOBODY.user;
   #credential = NOBODY.credential;
-  /** "" when there is none. */
+  /** The client's id, or "" if the command has none. */
   client = "";
   number = 0;
   low = 0;
   sessionLease = "";
   idempotencyKey = "";
-  /** The caller's own fingerprint, with an idempotency key; else "". */
+  /** The fingerprint that the caller sent with an idempotency key, or "". */
   keyFingerprint = "";
-  /** Of the body, for requests of a client. */
+  /** The fingerprint of the command's body. It is set only if `client` is set. */
   readonly fingerprint = new Fingerprint();
   command: Command | null = null;
-  /** Why `command` is null; "" if not even the origin could be read. */
+  /** Explains why `command` is null. It is "" if even the origin is unreadable. */
   problem = "";
 
   constructor(bytes: Bytes) {
@@ -139,12 +139,12 @@ export class EntryReader {
     return { user: this.callerUser, credential: this.#credential };
   }
 
-  /** Whether the command is more than a write of keys or items: see `dedup/retention.ts`. */
+  /** See `Rules.dedupReserve`. */
   get mayUseReserve(): boolean {
     return this.command === null || COMMANDS[this.command.kind].dedupReserve;
   }
 
-  /** False if this is no entry. With a `format` above ENTRY_FORMAT nothing else was read. */
+  /** Returns false for an invalid header. If `format` is too new, nothing else is read. */
   open(payload: Uint8Array): boolean {
     this.command = null;
     this.#payload = payload;
@@ -169,7 +169,7 @@ export class EntryReader {
     return true;
   }
 
-  /** The first half of `next`: finds the next command, which `read` decodes. */
+  /** The first half of `next`. It finds the next command, which `read` then decodes. */
   nextFrame(): boolean {
     if (this.#entry.remaining === 0) return false;
     let end: number;
@@ -186,7 +186,7 @@ export class EntryReader {
     return true;
   }
 
-  /** The present command as it is in the entry; before the first one the whole entry. */
+  /** The bytes of the current command, or of the whole entry before the first command. */
   get frame(): Uint8Array {
     return this.#payload.subarray(this.#frameAt, this.#frameEnd);
   }
@@ -284,7 +284,7 @@ export interface DecodedCommand {
   readonly originNumber: number;
   readonly caller: Caller;
   readonly request: RequestIdentity | null;
-  /** null: the content cannot be read, `problem` says why. */
+  /** Null if the content is unreadable, in which case `problem` gives the reason. */
   readonly command: Command | null;
   readonly problem: string;
 }
@@ -296,7 +296,7 @@ export interface DecodedEntry {
   readonly commands: readonly DecodedCommand[];
 }
 
-/** A whole entry as objects, for tools and tests; null if it is invalid. */
+/** Decodes a whole entry into objects, for tools and tests. Returns null if it is invalid. */
 export function decodeEntry(bytes: Bytes, payload: Uint8Array): DecodedEntry | null {
   const reader = new EntryReader(bytes);
   if (!reader.open(payload)) return null;

@@ -1,9 +1,10 @@
 /**
- * Fields of commands, as they stand in the log. A command is a record of them: its type, its
- * encoding and what is compared of a repeated request follow from one declaration.
+ * The field types from which commands are declared. A command is a struct of fields, and its
+ * TypeScript type, its encoding and its fingerprint all follow from that declaration.
  *
- * Decoding throws only `DecodeError`, on all input that encoding would not produce. Whether a
- * command makes sense (length of keys, existing leases) is checked when it is applied.
+ * Decoding throws `DecodeError`, and nothing else, for any input that encoding would not produce.
+ * Semantic checks, such as key lengths and whether a lease exists, happen when the command is
+ * applied.
  */
 import type { Reader, Writer } from "../../base/codec.js";
 import type { PrivateLease } from "./command.js";
@@ -13,23 +14,23 @@ export const MAX_STRING_BYTES = 2 * 1024 * 1024;
 export const MAX_LIST_ITEMS = 100_000;
 
 export interface Decoding {
-  /** Of the log entry. */
+  /** The format of the log entry. */
   format: number;
-  /** Where the part ends that a repeated request must have in common; -1: with the command. */
+  /** The offset at which the fingerprinted bytes end, or -1 if they include the whole command. */
   end: number;
 }
 
-/** How a value is written and read. One that may be undefined makes an optional field. */
+/** Encodes and decodes a value. A field whose type includes undefined is optional. */
 export interface Field<T> {
   write(into: Writer, value: T): void;
   read(from: Reader, name: string, decoding: Decoding, bits: number): T;
-  /** What it sets in the `flags` of its record, and which bits it knows there. */
+  /** The bits that a value sets in the struct's `flags`, and the bits that a format allows. */
   readonly flag?: { bits(value: T): number; known(format: number): number };
-  /** A part that stands behind all other fields, since a repeated request has another one. */
+  /** A part of the value that is encoded after all fields, because it differs between retries. */
   readonly last?: { write(into: Writer, value: T): void; read(from: Reader, value: T): void };
-  /** A repeated request may have another value. Such fields are the last ones of a command. */
+  /** Whether the value may differ between retries. Such fields must come last in a command. */
   readonly isVolatile?: boolean;
-  /** The name of the parameter that entries of this format cannot hold; null: there is none. */
+  /** Returns the name of the parameter that entries of this format cannot hold, or null. */
   newer?(value: T, format: number, name: string): string | null;
 }
 
@@ -70,7 +71,10 @@ export const byteStringOrNone: Field<string | undefined> = {
   read: (from, name) => from.string(name, MAX_STRING_BYTES) || undefined,
 };
 
-/** The index of a word is its code: append only. `since`: words of later formats. */
+/**
+ * An enumeration. A word's index is its code, so `words` is append-only. `since` gives the first
+ * format of words that were added later.
+ */
 export const oneOf = <const T extends string>(
   words: readonly T[],
   since: { readonly [Word in T]?: number } = {},
@@ -84,7 +88,7 @@ export const oneOf = <const T extends string>(
   },
 });
 
-/** `itemBytes`: the least that an item takes. */
+/** A list. `itemBytes` is the minimum encoded size of an item. */
 export const list = <T>(item: Field<T>, itemBytes: number): Field<readonly T[]> => ({
   write: (into, values) => {
     into.count(values.length);
@@ -98,7 +102,7 @@ export const list = <T>(item: Field<T>, itemBytes: number): Field<readonly T[]> 
   },
 });
 
-/** Where the bits stand of those fields that have some. */
+/** Marks the position of the byte that holds the flag bits of the struct's other fields. */
 export const flags: Field<never> = {
   write: () => {},
   read: () => undefined as never,
@@ -106,7 +110,7 @@ export const flags: Field<never> = {
 
 const since = (bit: number, first: number) => (format: number) => (format < first ? 0 : bit);
 
-/** Only there if its bit says so. */
+/** An optional field that is encoded only if its flag bit is set. */
 export const flagged = <T>(
   bit: number,
   { write, read }: Field<T>,
@@ -123,21 +127,21 @@ export const flagged = <T>(
   };
 };
 
-/** True or absent: a bit, and nothing more. */
+/** A flag bit that decodes to true or undefined. `first` is the first format that allows it. */
 export const option = (bit: number, first = 0): Field<boolean | undefined> => ({
   write: () => {},
   read: (_from, _name, _decoding, bits) => (bits & bit) !== 0 || undefined,
   flag: { bits: value => (value === true ? bit : 0), known: since(bit, first) },
 });
 
-/** One of two words, by a bit. */
+/** A flag bit that selects one of two values. */
 export const either = <const T>(bit: number, clear: T, set: T): Field<T> => ({
   write: () => {},
   read: (_from, _name, _decoding, bits) => ((bits & bit) === 0 ? clear : set),
   flag: { bits: value => (value === set ? bit : 0), known: () => bit },
 });
 
-/** Two bits, of which at most one is set. */
+/** An optional boolean, encoded as two flag bits of which at most one is set. */
 export const yesNoOrNone = (yes: number, no: number): Field<boolean | undefined> => ({
   write: () => {},
   read: (from, name, _decoding, bits) => {
@@ -150,7 +154,7 @@ export const yesNoOrNone = (yes: number, no: number): Field<boolean | undefined>
   },
 });
 
-/** An existing lease, or the one that the command creates. Its id is drawn by the node. */
+/** An existing lease, or a private lease that the command creates with an id from the node. */
 export const lease = (bit: number): Field<string | PrivateLease> => ({
   write: (into, value) => {
     if (typeof value === "string") into.string(value);
@@ -172,12 +176,12 @@ export const lease = (bit: number): Field<string | PrivateLease> => ({
   },
 });
 
-/** Drawn, measured or chosen anew when a request is repeated. */
+/** Marks a field whose value may differ between retries of a request. */
 export const volatile = <T>(field: Field<T>): Field<T> => ({ ...field, isVolatile: true });
 
-/** Reads the bits of these fields. */
+/** Returns a function that reads and validates the flag bits of these fields. */
 function flagsReader(fields: readonly AnyField[]): (from: Reader, format: number) => number {
-  /** By format, since each command needs them. */
+  /** The allowed bits, cached by format because every command needs them. */
   const known: number[] = [];
   return (from, format) => {
     known[format] ??= fields.reduce((sum, { flag }) => sum | (flag?.known(format) ?? 0), 0);
@@ -188,7 +192,7 @@ function flagsReader(fields: readonly AnyField[]): (from: Reader, format: number
   };
 }
 
-/** These fields, in this order. */
+/** Encodes the given fields in order. */
 export function struct<const F extends Fields>(fields: F): Field<RecordOf<F>> {
   const all: readonly (readonly [string, AnyField])[] = Object.entries(fields);
   const inFlags = all.filter(([, { flag }]) => flag !== undefined);

@@ -1,7 +1,7 @@
 /**
- * Detects two different requests under one id: a 64-bit digest of the command's bytes. It guards
- * against mistakes of a client, not against an attacker; of long commands it samples. Two 32-bit
- * words while in use, eight byte characters in a snapshot.
+ * A 64-bit digest of a command's bytes, which detects two different requests under one id. It
+ * guards against client mistakes, not attackers, and only samples long commands. It is held as two
+ * 32-bit words in memory and as eight bytes in a snapshot.
  */
 const SAMPLED_FROM = 4096;
 const EDGE = 1024;
@@ -12,7 +12,7 @@ export class Fingerprint {
   a = 0;
   b = 0;
 
-  /** Over `from[start, end)`, its length and the command's number. */
+  /** Computes the digest of `from[start, end)`, its length and the command's number. */
   take(from: Uint8Array, start: number, end: number, number: number): void {
     this.a = 0x811c9dc5 ^ number;
     this.b = 0x1b873593 ^ (end - start);
@@ -38,12 +38,12 @@ export class Fingerprint {
   }
 }
 
-/** The words as eight byte characters. */
+/** Converts the two words to a byte string of length eight. */
 export function fingerprintText(a: number, b: number): string {
   return textOf(a) + textOf(b);
 }
 
-/** One of the two words of a fingerprint in text form. */
+/** Extracts one of the two words from the byte string. */
 export function fingerprintWord(text: string, which: 0 | 1): number {
   let word = 0;
   for (let i = 3; i >= 0; i--) word = (word << 8) | text.charCodeAt(4 * which + i);

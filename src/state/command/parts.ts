@@ -1,4 +1,4 @@
-/** Fields that several commands have: ranges of keys, grants, labels. */
+/** Fields that several commands share: key ranges, grants and labels. */
 import type { Reader, Writer } from "../../base/codec.js";
 import type { ClaimRef } from "../work-queue/step-codec.js";
 import type { GrantRef, GuardRef, KeySpan, Labels } from "./command.js";
@@ -88,19 +88,19 @@ const isClaim = (guard: AnyGuard, format: number): boolean =>
 
 /** A grant by its key, or by name and token. */
 export const grant = grantOr();
-/** Or, since format 3, the claim on an item. */
+/** A grant or, since format 3, the claim on an item. */
 export const guard = grantOr<ClaimRef>(isClaim);
 export const guardOrNone = grantOr<ClaimRef | undefined>(
   (one, format) => one === undefined || isClaim(one, format),
 );
-/** Or the grant that is on this lease. */
+/** A grant, or a lock name with the lease that holds the lock. */
 export const grantOrLease = grantOr<OfLease>(one => one !== undefined && "lease" in one);
-/** Or all holders of a lock. */
+/** A grant, or a lock name that stands for all its holders. */
 export const grantOrQueue = grantOr<OfQueue>(
   one => one !== undefined && "name" in one && !("lease" in one),
 );
 
-/** In order of their names. Absent when there are none. */
+/** Labels, encoded in order of name. An empty set decodes to undefined. */
 export const labels: Field<Labels | undefined> = {
   write: (into, all = {}) => {
     const names = Object.keys(all).sort();

@@ -1,8 +1,7 @@
 /**
- * Decodes short texts that repeat often (clients, sessions, names of locks) into one shared string,
- * so that its hash is computed once and comparison is a pointer check. A text is cached when it is
- * read for the second time, in the one place that its hash gives. The memory is bounded, and only
- * speed depends on it.
+ * Interns short strings that repeat often, such as client ids, sessions and lock names, so that
+ * each is hashed once and compared by pointer. A string is cached when it is read for the second
+ * time, in the slot that its hash selects. The cache has a fixed size and affects only speed.
  */
 import type { Bytes } from "../../base/ports.js";
 
@@ -12,7 +11,7 @@ const MAX_LENGTH = 32;
 export class RepeatedTexts implements Bytes {
   readonly #bytes: Bytes;
   readonly #texts = new Array<string>(PLACES).fill("");
-  /** The hash of the last text that was read for this place. */
+  /** The hash of the last string that was read for each slot. */
   readonly #last = new Int32Array(PLACES);
 
   constructor(bytes: Bytes) {

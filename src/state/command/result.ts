@@ -1,6 +1,6 @@
 /**
- * Results of commands. Plain data, since results are stored in the deduplication table and in
- * snapshots: each kind is declared once, its type and the check of a stored one follow.
+ * The types that the results of all features share. Results are plain data, because they are stored
+ * in the deduplication table and in snapshots. Each feature declares its own kinds of results.
  */
 
 import type { ErrorCode } from "holdfast-protocol";
@@ -8,9 +8,10 @@ import type { Fields, Shaped } from "./shape.js";
 import type { RESULTS, STEP_RESULTS } from "./table.js";
 
 /**
- * Why a lock request or a lease ended. `cancelled`: the wait was cancelled. `overdue`: held for as
- * long as `maxHoldMs` allows. `moved`: requeued under another key, since a successor was preferred.
- * `forgotten`: not remembered any more. Their positions are part of the snapshot format.
+ * Why a lock request or a lease ended. `cancelled` means that the wait was cancelled, `overdue`
+ * that the lock was held for `maxHoldMs`, `moved` that the request was requeued under another key
+ * to let a successor go first, and `forgotten` that the reason is no longer stored. The order is
+ * part of the snapshot format.
  */
 export const END_REASONS = [
   "released",
@@ -107,7 +108,7 @@ export function refuse(code: StateErrorCode, details: Readonly<Record<string, un
   return { kind: "refused", code, details };
 }
 
-/** The key of the lock request that a result belongs to; "" for all but acquires. */
+/** Returns the key of the lock request in the result of an acquire, or "" for other results. */
 export function requestKeyOf(result: CommandResult): string {
   if (result.kind === "granted") return result.grant.key;
   return result.kind === "waiting" ? result.key : "";

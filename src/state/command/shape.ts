@@ -1,6 +1,6 @@
 /**
- * Shapes of plain data. Each is declared once: its type follows from it, and so does the check of
- * what a snapshot holds.
+ * Shapes describe plain data. One declaration provides both the TypeScript type and the runtime
+ * check for values that are loaded from a snapshot.
  */
 import type { Labels } from "./command.js";
 
@@ -10,7 +10,7 @@ export interface Optional<T> {
 }
 export type Fields = Readonly<Record<string, Shape<unknown> | Optional<unknown>>>;
 
-/** What has these fields. */
+/** The type of an object with these fields. */
 export type Shaped<F extends Fields> = {
   readonly [K in keyof F as F[K] extends Shape<unknown> ? K : never]: F[K] extends Shape<infer T>
     ? T
@@ -50,7 +50,7 @@ export const anyFields: Shape<Readonly<Record<string, unknown>>> = isObject as S
 export const labels: Shape<Labels> = (value): value is Labels =>
   isObject(value) && Object.values(value).every(text);
 
-/** These fields, perhaps without optional ones, and no other. */
+/** An object with all the required fields, any of the optional fields, and no others. */
 export function record<F extends Fields>(fields: F): Shape<Shaped<F>> {
   const needed = Object.values(fields).filter(field => typeof field === "function").length;
   return (value): value is Shaped<F> => {

@@ -1,4 +1,4 @@
-/** All commands that the log can hold, and what is done by what their declarations say. */
+/** Combines the declarations of all features, and dispatches commands according to them. */
 
 import { ACCESS, ACCESS_RESULTS, APPLY_ACCESS } from "../access/declarations.js";
 import { permissionsOf } from "../access/permissions.js";
@@ -59,9 +59,7 @@ export function execute(state: ReplicatedState, command: Command): CommandResult
   );
 }
 
-/**
- * Why the caller may not have this done; null: it may. Whether rights are enforced is not asked.
- */
+/** Returns a refusal if the caller lacks permission, whether or not access control is enforced. */
 export function checkPermission(
   state: ReadonlyState,
   caller: Caller,
@@ -74,17 +72,17 @@ export function checkPermission(
   return permissions.hasAll ? null : permission(command, permissions);
 }
 
-/** 0: so little that it is not counted. */
+/** Estimates a command's work for `encodeCommand`. Returns 0 if the work is too small to count. */
 export function estimateWork(state: ReadonlyState, command: Command): number {
   const work = declarationOf(command).work?.(command, state) ?? 0;
   return work > FREE_WORK ? work : 0;
 }
 
 /**
- * The name of the operation or parameter that entries of `format` cannot hold; null: they can hold
- * the whole command. Such a command is not proposed until every member reads the newer format: in
- * an older entry all nodes would refuse it, without being able to say why. Every member reads
- * `BASE_ENTRY_FORMAT`, even where no entry was applied yet.
+ * Returns the name of the command or parameter that entries of `format` cannot hold, or null if
+ * they can hold the whole command. Such a command is not proposed until every member reads the
+ * newer format, because in an older entry all nodes would reject it without a useful message. Every
+ * member reads `BASE_ENTRY_FORMAT`, even before any entry has been applied.
  */
 export const newerOption = (command: Command, format: number): string | null =>
   COMMAND_CODEC.newer(command, Math.max(format, BASE_ENTRY_FORMAT));

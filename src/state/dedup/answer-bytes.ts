@@ -1,6 +1,6 @@
 /**
- * The size at which a stored response counts towards the state's byte limit: an estimate, but the
- * same on every node.
+ * Estimates how many bytes a stored response counts towards the state's size limit. The estimate is
+ * the same on every node.
  */
 import type { CommandResult, TxnStepResult } from "../command/result.js";
 import type { RecordView } from "../kv/declarations.js";
@@ -72,7 +72,7 @@ function recordsBytes(records: readonly RecordView[]): number {
   return bytes;
 }
 
-/** Details are plain data of a few levels. */
+/** Details are plain data that is nested only a few levels deep. */
 function detailBytes(value: unknown): number {
   if (typeof value === "string") return TEXT_BYTES + value.length;
   if (typeof value !== "object" || value === null) return 8;

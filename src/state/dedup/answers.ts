@@ -1,7 +1,7 @@
 /**
  * A client's responses by request number. Numbers are used and released in order, so the low bits
- * of a number are its index, in a list that is at most a few times longer than the number of
- * responses. The few that collide are in a map.
+ * of a number serve as its index in an array that is at most a few times longer than the number of
+ * responses. The rare collisions go into a map.
  */
 import type { CommandResult } from "../command/result.js";
 import { answerBytes } from "./answer-bytes.js";
@@ -16,7 +16,7 @@ export class KeptAnswer {
    */
   readonly a: number;
   readonly b: number;
-  /** null: it was too large to be stored. */
+  /** Null if the result was too large to store. */
   readonly result: CommandResult | null;
   readonly bytes: number;
 
@@ -56,7 +56,7 @@ export class Answers {
     return this.#others === null ? undefined : this.#others.get(number);
   }
 
-  /** Its number must not be here yet. */
+  /** Adds a response. Its number must not be in use. */
   add(answer: KeptAnswer): void {
     this.#size++;
     while (!this.#place(answer)) {
@@ -70,7 +70,7 @@ export class Answers {
     }
   }
 
-  /** Returns the response that was stored. */
+  /** Removes a response and returns it. */
   delete(number: number): KeptAnswer | undefined {
     const found = this.get(number);
     if (found === undefined) return undefined;
@@ -81,7 +81,7 @@ export class Answers {
     return found;
   }
 
-  /** In ascending order of their numbers. */
+  /** Returns the responses in ascending order of request number. */
   inOrder(): KeptAnswer[] {
     const answers: KeptAnswer[] = this.#others === null ? [] : [...this.#others.values()];
     for (const answer of this.#places) if (answer !== null) answers.push(answer);

@@ -1,10 +1,10 @@
 /**
- * At most once: responses by client and request number, and by Idempotency-Key. A request that
- * comes again gets the first response.
+ * Provides at-most-once execution. Responses are stored by client and request number, or by
+ * Idempotency-Key, and a retried request receives the first response.
  *
- * A client's window is kept while its session's lease lives, and for `requestClientKeptMs` after
- * its last use; a key for `idempotencyKeptMs` after its last use. Both are kept in any case while
- * a lock request that they made is queued or held.
+ * A client's window is kept while its session's lease is live, and for `requestClientKeptMs` after
+ * its last use. A key is kept for `idempotencyKeptMs` after its last use. Both are always kept
+ * while a lock request that they created is waiting or held.
  */
 import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
@@ -21,7 +21,7 @@ const KEY_BYTES = 160;
 export class IdempotentAnswer {
   readonly key: string;
   readonly fingerprint: string;
-  /** null: it was too large to be stored. */
+  /** Null if the result was too large to store. */
   readonly result: CommandResult | null;
   readonly lastUsedMs: number;
 
@@ -37,7 +37,7 @@ export class IdempotentAnswer {
   }
 }
 
-/** Identifies a request of a client; `EntryReader` provides it for the present command. */
+/** Identifies a client's request. `EntryReader` implements it for the current command. */
 export interface NumberedRequest extends NewRow {
   readonly client: string;
   readonly number: number;
@@ -46,15 +46,15 @@ export interface NumberedRequest extends NewRow {
   readonly fingerprint: { readonly a: number; readonly b: number };
 }
 
-/** A request under a key that its caller chose. */
+/** A request with an idempotency key. */
 export interface KeyedRequest extends NewRow {
   readonly idempotencyKey: string;
   readonly keyFingerprint: string;
 }
 
 /**
- * How many rows one log entry forgets, since format 3: about 10 ms of work. That is far more than
- * one entry adds, so a backlog is soon gone.
+ * The maximum number of rows that one log entry removes (since format 3), which is about 10 ms of
+ * work. An entry adds far fewer rows, so a backlog shrinks quickly.
  */
 const MAX_FORGOTTEN = 1_500;
 
@@ -62,8 +62,8 @@ const MAX_FORGOTTEN = 1_500;
 export type IsLive = (result: CommandResult) => boolean;
 
 /**
- * A claim that will make its own lease has none while it waits: it lives as long as the window of
- * its client. So that windows stay bounded, that holds for no more than `most` of them.
+ * A waiting claim that will create a private lease has no lease yet, so it stays live as long as
+ * its client's window. To keep windows bounded, at most `maxWaiting` such claims count as live.
  */
 function orWaiting(isLive: IsLive, maxWaiting: number): IsLive {
   let waiting = 0;
@@ -86,11 +86,11 @@ export class DedupTable {
   readonly #byClient = new Map<string, ClientWindow>();
   readonly #byLease = new Map<string, Set<string>>();
   /**
-   * When to check a row for removal: never later than it is due, often earlier, since use does not
-   * update it. The key is `c` and a client, or `i` and an idempotency key.
+   * When to check each row for removal. The time is never late but often early, because using a row
+   * does not update it. Keys are `c` plus a client id, or `i` plus an idempotency key.
    */
   readonly #deadlines = new DeadlineHeap<string>();
-  /** The window of the last `find` that gave null. */
+  /** The window of the last `find` that returned null. */
   #present: ClientWindow | null = null;
   #epoch = 1;
   #bytes = 0;
@@ -108,8 +108,8 @@ export class DedupTable {
   }
 
   /**
-   * The stored result of a request that was seen before, or a refusal. null: execute the request,
-   * then call `keep`. Also updates the client's floor and session.
+   * Returns the stored result of a request that was seen before, or a refusal. If it returns null,
+   * execute the request and then call `keep`. Also updates the client's floor and session.
    */
   find(
     request: NumberedRequest,
@@ -196,7 +196,7 @@ export class DedupTable {
     this.addKey(new IdempotentAnswer(key, fingerprint, small ? result : null, nowMs), limits);
   }
 
-  /** The session has ended: its windows are kept for `requestClientKeptMs` from now on. */
+  /** Called when a session ends. Its windows are kept for another `requestClientKeptMs`. */
   leaseEnded(lease: string, nowMs: number, limits: StateLimits): void {
     const clients = this.#byLease.get(lease);
     if (clients === undefined) return;
@@ -210,10 +210,10 @@ export class DedupTable {
   }
 
   /**
-   * Removes rows that are due, in order of (time due, id). `format` is that of the log entry: since
-   * format 3 one entry removes a bounded number. The order matters then, and must be the same on a
-   * node that started from a snapshot, whose heap has the exact times. So a row that was used since
-   * its time was noted is first entered again.
+   * Removes expired rows in order of (expiry time, id). Since log entry format 3, one entry removes
+   * a limited number of rows. The order therefore matters, and must be the same on a node that
+   * started from a snapshot and has the exact times in its heap. For that reason, a row that was
+   * used after its time was recorded is first reinserted with the exact time.
    */
   expire(nowMs: number, limits: StateLimits, isLive: IsLive, format: number): void {
     let left = format < 3 ? Number.POSITIVE_INFINITY : MAX_FORGOTTEN;
@@ -234,7 +234,7 @@ export class DedupTable {
     }
   }
 
-  /** When a row may be removed; null: not by time, or it is gone. */
+  /** Returns when a row expires, or null if it does not exist or is kept by a session. */
   #dueMs(id: string, limits: StateLimits): number | null {
     if (id.startsWith("c")) {
       const window = this.#byClient.get(id.slice(1));
@@ -245,13 +245,13 @@ export class DedupTable {
     return kept === undefined ? null : kept.lastUsedMs + limits.idempotencyKeptMs;
   }
 
-  /** The present tables. After this call windows are copied before they change. */
+  /** Captures the current tables. After this call, windows are copied before they are modified. */
   view(): DedupView {
     this.#epoch++;
     return { windows: this.#windows.clone(), idempotent: this.#idempotent.clone() };
   }
 
-  /** For a loader: a window as it was, built with `newWindow`. */
+  /** Adds a window that was built with `newWindow`, for example by the snapshot loader. */
   addWindow(window: ClientWindow, limits: StateLimits): void {
     this.#windows.set(window.client, window);
     this.#byClient.set(window.client, window);
@@ -273,7 +273,7 @@ export class DedupTable {
     this.#deadlines.set(`i${answer.key}`, answer.lastUsedMs + limits.idempotencyKeptMs);
   }
 
-  /** The client's window, created if need be, which the caller may change. */
+  /** Returns the client's window in a form that may be modified, creating it if necessary. */
   #own(
     found: ClientWindow | undefined,
     client: string,

@@ -1,7 +1,8 @@
 /**
- * How much of a response is kept. The tables have a quarter of `maxStateBytes`. Past that they
- * keep less, but always that a request was seen: otherwise it could be done twice. A repeated
- * request whose response was not kept gets `REQUEST_EXPIRED`: its outcome is unknown.
+ * Decides how much of each response is stored. The deduplication tables may use a quarter of
+ * `maxStateBytes`. Beyond that they store less, but they always record that a request was seen,
+ * because it could otherwise be executed twice. A retry whose response was not stored fails with
+ * `REQUEST_EXPIRED`, which means that its outcome is unknown.
  */
 import { type CommandResult, requestKeyOf } from "../command/result.js";
 import type { StateLimits } from "../limits.js";
@@ -10,19 +11,19 @@ import type { StateLimits } from "../limits.js";
 const SHARE = 4;
 /** One client's window counts as too large when it holds this many responses of maximum size. */
 const MAX_LARGE_ANSWERS_PER_WINDOW = 16;
-/** The largest response stored under memory pressure: enough for the results of most writes. */
+/** The largest response stored under memory pressure. It is enough for most writes. */
 const SMALL_ANSWER_BYTES = 1_024;
 /** Under memory pressure a window has this fraction (1/16) of its capacity, and at least a few. */
 const PRESSED_WINDOW = 16;
 const MIN_WINDOW = 8;
 
 /**
- * This share of the space for new rows is reserved for requests about locks, elections, runs and
- * leases.
+ * The share of the space for new rows that is reserved for commands with `dedupReserve`, such as
+ * those of locks, elections, runs and leases.
  */
 const RESERVED_FOR_LOCKS = 1 / 10;
 
-/** Decides whether a request that was never seen gets a row in its table. */
+/** The properties that decide whether a new request gets a row in its table. */
 export interface NewRow {
   /** The log entry's format. */
   readonly format: number;
@@ -30,11 +31,11 @@ export interface NewRow {
 }
 
 /**
- * Whether a table takes no further row. `rows`: how many it has; `limit`: how many it may always
- * have. Beyond that many, rows are bounded by the tables' share of the state's bytes: a service
- * that sends 1,000 keyed writes a second has 600,000 rows after ten minutes, which are some 200
- * MB. Requests of others about locks are still taken when such a service has used up what writes
- * may.
+ * Whether a table must reject a new row. A table may always hold `rows.limit` rows. Beyond that, it
+ * is bounded by the tables' share of the state's bytes. For example, a service that sends 1,000
+ * keyed writes per second has 600,000 rows after ten minutes, which take about 200 MB. Thanks to
+ * the reserve, other clients' lock requests are still accepted when such a service has used up the
+ * space for writes.
  */
 export function isFull(
   { format, mayUseReserve }: NewRow,
@@ -49,7 +50,7 @@ export function isFull(
   return tableBytes * SHARE >= limits.maxStateBytes * part;
 }
 
-/** The tables exceed their share: windows may keep less. */
+/** Whether the tables exceed their share, so that windows must store less. */
 function pressed(tableBytes: number, limits: StateLimits): boolean {
   return tableBytes * SHARE >= limits.maxStateBytes;
 }
@@ -63,10 +64,10 @@ export function windowCapacity(tableBytes: number, limits: StateLimits): number 
 }
 
 /**
- * The largest response that is stored; `windowBytes`: of its client's window, 0 if it has none. The
- * result of an acquire is always stored: without it a repeated acquire could not find the request
- * that it made. It is small, and there is only one for each lock request that the state had space
- * for. The same holds for a claim of items.
+ * Returns the size of the largest response that is stored. `windowBytes` is the size of the
+ * client's window, or 0 if there is none. The result of an acquire is always stored, because a
+ * retry needs it to find its lock request. That result is small, and there is only one for each
+ * lock request that fit into the state. The same applies to a claim of items.
  */
 export function maxKeptBytes(
   result: CommandResult,

@@ -12,7 +12,7 @@ import { type DedupTable, IdempotentAnswer } from "./dedup-table.js";
 import { readValue, writeValue } from "./value-codec.js";
 import type { ClientWindow } from "./window.js";
 
-/** Its responses follow as items of their own. */
+/** Writes the window's header. Its responses follow as separate items. */
 function writeWindow(into: Writer, window: ClientWindow): void {
   into.string(window.client);
   into.string(window.lease);
@@ -63,14 +63,14 @@ function readIdempotentAnswer(from: Reader): IdempotentAnswer {
   return new IdempotentAnswer(key, fingerprint, readResult(from), lastUsedMs);
 }
 
-/** null: it was too large to be stored. */
+/** Returns null for a result that was too large to store. */
 function readResult(from: Reader): CommandResult | null {
   const value = readValue(from);
   if (value === null || isCommandResult(value)) return value;
   throw from.error("result", "has an unexpected shape");
 }
 
-/** Each client's window, followed by its responses. These may need many slices. */
+/** Writes each client's window, followed by its responses, which may take many slices. */
 function windowsPart(out: ItemWriter, live: LiveMap<ClientWindow>): Part {
   let answers: readonly KeptAnswer[] = [];
   let written = 0;

@@ -9,18 +9,18 @@ const WINDOW_BYTES = 200;
 
 export class ClientWindow {
   readonly client: string;
-  /** Which generation of snapshots it belongs to. */
+  /** The snapshot generation in which this copy was created. */
   readonly epoch: number;
-  /** The session's lease while it lives, else "". */
+  /** The session's lease while it is live, otherwise "". */
   lease = "";
   lastUsedMs = 0;
-  /** Numbers below it are refused, unless their response is still stored. */
+  /** Requests with lower numbers are rejected, unless their response is still stored. */
   floor = 0;
   /** How many responses are allowed before the lowest settled ones are dropped. */
   overflowAt: number;
   bytes = WINDOW_BYTES;
   readonly answers: Answers;
-  /** There may be responses below the floor, left by an overflow. */
+  /** Whether an overflow may have left responses below the floor. */
   #strays = true;
 
   constructor(client: string, epoch: number, overflowAt: number, answers: Answers) {
@@ -39,18 +39,18 @@ export class ClientWindow {
     return copy;
   }
 
-  /** Stores a response under a number that has none. */
+  /** Stores a response. Its number must not be in use. */
   keep(answer: KeptAnswer): void {
     this.answers.add(answer);
     this.bytes += answer.bytes;
   }
 
-  /** Removes a response, for another in its place. */
+  /** Removes a response so that another can replace it. */
   forget(number: number): void {
     this.#drop(number);
   }
 
-  /** The client has received all responses below `low`. */
+  /** Records that the client has received all responses below `low`. */
   raiseFloor(low: number): void {
     if (low <= this.floor) return;
     if (!this.#strays && low - this.floor <= this.answers.size) {
@@ -63,8 +63,9 @@ export class ClientWindow {
   }
 
   /**
-   * Whether the window must drop responses to fit `capacity`: it is full, or was filled when
-   * windows were larger. False after an `overflow` that could drop no more, until more are added.
+   * Whether the window must drop responses, either because it is full or because it was filled when
+   * `capacity` was larger. After an `overflow` has dropped all it can, this is false until more
+   * responses are added.
    */
   isBeyond(capacity: number): boolean {
     const { size } = this.answers;
@@ -73,8 +74,8 @@ export class ClientWindow {
   }
 
   /**
-   * Drops the lowest responses until a quarter of the window is free. Those for which `live` is
-   * true stay: they belong to lock requests that are queued or held, for however long.
+   * Drops the lowest-numbered responses until a quarter of the window is free. Responses for which
+   * `live` is true are always kept, because their lock requests are still waiting or held.
    */
   overflow(capacity: number, live: (result: CommandResult) => boolean): void {
     const answers = this.answers.inOrder();
@@ -89,7 +90,7 @@ export class ClientWindow {
     this.#strays = true;
   }
 
-  /** Whether one of its answers is `live`: belongs to a lock request that is queued or held. */
+  /** Whether any response belongs to a lock request that is still waiting or held. */
   holdsLive(live: (result: CommandResult) => boolean): boolean {
     return this.answers.inOrder().some(({ result }) => result !== null && live(result));
   }

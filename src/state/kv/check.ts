@@ -1,4 +1,4 @@
-/** Checks before a key changes: lengths, conditions, guards, leases. Changes nothing. */
+/** Validates lengths, conditions, guards and leases before a key is written. Modifies nothing. */
 
 import type { GuardRef } from "../command/command.js";
 import { type Refusal, refuse } from "../command/result.js";
@@ -10,7 +10,8 @@ import { type KvRecord, viewOf } from "./record.js";
 import { DIGITS, isSequencedForm, lockNameOfNewKey, twentyDigits } from "./sequence.js";
 
 /**
- * Names an invalid parameter. The API refuses those already, so only a faulty node proposes one.
+ * Reports an invalid parameter. The API has already validated parameters, so this happens only if a
+ * faulty node proposed the command.
  */
 export function invalid(parameter: string): Refusal {
   return refuse("INVALID_PARAMETER", { parameter });
@@ -33,13 +34,13 @@ export function checkValue(state: ReplicatedState, value: string): Refusal | nul
   return value.length > limitBytes ? refuse("VALUE_TOO_LARGE", { limitBytes }) : null;
 }
 
-/** The present size of the state, as the byte limit counts it. */
+/** The current size of the state, as counted against `maxStateBytes`. */
 export function totalBytes(state: ReadonlyState): number {
   const { dedup, slots, workQueues, access } = state;
   return state.bytes + dedup.bytes + slots.bytes + workQueues.bytes + access.bytes;
 }
 
-/** `STATE_FULL` when the state has no space for this growth. */
+/** Returns `STATE_FULL` if the state has no room for this growth. */
 export function checkRoom(state: ReplicatedState, growth: number): Refusal | null {
   const limitBytes = state.limits.maxStateBytes;
   if (growth <= 0 || totalBytes(state) + growth <= limitBytes) return null;
@@ -49,7 +50,7 @@ export function checkRoom(state: ReplicatedState, growth: number): Refusal | nul
 /** Keys may use more of a response than values: there are up to 100,000 of them. */
 const KEYS_SHARE = 10;
 
-/** Whether the previous records that a delete returns fit in its response. */
+/** Checks that the previous records that a delete returns fit in its response. */
 export function checkFormer(
   { limits, applying }: ReplicatedState,
   records: readonly KvRecord[],
@@ -65,7 +66,7 @@ export function checkFormer(
   return values > limitBytes || isTooLong ? refuse("RESULT_TOO_LARGE", { limitBytes }) : null;
 }
 
-/** The lease must exist. */
+/** Checks that the lease exists. */
 export function checkLease(state: ReplicatedState, lease: string): Refusal | null {
   if (state.leases.has(lease)) return null;
   const ended = state.endedLeases.get(lease);
@@ -73,7 +74,7 @@ export function checkLease(state: ReplicatedState, lease: string): Refusal | nul
   return refuse("NO_SUCH_LEASE", { lease });
 }
 
-/** Whether `more` keys can be attached to the lease. */
+/** Checks that `more` keys can be attached to the lease. */
 export function checkLeaseRoom(
   state: ReplicatedState,
   lease: string,
@@ -83,7 +84,7 @@ export function checkLeaseRoom(
   return state.leaseKeys.count(lease) + more > limit ? refuse("LEASE_FULL", { limit }) : null;
 }
 
-/** What a put of this key with this lease must fulfil, beside its conditions. */
+/** Checks the rules for putting this key on this lease, apart from the put's own conditions. */
 export function checkPut(
   state: ReplicatedState,
   prev: KvRecord | undefined,
@@ -106,8 +107,8 @@ export function checkPut(
 }
 
 /**
- * Whether a later `kv.append` could create this key: their numbers only grow. Before format 3 only
- * the present number was allowed.
+ * Whether a later `kv.append` could create this key, given that revisions only increase. Before
+ * format 3, only the current revision was allowed as the key's number.
  */
 function isReserved({ applying }: ReplicatedState, key: string, revision: number): boolean {
   const present = twentyDigits(revision);
@@ -115,8 +116,8 @@ function isReserved({ applying }: ReplicatedState, key: string, revision: number
 }
 
 /**
- * A plain key cannot enter a semaphore's queue: its client (etcd's lock recipe) knows no permits
- * and would consider itself the only holder.
+ * A plain key cannot join a semaphore's queue. Its client (etcd's lock recipe) does not know about
+ * permits and would consider itself the only holder.
  */
 export function checkPlainKey(
   state: ReplicatedState,
@@ -128,7 +129,7 @@ export function checkPlainKey(
   return queue === "" ? null : checkSettings(state, queue, "exclusive", 0);
 }
 
-/** The guard: `NOT_HELD` unless the grant is held, `NOT_CLAIMED` unless the item is claimed. */
+/** Returns `NOT_HELD` if the guard's grant is not held, or `NOT_CLAIMED` for a lost claim. */
 export function checkGuard(state: ReplicatedState, guard: GuardRef | undefined): Refusal | null {
   if (guard === undefined) return null;
   if ("queue" in guard) {
@@ -140,7 +141,7 @@ export function checkGuard(state: ReplicatedState, guard: GuardRef | undefined):
   return found.held === null ? notHeld(found.reason, found.currentToken, guard) : null;
 }
 
-/** The conditions on one key, its guard first. */
+/** Checks the guard, and then the conditions on one key. */
 export function checkConditions(
   state: ReplicatedState,
   conditions: Conditions,

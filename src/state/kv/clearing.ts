@@ -1,7 +1,7 @@
 /**
- * What is left to delete below directories whose leases have ended. One write deletes a limited
- * number of keys there, and later log entries the others, some in each: nobody else is served while
- * an entry is applied.
+ * Tracks the keys that remain to be deleted below directories whose leases have ended. One write
+ * deletes only a limited number of them and later log entries delete the rest in batches, because a
+ * node serves no requests while it applies an entry.
  */
 import type { StateLimits } from "../limits.js";
 import type { ReplicatedState } from "../replicated-state.js";
@@ -9,9 +9,9 @@ import type { Removal } from "./removal.js";
 
 export interface Clearing {
   readonly directory: string;
-  /** The first key that was not looked at yet. */
+  /** The first key that has not been examined yet. */
   readonly from: string;
-  /** The write that ended the lease. What was written below since then stays. */
+  /** The revision at which the lease ended. Keys written since then are kept. */
   readonly revision: number;
   readonly isExpired: boolean;
 }
@@ -19,22 +19,22 @@ export interface Clearing {
 const CLEARING_BYTES = 100;
 
 /**
- * How many keys the end of a lease or lock takes along before it leaves directories to later
- * entries: at least those on the lease itself. About 40 ms of work.
+ * How many keys the end of a lease or lock deletes before it leaves directories to later entries.
+ * This always covers the keys on the lease itself, and is about 40 ms of work.
  */
 export const maxAtOnce = ({ maxKeysPerLease }: StateLimits): number => 2 * maxKeysPerLease;
 
-/** How many keys each later entry deletes: about 10 ms of work. */
+/** How many keys each later entry deletes, which is about 10 ms of work. */
 export const maxLater = ({ maxKeysPerLease }: StateLimits): number =>
   Math.ceil(maxKeysPerLease / 2);
 
-/** Adds it to those that are left, of which a snapshot has all. */
+/** Queues the rest of a directory for later deletion. The queue is part of the snapshot. */
 export function clearLater(state: ReplicatedState, clearing: Clearing): void {
   state.clearings.push(clearing);
   state.bytes += clearingBytes(clearing);
 }
 
-/** The next one, which the caller goes on with. */
+/** Removes and returns the oldest queued directory, which the caller then continues to clear. */
 export function takeClearing(state: ReplicatedState): Clearing | undefined {
   const clearing = state.clearings.first();
   if (clearing === undefined) return undefined;

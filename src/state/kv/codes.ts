@@ -3,9 +3,10 @@
 export const KEEP_FLAG = { value: 1, lease: 2 } as const;
 
 /**
- * All from `keepingPut` on since format 3. `richPut`: a put whose flags say what it has beside a
- * plain one. `leasedAppend`: an append with a lease of its own; the ids of such leases follow the
- * whole transaction. `numberedAppend`: its sequence, followed by the append.
+ * The tags of transaction steps. `keepingPut` and later tags exist since format 3. `richPut` is a
+ * put whose flags select further fields. `leasedAppend` is an append with a private lease; the ids
+ * of such leases follow the whole transaction. `numberedAppend` is a sequence name followed by an
+ * append.
  */
 export const STEP_TAG = {
   put: 1,
@@ -22,7 +23,7 @@ export const STEP_TAG = {
   numberedAppend: 12,
 } as const;
 
-/** Of `richPut`; the first two are those of `KEEP_FLAG`. */
+/** The flags of `richPut`. Bits 1 and 2 are those of `KEEP_FLAG`. */
 export const RICH_FLAG = { privateLease: 4, directory: 8, cause: 16 } as const;
 
 export const PUT_CAUSES = ["set", "create", "update", "compareAndSwap", "refresh"] as const;
@@ -40,7 +41,7 @@ export const COMPARE_OPERATORS = ["=", "!=", "<", ">"] as const;
 
 export const SORT_FIELDS = ["key", "value", "version", "createRevision", "modRevision"] as const;
 
-/** Bits of the flags of put and delete. A bit that the format does not know is refused. */
+/** The flags of puts and deletes. A bit that is unknown in the entry's format is rejected. */
 export const WRITE_FLAG = {
   lease: 1,
   prevExistTrue: 2,
@@ -49,9 +50,9 @@ export const WRITE_FLAG = {
   prevValue: 16,
   heldBy: 32,
   prev: 64,
-  /** Since format 3. Of a put: its lease is made with it. */
+  /** Since format 3, for puts only. The put creates its own lease. */
   privateLease: 128,
-  /** Since format 3. Of a delete. */
+  /** Since format 3, for deletes only. */
   skipsLocks: 128,
 } as const;
 
@@ -65,7 +66,7 @@ export const RANGE_FLAG = {
   maxCreateRevision: 64,
   minModRevision: 128,
   maxModRevision: 256,
-  /** This and what follows since format 3. */
+  /** This flag and the following flags exist since format 3. */
   revision: 512,
   whole: 1024,
   countAll: 2048,

@@ -3,12 +3,12 @@ import type { GrantRef, GuardRef, KeySpan, PrivateLease } from "../command/comma
 import type { QueueStep } from "../work-queue/step-codec.js";
 
 /**
- * All that are present must hold, else `CONDITION_FAILED` (for `heldBy`: `NOT_HELD` or
- * `NOT_CLAIMED`).
+ * Every condition that is given must hold. Otherwise the command fails with `CONDITION_FAILED` or,
+ * for `heldBy`, with `NOT_HELD` or `NOT_CLAIMED`.
  */
 export interface Conditions {
   readonly prevExist?: boolean;
-  /** The key's mod revision; 0: the key must not exist. */
+  /** The key's expected mod revision. With 0, the key must not exist. */
   readonly prevRevision?: number;
   readonly prevValue?: string;
   readonly heldBy?: GuardRef;
@@ -19,28 +19,28 @@ export interface PutCommand extends Conditions, Keeping {
   readonly key: string;
   readonly value: string;
   /**
-   * The lease to attach the key to. Since format 3 also a private lease, which gives the key a TTL
-   * of its own. It ends with the key, or when a later put attaches the key to another lease.
+   * The lease to attach the key to. Since format 3 it can be a private lease, which gives the key
+   * its own TTL. A private lease ends when the key is deleted or attached to another lease.
    */
   readonly lease?: string | PrivateLease;
   /** Return the previous record. */
   readonly prev?: boolean;
 }
 
-/** What a put leaves unchanged, since format 3. The key must exist then, else `NO_SUCH_KEY`. */
+/** The parts of a key that a put keeps (since format 3). A missing key gives `NO_SUCH_KEY`. */
 export interface Keeping {
-  /** `value` is "" and ignored. */
+  /** Keeps the value. The put's `value` must be "". */
   readonly keepValue?: boolean;
-  /** `lease` is absent. */
+  /** Keeps the lease. The put's `lease` must be absent. */
   readonly keepLease?: boolean;
 }
 
 export type CompareOperator = "=" | "!=" | "<" | ">";
 
 /**
- * Over a range, the comparison must hold for every key in it; an empty range compares as one
- * absent key (as in etcd), which has version and revisions 0 and no lease (""). Its `value` never
- * holds, whatever the operator.
+ * A comparison over a range must hold for every key in the range. As in etcd, an empty range is
+ * compared like one absent key, whose version and revisions are 0 and whose lease is "". A
+ * comparison of an absent key's `value` is false for every operator.
  */
 export type Compare =
   | {
@@ -53,7 +53,7 @@ export type Compare =
       readonly target: "value" | "lease";
       readonly span: KeySpan;
       readonly op: CompareOperator;
-      /** For `lease`: "" is none; leases compare as numbers. */
+      /** Leases are compared as numbers, and "" means no lease. */
       readonly to: string;
     }
   | { readonly target: "heldBy"; readonly grant: GrantRef; readonly op: "=" | "!=" };
@@ -63,9 +63,9 @@ export type SortBy = "key" | "value" | "version" | "createRevision" | "modRevisi
 /** A range read, alone or within a transaction. */
 export interface RangeQuery {
   readonly span: KeySpan;
-  /** The maximum number of records; absent: the state's own limit. */
+  /** The maximum number of records. The default is the state's own limit. */
   readonly limit?: number;
-  /** Begin after this key, in the requested order; with `sortBy: "key"` only. */
+  /** Starts after this key, in the requested order. Requires `sortBy: "key"`. */
   readonly after?: string;
   readonly descending?: boolean;
   readonly sortBy?: SortBy;
@@ -75,11 +75,11 @@ export interface RangeQuery {
   readonly maxCreateRevision?: number;
   readonly minModRevision?: number;
   readonly maxModRevision?: number;
-  /** The keyspace as it was at this revision; within a transaction since format 3. */
+  /** Reads the keyspace as of this revision. Transactions support this since format 3. */
   readonly revision?: number;
   /**
-   * Refuse with `RESULT_TOO_LARGE` if the response would end before the range and before `limit`.
-   * This and the next within a transaction since format 3.
+   * Fails with `RESULT_TOO_LARGE` instead of truncating the response before `limit` or the end of
+   * the range. Transactions support this option and `countAll` since format 3.
    */
   readonly whole?: boolean;
   /** `count` covers all keys of the range and ignores the bounds on revisions. */
@@ -87,8 +87,8 @@ export interface RangeQuery {
 }
 
 /**
- * The action of a client of etcd's v2 API. It is stored in the history, for other clients that
- * wait. `refresh`: only the time to live was renewed.
+ * The action that a client of etcd's v2 API performed. It is stored in the history so that watchers
+ * can report it. `refresh` means that only the TTL was renewed.
  */
 export type PutCause = "set" | "create" | "update" | "compareAndSwap" | "refresh";
 
@@ -96,10 +96,10 @@ export interface PutStep extends Keeping {
   readonly op: "put";
   readonly key: string;
   readonly value: string;
-  /** As of `kv.put`; a private one since format 3. */
+  /** The same as in `kv.put`. Private leases are supported since format 3. */
   readonly lease?: string | PrivateLease;
   readonly prev?: boolean;
-  /** Since format 3: when the key's lease ends, all keys that begin with this one go with it. */
+  /** When the key's lease ends, deletes every key with this key as its prefix. Since format 3. */
   readonly isDirectory?: boolean;
   /** Since format 3. */
   readonly cause?: PutCause;
@@ -111,9 +111,9 @@ export type TxnStep =
       readonly op: "append";
       readonly prefix: string;
       readonly value: string;
-      /** With a private one (since format 3) the key is no lock request. */
+      /** With a private lease (since format 3), the key is not a lock request. */
       readonly lease?: string | PrivateLease;
-      /** Since format 3: the key ends in the next number of this sequence, in 16 digits. */
+      /** Ends the key with this sequence's next number, in 16 digits. Since format 3. */
       readonly sequence?: string;
     }
   | { readonly op: "delete"; readonly span: KeySpan; readonly prev?: boolean }
@@ -123,8 +123,8 @@ export type TxnStep =
   | QueueStep;
 
 /**
- * All comparisons, nested ones too, look at the state before the transaction; steps see earlier
- * steps.
+ * All comparisons, including nested ones, see the state before the transaction. Each step sees the
+ * effects of earlier steps.
  */
 export interface Txn {
   readonly compare: readonly Compare[];
@@ -134,6 +134,6 @@ export interface Txn {
 
 export interface TxnCommand extends Txn {
   readonly kind: "kv.txn";
-  /** The whole command is refused unless this grant is held, or this item claimed. */
+  /** The whole command is rejected unless this grant is held or this item is claimed. */
   readonly heldBy?: GuardRef;
 }

@@ -1,4 +1,4 @@
-/** `kv.compact`: drops the history before a revision that the caller names. */
+/** Applies `kv.compact`, which drops the history before a given revision. */
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, refuse } from "../command/result.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";

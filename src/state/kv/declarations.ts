@@ -35,8 +35,8 @@ import { txn } from "./txn-codec.js";
 export const KV = {
   "kv.put": command(1, 2, put, { dedupReserve: false, permission: putPermission }),
   /**
-   * Creates `<prefix>/<its revision in 20 digits>`. With a lease this is a request in queue
-   * `prefix`.
+   * Creates the key `<prefix>/<revision in 20 digits>`. With a lease, the key is a request for the
+   * lock named `prefix`.
    */
   "kv.append": command(
     2,
@@ -49,8 +49,8 @@ export const KV = {
     },
   ),
   /**
-   * With a range, of the conditions only `heldBy` and `prevExist: true` (at least one key) make
-   * sense.
+   * For a range, the only meaningful conditions are `heldBy` and `prevExist: true`, which requires
+   * at least one key.
    */
   "kv.delete": command(
     3,
@@ -63,7 +63,7 @@ export const KV = {
       prevValue: flagged(WRITE_FLAG.prevValue, byteString),
       heldBy: flagged(WRITE_FLAG.heldBy, guard),
       prev: option(WRITE_FLAG.prev),
-      /** Leave requests of locks, elections and runs where they are. */
+      /** Keeps the keys that are requests of locks, elections and runs. */
       skipsLocks: option(WRITE_FLAG.skipsLocks, 3),
     }),
     {
@@ -78,8 +78,8 @@ export const KV = {
     work: (txn, state) => txnWork(state, txn),
   }),
   /**
-   * Forgets all changes before `revision`: earlier revisions can neither be read nor watched any
-   * more.
+   * Discards all changes before `revision`, so that earlier revisions can no longer be read or
+   * watched.
    */
   "kv.compact": command(5, 3, struct({ revision: count }), {
     dedupReserve: false,
@@ -91,12 +91,12 @@ export const KV = {
 /** A record as returned to callers. */
 const recordView = shape.record({
   key: shape.text,
-  /** Absent where only keys were asked for. */
+  /** Absent if only keys were requested. */
   value: shape.optional(shape.text),
   createRevision: shape.count,
   modRevision: shape.count,
   version: shape.count,
-  /** Absent when it has none. */
+  /** Absent if the key has no lease. */
   lease: shape.optional(shape.text),
 });
 export type RecordView = shape.Of<typeof recordView>;
@@ -108,20 +108,20 @@ export const KV_STEP_RESULTS = {
     revision: shape.count,
     created: shape.flag,
     prev: shape.optional(recordView),
-    /** The lease that was made for it. */
+    /** The private lease that the put created. */
     lease: shape.optional(shape.text),
   },
-  /** `number`: that a sequence gave it. */
+  /** `number` is the number that was taken from a sequence. */
   append: { key: shape.text, revision: shape.count, number: shape.optional(shape.count) },
   delete: {
     deleted: shape.count,
-    /** Of the delete, or the present one when nothing was deleted. */
+    /** The revision of the delete, or the current revision if nothing was deleted. */
     revision: shape.count,
     prev: shape.optional(shape.list(recordView)),
-    /** How many lock requests were skipped; absent when there were none. */
+    /** The number of lock requests that were skipped, if there were any. */
     locksSkipped: shape.optional(shape.count),
   },
-  /** `count`: all that match, whatever the limit. Of a step only. */
+  /** `count` includes all matching keys, whatever the limit. No command returns this directly. */
   range: {
     records: shape.list(recordView),
     count: shape.count,

@@ -1,5 +1,5 @@
 /**
- * `kv.delete`: one key or a range. Deleting a request of a queue is a release with cause
+ * Applies `kv.delete` to one key or a range. Deleting a lock request releases it with the cause
  * `deleted`.
  */
 import { overBudget } from "../apply-context.js";
@@ -43,9 +43,7 @@ export function applyDelete(
   return result;
 }
 
-/**
- * All records of a range, if there is no lock request among them and one command may delete them.
- */
+/** Returns all records of a range, or null if it contains a lock request or too many keys. */
 function plainRecords(
   { kv, limits }: ReplicatedState,
   from: string,
@@ -62,7 +60,7 @@ function plainRecords(
   return isPlain ? found : null;
 }
 
-/** Deleting these removes nothing else, so no plan is needed: it would double the time. */
+/** Deleting plain keys has no cascade, so this skips the plan, which would double the time. */
 function deletePlain(
   state: ReplicatedState,
   command: CommandOf<"kv.delete">,

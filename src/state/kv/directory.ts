@@ -10,7 +10,7 @@ import { NEED } from "../access/verbs.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import type { KvRecord } from "./record.js";
 
-/** Since format 5 the number of the user who put the directory follows, if the user is known. */
+/** Since format 5, the tag is followed by the id of the user who put the directory, if known. */
 const DIRECTORY_TAG = "d";
 
 /** The tag of a directory that the current command puts. */

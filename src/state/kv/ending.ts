@@ -1,14 +1,15 @@
 /**
- * What ends together. A deletion takes more along than the key that it names: the other requests of
- * a multi-lock, a request's own lease, all keys on that lease, and all below its directories, where
- * there may be locks with leases of their own.
+ * Follows the cascade of a deletion. Deleting a key can also delete the other requests of a
+ * multi-lock, a request's private lease, all keys on that lease, and all keys below that lease's
+ * directories, which may include locks with private leases of their own.
  *
- * This is determined here for all who need it: the removal itself, the plan of a transaction, and
- * the estimate of a command's work. So none of them foresees less than what happens.
+ * The actual removal, the plan of a transaction and the estimate of a command's work all use this
+ * code, so a plan or an estimate cannot miss a part of the cascade.
  *
- * There is no recursion, since clients decide how long such a chain is. The order is that of a
- * recursion: it is part of the log entry format. Clients also decide how deeply directories are
- * nested, so an open directory keeps only a cursor, and never visits a key that is already deleted.
+ * The code is iterative, because clients control how long a cascade is. It visits keys in
+ * depth-first order, which is part of the log entry format. Clients also control how deeply
+ * directories are nested, so an open directory keeps only a cursor and never visits a key that is
+ * already deleted.
  */
 import { prefixEnd } from "../../base/byte-string.js";
 import type { ReadonlyState } from "../replicated-state.js";
@@ -19,19 +20,19 @@ import { type KvRecord, NO_GROUP } from "./record.js";
 import type { Removal } from "./removal.js";
 import { RemovedKeys } from "./removed-keys.js";
 
-/** Where things end: in the live state, or in the view of somebody who only wants to know. */
+/** The target of a cascade, which is either the live state or a dry run on top of it. */
 export interface Ending {
   readonly state: ReadonlyState;
   /** The log entry format whose rules apply. */
   readonly format: number;
   /** How many keys this write has removed or, since format 5, passed over. */
   readonly gone: number;
-  /** From then on, directories are left to later entries. */
+  /** Once `gone` reaches this limit, directories are left to later entries. */
   readonly limit: number;
   /** The revision of the write. */
   readonly revision: number;
   record(key: string): KvRecord | undefined;
-  /** In order of bytes. */
+  /** Returns the lease's keys in byte order. */
   keysOn(lease: string): readonly string[];
   /**
    * All keys, in a map that reflects later calls of `remove`. Returns null if nothing is to be
@@ -41,7 +42,7 @@ export interface Ending {
   /** Counts a key below a directory that was examined and stays. */
   pass(): void;
   remove(record: KvRecord, removal: Removal): void;
-  /** The request stays for its lock delay, without its lease. */
+  /** Keeps the request for its lock delay, detached from its lease. */
   delay(record: KvRecord, delayMs: number): void;
   endLease(lease: string, removal: Removal): void;
   clearLater(rest: Clearing): void;
@@ -75,19 +76,19 @@ interface Walk {
   removed: RemovedKeys | null;
 }
 
-/** Removes a record, with all that goes with it. */
+/** Removes a record and everything in its cascade. */
 export function endRecord(ending: Ending, record: KvRecord, removal: Removal): void {
   const walk: Walk = { ending, removal, left: [], removed: null };
   endRequest(walk, record, false);
   run(walk);
 }
 
-/** Ends a lease: first every key on it, then what is below its directories, then the lease. */
+/** Removes the keys on a lease, then the keys below its directories, and then the lease. */
 export function endLease(ending: Ending, lease: string, removal: Removal): void {
   run({ ending, removal, left: [{ step: "lease", lease }], removed: null });
 }
 
-/** Goes on below a directory whose lease has ended. */
+/** Continues to delete keys below a directory whose lease has ended. */
 export function endBelow(ending: Ending, clearing: Clearing, removal: Removal): void {
   run({ ending, removal, left: [{ step: "directory", clearing }], removed: null });
 }
@@ -123,7 +124,7 @@ function endKeysOn(walk: Walk, lease: string): void {
     });
 }
 
-/** Takes on as many keys as this write may still delete. The rest is left to a later write. */
+/** Opens as much of a directory as this write may still delete, and postpones the rest. */
 function open(walk: Walk, clearing: Clearing): void {
   const { ending, left } = walk;
   const keys = ending.keysFor(clearing);
@@ -187,7 +188,7 @@ function endOne({ ending, removal, removed }: Walk, record: KvRecord, keepsDelay
   else ending.remove(record, removal);
 }
 
-/** The lock delay that starts when this request's lease expires; 0: none. */
+/** Returns the lock delay that starts when this request's lease expires, or 0. */
 function lockDelayMs(state: ReadonlyState, { request }: KvRecord): number {
   if (request === null || !request.granted) return 0;
   return state.settingsOf(request.name)?.lockDelayMs ?? 0;
@@ -208,5 +209,5 @@ function stays(
   return revision > clearing.revision && modRevision >= clearing.revision;
 }
 
-/** The end of the range of keys that begin with the directory's. */
+/** Returns the end of the range of keys that have the directory's key as their prefix. */
 export const endOf = ({ directory }: Clearing): string | null => prefixEnd(directory);

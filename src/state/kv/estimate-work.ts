@@ -1,4 +1,4 @@
-/** What several commands have in common in their cost: see work.ts and the declarations. */
+/** Estimates the work of deletes and transactions. See `work.ts`. */
 import type { KeySpan } from "../command/command.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import { ENTRY_WORK, WORK } from "../work.js";
@@ -8,7 +8,7 @@ import { pageSize, unboundedWork } from "./range.js";
 import type { KvRecord } from "./record.js";
 import { boundsOf } from "./scan.js";
 
-/** The end of a lock: mostly its own key alone, which is not counted. */
+/** The work of deleting a record. Usually only its own key is deleted, which is not counted. */
 export function endWork(state: ReadonlyState, record: KvRecord | undefined): number {
   const keys = countEndingWithRecord(state, record);
   return keys > 1 ? keys * WORK.endedKey : 0;

@@ -1,19 +1,19 @@
-/** Counts what would go with a record or lease, for the estimate of a command's work. */
+/** Counts the cascade of a deletion without performing it, to estimate a command's work. */
 import type { ReadonlyState } from "../replicated-state.js";
 import { ENTRY_WORK, WORK } from "../work.js";
 import { type Ending, endLease, endRecord } from "./ending.js";
 import type { KeyMap } from "./key-map.js";
 import type { KvRecord } from "./record.js";
 
-/** A command that takes more along has an entry of its own: how many it is does not matter. */
+/** A command with a larger cascade gets its own entry, so the exact size does not matter. */
 const ENOUGH = Math.ceil(ENTRY_WORK / WORK.endedKey);
 
-/** How many keys go if this one is deleted, at least `ENOUGH` if there are more. */
+/** Counts the keys that are deleted with this record. Counting may stop at `ENOUGH`. */
 export function countEndingWithRecord(state: ReadonlyState, record: KvRecord | undefined): number {
   if (record === undefined) return 0;
   const { request, lease } = record;
   if (request === null) return 1;
-  // The common cases: a lock on a session's lease, or on its own lease, which has no other key.
+  // Usually the lock is on a session's lease, or on a private lease that has no other key.
   const endsAlone = !request.ownsLease || (state.leaseKeys.count(lease) <= 1 && record.tag === "");
   if (request.extra.group.length === 0 && endsAlone) return 1;
   const counted = new Counted(state);
@@ -21,7 +21,7 @@ export function countEndingWithRecord(state: ReadonlyState, record: KvRecord | u
   return counted.gone;
 }
 
-/** How many keys and claims go if the lease ends. */
+/** Counts the keys and claims that are removed when the lease ends. */
 export function countEndingWithLease(state: ReadonlyState, lease: string): number {
   const counted = new Counted(state);
   endLease(counted, lease, { cause: "deleted" });
@@ -33,10 +33,10 @@ class Counted implements Ending {
   readonly format: number;
   readonly limit = ENOUGH;
   readonly revision: number;
-  /** Those that were not counted one by one. */
+  /** The number of keys that were counted without being added to `#seen`. */
   #others = 0;
   readonly #seen = new Set<string>();
-  /** The live keys without those in `#seen`; null until a directory needs them. */
+  /** The live keys except those in `#seen`. It is null until a directory needs it. */
   #keys: KeyMap<KvRecord> | null = null;
 
   constructor(state: ReadonlyState) {

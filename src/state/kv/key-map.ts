@@ -1,8 +1,8 @@
 /**
- * The keyspace's map: a copy-on-write B+tree over byte strings. It counts its subtrees, so the size
- * of any range is known in O(log n), and a page of a large listing comes with the total count.
- * Clones take constant time; a node is copied when a map that does not own it first changes it.
- * Must not be written during one of its scans; scan a clone instead.
+ * A copy-on-write B+tree with byte strings as keys. Each node knows the size of its subtree, so any
+ * range can be counted in O(log n) and a page of a large listing can include the total count.
+ * Cloning takes constant time; a node is copied when a map that does not own it first modifies it.
+ * A map must not be modified during one of its own scans; scan a clone instead.
  */
 import { assert } from "../../base/assert.js";
 
@@ -12,10 +12,10 @@ const SMALL = 8;
 /** The owner of a node may change it in place. Compared by identity. */
 class Owner {}
 
-/** A leaf has values, a branch has children; the other list is null. */
+/** A leaf has values and a branch has children. The other list is null. */
 class Node<V> {
   readonly owner: Owner;
-  /** Of a leaf, its keys. Of a branch, a lower bound for each child; the first one is not used. */
+  /** A leaf's keys, or a branch's lower bound for each child. The first bound is unused. */
   readonly keys: string[];
   readonly values: V[] | null;
   readonly children: Node<V>[] | null;
@@ -43,8 +43,8 @@ export class KeyMap<V> {
   /** The lower bound of the node created by the last split. */
   #splitKey = "";
   /**
-   * The key of the last lookup; null when its path is no longer valid. The path goes from root to
-   * leaf.
+   * The key of the last lookup, or null if the remembered path from the root to its leaf is no
+   * longer valid.
    */
   #sought: string | null = null;
   readonly #path: Node<V>[] = [];
@@ -68,7 +68,7 @@ export class KeyMap<V> {
     return this.get(key) !== undefined;
   }
 
-  /** Inserts or replaces. True when `key` is new. */
+  /** Inserts or replaces a value. Returns true if `key` is new. */
   set(key: string, value: V): boolean {
     this.#seek(key);
     const { keys, values } = this.#ownPath();
@@ -85,7 +85,7 @@ export class KeyMap<V> {
     return true;
   }
 
-  /** True when `key` was there. */
+  /** Returns true if `key` existed. */
   delete(key: string): boolean {
     if (this.#seek(key).keys[this.#foundAt] !== key) return false;
     const { keys, values } = this.#ownPath();
@@ -124,7 +124,7 @@ export class KeyMap<V> {
     return node.keys[left];
   }
 
-  /** The first key from `from` (inclusive) to `to` (exclusive; null: to the end). */
+  /** Returns the first key in [from, to). If `to` is null, the range is unbounded. */
   firstKey(from: string, to: string | null): string | undefined {
     let first: string | undefined;
     this.scan(from, to, key => {
@@ -134,11 +134,11 @@ export class KeyMap<V> {
     return first;
   }
 
-  /** The number of keys from `from` (inclusive) to `to` (exclusive; null: to the end). */
+  /** Counts the keys in [from, to). If `to` is null, the range is unbounded. */
   count(from: string, to: string | null): number {
     if (to === null) return this.#root.size - this.rank(from);
     let node = this.#root;
-    // Both ends of a short range are mostly in the same leaf.
+    // Both ends of a short range are usually in the same leaf.
     while (node.children !== null) {
       const at = childOf(node.keys, from);
       if (at !== childOf(node.keys, to)) break;
@@ -148,8 +148,8 @@ export class KeyMap<V> {
   }
 
   /**
-   * Visits the keys from `from` (inclusive) to `to` (exclusive; null: to the end) in ascending
-   * order, until `visit` returns false.
+   * Visits the keys in [from, to) in ascending order until `visit` returns false. If `to` is null,
+   * the range is unbounded.
    */
   scan(from: string, to: string | null, visit: (key: string, value: V) => boolean): void {
     scanUp(this.#root, from, to, visit);
@@ -199,7 +199,7 @@ export class KeyMap<V> {
     return node;
   }
 
-  /** Makes the nodes of the remembered path this map's own; returns the leaf. */
+  /** Copies the nodes on the remembered path that this map does not own, and returns the leaf. */
   #ownPath(): Node<V> {
     for (let level = 0; level <= this.#depth; level++) {
       const node = this.#nodeAt(level);
@@ -264,7 +264,8 @@ export class KeyMap<V> {
   }
 
   /**
-   * Splits in the middle; at the end when keys come in ascending order, so that nodes stay full.
+   * Splits a node in the middle, or near the end if keys arrive in ascending order, so that nodes
+   * stay full.
    */
   #split(node: Node<V>, key: string): Node<V> {
     const { keys, values, children } = node;
@@ -294,8 +295,8 @@ export class KeyMap<V> {
     children[at] = left;
     const start = left.keys.length;
     for (const key of right.keys) left.keys.push(key);
-    // A branch's first bound is not used, but becomes one: it is the bound of the whole right
-    // node.
+    // The right branch's first bound was unused. After the merge it is needed, and equals the bound
+    // that the parent had for that branch.
     if (right.children !== null) left.keys[start] = node.keys[at + 1] ?? "";
     for (const value of right.values ?? []) left.values?.push(value);
     for (const child of right.children ?? []) left.children?.push(child);
@@ -335,7 +336,7 @@ function lowerBound(keys: readonly string[], key: string): number {
   return low;
 }
 
-/** The child whose range holds `key`: the last whose bound is not after it, or the first. */
+/** Returns the index of the last child whose bound is not after `key`, or 0. */
 function childOf(bounds: readonly string[], key: string): number {
   let low = 1;
   let high = bounds.length;

@@ -1,7 +1,7 @@
 /**
- * The records that were visible at one revision, as canonical bytes in slices, so that nodes can be
- * compared. Creating it takes constant time. Entries are applied between the slices and do not
- * affect it.
+ * Streams the records that were visible at one revision as canonical bytes, so that nodes can be
+ * compared. Creating the stream takes constant time, and entries that are applied between its
+ * slices do not affect it.
  */
 import { Writer } from "../../base/codec.js";
 import type { Bytes } from "../../base/ports.js";
@@ -11,34 +11,34 @@ import type { Change } from "../watch/change.js";
 import type { KeyMap } from "./key-map.js";
 import type { KvRecord } from "./record.js";
 
-/** The records that were visible at one revision. Keeps them in memory until dropped. */
+/** The records that were visible at one revision. They stay in memory while the view exists. */
 export interface KeyspaceView {
   readonly revision: number;
-  /** Older revisions could not be read when this was created; 0: all could. */
+  /** Revisions before this one were unreadable when the view was created. It is 0 if none was. */
   readonly compactRevision: number;
   /**
-   * The next part of the canonical bytes, about `maxBytes`, and empty while later changes are taken
-   * back; null after the last. The bytes are equal on all nodes and whenever they are read.
+   * Returns about `maxBytes` of the canonical bytes, or null at the end. Slices are empty while
+   * later changes are being undone. The bytes are the same on all nodes and at any time.
    */
   next(maxBytes: number): Uint8Array | null;
 }
 
-/** How many later changes are undone in one slice: some milliseconds. */
+/** The number of later changes that one slice undoes, which takes a few milliseconds. */
 const UNDONE_AT_ONCE = 1_000;
 
 export class KeyspaceStream implements KeyspaceView {
   readonly revision: number;
   readonly compactRevision: number;
-  /** A copy of the live map, from which the changes after `revision` are taken back. */
+  /** A clone of the live map, in which the changes after `revision` are undone. */
   readonly #kv: KeyMap<KvRecord>;
   readonly #later: SnapshotQueueIterator<Change>;
-  /** The keys that are as they were at `revision`. */
+  /** The keys that have been restored to their state at `revision`. */
   readonly #undone = new Set<string>();
   readonly #out: Writer;
   #from = "";
   #isDone = false;
 
-  /** `revision` can be read: see `checkPast`. */
+  /** `revision` must be readable; see `checkPast`. */
   constructor(bytes: Bytes, state: ReplicatedState, revision: number) {
     const { history, compactRevision } = state;
     this.revision = revision;
@@ -81,7 +81,7 @@ export class KeyspaceStream implements KeyspaceView {
     });
   }
 
-  /** All but the data of lock requests, which changes without a revision. */
+  /** Writes everything except the details of lock requests, which can change without a revision. */
   #write(record: KvRecord): void {
     const out = this.#out;
     out.string(record.key);

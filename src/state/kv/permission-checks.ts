@@ -1,4 +1,4 @@
-/** What several commands have in common in the rights that they need: see the declarations. */
+/** The permission checks of puts, appends, deletes and transactions. */
 
 import { unreachable } from "../../base/assert.js";
 import { prefixEnd } from "../../base/byte-string.js";
@@ -22,7 +22,7 @@ export const deletePermission = (
 export const txnPermission = (txn: TxnCommand, permissions: Permissions): Refusal | null =>
   guardPermission(txn.heldBy, permissions) ?? transaction(txn, permissions, deletes(txn));
 
-/** Refused conditions tell about the key, and so does the answer with the former record. */
+/** A failed condition or a returned previous record reveals the key, so both need `read`. */
 function conditions(
   command: Conditions & { readonly prev?: boolean },
   span: KeySpan,
@@ -43,7 +43,7 @@ export function guardPermission(
   return "queue" in by ? permissions.name(NEED.see, by.queue) : permissions.grant(NEED.see, by);
 }
 
-/** With a lease it is a request of the lock that is called like the prefix. */
+/** With an existing lease, an append is a request for the lock that the prefix names. */
 export const appendPermission = (
   prefix: string,
   lease: string | PrivateLease | undefined,
@@ -56,15 +56,15 @@ export const appendPermission = (
 const remove = (span: KeySpan, permissions: Permissions): Refusal | null =>
   "key" in span && permissions.ownsKey(span.key) ? null : permissions.span(NEED.write, span);
 
-/** Whether a step may delete something: then a put further on may make a new key. */
+/** Whether any step may delete a key, in which case a later put may create that key again. */
 const deletes = ({ success, failure }: Txn): boolean =>
   [...success, ...failure].some(
     step => step.op === "delete" || (step.op === "txn" && deletes(step.txn)),
   );
 
 /**
- * The comparisons, and the steps of both branches: a refusal must not tell which one would have
- * been taken.
+ * Checks the comparisons and the steps of both branches, because a refusal must not reveal which
+ * branch would have run.
  */
 function transaction(txn: Txn, permissions: Permissions, isDeleting: boolean): Refusal | null {
   const step = (one: TxnStep): Refusal | null => stepRefusal(one, permissions, isDeleting);
@@ -84,7 +84,7 @@ function stepRefusal(step: TxnStep, permissions: Permissions, isDeleting: boolea
     case "put": {
       const { key, lease, prev, isDirectory } = step;
       const refused = permissions.put(key, existingLease(lease), !isDeleting);
-      // All keys that begin with it end with its lease.
+      // When a directory's lease ends, all keys with its prefix are deleted.
       const all = { from: key, to: prefixEnd(key) };
       const below = isDirectory === true ? permissions.span(NEED.write, all) : null;
       return refused ?? below ?? (prev === true ? permissions.read({ key }) : null);

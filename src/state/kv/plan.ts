@@ -1,6 +1,6 @@
 /**
- * Plans a write of several keys in full before anything changes. Later steps see earlier ones
- * through a layer, and a refused step leaves no trace.
+ * Plans a write of several keys in full before anything is modified. Later steps see earlier steps
+ * through an overlay, and a rejected step leaves no trace.
  */
 
 import type { KeySpan } from "../command/command.js";
@@ -84,7 +84,7 @@ export class Plan {
     const tooLarge = wantPrev ? checkFormer(this.#state, found) : null;
     if (tooLarge !== null) return tooLarge;
     for (const record of found) {
-      // It may have gone with another one.
+      // The record may have been deleted in the cascade of an earlier record.
       if (this.#changes.record(record.key) !== record) continue;
       const refused = this.#changes.delete(record);
       if (refused !== null) return refused;
@@ -112,14 +112,14 @@ export class Plan {
   }
 
   /**
-   * Why the whole write must be refused, although each step alone is allowed. `others`: bytes that
-   * the command adds beside its keys.
+   * Checks that the whole write fits into the state, even if each step fits alone. `others` is the
+   * number of bytes that the command adds apart from its keys.
    */
   check(others: number): Refusal | null {
     return checkRoom(this.#state, this.#changes.growth + others);
   }
 
-  /** Commits the plan as one write. Only after `check` returned null, and only if it `writes`. */
+  /** Commits the plan as one write. Call it only if `check` returned null and `writes` is true. */
   commit(): void {
     this.#changes.commit();
   }

@@ -1,7 +1,7 @@
 /**
- * The changes that a plan will make, and the keyspace as it will be then. Each key changes at most
- * once in a write, so (revision, key) identifies one change: a key that is put and deleted in one
- * transaction is only deleted, or never there.
+ * The changes that a plan will make, and a view of the keyspace with those changes. Each key
+ * changes at most once in a write, so (revision, key) identifies one change. If a transaction puts
+ * and then deletes a key, only the deletion of the previous record remains, if there was one.
  */
 import { overBudget } from "../apply-context.js";
 import { type Refusal, refuse } from "../command/result.js";
@@ -25,7 +25,7 @@ interface PlannedPut {
   readonly cause: PutCause | undefined;
 }
 
-/** In entries of older formats: a record, with what goes with it when the plan is committed. */
+/** Before format 4, a record whose cascade is followed only when the plan is committed. */
 interface Whole {
   readonly whole: KvRecord;
 }
@@ -34,18 +34,18 @@ interface EndingLease {
   readonly lease: string;
 }
 
-/** A record alone is removed alone; null: what was planned will not happen. */
+/** A bare record is removed without a cascade. Null marks a change that was cancelled. */
 type PlannedChange = PlannedPut | KvRecord | Whole | EndingLease | Clearing | null;
 
 const DELETED: Removal = { cause: "deleted" };
 
 const NONE: ReadonlyMap<string, Lease> = new Map();
 
-/** Finds the puts of a plan. */
+/** An index of the puts in a plan. */
 class PlannedPuts {
-  /** By key, its place among the changes. */
+  /** The position of each key's put among the changes. */
   readonly at = new Map<string, number>();
-  /** By lease, the keys that were put on it. */
+  /** The keys that were attached to each lease. */
   readonly onLease = new Map<string, string[]>();
 
   add({ prev, record: { key, lease } }: PreparedPut, at: number): void {
@@ -59,13 +59,13 @@ class PlannedPuts {
 
 export class PlannedChanges implements Ending, EarlierSteps {
   readonly state: ReplicatedState;
-  /** What steps see in front of the live keys; null: deleted. */
+  /** The overlay that steps see on top of the live keys. A null value marks a deleted key. */
   readonly layer: Layer = new KeyMap();
   readonly format: number;
   readonly revision: number;
   readonly limit: number;
   gone = 0;
-  /** Of the state, in bytes. */
+  /** The number of bytes by which the state will grow. */
   growth = 0;
   readonly #isOld: boolean;
   /** How many keys the plan may change. */
@@ -75,13 +75,13 @@ export class PlannedChanges implements Ending, EarlierSteps {
   /** The live keys with the layer applied; null until a directory needs them. */
   #merged: KeyMap<KvRecord> | null = null;
   readonly #changes: PlannedChange[] = [];
-  /** For the first deletion; most plans have none. */
+  /** Created by the first deletion. Most plans never need it. */
   #puts: PlannedPuts | null = null;
   #ending: Set<string> | null = null;
-  /** By lease, how many keys it would gain. */
+  /** The number of keys that each lease will gain. */
   readonly #leaseGrowth = new Map<string, number>();
   #leasesMade: Map<string, Lease> | null = null;
-  /** Why this cannot be one write. */
+  /** Set if the changes cannot be made in one write. */
   #refusal: Refusal | null = null;
 
   constructor(state: ReplicatedState) {
@@ -96,7 +96,7 @@ export class PlannedChanges implements Ending, EarlierSteps {
     this.limit = Math.min(maxAtOnce(limits), affordable + 1);
   }
 
-  /** How many changes there are: the position of the next one. */
+  /** The number of changes, which is also the position of the next change. */
   get size(): number {
     return this.#changes.length;
   }
@@ -114,7 +114,7 @@ export class PlannedChanges implements Ending, EarlierSteps {
     return (this.layer.size + this.#passed) * WORK.change;
   }
 
-  /** Whether the plan can change so many keys more. */
+  /** Whether the plan may change this many additional keys. */
   hasRoom(keys: number): boolean {
     return this.layer.size + keys <= this.#maxKeys;
   }
@@ -129,7 +129,7 @@ export class PlannedChanges implements Ending, EarlierSteps {
     return this.#ending?.has(lease) === true;
   }
 
-  /** How many keys more the lease will have. */
+  /** Returns the number of keys that the lease will gain. */
   joining(lease: string): number {
     return this.#leaseGrowth.get(lease) ?? 0;
   }
@@ -154,14 +154,14 @@ export class PlannedChanges implements Ending, EarlierSteps {
     this.growth += growth(prev, record);
   }
 
-  /** Deletes a record that the plan sees, with all that goes with it. */
+  /** Plans the deletion of a record that the plan can see, including its cascade. */
   delete(record: KvRecord): Refusal | null {
     if (this.#isOld) this.#changes.push({ whole: record });
     endRecord(this, record, DELETED);
     return this.#refusal;
   }
 
-  /** Makes the changes, as one write. */
+  /** Applies the changes as one write. */
   commit(): void {
     const { state } = this;
     state.beginWrite();
@@ -177,7 +177,7 @@ export class PlannedChanges implements Ending, EarlierSteps {
   }
 
   #commitPut({ put: { prev, record }, cause }: PlannedPut): void {
-    // In entries of older formats, what was below a directory may have gone before.
+    // Before format 4, a directory's cascade may already have deleted the key.
     if (this.state.kv.get(record.key) === prev) putRecord(this.state, prev, record, cause);
   }
 
@@ -185,7 +185,7 @@ export class PlannedChanges implements Ending, EarlierSteps {
     if (this.state.kv.get(whole.key) === whole) removeRecord(this.state, whole, DELETED);
   }
 
-  // What `ending.ts` asks and does.
+  // The implementation of `Ending`.
 
   record(key: string): KvRecord | undefined {
     const planned = this.layer.get(key);
@@ -205,7 +205,7 @@ export class PlannedChanges implements Ending, EarlierSteps {
     const found: string[] = [];
     for (const key of all) {
       if (this.record(key)?.lease !== lease) continue;
-      // Not at the end of the plan: a refused write must not cost more than an allowed one.
+      // Check early, because a rejected write must not cost more than an accepted write.
       if (!this.hasRoom(found.length + 1)) {
         this.#refusal ??= this.tooManyKeys();
         return [];
@@ -216,7 +216,7 @@ export class PlannedChanges implements Ending, EarlierSteps {
   }
 
   keysFor(): KeyMap<KvRecord> | null {
-    // Older formats did not foresee it.
+    // Before format 4, plans did not include the keys below directories.
     if (this.#isOld) return null;
     if (this.#merged !== null) return this.#merged;
     const merged = this.state.kv.clone();
@@ -246,7 +246,7 @@ export class PlannedChanges implements Ending, EarlierSteps {
     this.#grow(lease, -1);
   }
 
-  /** A deletion is no loss of a lease, so no lock delay begins. */
+  /** A deletion never starts a lock delay; only the expiry of a lease does. */
   delay(record: KvRecord): void {
     this.remove(record);
   }
@@ -261,7 +261,7 @@ export class PlannedChanges implements Ending, EarlierSteps {
     this.#changes.push(rest);
   }
 
-  /** The key was put before by this plan: what remains is the deletion of its former record. */
+  /** Cancels this plan's earlier put of the key, and deletes the previous record instead. */
   #takeBack(at: number, key: string): void {
     if (this.#isOld) {
       this.#refusal ??= twice(key);

@@ -1,6 +1,6 @@
 /**
- * What a put or an append would write, and why it must be refused. The same for a command of its
- * own and for a step of a transaction. Changes nothing.
+ * Validates a put or an append and builds the record that it would write, without modifying the
+ * state. Both standalone commands and transaction steps use this code.
  */
 
 import type { PrivateLease } from "../command/command.js";
@@ -37,11 +37,11 @@ export interface EarlierSteps {
 export interface PreparedPut {
   readonly prev: KvRecord | undefined;
   readonly record: KvRecord;
-  /** The private lease to create with the key; null: none. */
+  /** The private lease to create with the key, or null. */
   readonly made: Lease | null;
 }
 
-/** `kv.put`, or a put in a transaction: that has no conditions of its own. */
+/** A `kv.put`, or a put step of a transaction, which has no conditions. */
 interface Put extends Conditions, Keeping {
   readonly key: string;
   readonly value: string;
@@ -55,7 +55,7 @@ interface Append extends Pick<Conditions, "heldBy"> {
   readonly lease?: string | PrivateLease;
 }
 
-/** `earlier` is null for a command of its own. */
+/** `earlier` is null outside a transaction. */
 export function preparePut(
   state: ReplicatedState,
   put: Put,
@@ -88,7 +88,7 @@ export function preparePut(
   return { prev, record, made };
 }
 
-/** `key`: the prefix with the next revision. */
+/** `key` is the prefix followed by the next revision. */
 export function prepareAppend(
   state: ReplicatedState,
   append: Append,
@@ -113,7 +113,7 @@ export function prepareAppend(
   return { prev: undefined, record, made };
 }
 
-/** The existing lease that is named; "": none. */
+/** Returns the existing lease that the write names, or "". */
 const nameOf = (lease: string | PrivateLease | undefined): string =>
   typeof lease === "string" ? lease : "";
 
@@ -122,7 +122,7 @@ function checkEnding(lease: string, earlier: EarlierSteps | null): Refusal | nul
   return refuse("LEASE_ENDED", { lease, reason: "deleted" });
 }
 
-/** The private lease of a key; null if none is wanted. */
+/** Builds the key's private lease, or returns null if the write does not ask for one. */
 function makeLease(
   state: ReplicatedState,
   wanted: string | PrivateLease | undefined,
@@ -143,7 +143,7 @@ interface Next {
   readonly lease: string;
 }
 
-/** A lock request keeps its lease; any other key takes the given one. */
+/** A lock request keeps its lease. Any other key is attached to the given lease. */
 function rewritten(
   state: ReplicatedState,
   prev: KvRecord,
@@ -152,14 +152,15 @@ function rewritten(
 ): KvRecord {
   const changes: { value: string; lease?: string; tag?: string } = { value };
   if (prev.request === null) changes.lease = lease;
-  // A directory's lease ends all below it. So each put that concerns its lease must say that it
-  // means a directory: rights for the other keys are asked then. Older formats left the tag.
+  // The end of a directory's lease deletes everything below it. A key therefore stays a directory
+  // only if each put says so, which is when permission for the other keys is checked. Before format
+  // 4, a put left the tag unchanged.
   if (isDirectory || state.applying.format >= 4)
     changes.tag = isDirectory ? directoryTag(state) : "";
   return prev.rewritten(state.revision + 1, changes);
 }
 
-/** A key whose name says so is a lock request, unless its lease was created for it. */
+/** A new key whose name has the form of a lock request is one, unless its lease is private. */
 function newRecord(
   state: ReplicatedState,
   { key, value, lease }: Next,
@@ -183,7 +184,7 @@ function plainRequest(
 ): LockRequest {
   const shown = state.leases.get(lease);
   return new LockRequest({
-    // The queue's own text, if it has one: then its hash is known, and it is stored once.
+    // Reuse the queue's string if there is one, so that the name is hashed and stored only once.
     name: state.lockQueues.get(queue)?.name ?? queue,
     sub,
     mode: "exclusive",

@@ -1,4 +1,4 @@
-/** `kv.put` in the log, by hand: it is one of the commands that a busy cluster applies most. */
+/** The codec of `kv.put`. It is written by hand, because puts are on the hot path. */
 import type { Reader, Writer } from "../../base/codec.js";
 import type { Mutable } from "../../base/mutable.js";
 import { type Decoding, type Field, MAX_STRING_BYTES } from "../command/field.js";
@@ -65,9 +65,7 @@ function readOptions(
   return command;
 }
 
-/**
- * A put that keeps something has a number of its own, and what it keeps before the other fields.
- */
+/** A put that keeps the value or lease has its own command number, followed by these flags. */
 export const keepFlags = ({ keepValue, keepLease }: Keeping): number =>
   (keepValue === true ? KEEP_FLAG.value : 0) | (keepLease === true ? KEEP_FLAG.lease : 0);
 

@@ -1,4 +1,4 @@
-/** `kv.put` and `kv.append`: one key, one write, no plan needed. */
+/** Applies `kv.put` and `kv.append`. Each writes a single key, so neither needs a plan. */
 import type { Mutable } from "../../base/mutable.js";
 import type { CommandOf } from "../command/command.js";
 import type { CommandResult, Refusal } from "../command/result.js";
@@ -28,7 +28,7 @@ export function applyAppend(
   return write(state, put) ?? { kind: "append", key, revision };
 }
 
-/** Writes it, unless the lease or the state is full. */
+/** Writes the record, unless the lease or the state is full. */
 function write(state: ReplicatedState, { prev, record, made }: PreparedPut): Refusal | null {
   const joined = record.lease === (prev?.lease ?? "") ? "" : record.lease;
   const more = growth(prev, record) + (made === null ? 0 : leaseBytes(made));
@@ -41,7 +41,7 @@ function write(state: ReplicatedState, { prev, record, made }: PreparedPut): Ref
 }
 
 export function putResult({ prev, record, made }: PreparedPut, wantsPrev: boolean): PutResult {
-  // The record's own string of the key, so that the command's copy can be freed.
+  // Use the record's key string, so that the command's copy can be freed.
   const { key, modRevision: revision } = record;
   const created = prev === undefined;
   const result: Mutable<PutResult> = { kind: "put", key, revision, created };

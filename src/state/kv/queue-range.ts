@@ -1,7 +1,7 @@
 /**
- * The oldest or newest key below a lock's name. etcd's clients ask for it when they enter a queue
- * and while they wait in it, so it is read from the queue: a scan of the range would take longer
- * the longer the queue is.
+ * Finds the oldest or newest key below a lock's name. etcd's clients send this query when they join
+ * a lock's queue and while they wait. It is answered from the lock queue, because a scan would take
+ * time proportional to the length of the queue.
  */
 import { prefixEnd } from "../../base/byte-string.js";
 import type { ReadonlyState } from "../replicated-state.js";
@@ -9,13 +9,10 @@ import type { RangeQuery } from "./command-types.js";
 import type { KvRecord } from "./record.js";
 import { boundsOf, type Layer } from "./scan.js";
 
-/** If more keys than this differ from the live ones, a scan is simpler. */
+/** If the overlay changes more keys than this, the query falls back to a scan. */
 const FEW_CHANGED = 8;
 
-/**
- * The first two records in the order of the query, or fewer if there are no more; null: only a scan
- * can tell.
- */
+/** Returns up to two records in the query's order, or null if the query needs a scan. */
 export function firstOfQueue(
   state: ReadonlyState,
   layer: Layer | null,
@@ -25,7 +22,7 @@ export function firstOfQueue(
   const { from, to } = boundsOf(query.span);
   if (!from.endsWith("/") || to !== prefixEnd(from)) return null;
   const queue = state.lockQueues.get(from.slice(0, -1));
-  // Otherwise other keys are among them.
+  // If the counts differ, the range also contains keys that are not in the queue.
   if (queue === undefined || queue.size !== state.kv.count(from, to)) return null;
   if (layer !== null && layer.count(from, to) > FEW_CHANGED) return null;
   const { maxCreateRevision: maximum = Number.POSITIVE_INFINITY, descending = false } = query;
@@ -43,7 +40,7 @@ export function firstOfQueue(
   const sign = descending ? -1 : 1;
   found.sort((a, b) => sign * (a.createRevision - b.createRevision));
   const [first, second] = found;
-  // Of those created together the scan takes the first by key, which may be another one.
+  // A scan breaks ties in the create revision by key, which may select a different record.
   return first?.createRevision === second?.createRevision && second !== undefined
     ? null
     : found.slice(0, 2);

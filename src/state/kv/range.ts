@@ -1,4 +1,4 @@
-/** Reads of one key and of ranges: the present state, a past one, or a transaction's view. */
+/** Reads ranges of keys from the current state, a past revision or a transaction's view. */
 
 import { type Refusal, refuse } from "../command/result.js";
 import type { StateLimits } from "../limits.js";
@@ -11,8 +11,9 @@ import { type KvRecord, viewOf } from "./record.js";
 import { type Bounds, boundsOf, type Layer, layerOfPast, scan, within } from "./scan.js";
 
 /**
- * How many records one command may examine: those in its ranges and range comparisons, and those
- * that its own earlier steps have changed there. The same limit holds for one read.
+ * The maximum number of records that one command or read may examine. For a transaction, this
+ * counts the records in its ranges and range comparisons, including those that its earlier steps
+ * changed.
  */
 export const MAX_EXAMINED = 100_000;
 const RECORD_BYTES = 48;
@@ -48,14 +49,14 @@ export function checkWhole(
   );
 }
 
-/** A count alone has no order: sorting would examine every record in vain. */
+/** Drops the sort order from a count-only query, which would otherwise examine every record. */
 export function withoutUselessSort(query: RangeQuery): RangeQuery {
   if (query.countOnly !== true || query.sortBy === undefined) return query;
   const { sortBy: _order, ...unsorted } = query;
   return unsorted;
 }
 
-/** Why `revision` (undefined: the present) cannot be read. */
+/** Checks that `revision` is readable. Undefined means the current revision. */
 export function checkPast(state: ReadonlyState, revision: number | undefined): Refusal | null {
   if (revision === undefined || revision === state.revision) return null;
   if (revision > state.revision) return refuse("REVISION_IN_FUTURE", { revision: state.revision });
@@ -121,7 +122,7 @@ function layerGrowth(live: KeyMap<KvRecord>, layer: Layer | null, bounds: Bounds
   return growth;
 }
 
-/** How many records a query examines that cannot stop when its page is full; else 0. */
+/** Returns the number of records that a sorted or filtered query must examine, or else 0. */
 export function unboundedWork(live: KeyMap<KvRecord>, query: RangeQuery): number {
   const sorted = query.sortBy !== undefined && query.sortBy !== "key";
   if (!sorted && !filters(query)) return 0;
@@ -138,7 +139,7 @@ export function pageSize({ kv, limits }: ReadonlyState, query: RangeQuery): numb
   return Math.min(limit, limits.maxRangeItems, kv.count(from, to));
 }
 
-/** For counts that need an examination of every record. */
+/** Handles filtered queries, whose count requires examining every record. */
 function walkAll(
   live: KeyMap<KvRecord>,
   layer: Layer | null,
@@ -192,7 +193,7 @@ class Picked {
     this.#bytesLeft = maxBytes;
   }
 
-  /** False once the page is full. */
+  /** Returns false once the page is full. */
   add(record: KvRecord): boolean {
     if (this.more || this.records.length >= this.limit) {
       this.more = true;
@@ -219,7 +220,7 @@ function sortedRange(
   const { limit } = picked;
   const byField = orderBy(query.sortBy ?? "key");
   const order: Order = query.descending === true ? (a, b) => byField(b, a) : byField;
-  // One more than is returned, to know whether there are more.
+  // Select one extra record, to find out whether there are more.
   const first = limit < FEW ? new FirstFew(limit + 1, order) : null;
   const found: KvRecord[] = first?.records ?? [];
   let count = 0;
@@ -237,12 +238,10 @@ function sortedRange(
 
 type Order = (a: KvRecord, b: KvRecord) => number;
 
-/**
- * Up to this many records are selected during the scan; sorting all takes several times as long.
- */
+/** Smaller pages are selected during the scan, which is several times faster than sorting. */
 const FEW = 32;
 
-/** Selects the first `most` of all added records, as a stable sort would. */
+/** Selects the first `maximum` of the added records, as a stable sort would. */
 class FirstFew {
   readonly records: KvRecord[] = [];
   readonly #maximum: number;

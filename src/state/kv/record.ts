@@ -1,82 +1,79 @@
 /**
- * A key's record, with additional data if it is a lock request. Immutable, and shared by the live
- * map, the history and snapshots. A class with one shape, since there are millions.
+ * The record of a key, with additional data if the key is a lock request. Records are immutable and
+ * shared by the live map, the history and snapshots. There can be millions, so they are instances
+ * of one class with a fixed shape.
  */
 import type { Labels } from "../command/command.js";
 import type { Timestamp } from "../timestamp.js";
 import type { RecordView } from "./declarations.js";
 
-/**
- * How a request wants to hold: alone, beside other readers, or with one of a semaphore's permits.
- */
+/** Whether a request holds the lock alone, with other readers, or as one permit of a semaphore. */
 export type LockMode = "exclusive" | "shared" | "permit";
 
-/** A client asked the holder to release the lock. */
+/** A client's request that the holder release the lock. */
 export interface Asked {
-  /** Shown to people. */
+  /** Who asked and why. Both are informational. */
   readonly by: string;
   readonly why: string;
-  /** The cluster time until which the holder has been asked to release. */
+  /** The cluster time by which the holder should release. */
   readonly untilMs: number;
-  /** The key of the waiting request that is to be granted next; "": the first waiter. */
+  /** The key of the waiter that should be granted next, or "" for the first waiter. */
   readonly to: string;
-  /** The grant ends at that time if it is still held. */
+  /** Whether the lock is broken at `untilMs` if it is still held. */
   readonly breaks: boolean;
 }
 
 /** The run of a job that a request claims. */
 export interface SlotClaim {
   readonly job: string;
-  /**
-   * Which run: an integer, by custom the time it was scheduled for, in milliseconds since 1970.
-   */
+  /** Identifies the run. By convention it is the scheduled time in milliseconds since 1970. */
   readonly slot: number;
   /** What happens to the run when the claim ends without an outcome. */
   readonly onAbandon: "reclaim" | "close";
 }
 
-/** Options that few requests have, stored apart to keep the others small. Immutable. */
+/** Immutable options that few requests use. They are stored separately to keep requests small. */
 export interface LockRequestOptions {
-  /** How many may hold at once, as the request gave it; 0 in a queue that is no semaphore. */
+  /** The number of permits that the request specified, or 0 if it is not for a semaphore. */
   readonly permits: number;
   /**
-   * The token of a shared grant: the create revision of the first reader of those that hold
-   * together. 0: the request's own create revision.
+   * The token of a shared grant, which is the create revision of the first reader in the group that
+   * holds the lock together. If it is 0, the token is the request's own create revision.
    */
   readonly fence: number;
   /**
-   * For a request for several names: its first request has the keys of all, in their order; the
-   * others have only the first one's key (`groupOf` in replicated-state.ts finds all). Empty for
-   * all others.
+   * In a multi-lock, the first request lists the keys of all requests in order, and the other
+   * requests list only the first key (see `ReplicatedState.groupOf`). It is empty for a single
+   * lock.
    */
   readonly group: readonly string[];
   /**
-   * Cluster time: when `maxHoldMs` ends the grant; or, for a request whose lease has expired, when
-   * the lock delay ends and it is removed. 0: never.
+   * The cluster time at which `maxHoldMs` ends the grant or, if the lease has expired, at which the
+   * lock delay ends and the request is removed. It is 0 if there is no deadline.
    */
   readonly deadlineMs: number;
   /** The progress that its holder reports. */
   readonly progress: string;
-  /** Cluster time when that last changed; 0: there is none, or it changed before format 4. */
+  /** The cluster time of the last progress change, or 0 if there was none since format 4. */
   readonly progressMs: number;
   readonly asked: Asked | null;
   /**
-   * Its first key, if it was requeued since; "" if not. A client that knows the request by its
-   * first key finds it by that.
+   * The request's original key if it has been requeued, otherwise "". Clients can still find the
+   * request by its original key.
    */
   readonly was: string;
-  /** Not null: the request is a claim. */
+  /** The run that the request claims, or null for an ordinary lock. */
   readonly claim: SlotClaim | null;
   /**
-   * It was created by a plain put, by a client that relies on its create revision (etcd's lock
-   * recipe).
+   * Whether a plain put created the request. Such a client (etcd's lock recipe) relies on the key's
+   * create revision.
    */
   readonly isPlainKey: boolean;
 }
 
-/** The group of a request for one name. */
+/** The group of a request for a single lock. */
 export const NO_GROUP: readonly string[] = [];
-/** For a request with none of these options. */
+/** The options of an ordinary request. */
 export const DEFAULTS: LockRequestOptions = {
   permits: 0,
   fence: 0,
@@ -89,12 +86,12 @@ export const DEFAULTS: LockRequestOptions = {
   claim: null,
   isPlainKey: false,
 };
-/** For a request created by a plain put. */
+/** The options of a request that a plain put created. */
 export const PLAIN_KEY: LockRequestOptions = { ...DEFAULTS, isPlainKey: true };
 
 /** Additional data that makes a record a lock request. */
 export interface LockRequestFields {
-  /** The queue that it is in. */
+  /** The name of the lock. */
   readonly name: string;
   /** Its position within the write that created it. */
   readonly sub: number;
@@ -102,18 +99,18 @@ export interface LockRequestFields {
   readonly owner: string;
   readonly labels: Labels | null;
   readonly actor: string;
-  /** True: its lease is private and ends with it. */
+  /** Whether the lease is private and ends with the request. */
   readonly ownsLease: boolean;
   /** When it was created. */
   readonly entered: Timestamp;
-  /** The state's revision at its grant; 0 while it waits. */
+  /** The revision at which the request was granted, or 0 while it waits. */
   readonly grantRevision: number;
-  /** NEVER while it waits. */
+  /** `NEVER` while the request waits. */
   readonly grantedAt: Timestamp;
   readonly extra: LockRequestOptions;
 }
 
-/** Immutable; `with` makes a changed copy. */
+/** A lock request is immutable. `with` returns a modified copy. */
 export class LockRequest implements LockRequestFields {
   readonly name: string;
   readonly sub: number;
@@ -188,17 +185,17 @@ export interface KvRecordFields {
   readonly value: string;
   readonly createRevision: number;
   readonly modRevision: number;
-  /** How often the key was written since it was created: 1 at its creation. */
+  /** The number of writes to the key, starting at 1 when it is created. */
   readonly version: number;
-  /** "" when it has none. */
+  /** The key's lease, or "" if it has none. */
   readonly lease: string;
   /** Marks a directory (see `directory.ts`); empty for any other key. */
   readonly tag: string;
-  /** Not null: the record is a request of a queue. */
+  /** The lock request, or null for a plain key. */
   readonly request: LockRequest | null;
 }
 
-/** Immutable; `with` and `rewritten` make changed copies. */
+/** A record is immutable. `with` and `rewritten` return modified copies. */
 export class KvRecord implements KvRecordFields {
   readonly key: string;
   readonly value: string;
@@ -237,7 +234,7 @@ export class KvRecord implements KvRecordFields {
     });
   }
 
-  /** The same record with another request state: no write of the key, so its revision stays. */
+  /** Returns a copy with a different request. This is not a write, so the revision is unchanged. */
   with({ request }: { readonly request: LockRequest }): KvRecord {
     return new KvRecord({
       key: this.key,
@@ -274,12 +271,12 @@ export class KvRecord implements KvRecordFields {
   }
 }
 
-/** A request whose lease lives. */
+/** A lock request whose lease is live. */
 export type ActiveRequest = KvRecord & { readonly request: LockRequest };
 
 /**
- * True for a lock request that is granted or waits. One whose lease expired may stay in the queue
- * during the lock delay, to keep others out; it is not active any more.
+ * Whether the record is a lock request that is held or waiting. A request whose lease has expired
+ * may stay in the queue during the lock delay to block other requests, but it is not active.
  */
 export function isActiveRequest(record: KvRecord | null | undefined): record is ActiveRequest {
   if (record === undefined || record === null) return false;
@@ -289,7 +286,7 @@ export function isActiveRequest(record: KvRecord | null | undefined): record is 
 const RECORD_BYTES = 160;
 const ENTRY_BYTES = 240;
 
-/** What a record counts for in the state's byte limit. */
+/** The size of a record, as counted against `maxStateBytes`. */
 export function recordBytes(record: KvRecord): number {
   const own = RECORD_BYTES + record.key.length + record.tag.length + textBytes(record);
   return record.request === null ? own : own + ENTRY_BYTES;
@@ -301,8 +298,8 @@ export function growth(prev: KvRecord | undefined, next: KvRecord): number {
 }
 
 /**
- * The texts of a record that callers can make long, without its key: its value, and what a request
- * shows.
+ * The size of the strings whose length callers control, apart from the key: the value and the
+ * details of a lock request.
  */
 export function textBytes(record: KvRecord): number {
   const { request, value } = record;
@@ -325,7 +322,8 @@ function extraBytes(extra: LockRequestOptions): number {
 }
 
 /**
- * Returns DEFAULTS or PLAIN_KEY itself for equal options, so that equal states count equal bytes.
+ * Returns the shared `DEFAULTS` or `PLAIN_KEY` object if the options equal it, so that equal states
+ * have equal byte counts.
  */
 export function compactExtra(extra: LockRequestOptions): LockRequestOptions {
   const { permits, fence, group, deadlineMs, progress, asked, was, claim, isPlainKey } = extra;
@@ -335,7 +333,7 @@ export function compactExtra(extra: LockRequestOptions): LockRequestOptions {
   return isPlainKey ? PLAIN_KEY : DEFAULTS;
 }
 
-/** Names and values of labels. */
+/** The total size of the labels' names and values. */
 export function labelBytes(labels: Labels): number {
   let bytes = 0;
   for (const name of Object.keys(labels)) bytes += name.length + (labels[name]?.length ?? 0);

@@ -6,13 +6,13 @@ export type Removal =
   | { readonly cause: "deleted" | "cancelled" | "expired" | "revoked" | "overdue" }
   | {
       readonly cause: "released";
-      /** For a scheduled run: the outcome that its holder gave. */
+      /** The outcome that the holder of a scheduled run reported. */
       readonly outcome?: ClaimOutcome;
     }
   | {
       readonly cause: "broken";
       readonly blame: Blame;
-      /** No client has broken it: its user has lost the right to it. */
+      /** Set if the cluster broke the lock because its user lost the permission for it. */
       readonly isDenied?: true;
     }
   | {

@@ -1,4 +1,4 @@
-/** Removes records and ends leases in the live state, with all that goes with them. */
+/** Removes records and ends leases in the live state, including their cascades. */
 import { prefixEnd } from "../../base/byte-string.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { FREE_WORK, WORK } from "../work.js";
@@ -17,7 +17,7 @@ import type { KvRecord } from "./record.js";
 import type { Removal } from "./removal.js";
 import { closeLease, removeOne, startLockDelay } from "./write.js";
 
-/** Removes a key. What ends with it ends in the same write. */
+/** Removes a key and its cascade in the current write. */
 export function removeRecord(state: ReplicatedState, record: KvRecord, removal: Removal): void {
   if (record.request === null) {
     removeOne(state, record, removal);
@@ -26,11 +26,11 @@ export function removeRecord(state: ReplicatedState, record: KvRecord, removal: 
   const before = state.applying.gone;
   endRecord(new LiveEnding(state), record, removal);
   const work = (state.applying.gone - before) * WORK.endedKey;
-  // So little is not counted by the node that estimates it either.
+  // The estimate on the proposing node ignores such a small amount too.
   if (state.applying.format >= 4 && work > FREE_WORK) state.applying.spend(work);
 }
 
-/** Ends a lease within the present write. Returns the number of keys that it counted. */
+/** Ends a lease within the current write. Returns the number of keys that were counted. */
 export function endLeaseWithin(state: ReplicatedState, lease: string, removal: Removal): number {
   const before = state.applying.gone;
   endLease(new LiveEnding(state), lease, removal);
@@ -38,8 +38,9 @@ export function endLeaseWithin(state: ReplicatedState, lease: string, removal: R
 }
 
 /**
- * Ends private leases that the command's keys have left, except those that carry other keys. Runs
- * when the command ends, since a transaction may delete a key and attach another to its lease.
+ * Ends the private leases that the command's keys have left, unless they are still in use. This
+ * runs at the end of the command, because a transaction may delete a key and attach another key to
+ * its lease.
  */
 export function endOwnLeasesLeft(state: ReplicatedState): void {
   for (const lease of state.applying.ownLeasesLeft.splice(0)) {
@@ -52,8 +53,8 @@ export function endOwnLeasesLeft(state: ReplicatedState): void {
 }
 
 /**
- * For entries of older formats: the number of keys that are deleted below the lease's directories
- * when the lease ends.
+ * Counts the keys that are deleted below a lease's directories when the lease ends. Only entries
+ * before format 4 need this.
  */
 export function keysBelowDirectories({ kv, leaseKeys, limits }: ReplicatedState, lease: string) {
   let keys = 0;
@@ -66,7 +67,7 @@ export function keysBelowDirectories({ kv, leaseKeys, limits }: ReplicatedState,
   return keys;
 }
 
-/** Deletes some of what is left below directories: as much as one entry may. */
+/** Continues to clear the oldest queued directory, up to the limit for one entry. */
 export function clearSome(state: ReplicatedState): void {
   const clearing = takeClearing(state);
   if (clearing === undefined) return;
@@ -109,7 +110,7 @@ class LiveEnding implements Ending {
 
   keysFor(clearing: Clearing): KeyMap<KvRecord> | null {
     const { kv, limits } = this.state;
-    // Older formats left all of them if there were too many.
+    // Before format 4, a directory with too many keys was not cleared at all.
     const isLeft =
       this.format < 4 && kv.count(clearing.from, endOf(clearing)) > limits.maxKeysPerCommand;
     return isLeft ? null : kv;
@@ -138,7 +139,7 @@ class LiveEnding implements Ending {
   }
 }
 
-/** A write that begins with the first change: perhaps there is none. */
+/** Starts its write only at the first change, because there may be nothing left to delete. */
 class LaterEnding extends LiveEnding {
   #hasBegun = false;
 

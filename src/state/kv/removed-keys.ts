@@ -1,5 +1,5 @@
 /**
- * The keys that one ending has removed or delayed, in order. A directory uses them to reconstruct
+ * The keys that one cascade has removed or delayed, in order. A directory uses them to reconstruct
  * which keys existed when it was opened. A list of those keys for each open directory would take
  * memory in proportion to levels × keys.
  */

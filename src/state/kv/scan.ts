@@ -1,4 +1,7 @@
-/** Scans of the present keyspace, a past one, or a transaction's view: live keys under a layer. */
+/**
+ * Scans the live keys with an optional overlay (a layer), which represents a past revision or a
+ * transaction's planned changes.
+ */
 
 import type { KeySpan } from "../command/command.js";
 import type { ReadonlyState } from "../replicated-state.js";
@@ -6,14 +9,14 @@ import { KeyMap } from "./key-map.js";
 import type { KvRecord } from "./record.js";
 
 /**
- * Keys that replace the live ones; null hides a key. Ordered, so that a scan of a range visits only
- * the keys within it.
+ * Records that replace the live ones. A null value hides a key. The layer is ordered, so a range
+ * scan visits only the keys in its range.
  */
 export type Layer = KeyMap<KvRecord | null>;
 
 export interface Bounds {
   readonly from: string;
-  /** Exclusive; null: no end. */
+  /** The exclusive end, or null if the range is unbounded. */
   readonly to: string | null;
 }
 
@@ -27,7 +30,7 @@ export function within(bounds: Bounds, key: string): boolean {
   return key >= bounds.from && (bounds.to === null || key < bounds.to);
 }
 
-/** Visits records in order of key, upward or downward, until `visit` returns false. */
+/** Visits records in ascending or descending key order, until `visit` returns false. */
 export function scan(
   live: KeyMap<KvRecord>,
   layer: Layer | null,
@@ -104,7 +107,7 @@ class Merge {
   }
 }
 
-/** A key as it was at `revision`, which is in the window of history. */
+/** Returns a key's record as of `revision`, which must still be in the history. */
 export function recordOfPast(state: ReadonlyState, key: string, revision: number): KvRecord | null {
   const walk = state.history.walkFrom(revision + 1);
   for (let change = walk.next(); change !== undefined; change = walk.next()) {
@@ -114,9 +117,9 @@ export function recordOfPast(state: ReadonlyState, key: string, revision: number
 }
 
 /**
- * The layer that turns the present into the past: each key within the bounds that changed after
- * `revision`, as it was then. Visits all changes since, but stores only those keys, and stops when
- * there are more than `most`: it would be of no use.
+ * Builds the layer that shows the range as of `revision`. It contains the old record of each key in
+ * the range that has changed since. The function visits every later change, and gives up once the
+ * layer exceeds `limit`, because the read then fails anyway.
  */
 export function layerOfPast(
   state: ReadonlyState,

@@ -1,4 +1,4 @@
-/** The names of sequenced keys, and which names make a key a lock request. */
+/** Builds sequenced keys, and decides which key names are lock requests. */
 import type { Bytes } from "../../base/ports.js";
 
 export const DIGITS = 20;
@@ -42,12 +42,12 @@ export class SequencedKeys {
   }
 }
 
-/** Where the last segment begins: after the last slash; 0 when there is no slash. */
+/** Returns the index after the last slash, or 0 if there is no slash. */
 export function lastSegment(key: string): number {
   return key.lastIndexOf("/") + 1;
 }
 
-/** True if the key has a slash followed by exactly 20 digits at its end. */
+/** Whether the key ends with a slash followed by exactly 20 digits. */
 export function isSequencedForm(key: string): boolean {
   const start = key.length - DIGITS;
   if (start < 1 || key.charCodeAt(start - 1) !== SLASH) return false;
@@ -58,14 +58,14 @@ export function isSequencedForm(key: string): boolean {
   return true;
 }
 
-/** False: this key on that lease is no lock request, since it does not end like one. */
+/** Whether the key ends like a lock request on this lease. If not, it cannot be one. */
 export const mayBeRequest = (key: string, lease: string): boolean =>
   isSequencedForm(key) || (key.endsWith(lease) && lastSegment(key) === key.length - lease.length);
 
 /**
- * The queue that a key becomes a request of when it is created at `revision` with `lease`: its
- * last segment is that revision in 20 digits, or the lease's id (etcd's own recipe). "" when it is
- * none.
+ * Returns the lock that a key requests if it is created at `revision` with `lease`, or "" if it is
+ * a plain key. A key is a request if its last segment is that revision in 20 digits or, as in
+ * etcd's lock recipe, the lease's id.
  */
 export function lockNameOfNewKey(key: string, revision: number, lease: string): string {
   if (lease === "") return "";

@@ -1,4 +1,4 @@
-/** What is left to delete below directories, in a snapshot. */
+/** Stores keys, and directories that remain to be cleared, in a snapshot. */
 
 import { DecodeError, type Reader, type Writer } from "../../base/codec.js";
 import { readLockRequest, writeLockRequest } from "../lock/request-snapshot.js";
@@ -34,7 +34,6 @@ export function writeRecord(into: Writer, record: KvRecord): void {
   if (record.request !== null) writeLockRequest(into, record.request);
 }
 
-/** Reads a record as this format writes it. */
 export function readRecord(from: Reader): KvRecord {
   const key = readText(from, "key");
   const value = readText(from, "value");

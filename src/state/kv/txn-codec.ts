@@ -1,6 +1,6 @@
 /**
- * Transactions in the log, by hand: they are nested, and among the commands that a busy cluster
- * applies most.
+ * The codec of transactions. It is written by hand, because transactions are recursive and on the
+ * hot path.
  */
 import { unreachable } from "../../base/assert.js";
 import type { Reader, Writer } from "../../base/codec.js";
@@ -34,8 +34,8 @@ function writeTxnCommand(into: Writer, command: TxnCommand): void {
 }
 
 /**
- * The ids of the leases that a transaction creates, in the order of its steps. They are last, since
- * a repeated request has other ids.
+ * Writes the ids of the leases that a transaction creates, in step order. They come last because
+ * they differ between retries.
  */
 function writeLeaseIds(into: Writer, { success, failure }: Txn): void {
   for (const step of [...success, ...failure])

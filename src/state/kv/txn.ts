@@ -1,6 +1,7 @@
 /**
- * `kv.txn`: comparisons on the state as it was before, then one branch, all at one revision. A
- * refused step refuses the whole. A superset of etcd's transactions.
+ * Applies `kv.txn`, a superset of etcd's transactions. The comparisons see the state before the
+ * transaction, and the chosen branch is written at one revision. If any step is rejected, the whole
+ * transaction is rejected.
  */
 import { assert } from "../../base/assert.js";
 import { overBudget } from "../apply-context.js";
@@ -41,10 +42,10 @@ import {
 import type { KvRecord } from "./record.js";
 import { boundsOf, scan } from "./scan.js";
 
-/** Of keys that end in the number of a sequence. With 20, `kv.append` would make such keys. */
+/** The digits of a sequence number in a key. With 20, keys could collide with `kv.append`. */
 const NUMBER_DIGITS = 16;
 
-/** Of one transaction, in all its branches. */
+/** The maximum number of steps in all branches of one transaction. */
 export const MAX_TXN_STEPS = 10_000;
 
 export function applyTxn(state: ReplicatedState, command: TxnCommand): CommandResult {
@@ -61,7 +62,7 @@ export function applyTxn(state: ReplicatedState, command: TxnCommand): CommandRe
   return run.plan.writes ? result : withRevision(result, state.revision);
 }
 
-/** Sets the revision of a transaction that changed no key: the present one. */
+/** Sets the current revision in the result of a transaction that changed no key. */
 function withRevision(result: TxnResult, revision: number): TxnResult {
   const results = result.results.map((step): TxnStepResult => {
     if (step.kind === "txn") return withRevision(step, revision);
@@ -70,14 +71,14 @@ function withRevision(result: TxnResult, revision: number): TxnResult {
   return { ...result, revision, results };
 }
 
-/** Whether no branch changes anything: then it needs no log entry. */
+/** Whether no branch modifies anything, in which case the transaction needs no log entry. */
 function readsOnly({ success, failure }: Txn): boolean {
   const reads = (step: TxnStep): boolean =>
     step.op === "range" || (step.op === "txn" && readsOnly(step.txn));
   return success.every(reads) && failure.every(reads);
 }
 
-/** The result of a read-only transaction, between log entries and by the newest rules. */
+/** Evaluates a read-only transaction between log entries, by the rules of the newest format. */
 export function readTxn(state: ReplicatedState, command: TxnCommand): TxnResult | Refusal {
   assert(readsOnly(command), "a transaction that writes needs a log entry");
   state.applying.begin(ENTRY_FORMAT, SILENT);
@@ -88,9 +89,9 @@ export function readTxn(state: ReplicatedState, command: TxnCommand): TxnResult 
 }
 
 /**
- * Each branch may have `maxTxnOperations` steps, less those of the branches around it; the same
- * holds for comparisons. All branches together have a limit of their own, since all are decoded,
- * taken or not.
+ * A nested transaction shares the limits on steps and comparisons with the transactions that
+ * enclose it. There is also a limit for all branches together, because every branch is decoded
+ * whether or not it runs.
  */
 function checkShape(state: ReplicatedState, txn: Txn): Refusal | null {
   if (state.applying.format < 3) return checkSum(state, txn);
@@ -126,7 +127,7 @@ function checkBranches(txn: Txn, total: { steps: number }, allowed: Allowed): Re
   return null;
 }
 
-/** The rule for entries before format 3: the limit is for all branches together. */
+/** Before format 3, the limits applied to the sum of all branches. */
 function checkSum(state: ReplicatedState, txn: Txn): Refusal | null {
   const { maxTxnCompares, maxTxnOperations, maxTxnDepth } = state.limits;
   const size = { compares: 0, steps: 0, depth: 0 };
@@ -153,7 +154,7 @@ class Run {
   readonly plan: Plan;
   refusal: Refusal | null = null;
   readonly #state: ReplicatedState;
-  /** Made by the first step that needs it: most transactions have keys only. */
+  /** Created by the first step that needs it. Most transactions use only keys. */
   #queues: QueuePlan | null = null;
   #lookedAt = 0;
 
@@ -162,7 +163,7 @@ class Run {
     this.plan = new Plan(state);
   }
 
-  /** Why the whole cannot be done, though each step could. */
+  /** Checks the limits that apply to the transaction as a whole. */
   check(): Refusal | null {
     const queues = this.#queues;
     const work = this.plan.work + (queues?.changes ?? 0) * WORK.change;
@@ -172,8 +173,8 @@ class Run {
   }
 
   /**
-   * Items first, since a lease that ends with a deleted key would take their claims away. Leases
-   * made for claims end last, since a step may have put a key on one.
+   * Commits queue items first, because a lease that ends with a deleted key would take their claims
+   * away. The private leases of claims end last, because a step may have attached a key to one.
    */
   commit(): void {
     this.#queues?.commit();
@@ -186,7 +187,7 @@ class Run {
     return this.#queues;
   }
 
-  /** When `refusal` is set, the return value has no meaning. */
+  /** If `refusal` is set afterwards, the return value is meaningless. */
   txn(txn: Txn): TxnResult {
     const succeeded = this.#decide(txn);
     const results: TxnStepResult[] = [];
@@ -220,7 +221,7 @@ class Run {
     }
   }
 
-  /** The number is drawn and the key is made, or neither. */
+  /** Allocates a number and creates the key with it, atomically. */
   #appendNumbered(
     { prefix, value, lease }: Extract<TxnStep, { readonly op: "append" }>,
     sequence: string,
@@ -230,7 +231,7 @@ class Run {
     const drawn = this.#planQueues().next({ name: sequence, count: 1 });
     if (drawn.kind === "refused") return drawn;
     const key = `${prefix}/${String(drawn.first).padStart(NUMBER_DIGITS, "0")}`;
-    // Without the record: who may append may not always read.
+    // The error omits the record, because a user who may append may not be allowed to read.
     const { kv, revision } = this.#state;
     if (kv.has(key)) return refuse("CONDITION_FAILED", { revision });
     const put = this.plan.put({ op: "put", key, value, ...(lease === undefined ? {} : { lease }) });
@@ -240,7 +241,7 @@ class Run {
 
   #range(asked: RangeQuery): RangeResult | Refusal {
     const state = this.#state;
-    // Older formats read the present instead of the past, and sort before counting.
+    // Before format 3, a range ignored `revision` and sorted even if it only counted.
     const isOld = state.applying.format < 3;
     const query = isOld ? asked : withoutUselessSort(asked);
     if (state.applying.allowsOnlyFreeWork && pageSize(state, query) * WORK.record > FREE_WORK)
@@ -256,7 +257,7 @@ class Run {
     return partial ?? this.#look(result.records.length) ?? result;
   }
 
-  /** Like `kv.range`: reads the state before this transaction, without its earlier steps. */
+  /** Reads a past revision like `kv.range`, without the transaction's earlier steps. */
   #rangeOfPast(query: RangeQuery, past: number): RangeResult | Refusal {
     const state = this.#state;
     const gone = checkPast(state, past);
@@ -272,7 +273,7 @@ class Run {
     return this.#look(result.records.length) ?? { ...result, revision: state.revision + 1 };
   }
 
-  /** The live state is still the one before the transaction: nothing is committed yet. */
+  /** Nothing has been committed yet, so the live state is the state before the transaction. */
   #decide(txn: Txn): boolean {
     return txn.compare.every(compare => this.#holds(compare));
   }
@@ -328,7 +329,7 @@ function numberOf(record: KvRecord, target: RecordCompare["target"]): number {
   return target === "createRevision" ? record.createRevision : record.modRevision;
 }
 
-/** Hex without leading zeros, so the longer one is the greater number. "" (or "0") is none. */
+/** Lease ids are hexadecimal without leading zeros, so a longer id is greater. "" equals "0". */
 function compareLeases(a: string, b: string): number {
   const left = a === "0" ? "" : a;
   const right = b === "0" ? "" : b;

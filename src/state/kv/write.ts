@@ -1,6 +1,7 @@
 /**
- * The ways in which one key changes, with all that depends on it: lease, queue, history, byte
- * count, events. Callers have checked the change; nothing is refused here.
+ * The primitives that modify one key and update everything that depends on it: its lease, its lock
+ * queue, the history, the byte count and the events. Callers have validated the change, so nothing
+ * is rejected here.
  */
 import { assert } from "../../base/assert.js";
 import type { Labels } from "../command/command.js";
@@ -30,7 +31,7 @@ export function leaseBytes(lease: { readonly owner: string; readonly labels: Lab
   return LEASE_BYTES + lease.owner.length + labelBytes(lease.labels);
 }
 
-/** Replaces `prev` (undefined: the key is new) with `record`. One change of this write. */
+/** Replaces `prev` (undefined for a new key) with `record`, as one change of the current write. */
 export function putRecord(
   state: ReplicatedState,
   prev: KvRecord | undefined,
@@ -55,10 +56,7 @@ function leaveOwnLease({ applying, leases }: ReplicatedState, { key, lease }: Kv
   if (lease !== "" && leases.get(lease)?.belongsTo === key) applying.ownLeasesLeft.push(lease);
 }
 
-/**
- * The grant has ended. The request stays in the queue without its lease until the lock delay is
- * over.
- */
+/** Ends a grant, but keeps its request in the queue without a lease until the lock delay ends. */
 export function startLockDelay(state: ReplicatedState, record: KvRecord, delayMs: number): void {
   const { request, key, lease } = record;
   assert(request !== null, "only a lock request has a lock delay");
@@ -83,12 +81,12 @@ export function startLockDelay(state: ReplicatedState, record: KvRecord, delayMs
   reportEnd(state, record, request, { cause: "expired" });
 }
 
-/** Removes a request that enters its queue again. Its lease lives on. */
+/** Removes a request that is about to be requeued. Its lease stays live. */
 export function removeForMove(state: ReplicatedState, record: KvRecord, movedTo: string): void {
   removeOne(state, record, { cause: "moved", movedTo });
 }
 
-/** The end of a lease that has no keys any more, nor directories. Its claims end with it. */
+/** Ends a lease whose keys and directories have been removed, and ends its claims on items. */
 export function closeLease(state: ReplicatedState, id: string, { cause }: Removal): void {
   const lease = state.leases.get(id);
   assert(lease !== undefined, "only a live lease can end");
@@ -100,7 +98,7 @@ export function closeLease(state: ReplicatedState, id: string, { cause }: Remova
   state.applying.out.leaseEnded(lease, cause);
 }
 
-/** Removes this key alone. What goes with it is for the caller: see `ending.ts`. */
+/** Removes only this key. The caller handles the cascade; see `ending.ts`. */
 export function removeOne(state: ReplicatedState, record: KvRecord, removal: Removal): void {
   state.kv.delete(record.key);
   state.bytes -= recordBytes(record);
@@ -128,7 +126,7 @@ function enterQueue(state: ReplicatedState, record: KvRecord, request: LockReque
   if (!request.granted) state.touch(queue);
 }
 
-/** Adds a request to all indexes: its queue (which is returned), its thread, its deadline. */
+/** Adds a request to its lock queue and the other indexes. Returns the queue. */
 export function indexRequest(
   state: ReplicatedState,
   record: KvRecord,
@@ -154,13 +152,13 @@ function leaveQueue(
   if (request.extra.deadlineMs > 0) state.deadlines.delete(record.key);
   forgetMoves(state, record, request);
   state.touch(queue);
-  // Without a lease it was in its lock delay: its end was reported when that started.
+  // A request without a lease was in its lock delay. Its end was reported when the delay began.
   if (record.lease === "") return;
   state.waitGraph.leave(record);
   reportEnd(state, record, request, removal);
 }
 
-/** Removes the entry by which the request was found under its first key. */
+/** Removes the mapping from the request's original key. */
 function forgetMoves({ moved }: ReplicatedState, { key }: KvRecord, { extra }: LockRequest): void {
   if (extra.was !== "" && moved.get(extra.was) === key) moved.delete(extra.was);
 }
@@ -200,7 +198,7 @@ function reportEnd(
     movedTo: removal.cause === "moved" ? removal.movedTo : "",
   });
   state.endedRequests.push(ended);
-  // Requests that were never granted are not shown among the lock's recent ones.
+  // Only requests that were granted appear in the lock's recent history.
   if (ended.held) queue.show(ended, state.limits.recentPerLine);
   const { name, extra } = request;
   const { key, lease } = record;
@@ -217,7 +215,7 @@ function reportEnd(
 const withoutCause = ({ cause: _cause, ...rest }: Extract<Removal, { cause: "broken" }>) => rest;
 
 /**
- * Ends a claim: with an outcome, or without one, when the job's `onAbandon` decides about the run.
+ * Ends the claim on a run. If there is no outcome, `onAbandon` decides whether the run is closed.
  */
 function closeSlot(
   state: ReplicatedState,

@@ -1,24 +1,24 @@
-/** What hangs on a lease: locks, runs of jobs, waits, items of work queues. */
+/** Lists the locks, waits, runs and work queue items that belong to a lease. */
 import { type ActiveRequest, isActiveRequest } from "../kv/record.js";
 import type { ReadonlyState } from "../replicated-state.js";
 
 export interface Holding {
   readonly kind: "lock" | "run" | "item";
-  /** Of the lock, job or work queue. */
+  /** The name of the lock, job or work queue. */
   readonly name: string;
-  /** False: it waits for it. */
+  /** False while the request is waiting. */
   readonly isHeld: boolean;
-  /** Cluster time since when it holds it or waits for it. */
+  /** The cluster time at which holding or waiting began. */
   readonly sinceMs: number;
-  /** What its client publishes with it, as a candidate of an election does. */
+  /** The value that the client published, for example as a candidate in an election. */
   readonly value: string;
-  /** Of a grant or a claimed item. */
+  /** The token of the grant or claim. */
   readonly token: number;
-  /** Of a lock or a run: the state's own record. Never change it. */
+  /** The state's own record of a lock or run, which must not be modified. Null for an item. */
   readonly request: ActiveRequest | null;
 }
 
-/** The first `limit` locks in order of bytes, and as many items. */
+/** Returns the first `limit` lock requests in key order, followed by up to `limit` items. */
 export function holdingsOf(state: ReadonlyState, lease: string, limit: number): Holding[] {
   const found: Holding[] = [];
   for (const key of state.leaseKeys.requests(lease)) {
