@@ -9,9 +9,9 @@ function below(bound: number): number {
 }
 
 /**
- * Browsers slow the timers of hidden pages down: Chromium to whole seconds, and those that were set
- * within other timers to one a minute, which would let any lease expire. So callbacks run in a task
- * of their own, and timers that they set do not count as nested.
+ * Browsers throttle timers in hidden pages. Chromium rounds them to whole seconds and runs nested
+ * timers only once a minute, which would let leases expire. Each callback therefore runs in its own
+ * task, so that the timers it sets do not count as nested.
  */
 function after(delayMs: number, callback: () => void): Cancel {
   let isCancelled = false;

@@ -1,10 +1,10 @@
 /**
- * Finds out why a WebSocket could not be opened, as far as a page can: it requests the same URL
- * over HTTP. A page of an allowed origin gets the node's own message. A response that the page may
- * not read means that the node refuses its origin.
+ * Diagnoses a failed WebSocket handshake by requesting the same URL over HTTP. If the page's origin
+ * is allowed, the response contains the node's error message. If the page may not read the
+ * response, the node has rejected its origin.
  */
 
-/** The handshake that failed has taken time already. */
+/** The timeout is short because the failed handshake has already taken time. */
 const WITHIN_MS = 1000;
 
 interface ErrorResponse {
@@ -14,7 +14,7 @@ interface ErrorResponse {
 /** Browsers may also block access to private networks, without telling the page. */
 const UNREACHABLE = "unreachable, or blocked by the browser";
 
-/** In words for people. Never rejects. */
+/** Returns a human-readable reason for the failure. Never rejects. */
 export async function whyRefused(webSocketUrl: string): Promise<string> {
   const url = webSocketUrl.replace(/^ws/, "http");
   try {
@@ -46,7 +46,8 @@ function messageOf({ error }: ErrorResponse): string {
 }
 
 /**
- * The node refuses foreign host names (DNS rebinding) like foreign pages, and checks them first.
+ * A node also rejects unknown host names, to prevent DNS rebinding, and checks them before the
+ * origin. The message therefore mentions both flags.
  */
 function closedToThisPage(url: string): string {
   const { hostname } = new URL(url);

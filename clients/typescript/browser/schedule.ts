@@ -1,7 +1,8 @@
 /**
- * The end of an event-loop iteration in a page: a message that it posts to itself, which browsers
- * do not slow down as they do timers. After `pagehide` there is no next iteration, so everything
- * runs within that event: a client that is closed there can still notify its node.
+ * Schedules callbacks for the end of an event-loop iteration by posting a message, which browsers
+ * do not throttle as they do timers. There is no further iteration after `pagehide`, so callbacks
+ * then run within that event. A client that is closed in a `pagehide` handler can thus still notify
+ * its node.
  */
 
 type Callback = () => void;
@@ -14,15 +15,15 @@ class IterationEnd {
   constructor() {
     const next = (): void => this.#waiting.shift()?.();
     if (typeof MessageChannel === "undefined") {
-      // As in jsdom and React Native, which do not slow timers down.
+      // jsdom and React Native have no MessageChannel, but do not throttle timers either.
       this.#ring = () => void setTimeout(next, 0);
     } else {
       const { port1, port2 } = new MessageChannel();
       port1.onmessage = next;
       this.#ring = () => port2.postMessage(null);
     }
-    // Workers have no such events: they are terminated without notice. Node has no such function;
-    // it runs this client in tests of pages.
+    // Workers never receive these events and are terminated without notice. `addEventListener` is
+    // missing in Node, where this client runs in front-end tests.
     globalThis.addEventListener?.("pagehide", () => {
       this.#isLeaving = true;
       for (const callback of this.#waiting.splice(0)) queueMicrotask(callback);
@@ -45,9 +46,11 @@ class IterationEnd {
 
 let iterationEnd: IterationEnd | null = null;
 
-/** Calls back once, when what is ready in this event-loop iteration has been handled. */
+/**
+ * Calls back once, after everything that is ready in this event-loop iteration has been handled.
+ */
 export function schedule(callback: Callback): void {
-  // Created when first needed: a server that renders pages may load this module and never use it.
+  // Created lazily, because server-side rendering may load this module without using it.
   iterationEnd ??= new IterationEnd();
   iterationEnd.schedule(callback);
 }

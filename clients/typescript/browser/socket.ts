@@ -43,7 +43,10 @@ export function dial(url: string, events: WireEvents): Wire {
   };
 }
 
-/** The browser itself forbids it: a page loaded over https uses ws:, or the page's policy. */
+/**
+ * Reports a connection that the browser blocked, because of mixed content or the page's security
+ * policy.
+ */
 function neverWas(error: unknown, events: WireEvents): Wire {
   const why = error instanceof Error ? error.message : String(error);
   // No callback may run within `dial`.

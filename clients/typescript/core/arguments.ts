@@ -1,11 +1,11 @@
 /**
- * Checks arguments before anything is sent, but only those that would otherwise be misinterpreted,
- * ignored silently, or reported under the protocol's name. The node checks everything else. Costs
- * nothing without options.
+ * Validates arguments before a request is sent. The checks cover only arguments that would
+ * otherwise be misinterpreted, silently ignored, or reported under their protocol name. The node
+ * validates everything else. Calls without options skip the checks.
  */
 import { HoldfastError } from "./errors.js";
 
-/** An invalid argument. */
+/** Creates the error for an invalid argument. */
 export function invalid(parameter: string, expected: string): HoldfastError {
   return new HoldfastError({
     code: "INVALID_PARAMETER",
@@ -19,7 +19,10 @@ export function checkText(parameter: string, value: unknown): void {
   if (typeof value !== "string") throw invalid(parameter, "text");
 }
 
-/** Converts a list to text. Throws `INVALID_PARAMETER`; `expected` describes valid values. */
+/**
+ * Converts a string or an array of strings to an array. Throws `INVALID_PARAMETER` for anything
+ * else, using `expected` in the message.
+ */
 export function listFrom(parameter: string, value: unknown, expected: string): readonly string[] {
   const list: unknown = typeof value === "string" ? [value] : value;
   const isList = Array.isArray(list) && list.every(one => typeof one === "string");
@@ -42,13 +45,13 @@ export const isSignal = (value: unknown): boolean =>
 export type Options = ReadonlySet<string>;
 
 const CALL_OPTIONS = ["signal", "timeoutMs"];
-/** `names`, and the options of every call. */
+/** Returns `names` plus the options that every call accepts. */
 export const callOptions = (...names: readonly string[]): Options =>
   new Set([...names, ...CALL_OPTIONS]);
 
 /**
- * Checks the names of options. One with a typing error would be ignored, and with it a condition or
- * limit that the caller relies on. Undefined fields are allowed.
+ * Returns an error if `options` contains an unknown name. A misspelled option would otherwise be
+ * ignored, along with a condition or limit that the caller relies on. Undefined values are allowed.
  */
 export function unknownOption(options: unknown, known: Options): HoldfastError | null {
   if (options === undefined) return null;

@@ -1,4 +1,4 @@
-/** The client: creates its parts and connects them. */
+/** The client, which creates its components and wires them together. */
 import {
   DEFAULT_ENDPOINTS,
   type OperationName,
@@ -46,7 +46,7 @@ import type { CallOptions, Client, ClientState, ConnectOptions, Session } from "
 const DEFAULT_TTL_MS = 15_000;
 const DEFAULT_TIMEOUT_MS = 10_000;
 const PAGE = 1000;
-/** A node that is started together with its client may take this long. */
+/** How long to wait for a local node that was started at the same time as the client. */
 const STARTING_MS = 1000;
 
 const CONNECT_OPTIONS = new Set([
@@ -62,7 +62,8 @@ const CONNECT_OPTIONS = new Set([
 const SESSION_OPTIONS = new Set(["ttlMs", "marginMs"]);
 
 /**
- * A client over `platform`. Dials at the first call. Throws `INVALID_PARAMETER` for bad options.
+ * Creates a client on `platform`. The client connects on the first call. Throws `INVALID_PARAMETER`
+ * for invalid options.
  */
 export function connectOver(
   platform: Platform,
@@ -91,7 +92,7 @@ class ClientImpl implements Client {
   #clusterId: string | null = null;
   #closing: Promise<void> | null = null;
 
-  /** `isGuess`: no endpoints were given. */
+  /** `isGuess` is true if the caller gave no endpoints, so that `urls` are the defaults. */
   constructor(
     platform: Platform,
     urls: readonly string[],
@@ -231,7 +232,7 @@ class ClientImpl implements Client {
       // The smallest request that needs a quorum.
       const params = { name: "holdfast/ready" };
       const response = this.#context.request("election.leader", params, options, () => undefined);
-      // A refusal is a response too: the node refuses a caller only when it has a quorum.
+      // An authentication or permission error also shows that the node has a quorum.
       if (await response.then(() => false, isRefusal)) return;
     }
   }
@@ -287,7 +288,7 @@ class ClientImpl implements Client {
     this.#keepAlive.connected(welcome);
   }
 
-  /** `forMs`: how long no endpoint could be connected to. */
+  /** Called when no endpoint has been reachable for `forMs`. */
   #unreachable(forMs: number, refusal: HoldfastError | null): void {
     const { lastFailure } = this.#link;
     const wasConnected = this.#clusterId !== null;
@@ -308,14 +309,14 @@ class ClientImpl implements Client {
   }
 }
 
-/** Whether a node has refused this client; throws any other error. */
+/** Returns true for an authentication or permission error, and rethrows any other error. */
 function isRefusal(error: unknown): boolean {
   const { code } = error as HoldfastError;
   if (code === "PERMISSION_DENIED" || code === "NOT_AUTHENTICATED") return true;
   throw error;
 }
 
-/** They are sent with the first lease, which may be long after `connect`. */
+/** Validates `owner` and `labels` early, because they are not sent until the first lease grant. */
 function checkShown({ owner, labels }: ConnectOptions): void {
   if (owner !== undefined) checkText("owner", owner);
   if (labels === undefined) return;
@@ -326,7 +327,7 @@ function checkShown({ owner, labels }: ConnectOptions): void {
 
 interface Listed {
   readonly info: LockSummary;
-  /** As received: the next page begins after it. */
+  /** The name exactly as received, used as the cursor for the next page. */
   readonly wireName: unknown;
 }
 const locksOf = pageOf<Listed>("locks", one => ({ info: infoOf(one), wireName: one.name }));

@@ -1,4 +1,4 @@
-/** Shared by all parts of one client. */
+/** The state that all components of one client share. */
 import { OPERATION_TABLE, type OperationName, type OperationProperties } from "holdfast-protocol";
 import { invalid, isSignal } from "./arguments.js";
 import type { HoldfastError } from "./errors.js";
@@ -19,11 +19,14 @@ export class ClientContext {
   readonly keepAlive: LeaseKeepAlive;
   readonly timeoutMs: number;
   readonly shown: Readonly<Record<string, unknown>>;
-  /** Closes the sessions whose lease is being requested: the others are known by their leases. */
+  /**
+   * The close functions of sessions that are still requesting a lease. All other sessions can be
+   * found through their leases.
+   */
   readonly requesting = new Set<() => Promise<void>>();
-  /** The client is being closed, or is closed: no session gets a lease any more. */
+  /** Set once the client starts closing. No session can obtain a lease afterwards. */
   closing: HoldfastError | null = null;
-  /** Rejections to be made when a close has released everything; null: it has. */
+  /** Rejections that are deferred until `close` has released everything. Null after that. */
   #last: (() => void)[] | null = [];
 
   constructor(
@@ -41,7 +44,10 @@ export class ClientContext {
     this.shown = shown;
   }
 
-  /** `reject` ends a call, since its session is closed: at once, or when the client is closed. */
+  /**
+   * Rejects a call whose session was closed. If the whole client is closing, the rejection is
+   * deferred until everything has been released.
+   */
   rejectLast(reject: () => void): void {
     if (this.closing === null || this.#last === null) reject();
     else this.#last.push(reject);
@@ -54,7 +60,7 @@ export class ClientContext {
     for (const reject of last) reject();
   }
 
-  /** A request with the time limit and signal of its options. */
+  /** Sends a request with the timeout and signal in `options`. */
   request<T>(
     op: OperationName,
     params: Readonly<Record<string, unknown>>,
@@ -75,16 +81,14 @@ export class ClientContext {
     return this.requests.run(call, options?.timeoutMs ?? this.timeoutMs, options?.signal);
   }
 
-  /**
-   * The options of a call for which some time was already spent, since `sinceMs`, on preparations.
-   */
+  /** Returns `options` with the timeout reduced by the time spent since `sinceMs`. */
   restOf(options: CallOptions | undefined, sinceMs: number): CallOptions {
     const spentMs = this.platform.monotonicMs() - sinceMs;
     const timeoutMs = Math.max((options?.timeoutMs ?? this.timeoutMs) - spentMs, 1);
     return { ...options, timeoutMs };
   }
 
-  /** Checks the options of a call. */
+  /** Returns an error if the timeout or the signal is invalid. */
   refusal(options: CallOptions | undefined): HoldfastError | null {
     const timeoutMs = options?.timeoutMs ?? this.timeoutMs;
     if (!isTimeLimit(timeoutMs)) return invalid("timeoutMs", "a number greater than 0");

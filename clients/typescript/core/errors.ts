@@ -27,15 +27,15 @@ export interface HoldfastErrorFields {
   readonly cause?: unknown;
 }
 
-/** An error of a Holdfast cluster, or of the connection to it. */
+/** An error reported by a Holdfast cluster, or a failure to reach the cluster. */
 export class HoldfastError extends Error {
   static readonly kind: string = "HoldfastError";
   override readonly name: string = "HoldfastError";
-  /** From the error table (docs/reference/errors.md). */
+  /** The error code; see docs/reference/errors.md. */
   readonly code: ErrorCode;
-  /** Whether the same call may succeed if repeated unchanged. */
+  /** Whether retrying the same call may succeed. */
   readonly retryable: boolean;
-  /** Whether the call took effect: certainly not, or unknown. */
+  /** `not-applied` if the call certainly had no effect, `unknown` if it may have taken effect. */
   readonly outcome: "not-applied" | "unknown";
   readonly details: Readonly<Record<string, unknown>>;
   /** Identifies the call in the node's log. */
@@ -53,8 +53,8 @@ export class HoldfastError extends Error {
   }
 
   /**
-   * By the mark, not by the prototype: also true for an error that another copy of the package
-   * created.
+   * Checks the mark instead of the prototype, so that `instanceof` also recognises errors from
+   * another copy of the package.
    */
   static override [Symbol.hasInstance](value: unknown): boolean {
     // biome-ignore lint/complexity/noThisInStatic: `this` is the class given to instanceof.
@@ -62,11 +62,16 @@ export class HoldfastError extends Error {
   }
 }
 
-/** The lock was not granted in time, or at once (`LOCK_HELD`). The request is no longer queued. */
+/**
+ * The lock was not granted within `waitMs`, or was not free for a request that does not wait
+ * (`LOCK_HELD`). The request is no longer queued.
+ */
 export class WaitTimeoutError extends HoldfastError {
   static override readonly kind: string = "WaitTimeoutError";
   override readonly name: string = "WaitTimeoutError";
-  /** The last position in the queue; 1 was next. 0: the node did not report it. */
+  /**
+   * The request's last position in the queue, starting at 1, or 0 if the node did not report it.
+   */
   readonly position: number;
   readonly holders: readonly Holder[];
 
@@ -79,14 +84,16 @@ export class WaitTimeoutError extends HoldfastError {
 }
 
 /**
- * expired: the lease expired. revoked: the lease was revoked, the session closed, or another client
- * released the grant. broken: another client broke the grant or deleted its key. unproven: the
- * cluster was unreachable for so long that the lease may have expired (`details.cause` says what
- * happened).
+ * Why a lock was lost.
+ *
+ * - `expired`: The lease expired.
+ * - `revoked`: The lease was revoked, the session was closed, or another client released the lock.
+ * - `broken`: Another client broke the lock or deleted its key.
+ * - `unproven`: The lease was not renewed in time, so it may have expired. See `details.cause`.
  */
 export type LossReason = "expired" | "revoked" | "broken" | "unproven";
 
-/** The lock is not held any more, or that cannot be proven. */
+/** The lock is no longer held, or the client can no longer be sure that it is. */
 export class LockLostError extends HoldfastError {
   static override readonly kind: string = "LockLostError";
   override readonly name: string = "LockLostError";
@@ -99,15 +106,15 @@ export class LockLostError extends HoldfastError {
 }
 
 /**
- * The reason of a `yieldSignal`: another client asked the holder to release the lock. It is still
- * held.
+ * The abort reason of a `yieldSignal`. Another client has asked the holder to release the lock,
+ * which is still held.
  */
 export class YieldAsked extends Error {
   override readonly name: string = "YieldAsked";
   /** Who asked, and why, as stated by that client. */
   declare readonly by?: string | undefined;
   declare readonly why?: string | undefined;
-  /** How long that client intends to wait, from when this event arrived. */
+  /** How long the requesting client intends to wait, measured from the arrival of this event. */
   readonly graceMs: number;
 
   constructor(lock: string, request: Readonly<Record<string, unknown>>) {
@@ -120,13 +127,13 @@ export class YieldAsked extends Error {
   }
 }
 
-/** It may or may not have taken effect: check before repeating it. */
+/** The call may or may not have taken effect. Check the current state before retrying it. */
 export class OutcomeUnknownError extends HoldfastError {
   static override readonly kind: string = "OutcomeUnknownError";
   override readonly name: string = "OutcomeUnknownError";
 }
 
-/** No node could serve it in time. It had no effect. */
+/** No node could serve the call in time. The call had no effect. */
 export class UnavailableError extends HoldfastError {
   static override readonly kind: string = "UnavailableError";
   override readonly name: string = "UnavailableError";
@@ -136,7 +143,7 @@ type ErrorClass = typeof HoldfastError;
 
 function isMarked(wanted: ErrorClass, value: unknown): boolean {
   if (typeof value !== "object" || value === null) return false;
-  // A class derived by a user has no kind of its own: then the prototype decides, as usual.
+  // A user's subclass has no `kind` of its own, so fall back to the prototype check.
   if (!Object.hasOwn(wanted, "kind"))
     return Object.prototype.isPrototypeOf.call(wanted.prototype, value);
   return (value as Marked)[MARK]?.includes(wanted.kind) === true;
@@ -150,12 +157,12 @@ function kindsOf(start: ErrorClass): readonly string[] {
   }
 }
 
-/** A {@link WireError} as far as its fields have been checked. */
+/** A received {@link WireError} whose fields have not been validated. */
 export type TakenError = Partial<Readonly<Record<keyof WireError, unknown>>>;
 
 /**
- * Converts a received error to the class that callers catch. Unknown codes (of a newer node) and
- * invalid ones become `INTERNAL`.
+ * Converts a received error to the class that callers catch. An invalid code, or an unknown code
+ * from a newer node, becomes `INTERNAL`.
  */
 export function errorFrom(wire: TakenError): HoldfastError {
   const received = typeof wire.code === "string" ? wire.code : "";
@@ -178,7 +185,7 @@ export function errorFrom(wire: TakenError): HoldfastError {
   return new HoldfastError(fields);
 }
 
-/** Why a lock request or lease ended, reduced to the four reasons for holders. */
+/** Maps the reason why a grant or lease ended to a {@link LossReason}. */
 export function lossReason(endReason: unknown): LossReason {
   if (endReason === "broken" || endReason === "deleted") return "broken";
   if (endReason === "revoked" || endReason === "released") return "revoked";

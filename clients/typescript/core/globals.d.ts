@@ -1,7 +1,7 @@
 /**
- * Declarations of the few names that every JavaScript platform has but the language's own library
- * does not declare. They depend on their arguments only; clocks, timers, randomness and sockets
- * come from `Platform` instead.
+ * Declares the few globals that every JavaScript platform provides but the ECMAScript library does
+ * not. None of them depends on the environment. Clocks, timers, random numbers and sockets come
+ * from `Platform` instead.
  */
 interface AbortSignal {
   readonly aborted: boolean;

@@ -1,4 +1,4 @@
-/** The client without a platform. `node/` and `browser/` each add one; users import those. */
+/** The platform-independent client. Users import `node/` or `browser/`, which add a platform. */
 
 export type { ErrorCode } from "holdfast-protocol";
 export { connectOver } from "./client.js";

@@ -1,8 +1,8 @@
 /**
- * What the client needs from its platform: two clocks, a timer, the end of an event-loop iteration,
- * randomness and a way to connect. `node/` and `browser/` have the real ones; the simulator and
- * `holdfast/testing` have virtual clocks and connections that they can cut. Nothing else in core
- * reads a clock or sets a timer.
+ * Everything that the client needs from its platform: two clocks, a timer, a callback at the end of
+ * an event-loop iteration, random numbers and connections. `node/` and `browser/` provide the real
+ * implementations. The simulator and `holdfast/testing` provide virtual clocks and connections that
+ * they can cut. Nothing else in `core/` reads a clock or sets a timer.
  */
 
 import type { TakenError } from "./errors.js";
@@ -14,7 +14,7 @@ export type Cancel = () => void;
 export interface Wire {
   /** Sends one frame. Never throws; a frame for a closed connection is lost. */
   send(frame: Uint8Array): void;
-  /** Closes it. `onClose` need not follow. */
+  /** Closes the connection. `onClose` may or may not be called afterwards. */
   close(): void;
   /**
    * How much of an incomplete frame has arrived. Absent if the platform does not report it; then a
@@ -25,48 +25,53 @@ export interface Wire {
 
 /** The events of one connection. None may be called from within `dial`. */
 export interface WireEvents {
-  /** It is open, with the subprotocol `holdfast.v1.msgpack` agreed. */
+  /** The connection is open and uses the subprotocol `holdfast.v1.msgpack`. */
   onOpen(): void;
   /** One frame came in. The bytes may be reused by the platform after the call. */
   onFrame(frame: Uint8Array): void;
   /**
-   * It has closed, or could not be opened; the last call. `reason` is for people. `refusal`: the
-   * error with which the node, or another server at this address, refuses this client permanently.
+   * The connection has closed or could not be opened. No further events follow. `reason` is a
+   * human-readable explanation. `refusal` is set if the server at this address rejected the client
+   * permanently.
    */
   onClose(reason: string, refusal?: TakenError): void;
 }
 
 export interface Platform {
   /**
-   * Milliseconds since any start; never goes back. May be paused while the machine is suspended.
+   * Returns the milliseconds since an arbitrary origin. This clock never goes backwards, but may
+   * stop while the machine is suspended.
    */
   monotonicMs(): number;
   /** Milliseconds since 1970. Used only to detect that the machine may have been suspended. */
   wallMs(): number;
   /**
-   * How long the machine has been suspended since any moment, as far as `monotonicMs` does not
-   * include it. Absent if the platform does not report it: then a wall clock that is set forward
-   * counts as a suspension.
+   * Returns the total suspended time that `monotonicMs` does not include, since an arbitrary
+   * origin. If the platform lacks this method, setting the wall clock forward counts as a
+   * suspension.
    */
   sleptMs?(): number;
   /**
-   * Calls back once, not before `delayMs` (0 … 2^31-1) have passed, nor before frames that have
-   * arrived by then were delivered: a timeout must not fire for a response that is already here.
+   * Calls back once after at least `delayMs` (0 to 2^31-1). Frames that have arrived by then must
+   * be delivered first, so that a timeout never fires for a response that has already arrived.
    */
   after(delayMs: number, callback: () => void): Cancel;
   /**
    * Calls back once, when everything that is ready in this event-loop iteration has been handled.
    */
   schedule(callback: () => void): void;
-  /** A random integer from 0 to bound-1; `bound` from 1 to 2^32. */
+  /** Returns a random integer from 0 to `bound - 1`. `bound` ranges from 1 to 2^32. */
   below(bound: number): number;
   /** Connects to `url` (`ws://host:port/v1/ws`). */
   dial(url: string, events: WireEvents): Wire;
-  /** Shows a probable mistake to the program's author. `detail`: further lines, as a stack. */
+  /**
+   * Warns the developer of a likely mistake. `detail` contains further lines, such as a stack
+   * trace.
+   */
   warn?(message: string, detail?: string): void;
-  /** Shows a message to the person at the terminal; absent if there is none. */
+  /** Prints a message to the terminal. Absent if the process has no terminal. */
   readonly notice?: (message: string) => void;
-  /** A name of this process for people, if the program gives no `owner`. */
+  /** Returns a human-readable name for this process, used as the default `owner`. */
   owner?(): string;
 }
 

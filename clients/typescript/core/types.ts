@@ -1,7 +1,7 @@
 /**
- * The client's public types. Times are milliseconds; revisions and tokens are integers; text means
- * its UTF-8 form. Every call takes an `AbortSignal` (its reason is rethrown unchanged) and a time
- * limit, and otherwise rejects with a `HoldfastError`.
+ * The public types of the client. Times are in milliseconds, revisions and tokens are integers, and
+ * strings are sent as UTF-8. Every call accepts an `AbortSignal` and a timeout. An aborted call
+ * rejects with the signal's reason; any other failure is a `HoldfastError`.
  */
 import type { OperationName, WireParamsOf, WireResultOf } from "holdfast-protocol";
 import type { Cluster, Leases } from "./cluster/cluster-types.js";
@@ -20,108 +20,120 @@ import type { Queue, QueueCodec, Sequence } from "./queue/queue-types.js";
 export type { Key, Value };
 
 export interface ConnectOptions {
-  /** The same as the first argument of `connect`, for `connect({ endpoints, owner })`. */
+  /** An alternative to the first argument of `connect`, as in `connect({ endpoints, owner })`. */
   readonly endpoints?: string | readonly string[];
-  /** The TTL of the session's lease: 1,000 … 86,400,000; default 15,000. */
+  /** The TTL of the session's lease, from 1,000 to 86,400,000. Default: 15,000. */
   readonly ttlMs?: number;
-  /** How long before the lease can expire a lost session's signal fires; default `ttlMs` / 5. */
+  /**
+   * If keep-alives fail, the session's signal fires this long before the lease can expire, which
+   * gives holders time to stop. Default: `ttlMs / 5`.
+   */
   readonly marginMs?: number;
   /**
-   * Time limit of one call with all its retries, default 10,000. Does not limit the time that a
-   * lock request is queued.
+   * The timeout of one call, including all retries. It does not limit how long a lock request waits
+   * in the queue. Default: 10,000.
    */
   readonly timeoutMs?: number;
   /**
-   * Proves to the node who this client is: an API token, or one that `auth.login` gave. A function
-   * is called for each connection, and again when a node accepts its token no more.
+   * An API token, or a token returned by `auth.login`. If this is a function, the client calls it
+   * for each connection, and again when a node rejects the current token.
    */
   readonly token?: string | (() => Promise<string>);
-  /** The same by a user's name, with its password. Programs had better use a token. */
+  /** The user to authenticate as, with `password`. Programs should prefer `token`. */
   readonly user?: string;
   readonly password?: string | (() => Promise<string>);
   /**
-   * Shown to people beside the locks of this client; has no effect. Default: `user@host:pid` in
-   * Node, nothing in a browser.
+   * A name that is displayed with this client's locks. It does not affect locking. Default:
+   * `user@host:pid` in Node, none in a browser.
    */
   readonly owner?: string;
-  /** Like `owner`. */
+  /** Labels that are displayed with this client's locks. They do not affect locking. */
   readonly labels?: Readonly<Record<string, string>>;
 }
 
 export interface CallOptions {
-  /** Aborting rejects with the signal's own reason, unchanged. */
+  /** Aborts the call, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal;
-  /** Instead of the client's. */
+  /** Overrides the client's `timeoutMs` for this call. */
   readonly timeoutMs?: number;
 }
 
-/** What can be acquired on one lease. */
+/** The locks, semaphores and elections that share one lease. */
 export interface Coordination {
   /**
-   * The lock of this name, or of several names: all of them at once or none, with one token. Two
-   * such requests never deadlock with each other. Sends nothing yet.
+   * Returns a handle for the lock with this name, without sending a request. With several names,
+   * the locks are granted all together or not at all, with one token. Two such requests never
+   * deadlock with each other.
    */
   lock(name: string | readonly string[], options?: LockOptions): Lock;
   /**
-   * A semaphore: up to `permits` clients hold it at once, in the order of the queue. The first
-   * request sets the number, and requests with another one are refused (`RULE_MISMATCH`). Tokens of
-   * a semaphore do not fence, since its holders have no order; guard writes with `heldBy`.
+   * Returns a semaphore that up to `permits` clients can hold at the same time, in queue order. The
+   * first request sets the number of permits, and a request with a different number fails with
+   * `RULE_MISMATCH`. The holders of a semaphore are not ordered, so its tokens cannot be used for
+   * fencing. Guard writes with `heldBy` instead.
    */
   semaphore(name: string, options: { readonly permits: number }): Lock;
-  /** The election of this name. An election and a lock of one name are the same. */
+  /** Returns the election with this name. A lock with the same name is the same resource. */
   election(name: string): Election;
   /**
-   * Fires when the session is lost or closed, with a `LockLostError`. The next call of a client
-   * that lost its session makes a new one.
+   * Fires with a `LockLostError` when the session is lost or closed. A client that has lost its
+   * default session opens a new session with its next call.
    */
   readonly signal: AbortSignal;
   /**
-   * For how long the session is certain, by this process's own clock; 0 while there is no lease.
+   * How much longer the session is guaranteed to be valid, measured by this process's clock. The
+   * value is 0 while the session has no lease.
    */
   readonly remainingMs: number;
   /**
-   * Ends the session. Its locks pass on at once; then its waiting requests reject with
-   * `UnavailableError`. Takes up to 2 s if no node answers; never rejects.
+   * Closes the session. Its locks are released immediately, and its waiting requests then reject
+   * with `UnavailableError`. Takes up to 2 s if no node responds. Never rejects.
    */
   close(): Promise<void>;
 }
 
-/** One lease, kept alive. Created by `client.session()`; granted when it is first used. */
+/**
+ * A lease that the client keeps alive. `client.session()` creates the session, and the lease is
+ * granted on first use.
+ */
 export interface Session extends Coordination, AsyncDisposable {}
 
 export type ClientState = "connecting" | "ready" | "no-quorum" | "closed";
 
 /** A client with its own default session. */
 export interface Client extends Session {
-  /** A separate session, for work whose locks should end together. */
+  /** Creates a separate session, for work whose locks should be released or lost together. */
   session(options?: { readonly ttlMs?: number; readonly marginMs?: number }): Session;
   readonly kv: Kv;
   /** The scheduled runs of a job. Claims use the client's default session. */
   schedule(job: string, options?: ScheduleOptions): Schedule;
-  /** The work queue of this name. Sends nothing yet. */
+  /** Returns a handle for the work queue with this name, without sending a request. */
   queue<T = unknown>(name: string, options?: { readonly codec?: QueueCodec<T> }): Queue<T>;
-  /** The sequence of this name. Sends nothing yet. */
+  /** Returns a handle for the sequence with this name, without sending a request. */
   sequence(name: string): Sequence;
-  /** The instances of the service of this name. Sends nothing yet. */
+  /** Returns a handle for the instances of the named service, without sending a request. */
   registry<T = unknown>(name: string): Registry<T>;
   /** Leases for tools that manage them directly. The client does not renew them. */
   readonly leases: Leases;
   readonly cluster: Cluster;
-  /** The locks that are held, in order of their names. */
+  /** Lists the locks that are held, sorted by name. */
   locks(options?: {
     readonly prefix?: string;
-    /** Only locks held by an owner of this name. */
+    /** Lists only the locks that this owner holds. */
     readonly owner?: string;
     readonly signal?: AbortSignal;
   }): AsyncIterable<LockSummary>;
   readonly state: ClientState;
-  /** Calls back at every change of `state`. Returns a function that removes the callback. */
+  /** Calls `listener` whenever `state` changes. Returns a function that removes the listener. */
   onState(listener: (state: ClientState) => void): () => void;
-  /** Connects, and resolves when a node can serve. Rejects with `UnavailableError`. */
+  /**
+   * Connects, and resolves when a node can serve requests. Rejects with `UnavailableError` on
+   * timeout.
+   */
   ready(options?: CallOptions): Promise<void>;
   /**
-   * Calls any operation of the protocol by its name, with the protocol's parameters and result. All
-   * other methods use it. At most once, with the same retries.
+   * Calls any protocol operation by name, using the protocol's own parameters and result. As with
+   * all other methods, the client retries the call, and a write is applied at most once.
    */
   call<Name extends OperationName>(
     operation: Name,

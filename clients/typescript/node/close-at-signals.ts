@@ -1,11 +1,14 @@
-/** Closes clients when a signal ends the process. */
+/** Closes clients when a signal terminates the process. */
 import { constants } from "node:os";
 import type { Client } from "../core/index.js";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 type EndingSignal = (typeof SIGNALS)[number];
 
-/** On the process, for all copies of this package: each would leave the signal to the other. */
+/**
+ * All copies of this package share one listener. Otherwise each copy would assume that the other
+ * handles the signal.
+ */
 const SHARED = Symbol.for("holdfast-client.signals");
 
 /** The part of `process` that is needed. */
@@ -18,7 +21,7 @@ export type SignalSource = Pick<
     [SHARED]?: Pick<ClientsOfProcess, "add">;
   };
 
-/** Until the client is closed. */
+/** Closes `client` on SIGINT, SIGTERM or SIGHUP. */
 export function closeAtSignals(client: Client, source: SignalSource = process): void {
   source[SHARED] ??= new ClientsOfProcess(source);
   source[SHARED].add(client);
@@ -47,12 +50,12 @@ class ClientsOfProcess {
 
   readonly #onSignal = (signal: EndingSignal): void => {
     if (this.#isClosing) {
-      // A second signal ends the process at once.
+      // A second signal terminates the process immediately.
       this.#end(signal);
       return;
     }
-    // The program handles it itself, and may still need its locks for that. This listener is called
-    // first, so those that were added with `once` are still counted.
+    // If the program handles the signal itself, it may still need its locks. This listener runs
+    // first, so listeners added with `once` are still counted.
     if (this.#source.listenerCount(signal) > 1 + listenersOfSignalExit()) return;
     this.#isClosing = true;
     const closed = [...this.#open].map(client => client.close());
@@ -74,9 +77,9 @@ class ClientsOfProcess {
 }
 
 /**
- * The package `signal-exit`, which many others use, ends the process only if nobody else listens:
- * without this exception it and this module would leave that to each other. It publishes the number
- * of its listeners, version 3 on the process and version 4 globally.
+ * Counts the listeners of the widely used package `signal-exit`, which also terminates the process
+ * only if there is no other listener. Without this exception, each would wait for the other.
+ * Version 3 publishes its count on `process`, and version 4 on `globalThis`.
  */
 function listenersOfSignalExit(): number {
   const places = [

@@ -1,4 +1,4 @@
-/** Who the client is, from the variables that the command has as well. */
+/** Reads credentials from the same environment variables as the `holdfast` command. */
 import { readFileSync } from "node:fs";
 import { tokenText } from "holdfast-protocol";
 import type { ConnectOptions } from "../core/index.js";
@@ -6,13 +6,13 @@ import type { ConnectOptions } from "../core/index.js";
 type Credentials = Pick<ConnectOptions, "token" | "user" | "password">;
 
 /**
- * What `options` say counts more. The file with a token is read at each connection, so it may be
- * exchanged.
+ * Adds credentials from the environment unless `options` contains a token or user. The token file
+ * is read for each connection, so the token can be rotated.
  */
 export function withCredentials(options: ConnectOptions, variables: NodeJS.ProcessEnv) {
   const { token, user, password, ...others } = options;
   if (token !== undefined || user !== undefined) return options;
-  // `{ token: settings.token }` has the field also where there is no such setting.
+  // An undefined field, as in `{ token: settings.token }`, must not override the environment.
   const given = password === undefined ? {} : { password };
   return { ...others, ...fromVariables(variables), ...given };
 }

@@ -1,4 +1,4 @@
-/** holdfast-client in Node: over `ws`. */
+/** The Node entry point of holdfast-client, which uses the `ws` package. */
 import { connectArguments, type Endpoints } from "../core/connection/connect-arguments.js";
 import { type Client, connectOver, type ConnectOptions as PlainOptions } from "../core/index.js";
 import { closeAtSignals } from "./close-at-signals.js";
@@ -13,31 +13,33 @@ export type { TlsOptions };
 
 export interface ConnectOptions extends PlainOptions {
   /**
-   * For `https://` endpoints. Default: the files in `HOLDFAST_CACERT`, `HOLDFAST_CERT` and
-   * `HOLDFAST_KEY`, if these variables are set.
+   * TLS settings for `https://` endpoints. Default: the files named by `HOLDFAST_CACERT`,
+   * `HOLDFAST_CERT` and `HOLDFAST_KEY`, if these variables are set.
    */
   readonly tls?: TlsOptions;
   /**
-   * Closes the client when the process gets SIGINT, SIGTERM or SIGHUP, and ends the process then:
-   * its locks pass on at once, and not when their lease has expired. Does nothing if the program
-   * handles the signal itself. Default: false.
+   * On SIGINT, SIGTERM or SIGHUP, closes the client and then terminates the process. Its locks are
+   * released immediately instead of when their lease expires. Has no effect if the program handles
+   * the signal itself. Default: false.
    */
   readonly closeOnSignal?: boolean;
 }
 
 /**
- * Creates a client of the cluster at `endpoints`: `http://host:port` or `host:port`, one or more.
- * Default: `HOLDFAST_ENDPOINTS`, else a node on this machine. Without a user or token, those of
- * `HOLDFAST_AUTH_TOKEN`, `HOLDFAST_AUTH_TOKEN_FILE`, or `HOLDFAST_USER` and `HOLDFAST_PASSWORD`.
- * Connects at the first call; from then on the connection keeps the process alive until `close()`.
- * Throws `INVALID_PARAMETER` for invalid endpoints or options.
+ * Creates a client for the cluster at `endpoints`, each given as `http://host:port` or `host:port`.
+ * The default is `HOLDFAST_ENDPOINTS`, or else a node on this machine. If no user or token is
+ * given, credentials are read from `HOLDFAST_AUTH_TOKEN`, `HOLDFAST_AUTH_TOKEN_FILE`, or
+ * `HOLDFAST_USER` and `HOLDFAST_PASSWORD`.
+ *
+ * The client connects on the first call. The connection then keeps the process alive until
+ * `close()` is called. Throws `INVALID_PARAMETER` for invalid endpoints or options.
  */
 export function connect(options: ConnectOptions): Client;
 export function connect(endpoints?: Endpoints, options?: ConnectOptions): Client;
 export function connect(first?: Endpoints | ConnectOptions, second?: ConnectOptions): Client {
   const { endpoints, options = {} } = connectArguments(first, second);
   const fromVariables = process.env.HOLDFAST_ENDPOINTS;
-  // Values that are not objects are refused below, with a message.
+  // If `options` is not an object, `connectOver` rejects it below with a clear message.
   const {
     tls = tlsFromVariables(process.env),
     closeOnSignal = false,

@@ -1,4 +1,4 @@
-/** The default owner: a name of this process, for people who look at its locks. */
+/** The default owner, which identifies this process to operators who inspect its locks. */
 import { hostname, userInfo } from "node:os";
 
 /** `user@host:pid` */
@@ -14,7 +14,7 @@ function userName(): string {
   }
 }
 
-/** Deno may forbid a program to know them. */
+/** Deno may deny access to the user name and host name. */
 function orUnknown(read: () => string): string {
   try {
     return read();

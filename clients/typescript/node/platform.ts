@@ -1,4 +1,4 @@
-/** The platform of Node: performance's clock, timers, and WebSockets of `ws`. */
+/** The Node platform: `performance.now()`, Node's timers, and WebSockets from `ws`. */
 import { randomInt } from "node:crypto";
 import type { Socket } from "node:net";
 import { performance } from "node:perf_hooks";
@@ -17,8 +17,8 @@ const BINARY = { binary: true };
 const MAX_FRAME_BYTES = 64 * 1024 * 1024;
 
 /**
- * Node's own also in a test that has faked them: the cluster does not wait for its clock. Jest can
- * fake the global ones before it loads this module.
+ * Use the real timers even in tests with fake timers, because the cluster runs in real time. Jest
+ * may replace the global timers before this module is loaded.
  */
 const { clearTimeout, setImmediate, setTimeout } = timers;
 const wallMs = Date.now;
@@ -27,7 +27,10 @@ const NO_WIRE: Wire = { send: () => {}, close: () => {} };
 
 interface Certificates {
   readonly options: TlsOptions;
-  /** A connection was opened with them. If they fail afterwards, they are just being renewed. */
+  /**
+   * True once a connection has used these certificates. Later failures are treated as temporary,
+   * because the files may be in the middle of a renewal.
+   */
   haveWorked: boolean;
 }
 
@@ -105,7 +108,7 @@ function endSocket(socket: WebSocket): void {
   setTimeout(() => socket.terminate(), 1000).unref();
 }
 
-/** Deno runs immediates before it reads its sockets as well, but not those of a second timer. */
+/** Deno also runs immediates before it reads its sockets, so it needs a second timer. */
 const afterSocketsAreRead: (callback: () => void) => void =
   "deno" in process.versions
     ? callback => setTimeout(() => setImmediate(callback), 0)
@@ -128,7 +131,7 @@ function after(delayMs: number, callback: () => void): Cancel {
   };
 }
 
-/** The same over TLS with these certificates. */
+/** Returns the Node platform with these TLS options. */
 export function platformWith(options: TlsOptions): Platform {
   const tls = { options, haveWorked: false };
   return { ...nodePlatform, dial: (url, events) => dial(url, events, tls) };

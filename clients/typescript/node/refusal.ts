@@ -15,7 +15,8 @@ const REASONS: Readonly<Record<string, string>> = {
 };
 
 /**
- * For a host with several addresses Node returns an error without a message, and one code for all.
+ * Describes a connection error. For a host with several addresses, Node reports a code but no
+ * message.
  */
 export function reasonOf(error: Error): string {
   const code = String((error as NodeJS.ErrnoException).code ?? "");
@@ -28,7 +29,7 @@ const MOST_BYTES = 16_384;
 /** Timeouts and rate limits are temporary; other errors of a request are permanent. */
 const PASSING = new Set([408, 425, 429]);
 
-/** The response of a server that did not accept the upgrade. Never rejects. */
+/** Interprets the response of a server that did not accept the upgrade. Never rejects. */
 export async function refusalOf(
   response: IncomingMessage,
 ): Promise<{ readonly reason: string; readonly refusal?: Refusal }> {
@@ -48,12 +49,12 @@ async function textOf(response: IncomingMessage): Promise<string> {
       if (text.length > MOST_BYTES) break;
     }
   } catch {
-    // What has arrived is enough, or there is no information.
+    // Use whatever part of the body has arrived.
   }
   return text;
 }
 
-/** The error of a Holdfast node, if it was one that responded. */
+/** Returns the Holdfast error in the body, or null if the response is not from a Holdfast node. */
 function errorIn(text: string): Refusal | null {
   try {
     const { error } = JSON.parse(text) as { readonly error?: Refusal };

@@ -1,16 +1,17 @@
-/** How long the machine has been suspended, where that can be known. */
+/** Measures how long the machine has been suspended, on platforms that allow it. */
 import { accessSync } from "node:fs";
 import { uptime } from "node:os";
 import { performance } from "node:perf_hooks";
 import type { Platform } from "../core/index.js";
 
 /**
- * On Linux the monotonic clock is paused while the machine is suspended. The time since its start
- * is not and, unlike the wall clock, cannot be changed. On other systems Node's monotonic clock
- * continues.
+ * On Linux, the monotonic clock stops while the machine is suspended. The uptime keeps counting
+ * and, unlike the wall clock, cannot be set. On other systems, Node's monotonic clock keeps
+ * running.
  *
- * Empty where that time has whole seconds only, which is too coarse: in Bun and Deno, and in Node
- * without /proc. `node --permission` does not let a program see whether /proc is there.
+ * Returns an empty object if the uptime has only whole seconds, which is too coarse. That is the
+ * case in Bun, in Deno, and in Node without /proc. Under `node --permission`, /proc cannot be
+ * checked and is treated as missing.
  */
 export function sleptClock({
   platform,

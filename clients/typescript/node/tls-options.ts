@@ -1,17 +1,20 @@
-/** In a separate file, so that its published declaration needs no types of Node. */
+/** These types are in a separate file so that their declarations do not depend on Node's types. */
 export type Pem = string | Uint8Array;
 
 export interface TlsOptions {
-  /** Certificates of the CAs to trust, in PEM, instead of Node's own list. */
+  /** The CA certificates to trust, in PEM format. They replace Node's built-in list. */
   readonly ca?: Pem | readonly Pem[];
-  /** This client's own certificate, in PEM, and its private key. */
+  /** The client certificate in PEM format. `key` is its private key. */
   readonly cert?: Pem;
   readonly key?: Pem;
-  /** The same as files. They are read for each connection, so they may be renewed. */
+  /**
+   * Paths to read instead of `ca`, `cert` and `key`. The files are read for each connection, so
+   * they can be renewed.
+   */
   readonly caFile?: string;
   readonly certFile?: string;
-  /** Default: `certFile`, which may contain both. */
+  /** Default: `certFile`, which may contain both the certificate and the key. */
   readonly keyFile?: string;
-  /** The host name in the nodes' certificates. Default: the one in the URL. */
+  /** The host name expected in the nodes' certificates. Default: the host name in the URL. */
   readonly serverName?: string;
 }

@@ -21,7 +21,7 @@ export function checkTls(tls: TlsOptions): void {
 const wrong = (message: string): HoldfastError =>
   new HoldfastError({ code: "INVALID_PARAMETER", message, details: { parameter: "tls" } });
 
-/** From the same variables as the `holdfast` command; undefined: none is set. */
+/** Reads the same variables as the `holdfast` command. Returns undefined if none is set. */
 export function tlsFromVariables(variables: NodeJS.ProcessEnv): TlsOptions | undefined {
   const { HOLDFAST_CACERT: caFile, HOLDFAST_CERT: certFile, HOLDFAST_KEY: keyFile } = variables;
   if (!caFile && !certFile) return undefined;
@@ -34,7 +34,7 @@ export function tlsFromVariables(variables: NodeJS.ProcessEnv): TlsOptions | und
 
 const readPem = (file: string): string => pemText(file, readFileSync(file));
 
-/** For `tls.connect`. Throws the errors of reading the files. */
+/** Returns the options for `tls.connect`. Throws if a file cannot be read. */
 export function connectionOptions(tls: TlsOptions) {
   const { caFile, certFile, keyFile = certFile, serverName } = tls;
   const ca = caFile === undefined ? tls.ca : readPem(caFile);
@@ -79,20 +79,20 @@ const MEANINGS: Readonly<Record<string, string>> = {
   ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION: "the node requires a newer version of TLS",
 };
 
-/** What is wrong with the client's own certificate or key; null: the failure has another reason. */
+/** Describes a problem with the client's certificate or key. Returns null for other errors. */
 export function ownCertificateFailure({ code = "" }: TlsError): string | null {
   const meaning = OWN[code];
   return meaning === undefined ? null : `${meaning} (${code})`;
 }
 
-/** A permanent problem with the node's certificate; null: the failure has another reason. */
+/** Describes a permanent problem with the node's certificate. Returns null for other errors. */
 export function tlsFailure(error: TlsError): string | null {
   const { code = "", message } = error;
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID") {
     const names = error.cert?.subjectaltname ?? "no host at all";
     return `its certificate is for ${names}, and not for ${error.host ?? "this host"} (${code})`;
   }
-  // Without its own code it is an EPROTO with OpenSSL's message.
+  // This error may arrive as a generic EPROTO, recognisable only by OpenSSL's message.
   const known = /wrong version number/.test(message) ? "ERR_SSL_WRONG_VERSION_NUMBER" : code;
   const meaning = MEANINGS[known];
   return meaning === undefined ? null : `${meaning} (${code})`;

@@ -1,7 +1,7 @@
 /**
- * A lock of which one part is in Redis and one at the Holdfast cluster. If either part is lost, so
- * is the lock: this process cannot know which of the two other processes use. The remaining part is
- * kept until the release, so that processes that use that one wait while the work stops.
+ * A lock that is held both in Redis and in Holdfast. If either part is lost, the whole lock is
+ * lost, because this process cannot know which part other processes rely on. The remaining part is
+ * kept until the release, so that processes that rely on it wait while the work stops.
  */
 import { asError, ExecutionError } from "./errors.js";
 import type { Hold, Wanted } from "./hold.js";
@@ -17,11 +17,13 @@ export class BothHold<L extends RedisLock> implements Hold {
   readonly #loss = new Loss();
   #lock: L;
   /**
-   * Its end in terms of `Date.now()`. npm's object returns 0 as soon as another one replaces it.
+   * The expiry in Redis as a `Date.now()` value. It is copied because redlock's lock object reports
+   * 0 once it has been replaced.
    */
   #untilMs: number;
   /**
-   * The extensions so far: one at a time, each of the lock object that the previous one returned.
+   * The chain of extensions. They run one at a time, each on the lock object that the previous
+   * extension returned.
    */
   #extended: Promise<void> = Promise.resolve();
   #isKept = true;
@@ -99,9 +101,9 @@ export class BothHold<L extends RedisLock> implements Hold {
     throw new ExecutionError(message, attempts, failure);
   }
 
-  /** Why it is not held any more, also according to the clocks. */
+  /** Checks the clocks, and returns why the lock is no longer held, or null if it is held. */
   #over(): ExecutionError | null {
-    // Fires its signal if it cannot be proven now.
+    // Reading `expiration` fires the signal if the lease is no longer valid.
     void this.#ours.expiration;
     if (Date.now() >= this.#untilMs) this.#lost("it ran out in Redis", undefined);
     return this.#loss.error;
@@ -112,7 +114,7 @@ export class BothHold<L extends RedisLock> implements Hold {
     this.#loss.declare(`${this.#what}: ${how}`, cause);
   }
 
-  /** Plans its end in Redis, and the next extension well before that. */
+  /** Sets timers for the expiry in Redis and for the next extension well before it. */
   #plan(): void {
     clearTimeout(this.#expiry);
     clearTimeout(this.#extension);
@@ -130,7 +132,7 @@ export class BothHold<L extends RedisLock> implements Hold {
       // A timer may fire too early, and the wall clock may be changed.
       if (this.#over() === null) this.#expireIn(this.#untilMs - Date.now());
     }, delayMs);
-    // Does not keep the program running: if that ends, the lock expires.
+    // The timer must not keep the process alive. If the process exits, the lock expires.
     this.#expiry.unref();
   }
 
@@ -146,7 +148,7 @@ export class BothHold<L extends RedisLock> implements Hold {
     } catch (error) {
       if (this.#givenBack) return;
       if (await saysGone(error)) this.#lost("Redis does not have it any more", error);
-      // The next attempt; `#over` ends them, when the lock has expired in Redis.
+      // Retry until the lock has expired in Redis.
       else if (this.#untilMs > Date.now()) this.#extendIn(settings.retryDelay);
     }
   }

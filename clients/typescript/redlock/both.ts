@@ -1,11 +1,12 @@
 /**
- * Two locks as one, for the first step of a migration: held while it is held in Redis *and* at the
- * Holdfast cluster. docs/guides/migrating-from-redlock.md explains which programs may run together.
+ * Combines two locks for the first step of a migration. The combined lock is held while it is held
+ * in both Redis and Holdfast. docs/guides/migrating-from-redlock.md explains which programs may run
+ * together.
  *
- * Holdfast first, then Redis. The wait belongs into Holdfast's queue, since a waiting request and a
- * grant there are renewed, while a lock in Redis expires during any other wait. All clients that
- * take both do so in this order, so they cannot deadlock. They are released in the reverse order,
- * so that the next holder finds the lock in Redis free.
+ * The Holdfast lock is acquired first, because it is renewed automatically, whereas a Redis lock
+ * would expire while the client waits for the other lock. All clients use this order, so they
+ * cannot deadlock. The locks are released in reverse order, so that the next holder finds the Redis
+ * lock free.
  */
 import { BothHold } from "./both-hold.js";
 import { asError, ExecutionError, invalid } from "./errors.js";
@@ -16,11 +17,13 @@ import type { Redlock } from "./redlock.js";
 import { namesOf, withoutSpent } from "./settings.js";
 
 /**
- * Creates a locker with `ours`' settings, whose locks are both a lock of `redis` and one of `ours`,
- * under the same names. `token` is Holdfast's, `value` is Redis's. If either is lost, so is the
- * lock. The wait in the queue and the attempts at Redis together take at most `retryCount ×
- * (retryDelay + retryJitter)`. The event "error" is emitted for both. `quit` quits both. Throws
- * `INVALID_PARAMETER` for a `redis` of redlock 4.
+ * Creates a locker that acquires each lock from both `redis` and `ours`, under the same names and
+ * with the settings of `ours`. A lock's `token` comes from Holdfast and its `value` from Redis. If
+ * either part is lost, the lock is lost. Acquiring both parts takes at most `retryCount ×
+ * (retryDelay + retryJitter)`.
+ *
+ * The locker emits the "error" events of both, and `quit` closes both. Throws `INVALID_PARAMETER`
+ * if `redis` is from redlock 4.
  */
 export function both<L extends RedisLock>(redis: RedisRedlock<L>, ours: Redlock): Locker {
   checkVersion(redis);
@@ -28,8 +31,8 @@ export function both<L extends RedisLock>(redis: RedisRedlock<L>, ours: Redlock)
 }
 
 /**
- * In redlock 4 the third argument of `acquire` is a callback, and its locks have no `attempts`: it
- * would take locks in Redis that nobody releases.
+ * Rejects redlock 4. Its `acquire` takes a callback as the third argument and its locks have no
+ * `attempts`, so it would take Redis locks that are never released.
  */
 function checkVersion(redis: object): void {
   if (!("lockWithOptions" in redis)) return;

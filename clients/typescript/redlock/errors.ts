@@ -13,15 +13,15 @@ export class ResourceLockedError extends Error {
 }
 
 /**
- * An acquire, extend or release has failed, or a lock was lost: `cause` has the reason. For a lost
- * lock that is a `LockLostError`.
+ * An acquire, extend or release failed, or a lock was lost. `cause` contains the reason, which is a
+ * `LockLostError` for a lost lock.
  */
 export class ExecutionError extends Error {
   override readonly name = "ExecutionError";
   readonly attempts: Attempts;
   /**
-   * "unknown": the request was sent, and it is unknown whether it took effect. If it did, its
-   * effect ends within the duration.
+   * "unknown" means that the request was sent and may have taken effect. Any such effect expires
+   * within the lock's duration.
    */
   readonly outcome: "not-applied" | "unknown";
 
@@ -39,7 +39,7 @@ function isUnknown(cause: unknown): boolean {
   );
 }
 
-/** An invalid argument: the same code and details as the client's own. */
+/** Creates the error for an invalid argument, with the same code and details as the client uses. */
 export function invalid(parameter: string, expected: string): HoldfastError {
   return new HoldfastError({
     code: "INVALID_PARAMETER",

@@ -1,7 +1,6 @@
 /**
- * A lock that is a grant of a Holdfast cluster, on a session's lease whose TTL is the lock's
- * duration. The session keeps the lease alive. So that the lock still ends if it is not extended,
- * this file limits it by this process's own clock.
+ * A redlock lock backed by a Holdfast grant, on a lease whose TTL is the lock's duration. The
+ * session keeps the lease alive, so a local timer expires the lock if it is not extended.
  */
 import { performance } from "node:perf_hooks";
 import { type Held, HoldfastError, LockLostError, WaitTimeoutError } from "../core/index.js";
@@ -14,7 +13,10 @@ import type { Attempts, HoldfastClient, RedlockAbortSignal } from "./types.js";
 
 export type Tell = (error: Error) => void;
 
-/** Acquires locks from the cluster of `client`. `tell` is called with every vote against. */
+/**
+ * Acquires locks from the cluster of `client`. `tell` is called with the error of each failed
+ * attempt.
+ */
 export class GrantTaker implements Taker {
   readonly #client: HoldfastClient;
   readonly #sessions: Sessions;
@@ -39,8 +41,8 @@ export class GrantTaker implements Taker {
   }
 
   /**
-   * `waitMs` null: without limit. A session ends when no node was reached for as long as the lock's
-   * duration, which may be short; the wait continues with another session.
+   * Waits indefinitely if `waitMs` is null. A session is lost if no node is reachable for the
+   * lock's duration, which may be short. The wait then continues on a new session.
    */
   async #acquire(
     names: readonly string[],
@@ -74,7 +76,7 @@ class Grant implements Hold {
   readonly #loan: Loan;
   readonly #votes: Votes;
   readonly #loss = new Loss();
-  /** In terms of performance's clock; Infinity: kept until it is released. */
+  /** The expiry as a `performance.now()` value, or Infinity if the lock is kept until released. */
   #lapsesAtMs = Number.POSITIVE_INFINITY;
   #lapse: NodeJS.Timeout | undefined;
   #givenBack = false;
@@ -121,7 +123,7 @@ class Grant implements Hold {
     } catch (error) {
       throw this.#votes.against(`${this.#votes.what}: not extended`, asError(error));
     }
-    // If it has expired or was released while the cluster was asked, it stays so.
+    // A lock that expired or was released during the check must not be revived.
     const since = this.#givenBack ? gone(this.#votes.what) : this.#over();
     if (since !== null) throw this.#votes.against(`${this.#votes.what}: not extended`, since);
     if (this.#lapsesAtMs !== Number.POSITIVE_INFINITY) this.#lapseAt(sinceMs + durationMs);
@@ -137,7 +139,7 @@ class Grant implements Hold {
     throw this.#votes.against(`${this.#votes.what}: not held to the end`, failure);
   }
 
-  /** Why the release failed, or the lock had ended before; null: held until the release. */
+  /** Returns why the release failed or the lock was lost earlier, or null on success. */
   async #release(): Promise<Error | null> {
     try {
       const { heldToTheEnd } = await this.#held.release();
@@ -149,7 +151,7 @@ class Grant implements Hold {
     }
   }
 
-  /** Why it is not held any more, also according to the clocks. */
+  /** Checks the clocks, and returns why the lock is no longer held, or null if it is held. */
   #over(): ExecutionError | null {
     if (this.#loss.error === null && !this.#givenBack) {
       // Fires the grant's signal, if the lease cannot be proven now.
@@ -171,11 +173,11 @@ class Grant implements Hold {
       },
       Math.ceil(atMs - performance.now()),
     );
-    // Does not keep the program running: if that ends, the lease expires.
+    // The timer must not keep the process alive. If the process exits, the lease expires.
     this.#lapse.unref();
   }
 
-  /** Also for a lock that was lost before and never released: its lease is not needed any more. */
+  /** Expires the lock. This also frees the lease of a lock that was lost and never released. */
   #lapsed(): void {
     const message = `${this.#votes.what}: its duration has expired, and it was not extended`;
     this.#loss.declare(message, new LockLostError("expired", { message }));

@@ -1,30 +1,32 @@
 /**
- * The interface of a lock's implementation. There are two: a grant of a Holdfast cluster
- * (`grant.ts`), and one together with a lock in Redis (`both.ts`).
+ * The interface behind a `Lock`. It is implemented by a Holdfast grant (`grant.ts`), and by a grant
+ * combined with a Redis lock (`both.ts`).
  */
 import type { Attempts, ExecutionStats, RedlockAbortSignal, Settings } from "./types.js";
 
-/** Stays held until its end time, a release, or a loss. */
+/** A lock that is held until it expires, is released, or is lost. */
 export interface Hold {
-  /** Identifies it; different for each lock. */
+  /** A value that is unique to this lock. */
   readonly value: string;
   /** The fencing token of the cluster. */
   readonly token: number;
   /**
-   * Until when it is certainly held, in terms of `Date.now()` and as of now; 0 when it has ended.
+   * The `Date.now()` value until which the lock is currently guaranteed, or 0 if it is no longer
+   * held.
    */
   readonly expiration: number;
-  /** Fires when it is lost or expires; not when it is released. */
+  /** Fires when the lock is lost or expires, but not when it is released. */
   readonly signal: RedlockAbortSignal;
-  /** From now on it ends after `durationMs`. */
+  /** Makes the lock expire `durationMs` from now. */
   lapseAfter(durationMs: number): void;
   /**
-   * Checks whether it is held, and if it has an end time, moves that to `durationMs` from now.
+   * Checks that the lock is still held and, if it has an expiry, moves it to `durationMs` from now.
    * Rejects with an `ExecutionError`.
    */
   prolong(durationMs: number, settings: Settings): Promise<Attempts>;
   /**
-   * Rejects with an `ExecutionError` unless it was held until now and is certainly free afterwards.
+   * Releases the lock. Rejects with an `ExecutionError` if it was lost earlier or the release is
+   * not confirmed.
    */
   giveBack(settings: Settings): Promise<Attempts>;
 }
@@ -48,7 +50,7 @@ export interface Taker {
   close(): Promise<void>;
 }
 
-/** One attempt at a cluster, which has one vote; `error` null: in favour. */
+/** Returns the result of one attempt. The cluster casts one vote, in favour if `error` is null. */
 export function attemptAt(cluster: unknown, error: Error | null): Promise<ExecutionStats> {
   return Promise.resolve({
     membershipSize: 1,

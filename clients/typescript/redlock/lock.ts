@@ -1,6 +1,6 @@
 /**
- * The lock object for users. Its state is in the `Hold`; this adds only which of its objects is
- * current.
+ * The lock object that users see. The state is in the `Hold`; this object only tracks whether
+ * `extend` has replaced it.
  */
 import type { Hold } from "./hold.js";
 import type { Locker } from "./locker.js";
@@ -9,7 +9,7 @@ import type { Attempts, ExecutionResult, RedlockAbortSignal } from "./types.js";
 export class Lock {
   readonly redlock: Locker;
   readonly resources: readonly string[];
-  /** Of the attempt that acquired or extended it. */
+  /** The attempts that acquired or extended the lock. */
   readonly attempts: Attempts;
   readonly #hold: Hold;
   #isReplaced = false;
@@ -26,21 +26,21 @@ export class Lock {
     return this.#hold.value;
   }
 
-  /** The fencing token: greater than that of every holder before. Not in redlock. */
+  /** The fencing token, greater than that of every earlier holder. redlock has no equivalent. */
   get token(): number {
     return this.#hold.token;
   }
 
   /**
-   * Until when it is certainly held, in terms of `Date.now()` and as of now: the rest of its
-   * duration, or of the lease as last proven, whichever is less. 0: replaced by `extend`, released,
-   * expired or lost.
+   * The `Date.now()` value until which the lock is currently guaranteed: the end of its duration or
+   * of its last lease renewal, whichever is earlier. The value is 0 once the lock is released,
+   * expired or lost, or `extend` has replaced this object.
    */
   get expiration(): number {
     return this.#isReplaced ? 0 : this.#hold.expiration;
   }
 
-  /** Fires, with an `ExecutionError`, when the lock is lost or expires. Not in redlock. */
+  /** Fires with an `ExecutionError` when the lock is lost or expires. redlock has no equivalent. */
   get signal(): RedlockAbortSignal {
     return this.#hold.signal;
   }
@@ -55,7 +55,7 @@ export class Lock {
     return this.redlock.extend(this, duration);
   }
 
-  /** For the locker: returns its `Hold`, and marks this object as replaced. */
+  /** Returns the lock's `Hold`. The static methods are for use by `Locker` only. */
   static holdOf(lock: Lock): Hold {
     return lock.#hold;
   }

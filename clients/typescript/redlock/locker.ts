@@ -24,23 +24,23 @@ export abstract class Locker extends EventEmitter {
   constructor(settings?: Partial<Settings>) {
     super();
     this.settings = settingsFrom(DEFAULTS, settings);
-    // Without a listener an "error" event would end the process.
+    // Without a listener, an "error" event would crash the process.
     this.on("error", () => {});
   }
 
   /**
-   * Waits for all `resources` at once, in the order of the requests. The lock ends `duration` ms
-   * after it is granted, unless it is extended: by this process's own clock, and if the process
-   * dies, when the lease expires, at most `duration` after its last keep-alive.
+   * Acquires all `resources` atomically, waiting in FIFO order. Unless it is extended, the lock
+   * expires `duration` ms after it is granted, measured by this process's clock. If the process
+   * dies, the lock is released at most `duration` ms after the last keep-alive.
    *
-   * @param resources names, one or more; duplicates are ignored
-   * @param duration integer, 1,000 … 86,400,000 ms: the TTL of the lease
-   * @param settings instead of the instance's, for this call
+   * Rejects with an `ExecutionError` if the lock is not granted in time (the `cause` is then a
+   * `ResourceLockedError`) or the cluster is unavailable. If `outcome` is "unknown", the lock may
+   * have been granted and will expire within `duration`. Rejects with `INVALID_PARAMETER` for
+   * invalid arguments, such as a duration below 1,000.
    *
-   * Rejects with an `ExecutionError`: not granted in time (its `cause` is a `ResourceLockedError`),
-   * or the cluster could not serve it. `outcome` "unknown": it may have been granted without a
-   * holder; that ends within `duration`. Rejects with `INVALID_PARAMETER` for invalid arguments,
-   * such as shorter durations.
+   * @param resources One or more names. Duplicates are ignored.
+   * @param duration The TTL of the lease, an integer from 1,000 to 86,400,000 ms.
+   * @param settings Overrides the instance's settings for this call.
    */
   async acquire(
     resources: readonly string[],
@@ -57,9 +57,10 @@ export abstract class Locker extends EventEmitter {
   }
 
   /**
-   * Releases the lock. Rejects with an `ExecutionError` if it had ended before (lost, expired,
-   * released), and if no node responded: then `outcome` tells whether it may still be held, the
-   * client continues to try, and the lease limits it. Any object of the lock will do.
+   * Releases the lock. `lock` may be an object that `extend` has replaced. Rejects with an
+   * `ExecutionError` if the lock was already lost, expired or released, or if no node responds. In
+   * the last case, `outcome` shows whether the lock may still be held, and the client keeps
+   * retrying until the lease expires.
    */
   async release(lock: Lock, settings?: Partial<Settings>): Promise<ExecutionResult> {
     const now = settingsFrom(this.settings, settings);
@@ -67,10 +68,10 @@ export abstract class Locker extends EventEmitter {
   }
 
   /**
-   * Changes the end of the lock to `duration` ms from now, earlier or later than before, and
-   * returns the object that replaces this one. Checks with the cluster whether it is still held.
-   * The lease keeps its original TTL. Rejects with an `ExecutionError` if the lock has ended, and
-   * if no node responded: then the old end stays.
+   * Confirms with the cluster that the lock is held, and moves its expiry to `duration` ms from
+   * now, which may be earlier than before. Returns a new object that replaces `lock`. The lease
+   * keeps its original TTL. Rejects with an `ExecutionError` if the lock is no longer held, or if
+   * no node responds, in which case the expiry is unchanged.
    */
   async extend(lock: Lock, duration: number, settings?: Partial<Settings>): Promise<Lock> {
     checkDuration(duration);
@@ -88,15 +89,14 @@ export abstract class Locker extends EventEmitter {
   }
 
   /**
-   * Acquires, runs `routine`, releases. The lock is kept while the routine runs. If it is lost
-   * meanwhile, the signal fires with an `ExecutionError`, which is both its `error` and its
-   * `reason`. If the lease may expire, the signal fires before anybody else can have the lock, by
-   * `automaticExtensionThreshold` or a fifth of the duration, whichever is less.
+   * Acquires the lock, runs `routine`, and releases the lock. The lock is renewed while the routine
+   * runs. If it is lost, the signal fires with an `ExecutionError` as both its `error` and its
+   * `reason`. If renewal fails, the signal fires before any other client can acquire the lock. The
+   * lead time is `automaticExtensionThreshold` or a fifth of the duration, whichever is less.
    *
-   * Throws the routine's exception, whatever the result of the release. Otherwise returns its
-   * result, unless the lock was lost by then: then this rejects with the `ExecutionError`. If the
-   * release fails after that, the event "error" reports it. Errors of acquiring are those of
-   * `acquire`.
+   * Rethrows the routine's exception, whether or not the release succeeds. Otherwise returns the
+   * routine's result, or rejects with the `ExecutionError` if the lock was lost. A failed release
+   * is reported by the "error" event. Acquiring fails with the same errors as `acquire`.
    */
   using<T>(resources: readonly string[], duration: number, routine: Routine<T>): Promise<T>;
   using<T>(
@@ -122,7 +122,7 @@ export abstract class Locker extends EventEmitter {
   }
 
   async #run<T>(routine: Routine<T>, lock: Lock, hold: Hold, settings: Settings): Promise<T> {
-    // The event "error" has reported the votes against.
+    // The "error" event has already reported a failed release.
     const giveBack = (): Promise<unknown> => hold.giveBack(settings).catch(() => {});
     const { signal } = hold;
     let result: T;
@@ -132,7 +132,7 @@ export abstract class Locker extends EventEmitter {
       await giveBack();
       throw error;
     }
-    // The clocks decide at the end of the work, not after the release.
+    // Check for a loss when the work finishes, not after the release.
     const lost = hold.signal.error;
     await giveBack();
     if (lost !== undefined) throw lost;

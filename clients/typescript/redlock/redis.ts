@@ -6,14 +6,14 @@ import { setTimeout as pauseMs } from "node:timers/promises";
 import { asError, ExecutionError } from "./errors.js";
 import type { Attempts, ExecutionResult, ExecutionStats, Settings } from "./types.js";
 
-/** The used part of npm's `Lock`. */
+/** The subset of redlock's `Lock` that is used here. */
 export interface RedisLock {
   readonly value: string;
   readonly attempts: Attempts;
   readonly expiration: number;
 }
 
-/** The used part of npm's `Redlock` 5. */
+/** The subset of the `Redlock` class of redlock 5 that is used here. */
 export interface RedisRedlock<L extends RedisLock = RedisLock> {
   acquire(resources: string[], duration: number, settings?: Partial<Settings>): Promise<L>;
   extend(lock: L, duration: number, settings?: Partial<Settings>): Promise<L>;
@@ -32,8 +32,8 @@ export interface RedisWanted {
 }
 
 /**
- * One call for each attempt: npm's `acquire` counts the duration from its first attempt on, so a
- * lock acquired late would already have expired.
+ * Calls redlock once per attempt. Its `acquire` measures the duration from the first attempt, so a
+ * lock acquired after many retries would already have expired.
  */
 export async function acquireInRedis<L extends RedisLock>(
   redis: RedisRedlock<L>,
@@ -70,7 +70,7 @@ async function tryOnce<L extends RedisLock>(
   }
 }
 
-/** The attempts in an error of npm's redlock; for any other error none. */
+/** Returns the attempts in a redlock error, or [] for any other error. */
 export function attemptsOf(error: unknown): Attempts {
   const { attempts } = error as { readonly attempts?: unknown };
   return Array.isArray(attempts) ? (attempts as Attempts) : [];
@@ -84,5 +84,5 @@ export async function saysGone(error: unknown): Promise<boolean> {
 }
 
 const countGone = ({ votesAgainst }: ExecutionStats): number =>
-  // By name: the class may come from another copy of the package.
+  // Compare names, because the class may come from another copy of the package.
   [...votesAgainst.values()].filter(({ name }) => name === "ResourceLockedError").length;

@@ -6,19 +6,20 @@ import { Locker } from "./locker.js";
 import type { HoldfastClient, Settings } from "./types.js";
 
 /**
- * npm's `redlock` 5 over a Holdfast client: `new Redlock([connect()])`. One client is one cluster,
- * which has its quorum within. More than one is refused, since the clusters would be independent.
+ * The API of redlock 5 on top of a Holdfast client: `new Redlock([connect()])`. Pass exactly one
+ * client. A Holdfast cluster provides its own quorum, and several clusters would be independent of
+ * each other.
  */
 export class Redlock extends Locker {
   readonly clients: ReadonlySet<HoldfastClient>;
   readonly taker: Taker;
 
-  /** Throws `INVALID_PARAMETER` unless there is exactly one client, and that one of Holdfast. */
+  /** Throws `INVALID_PARAMETER` unless `clients` contains exactly one Holdfast client. */
   constructor(clients: Iterable<HoldfastClient>, settings?: Partial<Settings>) {
     super(settings);
     this.clients = new Set(Symbol.iterator in Object(clients) ? clients : []);
     const [client] = this.clients;
-    // Clients of Redis, if only the import was changed.
+    // This catches Redis clients, which are passed if a migration changed only the import.
     if (this.clients.size !== 1 || typeof client?.session !== "function")
       throw invalid(
         "clients",

@@ -1,12 +1,11 @@
 /**
- * Sessions by their TTL and margin. Locks of one duration share a lease, so that acquiring and
- * releasing cost one write each; a few unused leases are kept for the next locks. Called by
- * `grant.ts`.
+ * A pool of sessions, keyed by TTL and margin. Locks with the same duration share a lease, so that
+ * acquiring and releasing cost one write each. A few idle sessions are kept for later locks.
  */
 import type { Session } from "../core/index.js";
 import type { HoldfastClient } from "./types.js";
 
-/** How many unused ones are kept. Programs use a handful of durations. */
+/** The maximum number of idle sessions. Programs typically use only a few different durations. */
 const MOST_IDLE = 4;
 
 interface Shared {
@@ -17,13 +16,13 @@ interface Shared {
 
 export interface Loan {
   readonly session: Session;
-  /** The borrower has nothing on it any more. Only the first call counts. */
+  /** Returns the session to the pool. Only the first call has an effect. */
   end(): void;
 }
 
 export class Sessions {
   readonly #client: HoldfastClient;
-  /** The usable ones; a lost session is removed. */
+  /** The usable sessions. A lost session is replaced. */
   readonly #shared = new Map<string, Shared>();
   /** Longest idle first. */
   readonly #idle = new Set<Shared>();

@@ -19,7 +19,7 @@ export const DEFAULTS: Settings = Object.freeze({
   automaticExtensionThreshold: 500,
 });
 
-/** `base` with the fields of `over`; absent or undefined ones stay. */
+/** Returns `base` overridden by the defined fields of `over`. */
 export function settingsFrom(base: Settings, over: Partial<Settings> | undefined): Settings {
   if (over === undefined) return base;
   const settings = {
@@ -38,7 +38,7 @@ export function settingsFrom(base: Settings, over: Partial<Settings> | undefined
   return settings;
 }
 
-/** How long to wait for the lock; null: without limit. */
+/** Returns how long to wait for the lock, or null for no limit. */
 export function waitMsOf(settings: Settings): number | null {
   const { retryCount, retryDelay, retryJitter } = settings;
   if (retryCount === -1) return null;
@@ -62,7 +62,7 @@ export function checkDuration(durationMs: number): void {
   throw invalid("duration", "an integer of milliseconds from 1,000 to 86,400,000");
 }
 
-/** For `using`. */
+/** Checks that the duration passed to `using` is long enough for the threshold. */
 export function checkThreshold(durationMs: number, settings: Settings): void {
   if (settings.automaticExtensionThreshold <= durationMs - ABOVE_THRESHOLD_MS) return;
   throw invalid("duration", "at least 100 more than automaticExtensionThreshold");
@@ -81,8 +81,8 @@ export function driftMsOf(durationMs: number, settings: Settings): number {
 }
 
 /**
- * The same for `using`: the time in which its routine must stop. Limited, so that a keep-alive,
- * which is sent after a third of the duration, can still be answered in time.
+ * Returns the margin for `using`, which is the time that the routine has to stop. It is capped so
+ * that a keep-alive, sent after a third of the duration, can still be answered in time.
  */
 export function thresholdMsOf(durationMs: number, settings: Settings): number {
   return Math.min(settings.automaticExtensionThreshold, durationMs / 5);

@@ -5,19 +5,22 @@
 import type { Client } from "../core/index.js";
 import type { Lock } from "./lock.js";
 
-/** The part of a Holdfast client that is used: any client of `holdfast-client` has it. */
+/**
+ * The subset of a Holdfast client that is used. Every client from `holdfast-client` provides it.
+ */
 export type HoldfastClient = Pick<Client, "session" | "close">;
 
 export interface Settings {
   /**
-   * How long before the end of a lease `acquire`'s lock counts as lost, in addition to 1 % for
-   * clock rates: this fraction of the duration, and 2 ms. 0 … just below 0.5; default 0.01.
+   * A lock from `acquire` counts as lost this fraction of its duration, plus 2 ms, before its lease
+   * expires. This is in addition to the 1 % allowed for clock drift. Must be at least 0 and less
+   * than 0.5. Default: 0.01.
    */
   readonly driftFactor: number;
   /**
-   * With the next two: how long to wait for the lock, `retryCount × (retryDelay + retryJitter)`.
-   * There is no polling, so only that product matters. 0: do not wait. -1, or a product beyond
-   * 2,147,483,647 ms: without limit. Default 10.
+   * The client waits up to `retryCount × (retryDelay + retryJitter)` for the lock. It does not
+   * poll, so only the product matters. Use 0 to fail immediately. With -1, or a product above
+   * 2,147,483,647 ms, the wait is unlimited. Default: 10.
    */
   readonly retryCount: number;
   /** See `retryCount`. Default 200. */
@@ -25,13 +28,13 @@ export interface Settings {
   /** See `retryCount`. Default 100. */
   readonly retryJitter: number;
   /**
-   * In `using`: how long before the lease can expire the signal fires, or a fifth of the duration
-   * if that is less. At most the duration less 100; default 500.
+   * In `using`, the signal fires this long before the lease can expire, or a fifth of the duration
+   * before if that is less. Must be at least 100 below the duration. Default: 500.
    */
   readonly automaticExtensionThreshold: number;
 }
 
-/** The votes of one attempt. A Holdfast cluster has its quorum within, and one vote here. */
+/** The votes of one attempt. A Holdfast cluster provides its own quorum and casts a single vote. */
 export interface ExecutionStats {
   readonly membershipSize: number;
   readonly quorumSize: number;

@@ -1,12 +1,12 @@
-/** Callbacks of signals, and callbacks that users have given. */
+/** Helpers for abort listeners and user-supplied callbacks. */
 
 type Callback = () => void;
 
 const listenersOf = new WeakMap<AbortSignal, SharedListener>();
 
 /**
- * Adds only one listener to an `AbortSignal`, however many callbacks there are: programs pass one
- * signal to many calls at once, and Node warns of a memory leak from the eleventh listener on.
+ * Shares one listener on an `AbortSignal` among any number of callbacks. Programs pass one signal
+ * to many concurrent calls, and Node warns of a memory leak above ten listeners.
  */
 class SharedListener {
   readonly #signal: AbortSignal;
@@ -28,7 +28,7 @@ class SharedListener {
 
   readonly #fire = (): void => {
     this.#stop();
-    // A callback removed by an earlier one is not called any more.
+    // If a callback removes a later callback, the removed callback is skipped.
     for (const callback of this.#callbacks) callback();
   };
 
@@ -49,8 +49,8 @@ export function onAbort(signal: AbortSignal, callback: Callback): () => void {
 }
 
 /**
- * Calls users' callbacks from within the client. An exception becomes an uncaught error of their
- * program; the client continues.
+ * Invokes a user-supplied callback. An exception is rethrown as an uncaught error of the program,
+ * so that it cannot disrupt the client.
  */
 export function notify<T>(callback: (value: T) => void, value: T): void {
   try {

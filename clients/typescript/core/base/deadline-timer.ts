@@ -1,6 +1,6 @@
 /**
- * One timer for many deadlines. It fires at the earliest deadline that was added, and then all are
- * checked at once. So an obsolete deadline need not be removed.
+ * One timer for many deadlines. It fires at the earliest deadline, and the owner then checks all of
+ * them. Obsolete deadlines therefore do not need to be removed.
  */
 import type { Cancel, Platform } from "../platform.js";
 
@@ -8,7 +8,7 @@ const MAX_DELAY_MS = 2 ** 31 - 1;
 
 export class DeadlineTimer {
   readonly #platform: Platform;
-  /** Handles what is due and returns when to check again; Infinity: when a deadline is added. */
+  /** Handles expired deadlines and returns the next deadline, or Infinity if there is none. */
   readonly #look: (nowMs: number) => number;
   #atMs = Number.POSITIVE_INFINITY;
   #cancel: Cancel | null = null;
@@ -18,7 +18,7 @@ export class DeadlineTimer {
     this.#look = look;
   }
 
-  /** Something is due at `atMs`. */
+  /** Ensures that the timer fires no later than `atMs`. */
   add(atMs: number, nowMs: number): void {
     if (atMs >= this.#atMs) return;
     this.#cancel?.();

@@ -7,8 +7,8 @@ export interface Linked<Item> {
 }
 
 /**
- * A doubly linked list whose items contain their own links, so that removing one is O(1) and leaves
- * nothing behind. An item is in at most one list. call-table.ts explains why it is not a Map.
+ * A doubly linked list whose items contain their own links, so that removal is O(1) and leaves no
+ * garbage. An item can be in only one list. call-table.ts explains why this is not a Map.
  */
 export class LinkedList<Item extends Linked<Item>> {
   #first: Item | null = null;
@@ -59,7 +59,7 @@ export class Fifo<Item> {
   shift(): Item | undefined {
     const item = this.#items[this.#head];
     if (item === undefined) return undefined;
-    // Values may be large, and the next one may come in a year.
+    // Drop the reference now, because the item may be large and the queue may stay idle.
     this.#items[this.#head] = undefined;
     this.#head += 1;
     if (this.#head > 1024 && this.#head * 2 > this.#items.length) {

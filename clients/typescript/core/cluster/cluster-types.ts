@@ -6,14 +6,14 @@ import type { CallOptions } from "../types.js";
 export interface LeaseTime {
   readonly lease: string;
   readonly ttlMs: number;
-  /** Its remaining time, as the node knows it. */
+  /** The time until the lease expires, according to the node. */
   readonly remainingMs: number;
 }
 
 export interface ListedLease extends LeaseTime {
   readonly owner?: string;
   readonly labels?: Readonly<Record<string, string>>;
-  /** How many keys are attached to it. */
+  /** The number of keys attached to the lease. */
   readonly keyCount: number;
 }
 
@@ -21,25 +21,25 @@ export interface LeaseDetails extends Partial<LeaseTime> {
   readonly lease: string;
   readonly owner?: string;
   readonly labels?: Readonly<Record<string, string>>;
-  /** The keys that are deleted with it: as many as fit in a response. */
+  /** The keys attached to the lease, limited to what fits in one response. */
   readonly keys?: readonly string[];
-  /** How many keys are attached to it. */
+  /** The number of keys attached to the lease. */
   readonly keyCount?: number;
-  /** Why it ended, if it has. */
+  /** Set if the lease has expired or was revoked. */
   readonly ended?: { readonly reason: string };
 }
 
 export interface LeaseRevoked {
   readonly lease: string;
-  /** Whether this call ended it. */
+  /** Whether this call revoked the lease. */
   readonly revoked: boolean;
-  /** Why it had ended before. */
+  /** Set if the lease had already expired or been revoked. */
   readonly ended?: { readonly reason: string };
 }
 
 export interface LeaseGrantOptions extends CallOptions {
   readonly ttlMs: number;
-  /** Its id, lowercase hex; absent: the node creates one. */
+  /** The lease id in lowercase hex. If it is omitted, the node generates an id. */
   readonly lease?: string;
   readonly owner?: string;
   readonly labels?: Readonly<Record<string, string>>;
@@ -48,9 +48,9 @@ export interface LeaseGrantOptions extends CallOptions {
 /** Leases that the caller manages directly. */
 export interface Leases {
   grant(options: LeaseGrantOptions): Promise<LeaseTime>;
-  /** Renews it once. Rejects with `LEASE_ENDED` or `NO_SUCH_LEASE`. */
+  /** Renews the lease once. Rejects with `LEASE_ENDED` or `NO_SUCH_LEASE` if the lease is gone. */
   keepalive(lease: string, options?: CallOptions): Promise<LeaseTime>;
-  /** Ends it, with its keys and grants. */
+  /** Revokes the lease, which deletes its keys and releases its locks. */
   revoke(lease: string, options?: CallOptions): Promise<LeaseRevoked>;
   get(lease: string, options?: CallOptions): Promise<LeaseDetails>;
   list(options?: CallOptions): AsyncIterable<ListedLease>;
@@ -64,46 +64,52 @@ export type MembersChanged = ResultOf<"cluster.add">;
 export interface NewMember {
   readonly name: string;
   readonly peerUrls: readonly string[];
-  /** It becomes a voter by itself, once it has caught up. */
+  /** Promotes the learner to a voter automatically once it has caught up. */
   readonly promote?: boolean;
 }
 
 /**
- * The connected node's view of itself and its cluster, and changes of the cluster's members.
+ * Cluster status as seen by the connected node, and membership changes.
  *
- * A change takes effect as a whole or not at all, and there is one at a time (`CHANGE_PENDING`).
- * The call resolves when it is complete. Nodes keep no responses of these calls, so one whose
- * response is lost rejects with `OUTCOME_UNKNOWN` and is never repeated: look at `members()`. A
- * member is named by its id or its name (`NO_SUCH_MEMBER`).
+ * Membership changes are atomic, and the call resolves when the change is complete. Only one change
+ * can be in progress; a second one fails with `CHANGE_PENDING`. Identify a member by its id or
+ * name; an unknown member fails with `NO_SUCH_MEMBER`.
+ *
+ * Nodes do not store the responses to these calls, so the client cannot retry them safely. If a
+ * response is lost, the call rejects with `OUTCOME_UNKNOWN`; check the result with `members()`.
  */
 export interface Cluster {
   status(options?: CallOptions): Promise<ClusterStatus>;
   members(options?: CallOptions): Promise<ClusterMembers>;
   /**
-   * Adds a member as a learner, which receives the log and does not vote. Start its process
-   * afterwards, on an empty directory, with `--initial-cluster-state existing`. `name` is its
-   * `--name`; `peerUrls` (like `http://10.0.0.4:2380`, 1 … 16) are the URLs at which the other
-   * members reach it. `MEMBER_EXISTS`: a member has that name or one of the URLs; its id is in
-   * `details`.
+   * Adds a member as a learner, which receives the log but does not vote. Afterwards, start its
+   * process with an empty data directory and `--initial-cluster-state existing`. `name` is its
+   * `--name`. `peerUrls` are 1 to 16 URLs at which the other members reach it, such as
+   * `http://10.0.0.4:2380`.
+   *
+   * Rejects with `MEMBER_EXISTS` if a member already uses the name or one of the URLs. The error's
+   * `details` contain that member's id.
    */
   add(member: NewMember, options?: CallOptions): Promise<MembersChanged>;
   /**
-   * Makes a learner a voter; with `replacing`, that member is removed in the same step, dead or
-   * alive. `LEARNER_BEHIND` (retryable): it has not started, or not caught up. `WOULD_LOSE_QUORUM`:
-   * too few of the future voters can be reached.
+   * Promotes a learner to a voter. The member given as `replacing` is removed in the same step,
+   * whether or not it is running. Rejects with the retryable `LEARNER_BEHIND` if the learner has
+   * not started or caught up, and with `WOULD_LOSE_QUORUM` if too few of the new voters are
+   * reachable.
    */
   promote(
     member: string,
     options?: CallOptions & { readonly replacing?: string },
   ): Promise<MembersChanged>;
   /**
-   * Removes a member; its process stops by itself. `WOULD_LOSE_QUORUM`, `LAST_VOTER`: the others
-   * could not continue without it.
+   * Removes a member, whose process then exits. Rejects with `WOULD_LOSE_QUORUM` or `LAST_VOTER` if
+   * the cluster could not continue without the member.
    */
   remove(member: string, options?: CallOptions): Promise<MembersChanged>;
   /**
-   * Transfers leadership to `to`, or to the follower with the longest log; resolves with the new
-   * leader. Meanwhile writes wait no longer than for an election. `NOT_TAKEN_OVER` (retryable).
+   * Transfers leadership to `to`, or by default to the follower with the longest log, and resolves
+   * with the new leader. Writes are delayed no longer than during an election. Rejects with the
+   * retryable `NOT_TAKEN_OVER` if the target does not become the leader.
    */
   transfer(options?: CallOptions & { readonly to?: string }): Promise<{ readonly leader: string }>;
 }

@@ -11,12 +11,15 @@ import type {
   NewMember,
 } from "./cluster-types.js";
 
-/** A change waits for majorities, and for its way to the leader: longer than a write may. */
+/**
+ * A membership change is forwarded to the leader and needs several commits, so it may take longer
+ * than a write.
+ */
 const CHANGE_WITHIN_MS = 10_000;
 
 type Params = Readonly<Record<string, unknown>>;
 
-/** Names of nodes are text. */
+/** Member names are always strings, so responses need no conversion. */
 export class ClusterImpl implements Cluster {
   readonly #context: ClientContext;
 

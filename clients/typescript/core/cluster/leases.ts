@@ -1,6 +1,6 @@
 /**
- * Leases for tools that manage them directly: one request for each call; the client does not renew
- * them.
+ * Leases for tools that manage them directly. Each call sends one request, and the client does not
+ * renew these leases.
  */
 
 import type { ClientContext } from "../context.js";

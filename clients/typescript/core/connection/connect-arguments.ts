@@ -1,4 +1,4 @@
-/** What `connect` is called with: endpoints, which become URLs, and credentials. */
+/** Parses the arguments of `connect` into WebSocket URLs and credentials. */
 
 import { parseEndpoint, type WelcomeMessage } from "holdfast-protocol";
 import { checkText, invalid, listFrom } from "../arguments.js";
@@ -30,8 +30,8 @@ export function connectArguments<Options extends { readonly endpoints?: Endpoint
 }
 
 /**
- * Accepts `http://host:port`, `https://…` or `host:port`; several as a list, or in one string with
- * commas. Throws `INVALID_PARAMETER`, which names the invalid one.
+ * Accepts `http://host:port`, `https://host:port` or `host:port`. Several endpoints can be given as
+ * an array or a comma-separated string. Throws `INVALID_PARAMETER`, naming the invalid endpoint.
  */
 export function webSocketUrls(endpoints: string | readonly string[]): readonly string[] {
   const expected = "text or a list of it, such as http://127.0.0.1:2379; options come after it";
@@ -51,9 +51,9 @@ function webSocketUrl(endpoint: string): string {
 }
 
 /**
- * The index in `urls` (as returned by {@link webSocketUrls}) of the leader, if another node than
- * the connected one leads; -1 otherwise. Only endpoints in the caller's list are used: the URLs
- * that a node advertises may be unreachable for a client.
+ * Returns the index of the leader in `urls` (as returned by {@link webSocketUrls}), or -1 if the
+ * connected node is the leader or the leader is not listed. Only the caller's endpoints are used,
+ * because the URLs that a node advertises may be unreachable from the client.
  */
 export function leaderAmong(urls: readonly string[], welcome: WelcomeMessage["welcome"]): number {
   const { leader, leaderUrls, nodeId } = welcome;
@@ -65,7 +65,7 @@ export function leaderAmong(urls: readonly string[], welcome: WelcomeMessage["we
 
 type Token = NonNullable<ConnectOptions["token"]>;
 
-/** What each connection shows; undefined: nothing. Throws `INVALID_PARAMETER`. */
+/** Returns the token that each connection presents, if any. Throws `INVALID_PARAMETER`. */
 export function shownToken({ token, user, password }: ConnectOptions): Token | undefined {
   if (user === undefined) {
     if (password !== undefined) throw invalid("password", "given together with a user");
@@ -86,7 +86,7 @@ export function shownToken({ token, user, password }: ConnectOptions): Token | u
   };
 }
 
-/** As in HTTP's header `Authorization`. A secret that was read from a file may have a line end. */
+/** Encodes HTTP Basic credentials. A password read from a file may have a trailing newline. */
 function basic(user: string, password: string): string {
   const bytes = new TextEncoder().encode(`${user}:${password.replace(/[\r\n]+$/, "")}`);
   return `Basic ${btoa(Array.from(bytes, byte => String.fromCharCode(byte)).join(""))}`;

@@ -1,6 +1,7 @@
 /**
- * One attempt to connect to one endpoint: dials, sends a hello, and passes the connection on when
- * the node has sent its welcome. `Link` decides which attempts are made, and which one is used.
+ * One attempt to connect to one endpoint. It dials, sends a hello, and hands over the connection
+ * when the node's welcome arrives. `Link` decides which attempts to make and which connection to
+ * use.
  */
 import { type HelloMessage, PROTOCOL_VERSION, type WelcomeMessage } from "holdfast-protocol";
 import { errorFrom, type HoldfastError } from "../errors.js";
@@ -11,7 +12,7 @@ import { fieldsOf, isFields, MessageError } from "../protocol/parse.js";
 export type Welcome = WelcomeMessage["welcome"];
 
 export interface AttemptTarget {
-  /** Its index in the list of endpoints. */
+  /** The index in the list of endpoints. */
   readonly at: number;
   readonly url: string;
   /** The time limit from dialling to the welcome. */
@@ -28,11 +29,11 @@ export interface AttemptOwner {
   /** The connection is open; the welcome may take a while. */
   onOpen(attempt: ConnectionAttempt): void;
   /**
-   * From now on the connection's events go to the listener given to `listen`. `rest` arrived with
-   * the welcome.
+   * The welcome has arrived, together with the messages in `rest`. Further events go to the
+   * listener passed to `listen`.
    */
   onWelcome(attempt: ConnectionAttempt, welcome: Welcome, rest: readonly unknown[]): void;
-  /** `refusal`: the node refuses this client permanently. */
+  /** The attempt has failed. `refusal` is set if the node rejected this client permanently. */
   onFailed(attempt: ConnectionAttempt, reason: string, refusal?: HoldfastError): void;
 }
 
@@ -78,7 +79,7 @@ export class ConnectionAttempt {
       this.#dial(token);
       return;
     }
-    // The user's own code: if it throws, the attempt has failed.
+    // The token function is user code. If it throws, the attempt fails.
     Promise.resolve()
       .then(token)
       .then(
@@ -96,7 +97,7 @@ export class ConnectionAttempt {
     return this.#wire;
   }
 
-  /** Closes it; no event follows. */
+  /** Closes the connection. No further events are delivered. */
   drop(): void {
     this.#isOver = true;
     this.#cancel?.();
@@ -133,7 +134,7 @@ export class ConnectionAttempt {
     return {
       hello: {
         v: PROTOCOL_VERSION,
-        // One that was read from a file may have a line end.
+        // A token read from a file may have a trailing newline.
         ...(token === undefined ? {} : { token: token.trim() }),
         client,
         ...(leases.length === 0 ? {} : { leases }),

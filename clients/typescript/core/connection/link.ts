@@ -1,10 +1,13 @@
 /**
- * The one connection of a client, and the search for a node. Endpoints are dialled one after the
- * other, the next one also in parallel to a slow one, and the first node that sends a welcome is
- * used. Any node will do, but the leader saves a hop: if the welcome names one of the endpoints as
- * the leader's, the client connects to that before it sends anything. Only transfers frames. Dials
- * only when a request needs a connection. While a lease is valid, a slow connection stays in use
- * until replacement.ts has found a better one.
+ * Manages the client's single connection and the search for a node. `Link` only transfers frames,
+ * and dials only when a request needs a connection.
+ *
+ * Endpoints are dialled in turn. If one is slow, the next is dialled in parallel, and the first
+ * node to send a welcome is used. Any node can serve requests, but the leader saves a hop. If the
+ * welcome identifies another endpoint as the leader, the client switches to it before sending
+ * anything.
+ *
+ * While a lease is valid, a slow connection stays in use until replacement.ts finds a better one.
  */
 import { LIMITS } from "holdfast-protocol";
 import type { HoldfastError } from "../errors.js";
@@ -22,7 +25,7 @@ export interface LinkOwner {
   isNeeded(): boolean;
   /** The leases to name in the hello. */
   leases(): readonly string[];
-  /** A keep-alive for a candidate connection; null if no lease is valid. */
+  /** Returns a keep-alive to test a candidate connection with, or null if no lease is valid. */
   probe(): Probe | null;
   /** Allocates a request id for such keep-alives. */
   nextRequestId(): number;
@@ -31,7 +34,7 @@ export interface LinkOwner {
   /** An open connection has closed. */
   onDown(): void;
   /**
-   * No endpoint could be connected to for `forMs`. `refusal`: because all of them refuse this
+   * No endpoint has been reachable for `forMs`. `refusal` is set if all endpoints rejected this
    * client permanently.
    */
   onUnreachable(forMs: number, refusal: HoldfastError | null): void;
@@ -42,43 +45,46 @@ export interface LinkOptions {
   readonly client: string;
   readonly token?: string | (() => Promise<string>);
   /**
-   * The token is a password, which takes a node a quarter of a second to check, and a busy one some
-   * seconds. So nodes are asked one after the other, and one that serves is good enough.
+   * True if the token contains a password. Checking a password takes a node a quarter of a second,
+   * or several seconds under load. The client therefore tries one node at a time and does not
+   * switch to the leader.
    */
   readonly hasPassword?: boolean;
 }
 
 /**
- * From dialling to the welcome. Nodes up to 0.3.0 delay a welcome for up to 1 s to report the
- * status of leases.
+ * The timeout from dialling to the welcome. Nodes up to 0.3.0 delay a welcome by up to 1 s to
+ * report the status of leases.
  */
 const WELCOME_WITHIN_MS = 3000;
 /**
- * The same over TLS or with a password: after a restart of the node, the handshakes and logins of
- * all its clients are queued.
+ * The welcome timeout with TLS or a password. After a node restarts, the handshakes and logins of
+ * all its clients queue up.
  */
 const SLOW_WELCOME_WITHIN_MS = 10_000;
-/** The present node can serve as well, so it is not worth waiting for the leader any longer. */
+/** The welcome timeout when switching to the leader. It is short because any node can serve. */
 const LEADER_WELCOME_WITHIN_MS = 500;
 /**
- * A host without power does not respond: after this time the next endpoint is dialled in parallel.
+ * The delay before the next endpoint is dialled in parallel. A host that is down may never respond.
  */
 const NEXT_BESIDE_MS = 300;
-/** The same once the connection is open, if the welcome must report the status of leases. */
+/**
+ * The longer delay that applies once a connection is open, if the welcome must report on leases.
+ */
 const NEXT_BESIDE_LEASES_MS = 1200;
-/** The same if the node checks a password. */
+/** The longer delay that applies once a connection is open, if the node must check a password. */
 const NEXT_BESIDE_PASSWORD_MS = 3000;
 /** A connection that breaks sooner counts as a failed attempt. */
 const LASTING_MS = 1000;
-/** Refusals that come so soon after a new token still mean the former one. */
+/** Rejections within this time after a token renewal are assumed to refer to the old token. */
 const RENEWED_MS = 5000;
 const FIRST_PAUSE_MS = 50;
 const LONGEST_PAUSE_MS = 2000;
 /** After this long without progress, an incomplete frame is not expected to complete. */
 const STALLED_MS = 2000;
 /**
- * The size of a ping, or of data read together with the last frame: no response takes long for
- * that.
+ * An incomplete frame up to this size is ignored. It may be a ping, or data that was read together
+ * with the previous frame.
  */
 const SMALL_BYTES = 1024;
 
@@ -97,7 +103,7 @@ export class Link {
     onWelcome: (attempt, welcome, rest) => this.#welcomed(attempt, welcome, rest),
     onFailed: (attempt, reason, refusal) => this.#failed(attempt, reason, refusal ?? null),
   };
-  /** Why each endpoint could not be connected to, since the last connection. */
+  /** The last failure of each endpoint since the client was last connected. */
   readonly #failures = new Map<string, string>();
   #state: State = "idle";
   /** The next endpoint to dial, and how many of this round are left. */
@@ -109,14 +115,15 @@ export class Link {
   #openedAtMs = 0;
   #renewedAtMs = Number.NEGATIVE_INFINITY;
   #heardAtMs = 0;
-  /** As of the last check, and since when. */
+  /** The size of the incomplete frame at the last check, and when that size last changed. */
   #partialBytes = 0;
   #partialAtMs = 0;
   #current: ConnectionAttempt | null = null;
   #wire: Wire | null = null;
   #timer: Cancel | null = null;
   /**
-   * Connecting to the leader. The next node that sends a welcome is used, so that the search ends.
+   * True while switching to the leader. The next node to send a welcome is used even if it is not
+   * the leader, so that the search terminates.
    */
   #seeksLeader = false;
   /** Not null while the open connection is in doubt. */
@@ -144,7 +151,7 @@ export class Link {
     return this.#wire?.partialBytes !== undefined;
   }
 
-  /** An incomplete frame is making progress. */
+  /** Returns whether a large incomplete frame is still arriving. */
   isReceiving(nowMs: number): boolean {
     const bytes = this.#wire?.partialBytes ?? 0;
     if (bytes !== this.#partialBytes) {
@@ -154,7 +161,7 @@ export class Link {
     return bytes > SMALL_BYTES && nowMs - this.#partialAtMs < STALLED_MS;
   }
 
-  /** Why there is no connection, for people; "" if nothing went wrong yet. */
+  /** A human-readable explanation of why there is no connection, or "" if nothing has failed. */
   get lastFailure(): string {
     const urlsByReason = new Map<string, string[]>();
     for (const [url, reason] of this.#failures) {
@@ -165,7 +172,7 @@ export class Link {
     return [...urlsByReason].map(([reason, urls]) => `${urls.join(", ")}: ${reason}`).join("; ");
   }
 
-  /** A request needs a connection. */
+  /** Starts connecting if the link is idle. */
   want(): void {
     if (this.#state === "idle") this.#beginRound();
   }
@@ -175,12 +182,12 @@ export class Link {
     if (this.#state === "open") this.#wire?.send(frame);
   }
 
-  /** Each connection has a token of its own. */
+  /** Whether the client obtains a fresh token for each connection. */
   get hasNewTokens(): boolean {
     return typeof this.#options.token === "function";
   }
 
-  /** The node accepts the token no more: connects again, with a new one. */
+  /** Reconnects with a new token after the node has rejected the current token. */
   renewToken(reason: string): void {
     const nowMs = this.#platform.monotonicMs();
     if (nowMs - this.#renewedAtMs < RENEWED_MS) return;
@@ -188,20 +195,21 @@ export class Link {
     this.rotate(reason);
   }
 
-  /** Gives up the present connection and dials the next endpoint. */
+  /** Closes the current connection and dials the next endpoint. */
   rotate(reason: string): void {
     if (this.#state === "open") this.#down(reason);
   }
 
-  /** Whether a replacement for the open connection is being searched. */
+  /** Whether the client is searching for a replacement for the open connection. */
   get isInDoubt(): boolean {
     return this.#replacement !== null;
   }
 
   /**
-   * The open connection is dead or slow, or its node cannot serve. If a lease is valid, a late
-   * response may still save it, so the connection is kept until another one has renewed the lease.
-   * Otherwise it is given up at once. Call this again for as long as the doubt lasts.
+   * Reports that the open connection is dead or slow, or that its node cannot serve. If a lease is
+   * valid, a late response may still renew it, so the connection is kept until another connection
+   * has renewed the lease. Otherwise it is closed immediately. Call this repeatedly while the
+   * problem lasts.
    */
   doubt(reason: string): void {
     if (this.#current === null) return;
@@ -316,7 +324,7 @@ export class Link {
     else this.#state = "idle";
   }
 
-  /** The pauses between rounds over all endpoints grow. */
+  /** Waits before the next round over all endpoints, with exponential backoff. */
   #pause(): void {
     const doublings = Math.min(this.#failedRounds - 1, 10);
     const longest = Math.min(FIRST_PAUSE_MS * 2 ** doublings, LONGEST_PAUSE_MS);
@@ -346,7 +354,7 @@ export class Link {
     this.#use(attempt, welcome, rest);
   }
 
-  /** Changes to a candidate that has renewed the leases. */
+  /** Switches to a candidate that has renewed the leases. */
   #replace(attempt: ConnectionAttempt, welcome: Welcome): void {
     this.#drop();
     this.#state = "pausing";
@@ -361,7 +369,7 @@ export class Link {
       onFrame: frame => this.#receive(frame),
       onClose: reason => this.#down(reason),
     });
-    // The search after a loss begins behind this endpoint.
+    // If this connection is lost, the search starts with the next endpoint.
     this.#next = (attempt.target.at + 1) % this.#options.urls.length;
     this.#state = "open";
     this.#openedAtMs = this.#platform.monotonicMs();
@@ -378,7 +386,7 @@ export class Link {
     this.#read(() => this.#owner.onMessages(decodeFrame(frame)));
   }
 
-  /** Handles received data; gives up a connection with invalid data. */
+  /** Handles received data, and closes the connection if the data is invalid. */
   #read(takeIn: () => void): void {
     try {
       takeIn();
@@ -406,7 +414,7 @@ export class Link {
     else this.#roundFailed();
   }
 
-  /** The owner may have closed it meanwhile. */
+  /** A callback of the owner may have closed the link in the meantime. */
   #isClosed(): boolean {
     return this.#state === "closed";
   }

@@ -1,7 +1,7 @@
 /**
- * The search for a connection that can replace a slow or silent one, while that one stays in use.
- * A welcome is not enough: the new node may be just as slow, or have no quorum. So each candidate
- * sends a keep-alive, and nothing else, and the first one that gets a response wins.
+ * Searches for a replacement for a slow or silent connection, which stays in use during the search.
+ * A welcome is not enough, because the new node may be just as slow or have no quorum. Each
+ * candidate therefore sends a keep-alive and nothing else, and the first to get a response wins.
  */
 import { isTransient } from "holdfast-protocol";
 import { errorFrom } from "../errors.js";
@@ -152,7 +152,7 @@ class Candidate {
     this.#wire?.send(encodeFrame([{ id: this.#requestId, op: "lease.keepalive", params }]));
   }
 
-  /** Events are ignored: after every change of connection the client checks its grants. */
+  /** Ignores events, because the client rechecks its grants after every reconnect. */
   #receive(attempt: ConnectionAttempt, welcome: Welcome, messages: readonly unknown[]): void {
     const response = messages
       .map(message => fieldsOf(message, "a message"))
@@ -171,7 +171,7 @@ class Candidate {
   }
 
   #found(attempt: ConnectionAttempt, welcome: Welcome): void {
-    // A callback of a lease that the response ended may have stopped the search.
+    // If the response ended a lease, a callback of that lease may have stopped the search.
     if (this.#isStopped) return;
     this.#timer?.();
     this.#attempt = null;

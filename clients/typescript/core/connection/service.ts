@@ -1,7 +1,6 @@
 /**
- * The state of the cluster for the client: connecting, ready, without a quorum, closed. While a
- * call waits for a quorum, the client checks the node from time to time, and leaves a node that
- * stays without one.
+ * Tracks the client's state: connecting, ready, no quorum, or closed. While the node has no quorum,
+ * the client polls its status, and looks for another node if the quorum does not return.
  */
 
 import { notify } from "../base/callbacks.js";
@@ -12,9 +11,9 @@ import type { ClientState } from "../types.js";
 import type { Link } from "./link.js";
 
 const CHECK_EVERY_MS = 250;
-/** An election takes less time. */
+/** How long to stay with a node that has no quorum. This is longer than an election. */
 const LEAVE_AFTER_MS = 1500;
-/** If a lease expires before that it leaves sooner, but not at once. */
+/** With a short lease the client leaves the node sooner, but it always stays this long. */
 const STAY_AT_LEAST_MS = 400;
 
 export class Service {
@@ -31,7 +30,7 @@ export class Service {
     this.#platform = platform;
   }
 
-  /** `shortestTtlMs`: of the present leases; Infinity: none. */
+  /** `shortestTtlMs` returns the shortest TTL of the current leases, or Infinity without leases. */
   attach(link: Link, requests: Requests, shortestTtlMs: () => number): void {
     this.#link = link;
     this.#requests = requests;

@@ -1,20 +1,20 @@
 /**
- * A token is exchanged while the client runs: the former one has ended, and the new one may be
- * there only some seconds later, as when a file is written by another program. Until then the
- * client connects from time to time, each time with the token that it is given.
+ * Handles token rotation while the client is running. The new token may become available a few
+ * seconds after the old token expires, for example if another program writes the token file. Until
+ * then, the client reconnects periodically and asks for the token each time.
  */
 
 import type { Platform } from "../platform.js";
 import type { Link } from "./link.js";
 
-/** After this long without an accepted token, calls and streams end. */
+/** Calls and streams fail after this long without an accepted token. */
 const GIVE_UP_AFTER_MS = 60_000;
 
 export class TokenExchange {
   readonly #platform: Platform;
   readonly #link: Link;
   #wasAccepted = false;
-  /** Since when every token was refused; Infinity: the last one was accepted. */
+  /** When the current series of rejections began, or Infinity if the last token was accepted. */
   #sinceMs = Number.POSITIVE_INFINITY;
 
   constructor(platform: Platform, link: Link) {
@@ -27,9 +27,12 @@ export class TokenExchange {
     this.#sinceMs = Number.POSITIVE_INFINITY;
   }
 
-  /** A node has refused the token. True: another one may come, so what was refused is repeated. */
+  /**
+   * Called when a node rejects the token. Returns true if a new token may still arrive, in which
+   * case the rejected request is retried.
+   */
   mayCome(): boolean {
-    // A client that was never accepted has a wrong token, and its user should learn that at once.
+    // If no token was ever accepted, the token is simply wrong, so fail immediately.
     if (!this.#wasAccepted || !this.#link.hasNewTokens) return false;
     const nowMs = this.#platform.monotonicMs();
     this.#sinceMs = Math.min(this.#sinceMs, nowMs);

@@ -1,7 +1,7 @@
 /**
- * One registered instance: a key on a lease of its own. Two processes may have the same id for a
- * moment, as when a service is restarted without a gap. The one that registers last has it: each
- * later write is made only while the key is this instance's own, or absent.
+ * A registered service instance, stored as a key on its own lease. Two processes may briefly use
+ * the same id, for example during a rolling restart, and the last to register wins. After
+ * registering, an instance writes the key only if it still owns the key or the key is absent.
  */
 
 import { onAbort } from "../base/callbacks.js";
@@ -11,7 +11,7 @@ import { closedError, type SessionImpl } from "../session/session.js";
 import type { CallOptions } from "../types.js";
 import type { Entry, Kv, Registration } from "./kv-types.js";
 
-/** Before it is tried again to register the instance, or to follow its key. */
+/** The delay before retrying the registration or the watch. */
 const AGAIN_MS = 1_000;
 
 export class Instance<T> implements Registration<T> {
@@ -21,10 +21,10 @@ export class Instance<T> implements Registration<T> {
   readonly #session: SessionImpl;
   readonly #key: string;
   readonly #end = new AbortController();
-  /** Those on which this instance has written its key. */
+  /** The leases on which this instance has written its key. */
   readonly #leases = new Set<string>();
   #value: T;
-  /** Of its last write. */
+  /** The revision of this instance's last write. */
   #revision = 0;
   #registering: Promise<AbortSignal | null> | null = null;
 
@@ -46,7 +46,7 @@ export class Instance<T> implements Registration<T> {
     return this.#end.signal;
   }
 
-  /** Takes the key, also from another process. */
+  /** Writes the key, even if another process owns it. */
   async begin(options: CallOptions): Promise<void> {
     const lost = await this.#put({}, options);
     void this.#keep(lost);
@@ -60,7 +60,7 @@ export class Instance<T> implements Registration<T> {
     try {
       await this.#putOwn(options);
     } catch (error) {
-      // The instance has its former value, also where it is registered again.
+      // Restore the old value, so that a later re-registration does not use the rejected value.
       const isRefused = error instanceof HoldfastError && error.outcome === "not-applied";
       if (isRefused && this.#value === value) this.#value = before;
       throw error;
@@ -76,7 +76,7 @@ export class Instance<T> implements Registration<T> {
     return this.end();
   }
 
-  /** Resolves with the signal that fires when the key is gone with its lease. */
+  /** Writes the key, and resolves with a signal that fires when the key's lease is lost. */
   async #put(condition: Fields, options: CallOptions): Promise<AbortSignal> {
     const sinceMs = this.#context.platform.monotonicMs();
     const lease = await this.#session.obtain(options);
@@ -90,7 +90,7 @@ export class Instance<T> implements Registration<T> {
     return lost;
   }
 
-  /** The same, unless another process has the key. */
+  /** Like `#put`, but fails if another process owns the key. */
   async #putOwn(options: CallOptions): Promise<AbortSignal> {
     const sinceMs = this.#context.platform.monotonicMs();
     let condition: Fields = { prevRevision: this.#revision };
@@ -120,7 +120,7 @@ export class Instance<T> implements Registration<T> {
     return this.signal.reason;
   }
 
-  /** Each time that the lease is lost, the instance is registered again on a new one. */
+  /** Registers the instance again on a new lease whenever its lease is lost. */
   async #keep(signal: AbortSignal): Promise<void> {
     let lost: AbortSignal | null = signal;
     while (lost !== null) {
@@ -130,7 +130,7 @@ export class Instance<T> implements Registration<T> {
     }
   }
 
-  /** Null: the instance has ended. */
+  /** Resolves with null if the registration has ended permanently. */
   #registerAgain(): Promise<AbortSignal | null> {
     this.#registering ??= this.#tryAgain().finally(() => {
       this.#registering = null;
@@ -138,7 +138,7 @@ export class Instance<T> implements Registration<T> {
     return this.#registering;
   }
 
-  /** Whatever prevents it may pass, such as a right that was taken by mistake. */
+  /** Retries after any error, because even a revoked permission may be restored. */
   async #tryAgain(): Promise<AbortSignal | null> {
     while (!this.signal.aborted) {
       try {
@@ -152,14 +152,14 @@ export class Instance<T> implements Registration<T> {
     return null;
   }
 
-  /** Sees that the key was taken by another process, or deleted by hand. */
+  /** Watches the key to detect that another process has taken it over or that it was deleted. */
   async #follow(): Promise<void> {
     while (!this.signal.aborted) {
       const { signal } = this;
       try {
         const changes = this.#kv.watch({ key: this.#key, from: this.#revision + 1, signal });
         for await (const change of changes) {
-          // This instance has written the key since.
+          // This instance has overwritten that change.
           if (change.revision <= this.#revision) continue;
           if (change.kind === "delete") await this.#registerAgain();
           else if (!this.#isOwn(change)) this.#lose();
@@ -167,7 +167,7 @@ export class Instance<T> implements Registration<T> {
       } catch (error) {
         const { code } = error as HoldfastError;
         if (signal.aborted || this.#context.closing !== null) return;
-        // It may write the key and not read it: then only a write shows who has it.
+        // Without read permission, a takeover is only detected by the next write.
         if (code === "PERMISSION_DENIED") return;
         if (code === "HISTORY_GONE") await this.#registerAgain();
         else await this.#pause();

@@ -5,7 +5,7 @@ import { bytesOf, textOf } from "../protocol/text.js";
 import type { Fields } from "../request/call.js";
 import type { Change, Entry } from "./kv-types.js";
 
-/** A record; its bytes are made when they are asked for. */
+/** A key-value entry whose byte arrays are created on demand. */
 export class KeyRecord implements Entry {
   readonly key: string;
   readonly value: string;
@@ -27,7 +27,7 @@ export class KeyRecord implements Entry {
     if (typeof wire.lease === "string") this.lease = wire.lease;
   }
 
-  /** As it came: pages go on after it. */
+  /** The key exactly as received, used as the cursor for the next page. */
   get wireKey(): unknown {
     return this.#key;
   }

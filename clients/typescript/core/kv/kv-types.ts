@@ -1,4 +1,4 @@
-/** Public types of the key-value store. `types.ts` says what holds for all. */
+/** Public types of the key-value store. See `types.ts` for general conventions. */
 import type { WireParamsOf, WireResultOf } from "holdfast-protocol";
 import type { Grant } from "../lock/lock-types.js";
 import type { Key, Value } from "../protocol/text.js";
@@ -6,33 +6,33 @@ import type { ClaimRef } from "../queue/queue-types.js";
 import type { CallOptions, Session } from "../types.js";
 
 /**
- * Conditions of a write: if one is not met, it fails with `CONDITION_FAILED`, `NOT_HELD` or
- * `NOT_CLAIMED`.
+ * Conditions for a write. If a condition is not met, the write fails with `CONDITION_FAILED`,
+ * `NOT_HELD` or `NOT_CLAIMED`.
  */
 export interface Guard {
-  /** The key's `modRevision`, or that it is absent, or that it exists. */
+  /** Writes only if the key has this `modRevision`, is `"absent"`, or `"exists"`. */
   readonly ifRevision?: number | "absent" | "exists";
   /**
-   * Only while this grant is held, or this item of a work queue claimed: checked by the cluster, at
-   * the write itself.
+   * Writes only if this lock is still held, or this queue item is still claimed. The cluster checks
+   * the condition atomically with the write.
    */
   readonly heldBy?: Grant | ClaimRef;
 }
 
 export interface PutOptions extends Guard, CallOptions {
-  /** The key is deleted when this session's lease ends. Without it the key stays forever. */
+  /** Deletes the key when this session is closed or its lease expires. */
   readonly session?: Session;
   /**
-   * Instead of `session`: the key is deleted after this time, 1,000 … 86,400,000. A later put of
-   * the key replaces this setting.
+   * Deletes the key after this time, from 1,000 to 86,400,000. Cannot be combined with `session`. A
+   * later put of the key replaces this setting.
    */
   readonly ttlMs?: number;
 }
 
 export interface Kv {
   /**
-   * The key's record, or null. `serializable` reads the connected node's state, which may be
-   * behind.
+   * Returns the key's entry, or null if the key does not exist. A `serializable` read uses the
+   * connected node's local state, which may be stale.
    */
   get(
     key: Key,
@@ -43,69 +43,76 @@ export interface Kv {
     value: Value,
     options?: PutOptions,
   ): Promise<{ readonly revision: number; readonly created: boolean }>;
-  /** Whether the key existed. */
+  /** Deletes the key, and resolves with whether it existed. */
   delete(key: Key, options?: Guard & CallOptions): Promise<boolean>;
-  /** Creates `<prefix>/<20 digits>`; the numbers grow in the order of the writes. */
+  /** Creates the key `<prefix>/<20 digits>`. The number increases with each write. */
   append(
     prefix: Key,
     value: Value,
     options?: CallOptions & Pick<Guard, "heldBy"> & { readonly session?: Session },
   ): Promise<{ readonly key: string; readonly revision: number }>;
   /**
-   * All keys with a prefix, in order, as of one moment. Pages by itself, up to 20,000 entries
-   * ahead. Throws `HISTORY_GONE` if a longer list takes so long that the cluster no longer knows
-   * that moment: collect the entries first, then work on them.
+   * Lists all keys with a prefix, in order, at a single revision. Pages are fetched automatically,
+   * up to 20,000 entries ahead of the consumer. Throws `HISTORY_GONE` if a longer list is consumed
+   * so slowly that the revision leaves the history. To avoid this, collect the entries before
+   * processing them.
    */
   list(options: ListOptions): EntryList;
   /**
-   * Every change from `from` on (absent: from this call), each once, in order, through lost
-   * connections. To read what is there and then follow it: `from: list.revision + 1`.
+   * Yields every change exactly once and in order, even across reconnects. Starts at revision
+   * `from`, or at the time of the call if `from` is omitted. To list keys and then follow their
+   * changes, pass `from: list.revision + 1`.
    */
   watch(options: WatchOptions): AsyncIterable<Change>;
-  /** All keys with a prefix as a map that follows the cluster: for configuration, say. */
+  /**
+   * Returns a map of all keys with a prefix that is kept up to date, for example for configuration.
+   */
   live(options: LiveMapOptions): Promise<LiveMap>;
   /** Compares, then executes one of two branches, all at one revision. */
   txn(txn: Txn, options?: CallOptions): Promise<TxnResult>;
 }
 
 export interface EntryList extends AsyncIterable<Entry> {
-  /** The revision of the entries; 0 until the first of them, or the end, was read. */
+  /** The revision of the list. It is 0 until the first page has arrived. */
   readonly revision: number;
 }
 
 export interface ListOptions extends CallOptions {
   readonly prefix: Key;
-  /** Omit the values, which are "" then. */
+  /** Omits the values. Each entry then has the value "". */
   readonly keysOnly?: boolean;
   readonly order?: "ascend" | "descend";
 }
 
 export interface WatchOptions {
-  /** One key. Exactly one of `key` and `prefix` is given. */
+  /** Watches a single key. Pass either `key` or `prefix`. */
   readonly key?: Key;
-  /** All keys that begin with it. */
+  /** Watches all keys with this prefix. */
   readonly prefix?: Key;
   /**
-   * The first revision to report, inclusive; 0: from now on. `HISTORY_GONE` if it is no longer in
-   * the history.
+   * The first revision to report, inclusive, or 0 to start now. The watch fails with `HISTORY_GONE`
+   * if the revision is no longer in the history.
    */
   readonly from?: number;
   readonly signal?: AbortSignal;
 }
 
-/** A key with its value and revisions. A spread copy lacks the two `Uint8Array`s. */
+/**
+ * A key with its value and revisions. `keyBytes` and `bytes` are getters, so `{ ...entry }` does
+ * not copy them.
+ */
 export interface Entry {
-  /** As text; bytes that are not UTF-8 become U+FFFD. */
+  /** The key as a string. Invalid UTF-8 is replaced with U+FFFD. */
   readonly key: string;
-  /** The exact bytes. */
+  /** The key as raw bytes. */
   readonly keyBytes: Uint8Array;
-  /** As text; bytes that are not UTF-8 become U+FFFD. */
+  /** The value as a string. Invalid UTF-8 is replaced with U+FFFD. */
   readonly value: string;
-  /** The exact bytes. */
+  /** The value as raw bytes. */
   readonly bytes: Uint8Array;
   readonly createRevision: number;
   readonly modRevision: number;
-  /** How often it was written since it was created. */
+  /** The number of writes to the key since it was created. */
   readonly version: number;
   readonly lease?: string;
 }
@@ -113,51 +120,57 @@ export interface Entry {
 /** One change of one key. */
 export interface Change extends Entry {
   readonly kind: "put" | "delete";
-  /** The revision of the change; several changes may have the same. */
+  /** The revision of the change. Several changes can share a revision. */
   readonly revision: number;
   /** Why the key was deleted: deleted, released, expired, revoked, broken. Absent for puts. */
   readonly cause?: string;
 }
 
-/** As in docs/reference/protocol.md, `kv.txn`; keys and values are text or bytes. */
+/**
+ * A transaction; see `kv.txn` in docs/reference/operations.md. Keys and values are strings or
+ * bytes.
+ */
 export type Txn = WireParamsOf<"kv.txn">;
 
 export type TxnResult = WireResultOf<"kv.txn">;
 
-/** What a condition gives that holds. */
+/** The result of a condition that is satisfied. */
 export type Truthy<T> = Exclude<T, undefined | null | false | 0 | "">;
 
 export interface LiveMapOptions extends CallOptions {
-  /** All keys that begin with it. */
+  /** The map contains all keys with this prefix. */
   readonly prefix: string;
-  /** Ends the map, as `close` does. */
+  /** Closes the map when aborted. */
   readonly signal?: AbortSignal;
 }
 
 /**
- * All keys with a prefix, by what follows the prefix. It is as the cluster was at one revision, and
- * moves on by whole revisions: what a transaction writes appears together. While the cluster cannot
- * be reached it stays as it is.
+ * A map of all keys with a prefix, indexed by the rest of the key. The map always reflects a single
+ * revision, so the writes of a transaction become visible together. While the cluster is
+ * unreachable, the map keeps its last contents.
  */
 export interface LiveMap extends Iterable<readonly [string, Entry]> {
   readonly prefix: string;
-  /** The revision that it shows. */
+  /** The revision that the map currently reflects. */
   readonly revision: number;
   readonly size: number;
-  /** The value as text. */
+  /** Returns the value as a string. */
   get(name: string): string | undefined;
   entry(name: string): Entry | undefined;
-  /** Called after each step, with the names that changed. Returns what removes the callback. */
+  /**
+   * Calls `listener` after each update, with the names that changed. Returns a function that
+   * removes the listener.
+   */
   onChange(listener: (names: readonly string[]) => void): () => void;
   /**
-   * Resolves with the first result of `condition` that is truthy: it is called now, and after each
-   * step. Rejects when the map ends, or with the reason of `signal`.
+   * Evaluates `condition` now and after each update, and resolves with its first truthy result.
+   * Rejects if the map stops updating or `signal` is aborted.
    */
   until<T>(
     condition: (map: LiveMap) => T,
     options?: Pick<CallOptions, "signal">,
   ): Promise<Truthy<T>>;
-  /** Fires when the map is no longer updated: it was closed, or the cluster refuses changes. */
+  /** Fires when the map stops updating, because it was closed or its watch failed permanently. */
   readonly signal: AbortSignal;
   close(): void;
 }
@@ -166,43 +179,46 @@ export interface LiveMap extends Iterable<readonly [string, Entry]> {
 export interface Member<T> {
   readonly id: string;
   readonly value: T;
-  /** Later ones have greater numbers. */
+  /** Instances that registered later have a higher `createRevision`. */
   readonly createRevision: number;
 }
 
 /** The live instances of a service, kept up to date. */
 export interface Members<T> {
-  /** The longest registered first, alike for all who look. Another list after each change. */
+  /**
+   * The instances, oldest registration first. All clients see the same order. Each change produces
+   * a new array.
+   */
   readonly list: readonly Member<T>[];
   onChange(listener: (list: readonly Member<T>[]) => void): () => void;
-  /** As {@link LiveMap.until}. */
+  /** See {@link LiveMap.until}. */
   until<R>(
     condition: (list: readonly Member<T>[]) => R,
     options?: Pick<CallOptions, "signal">,
   ): Promise<Truthy<R>>;
-  /** Fires when the list changes no more. */
+  /** Fires when the list stops updating. */
   readonly signal: AbortSignal;
   close(): void;
 }
 
 export interface RegisterOptions extends CallOptions {
-  /** Names the instance, without a slash; default: a random one. */
+  /** The id of the instance, which must not contain a slash. Default: a random id. */
   readonly id?: string;
-  /** When the process dies, others see that after so long; default: the client's `ttlMs`. */
+  /** How long the instance stays listed after its process dies. Default: the client's `ttlMs`. */
   readonly ttlMs?: number;
 }
 
-/** An instance that is registered while its process lives. */
+/** A service instance that stays registered for as long as its process is alive. */
 export interface Registration<T> extends AsyncDisposable {
   readonly id: string;
   /**
-   * Fires when it is registered no more and does not come back: another process has registered with
-   * its id (a `LockLostError`), or it was ended.
+   * Fires when the instance is permanently unregistered, because `end` was called or another
+   * process registered with the same id. In the latter case the reason is a `LockLostError`.
    */
   readonly signal: AbortSignal;
-  /** Changes what others see. */
+  /** Replaces the value that other clients see. */
   update(value: T, options?: CallOptions): Promise<void>;
-  /** Others see at once that it is gone. Never rejects. */
+  /** Unregisters the instance immediately. Never rejects. */
   end(): Promise<void>;
 }
 
@@ -210,9 +226,9 @@ export interface Registration<T> extends AsyncDisposable {
 export interface Registry<T = unknown> {
   readonly name: string;
   /**
-   * Registers an instance: its address, say. If the cluster was out of reach for so long that the
-   * instance was taken for dead, or if its key was deleted, it is registered again by itself. With
-   * an `id` that another process has, this one replaces it.
+   * Registers an instance with a value, such as its address. The client registers the instance
+   * again automatically if its lease expires during an outage or its key is deleted. If another
+   * process is registered with the same `id`, this registration replaces it.
    */
   register(value: T, options?: RegisterOptions): Promise<Registration<T>>;
   members(options?: CallOptions): Promise<Members<T>>;

@@ -33,7 +33,7 @@ const PUT_OPTIONS = callOptions("ifRevision", "heldBy", "session", "ttlMs");
 const DELETE_OPTIONS = callOptions("ifRevision", "heldBy");
 const APPEND_OPTIONS = callOptions("heldBy", "session");
 
-/** Finds the implementation of a session; null: it belongs to another client. */
+/** Returns the implementation of a session, or null if the session belongs to another client. */
 export type SessionFinder = (session: Session) => SessionImpl | null;
 
 export class KvImpl implements Kv {
@@ -124,7 +124,7 @@ export class KvImpl implements Kv {
     return this.#context.request("kv.txn", params, options, ok => ok as unknown as TxnResult);
   }
 
-  /** Sends at once if no lease is needed: calls made in order are sent in order. */
+  /** Sends synchronously unless a lease must be requested first, so that calls keep their order. */
   #onLease<T>(
     options: (CallOptions & { readonly session?: Session }) | undefined,
     send: (lease: { readonly lease?: string }, options: CallOptions | undefined) => Promise<T>,
@@ -135,7 +135,7 @@ export class KvImpl implements Kv {
       return Promise.reject(invalid("session", "the client itself, or one of its sessions"));
     const refusal = this.#context.refusal(options);
     if (refusal !== null) return Promise.reject(refusal);
-    // Read once: its time may be over a moment later.
+    // Read the lease only once, because it may expire between two reads.
     const { lease } = session;
     if (lease !== null) return send({ lease: lease.id }, options);
     const sinceMs = this.#context.platform.monotonicMs();
@@ -154,7 +154,7 @@ const appendedOf = (ok: Fields) => ({ key: textOf(ok.key), revision: ok.revision
 const isKey = (value: unknown): value is Key =>
   typeof value === "string" || value instanceof Uint8Array;
 
-/** Checks the options of a write: a condition must never be ignored. */
+/** Validates the options of a write, so that a condition is never silently ignored. */
 function wrongGuard(guard: Guard | undefined, known: Options): HoldfastError | null {
   if (guard === undefined) return null;
   const strange = unknownOption(guard, known);
@@ -193,7 +193,7 @@ function conditions(guard: Guard | undefined): Readonly<Record<string, unknown>>
 
 type GrantOrItem = NonNullable<Guard["heldBy"]>;
 
-/** Only what names it: a lock that is held has more. */
+/** Extracts only the fields that identify the grant or claim. */
 function guardOf(heldBy: GrantOrItem): Fields {
   if ("key" in heldBy) return { key: heldBy.key };
   if ("queue" in heldBy) return { queue: heldBy.queue, token: heldBy.token };
@@ -214,13 +214,13 @@ async function* entriesOf(
   yield* readAhead(pages, options.signal);
 }
 
-/** The pages of a list, all at the revision of the first. */
+/** Fetches the pages of a list, all at the revision of the first page. */
 class ListPages implements Pages<KeyRecord> {
   readonly #context: ClientContext;
   readonly #options: ListOptions;
   #after: unknown;
   #isOver = false;
-  /** 0 until the first page has come. */
+  /** The revision is 0 until the first page has arrived. */
   revision = 0;
 
   constructor(context: ClientContext, options: ListOptions) {

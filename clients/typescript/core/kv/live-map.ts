@@ -1,7 +1,7 @@
 /**
- * All keys with a prefix, as a map that follows the cluster. It begins with a list as of one
- * revision. From there on a watch reports all changes of a revision together, and they are put into
- * the map in one step. So half of a transaction is never visible.
+ * A map of all keys with a prefix that is kept up to date. It starts from a list at one revision. A
+ * watch then reports the changes of each revision together, and they are applied in one step, so a
+ * transaction is never partly visible.
  */
 import { callOptions, checkOptions, checkText } from "../arguments.js";
 import { notify, onAbort } from "../base/callbacks.js";
@@ -15,10 +15,10 @@ import type { Change, Entry, Kv, LiveMap, LiveMapOptions, Truthy } from "./kv-ty
 import { Stream } from "./streams.js";
 
 const OPTIONS = callOptions("prefix");
-/** Before the keys are read again, after the cluster could not return them. */
+/** The delay before retrying a failed read of the keys. */
 const AGAIN_MS = 1_000;
 
-/** All changes of one revision; none: there was nothing up to it. */
+/** All changes of one revision. A step without changes only advances the revision. */
 interface Step {
   readonly revision: number;
   readonly changes: readonly Change[];
@@ -43,7 +43,7 @@ export class LiveMapImpl implements LiveMap {
     this.prefix = prefix;
   }
 
-  /** Resolves when the map is there. */
+  /** Resolves when the initial contents have been read. */
   static async open(
     context: ClientContext,
     kv: Pick<Kv, "list">,
@@ -134,7 +134,7 @@ export class LiveMapImpl implements LiveMap {
     this.#end.abort(closedError("map"));
   }
 
-  /** Moves on until the map ends. */
+  /** Applies changes until the map is closed or fails. */
   async #follow(): Promise<void> {
     while (!this.signal.aborted) {
       try {
@@ -172,7 +172,7 @@ export class LiveMapImpl implements LiveMap {
     this.#notify(names);
   }
 
-  /** The connection was lost for so long that the cluster does not know all changes any more. */
+  /** Reloads the map when the changes missed during a disconnect are no longer in the history. */
   async #readAgain(): Promise<void> {
     while (!this.signal.aborted) {
       try {
@@ -200,7 +200,8 @@ export class LiveMapImpl implements LiveMap {
     this.#revision = list.revision;
     const names = [...new Set([...before.keys(), ...entries.keys()])].filter(name => {
       const [was, is] = [before.get(name), entries.get(name)];
-      // Both: another cluster may have another value at the same revision.
+      // Compare the value too, because another cluster may have a different value at the same
+      // revision.
       return was?.modRevision !== is?.modRevision || was?.value !== is?.value;
     });
     if (names.length > 0) this.#notify(names);
@@ -212,7 +213,7 @@ export class LiveMapImpl implements LiveMap {
 
   #notify(names: readonly string[]): void {
     for (const listener of [...this.#listeners]) {
-      // An earlier one may have closed the map.
+      // An earlier listener may have closed the map.
       if (this.signal.aborted) return;
       listener(names);
     }

@@ -1,16 +1,15 @@
 /**
- * Reads the pages of a list ahead of the consumer. All pages have one revision, which the cluster
- * forgets after a while: a consumer that takes long for each record would otherwise not reach the
- * end.
+ * Reads the pages of a list ahead of the consumer. All pages are read at one revision, which
+ * eventually leaves the history, so a slow consumer might otherwise never reach the end.
  */
 
 import { copyOf } from "../request/for-caller.js";
 
-/** How many records are read ahead, so that a list of any length needs little memory. */
+/** The maximum number of records to read ahead, which bounds the memory used by a list. */
 const MOST_AHEAD = 20_000;
 
 export interface Pages<Item> {
-  /** The page after `last`, or the first; null: there are no more. */
+  /** Returns the next page, or null after the last page. */
   next(): Promise<readonly Item[] | null>;
 }
 

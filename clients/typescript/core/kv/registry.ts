@@ -1,7 +1,4 @@
-/**
- * Services and their instances: one key for each instance, which lives as long as the lease of its
- * registration.
- */
+/** The service registry. Each instance is one key, attached to the lease of its registration. */
 import { callOptions, checkOptions, invalid } from "../arguments.js";
 import { notify } from "../base/callbacks.js";
 import type { ClientContext } from "../context.js";
@@ -107,7 +104,10 @@ class MemberList<T> implements Members<T> {
   }
 }
 
-/** Null: it is gone, a key further below (which belongs to another service), or no JSON. */
+/**
+ * Returns null if the key is absent, is nested (and so belongs to another service), or does not
+ * contain JSON.
+ */
 function memberOf<T>(map: LiveMap, id: string): Member<T> | null {
   const entry = map.entry(id);
   if (entry === undefined || id.includes("/")) return null;

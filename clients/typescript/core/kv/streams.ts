@@ -1,7 +1,7 @@
 /**
- * A stream of events as an async iterable: watches and observations. It starts when it is created,
- * resumes after a lost connection, and is paused at the node when the consumer is slow. No event is
- * lost or repeated, and the number of buffered items is limited.
+ * Presents a watch or an election observation as an async iterable. The stream starts when it is
+ * created, resumes after a reconnect, and is paused at the node if the consumer is slow. No event
+ * is lost or repeated, and the buffer is bounded.
  */
 import { isTransient, type OperationName } from "holdfast-protocol";
 import { invalid, isSignal } from "../arguments.js";
@@ -15,15 +15,12 @@ import { rejectionOf } from "../request/for-caller.js";
 import type { Requests } from "../request/requests.js";
 import type { StreamSink } from "../request/stream-sinks.js";
 
-/**
- * With this many buffered items the stream is paused at the node; with the lower number it is
- * resumed.
- */
+/** The stream is paused above this many buffered items, and resumed below `FEW_UNREAD`. */
 const MOST_UNREAD = 4096;
 const FEW_UNREAD = 512;
 /**
- * The same by size, since 4,096 values of the greatest length would fill the memory. It is several
- * times what the cluster keeps of its history by default, so that a burst is not lost.
+ * The buffer is also limited by size, because 4,096 values of maximum size would exhaust memory.
+ * The limit is several times the cluster's default history size, so that a burst is not lost.
  */
 const MOST_UNREAD_LENGTH = 256 * 1024 * 1024;
 const LITTLE_UNREAD_LENGTH = MOST_UNREAD_LENGTH / 8;
@@ -34,21 +31,21 @@ export interface StreamPlan<Item> {
   readonly op: OperationName;
   /** The parameters except `from`. */
   readonly params: Readonly<Record<string, unknown>>;
-  /** The first revision to report; absent: from the start of the stream on. */
+  /** The first revision to report. By default, the stream reports changes after it starts. */
   readonly from?: number;
   /** True if no event after the start of the stream may be missed. */
   readonly resumesFromStart: boolean;
   items(event: Fields): readonly Item[];
-  /** About how many bytes it is; absent: few. */
+  /** Returns the approximate size of an item in bytes. Omit this for small items. */
   lengthOf?(item: Item): number;
   /**
-   * Given if the stream may restart with the present state, since the newest item is sufficient:
-   * whether that is the one delivered last.
+   * Provide this if only the newest item matters, so that the stream may restart from the current
+   * state. Returns whether `item` equals the last delivered item.
    */
   isSame?(item: Item, last: Item): boolean;
 }
 
-/** Where a stream begins. Throws `INVALID_PARAMETER`. */
+/** Validates `from` and returns it as a parameter. Throws `INVALID_PARAMETER`. */
 export function beginning(from: number | undefined): { readonly from?: number } {
   if (from === undefined) return {};
   if (Number.isSafeInteger(from) && from >= 0) return { from };
@@ -63,21 +60,23 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
   readonly #plan: StreamPlan<Item>;
   readonly #signal: AbortSignal | undefined;
   readonly #items = new Fifo<Item>();
-  /** Of all buffered items. */
+  /** The total size of the buffered items. */
   #unreadLength = 0;
   readonly #readers = new Fifo<Reader<Item>>();
   #stopListening: (() => void) | null = null;
-  /** closing: nothing is delivered any more, until the error of the close. */
+  /** In the state `closing`, nothing is delivered until the stream fails with the close error. */
   #state: "new" | "live" | "closing" | "over" = "new";
   #isConnected = false;
   #error: { readonly reason: unknown } | null = null;
-  /** The first revision that was not delivered yet; 0: any. */
+  /** The first revision that has not been delivered, or 0 if that is not yet known. */
   #next: number;
   #call: Call | null = null;
   /** The last delivered item, if {@link StreamPlan.isSame} needs it. */
   #last: { readonly item: Item } | null = null;
   #beganAnew = false;
-  /** Until then items are delivered in this event-loop iteration; 0: none was yet. */
+  /**
+   * When to stop delivering items in this event-loop iteration, or 0 if none has been delivered.
+   */
   #turnEndMs = 0;
   #restart: Cancel | null = null;
 
@@ -120,8 +119,8 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
   }
 
   /**
-   * Buffered items are delivered without a pause. Many of them could occupy the event loop for
-   * seconds, in which no lease would be renewed.
+   * Returns whether the stream must yield to the event loop. Delivering many buffered items could
+   * otherwise block the loop for seconds, during which no lease would be renewed.
    */
   #hasHadItsTurn(): boolean {
     const nowMs = this.#platform.monotonicMs();
@@ -153,7 +152,10 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
     if (isOpen) this.#start();
   }
 
-  /** It would wait until that cluster has reached the next revision, and miss what is before. */
+  /**
+   * Fails the stream. If resumed, it would miss all changes until the other cluster reaches its
+   * revision.
+   */
   onOtherCluster(error: HoldfastError): void {
     if (this.#state === "live" && this.#next > 0) this.#broken(error);
   }
@@ -176,7 +178,8 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
       this.#broken(error === undefined ? undefined : errorFrom(fieldsOf(error, "an error")));
       return;
     }
-    // Before any state changes: an invalid event is sent again on another connection.
+    // Parse before changing any state, so that an invalid event is requested again after
+    // reconnecting.
     const items = this.#plan.items(event);
     const revision = event.revision;
     if (typeof revision === "number") {
@@ -199,7 +202,7 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
     const signal = this.#signal;
     if (signal !== undefined)
       this.#stopListening = onAbort(signal, () => {
-        // Its consumer wants no more, not even what has arrived.
+        // After an abort, even buffered items must not be delivered.
         this.#clear();
         this.#fail(signal.reason);
       });
@@ -224,11 +227,11 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
   #started(ok: Fields): void {
     const revision = ok.revision;
     if (!this.#plan.resumesFromStart || typeof revision !== "number") return;
-    // The stream has started here: its beginning is fixed even if the first event is lost.
+    // Record the start revision, so that a reconnect before the first event misses nothing.
     if (this.#next === 0) this.#next = revision + 1;
   }
 
-  /** The node has ended the stream, or refused to start it. */
+  /** Handles a stream that the node has closed or rejected. */
   #broken(error: HoldfastError | undefined): void {
     const { code } = error ?? {};
     const id = this.#call?.id ?? 0;
@@ -252,7 +255,10 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
     return isTransient(code) || code === "SLOW_READER" || this.#requests.mayGetToken(error);
   }
 
-  /** Much may have been written since the last item, which may still be the newest. */
+  /**
+   * Whether the stream may restart from the current state. After many unrelated writes, its
+   * revision can leave the history although its last item is still current.
+   */
   get #mayBeginAnew(): boolean {
     return this.#plan.isSame !== undefined && this.#plan.from === undefined && this.#next > 0;
   }
@@ -289,7 +295,7 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
     this.#end();
   }
 
-  /** The consumer is slow: the node sends no more until there is space. */
+  /** Cancels the stream at the node, for example until a slow consumer has caught up. */
   #stop(): void {
     const call = this.#call;
     this.#call = null;

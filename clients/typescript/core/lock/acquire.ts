@@ -1,7 +1,7 @@
 /**
- * The flow of one acquire, for locks, elections and scheduled runs: sends the request, creates the
- * grant from its result, releases a grant whose caller has gone, and queues again after the
- * lease was lost.
+ * Acquires a lock, a leadership or a scheduled run. The flow sends the request, creates the grant
+ * from the response, releases a grant whose caller has given up, and queues again if the lease is
+ * lost.
  */
 import type { OperationName } from "holdfast-protocol";
 import { callOptions, invalid, unknownOption } from "../arguments.js";
@@ -52,7 +52,7 @@ export class AcquireFlow<H extends HeldGrant> {
     this.#make = make;
   }
 
-  /** `base`: the operation's parameters except for the lease and the wait. */
+  /** `base` contains the operation's parameters except for `lease` and `waitMs`. */
   acquire(base: Readonly<Record<string, unknown>>, options: WaitOptions | undefined): Promise<H> {
     const context = this.#context;
     const refusal = wrongWait(options) ?? context.refusal(options);
@@ -75,7 +75,8 @@ export class AcquireFlow<H extends HeldGrant> {
     const withinMs = Math.max(timeoutMs, waitMs < Number.POSITIVE_INFINITY ? waitMs : 0);
     return this.#session.obtain({ ...options, timeoutMs: withinMs }).then(granted => {
       const spentMs = context.platform.monotonicMs() - sinceMs;
-      // Not 0 if it was more: that would mean not to wait, which has another error.
+      // Keep at least 1 ms, because a `waitMs` of 0 means "do not wait" and fails with a different
+      // error.
       const leftMs = waitMs === 0 ? 0 : Math.max(Math.ceil(waitMs - spentMs), 1);
       // The time spent waiting is not subtracted from the call's timeout as well.
       const timeoutLeftMs = Math.max(timeoutMs - Math.max(spentMs - waitMs, 0), 1);
@@ -121,7 +122,7 @@ export class AcquireFlow<H extends HeldGrant> {
 
   #detach(lease: Lease): void {
     lease.waits -= 1;
-    // Not before the new grant is attached to the lease.
+    // Defer the cleanup until the new grant has been attached to the lease.
     if (lease.isOrphan) this.#context.platform.schedule(() => this.#context.keepAlive.tidy(lease));
   }
 
@@ -136,9 +137,9 @@ export class AcquireFlow<H extends HeldGrant> {
   };
 
   /**
-   * The lock was granted while the lease could not be proven. The caller gets the grant only after
-   * a fresh proof, and its time may end before. Meanwhile the grant is attached to the lease, so
-   * that its own loss is not missed.
+   * Handles a grant that arrived while the lease was unproven. The caller receives the grant only
+   * after a successful keep-alive, and may time out first. Meanwhile the grant is attached to the
+   * lease, so that its loss is not missed.
    */
   #onceProven(held: H, lease: Lease, call: Call): Promise<H> {
     const { signal } = call;
@@ -176,7 +177,7 @@ export class AcquireFlow<H extends HeldGrant> {
     return platform.after(Math.min(Math.max(Math.ceil(leftMs), 0), LONGEST_WAIT_MS), callback);
   }
 
-  /** Granted, but the caller has gone: releases the lock at once. */
+  /** Releases a lock that was granted after its caller gave up. */
   readonly #undo = (ok: Fields): void => {
     if (ok.key === undefined) return;
     const lease = typeof ok.lease === "string" ? ok.lease : "";
@@ -187,8 +188,8 @@ export class AcquireFlow<H extends HeldGrant> {
     };
     const { key } = ok;
     const release = (): Promise<unknown> => end(this.#release, { key });
-    // A released claim would count as abandoned, and the run might be over. Older nodes support
-    // nothing else.
+    // Finish a claim as unused, because a release would count as an abandoned run and might close
+    // it. Older nodes support only the release.
     const given =
       this.#op === "slot.claim"
         ? end("slot.finish", { key, outcome: "unused" }).catch(release)
@@ -196,7 +197,9 @@ export class AcquireFlow<H extends HeldGrant> {
     given.catch(() => {});
   };
 
-  /** The lease has ended, and with it the queued request. A default session queues again. */
+  /**
+   * Handles a queued request that was dropped with its lease. A default session queues it again.
+   */
   readonly #recover = (error: HoldfastError, call: Call): boolean => {
     if (!endedWithLease(this.#context, error, call) || !this.#session.renews) return false;
     const { requests } = this.#context;
@@ -211,7 +214,7 @@ export class AcquireFlow<H extends HeldGrant> {
     return true;
   };
 
-  /** Within the rest of its `waitMs`; without a `waitMs` there is no limit here either. */
+  /** Obtains a new lease within the call's remaining `waitMs`, if it has a limit. */
   async #obtainAnew(call: Call): Promise<Lease> {
     const { platform } = this.#context;
     const { waitEndMs, deadlineMs, signal } = call;
@@ -224,7 +227,7 @@ export class AcquireFlow<H extends HeldGrant> {
   }
 }
 
-/** Checks `waitMs`. */
+/** Returns an error if the wait options are invalid. */
 function wrongWait(options: WaitOptions | undefined): HoldfastError | null {
   const unknown = unknownOption(options, WAIT_OPTIONS);
   if (unknown !== null || options === undefined) return unknown;
@@ -237,8 +240,9 @@ function wrongWait(options: WaitOptions | undefined): HoldfastError | null {
 }
 
 /**
- * Whether `call` has failed since its lease has ended; or the lock was granted, the response was
- * lost, and then the lease ended. The client may not know of that end yet.
+ * Returns whether `call` failed because its lease ended. This includes a lock that was granted, but
+ * whose response was lost before the lease ended. Also marks the lease as ended, because the client
+ * may not know yet.
  */
 export function endedWithLease(
   { keepAlive }: ClientContext,
@@ -252,7 +256,7 @@ export function endedWithLease(
   return true;
 }
 
-/** The requesting thread; "": none is given. */
+/** Returns the request's actor, or "" if it has none. */
 const actorOf = ({ actor }: Readonly<Record<string, unknown>>): string =>
   typeof actor === "string" ? actor : "";
 

@@ -43,16 +43,16 @@ export class ElectionImpl implements Election {
       try {
         leadership = await this.#flow.acquire({ name: this.name, value }, waitOptions);
       } catch (error) {
-        // It was closed meanwhile: that is how a program ends this.
+        // Closing the session is the normal way to stop campaigning.
         if (isNew && this.#session.isClosed && options?.signal?.aborted !== true) return;
         throw error;
       }
-      // After the first term only a signal or a close ends it, not an outage, however long.
+      // After the first term, keep trying through any outage until aborted or closed.
       waitOptions = { ...options, timeoutMs: Number.POSITIVE_INFINITY };
       try {
         return await runHolding(leadership, fn);
       } catch (error) {
-        // An error of `fn` is thrown; only the loss itself, in any form, leads to another campaign.
+        // Campaign again only if the error was caused by the loss of leadership.
         if (!isLossOf(error, leadership)) throw error;
       }
       if (options?.signal?.aborted === true) throw options.signal.reason;
@@ -80,7 +80,7 @@ export class ElectionImpl implements Election {
   }
 }
 
-/** The same term, and the same proclamation. */
+/** Returns whether both have the same term and the same value. */
 function isSameLeader(one: Leader | null, other: Leader | null): boolean {
   if (one === null || other === null) return one === other;
   return one.key === other.key && one.value === other.value;

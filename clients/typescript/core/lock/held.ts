@@ -1,4 +1,6 @@
-/** One grant as its holder sees it: whether it is certainly held, and its end. */
+/**
+ * A grant as its holder sees it: whether it is still guaranteed to be held, and how it is released.
+ */
 import { LIMITS, type OperationName } from "holdfast-protocol";
 import { checkText } from "../arguments.js";
 import { notify } from "../base/callbacks.js";
@@ -15,7 +17,7 @@ import type { Claim, Held, Leadership } from "./lock-types.js";
 type Released = { readonly heldToTheEnd: boolean };
 
 const NOT_TO_THE_END: Released = { heldToTheEnd: false };
-/** If the end of the grace period moves by more than this, it is another request. */
+/** A yield request counts as new if it extends the grace period by more than this. */
 const SAME_GRACE_MS = 1000;
 
 export class HeldGrant implements Held, LeasedGrant {
@@ -24,11 +26,11 @@ export class HeldGrant implements Held, LeasedGrant {
   readonly token: number;
   protected readonly context: ClientContext;
   readonly actor: string;
-  /** Its links in the list of the lease's grants. */
+  /** The links in the lease's list of grants. */
   before: LeasedGrant | null = null;
   after: LeasedGrant | null = null;
   readonly #lease: Lease;
-  /** For several names: all keys; else empty. */
+  /** All keys of a grant with several names. Empty for a single name. */
   readonly #keys: readonly string[];
   #controller: AbortController | null = null;
   #yield: AbortController | null = null;
@@ -43,7 +45,7 @@ export class HeldGrant implements Held, LeasedGrant {
   #release: Promise<Released> | null = null;
   #releaseCall: Call | null = null;
   #onStalled: (() => void) | null = null;
-  /** The loss as the error of the work that it has ended. */
+  /** The loss, wrapped around the error that it caused in the holder's work. */
   #lossOfWork: LockLostError | null = null;
 
   constructor(context: ClientContext, lease: Lease, granted: Fields, actor: string) {
@@ -62,7 +64,7 @@ export class HeldGrant implements Held, LeasedGrant {
     return this.key;
   }
 
-  /** What others need to name the grant, as for a log: the rest is this client. */
+  /** Returns only the fields that identify the grant, for example for logging. */
   toJSON(): Readonly<Record<string, unknown>> {
     const { name, key, token } = this;
     return { name, key, token };
@@ -90,7 +92,7 @@ export class HeldGrant implements Held, LeasedGrant {
     this.#yieldListeners.add(own);
     if (earlier !== null)
       this.context.platform.schedule(() => {
-        // By then a newer one has been reported.
+        // Skip the earlier request if a newer request has been reported in the meantime.
         if (earlier === this.#yieldRequest && this.#yieldListeners.has(own) && !this.isOver)
           own(earlier);
       });
@@ -114,7 +116,7 @@ export class HeldGrant implements Held, LeasedGrant {
     if (!isKnown || graceEndMs > this.#graceEndMs + SAME_GRACE_MS) this.onYieldRequested(request);
   }
 
-  /** Lost, released, or ended in another way. */
+  /** Whether the grant was lost, released or otherwise finished. */
   get isOver(): boolean {
     return this.#lost !== null || this.#release !== null;
   }
@@ -147,7 +149,7 @@ export class HeldGrant implements Held, LeasedGrant {
     if (!this.#isSendingProgress) void this.#sendProgress();
   }
 
-  /** Sends one report at a time; of those that wait, only the last. Errors are ignored. */
+  /** Sends one report at a time and skips all but the latest pending report. Ignores errors. */
   async #sendProgress(): Promise<void> {
     this.#isSendingProgress = true;
     while (this.#progress !== null && this.#lost === null && this.#release === null) {
@@ -163,7 +165,7 @@ export class HeldGrant implements Held, LeasedGrant {
     try {
       await this.context.request("lock.check", { key: this.key }, options, asIs);
     } catch (error) {
-      // The reason of the caller's own signal may also arrive here.
+      // The error may also be the abort reason of the caller's signal.
       const ended =
         error instanceof HoldfastError &&
         (error.code === "NOT_HELD" || error.code === "NO_SUCH_GRANT");
@@ -181,7 +183,7 @@ export class HeldGrant implements Held, LeasedGrant {
       if (refusal !== null) return Promise.reject(refusal);
       this.#release = this.#giveBack(options);
     } else if (call !== null && call.late !== null) {
-      // The time limit of an earlier caller was over, and the release continues.
+      // An earlier caller timed out, and its release is still in progress.
       if (this.#lease.hasEnded) return Promise.resolve(NOT_TO_THE_END);
       return lateOutcome(this.context, call, options) as Promise<Released>;
     }
@@ -190,8 +192,8 @@ export class HeldGrant implements Held, LeasedGrant {
   }
 
   /**
-   * Releases it after its work. Waits for that only while a node serves: in an outage the release
-   * continues in the background, since the result of the work is there.
+   * Releases the lock after the work has finished. During an outage, this resolves early and the
+   * release continues in the background, so that the result of the work is not delayed.
    */
   releaseAfterWork(): Promise<void> {
     return new Promise(resolve => {
@@ -215,18 +217,18 @@ export class HeldGrant implements Held, LeasedGrant {
     this.release().catch(nothing);
   }
 
-  /** Its caller never received it. */
+  /** Releases a grant that was never delivered to its caller. */
   giveBackUnused(): void {
     this.abandon();
   }
 
-  /** Its holder has ended it in another way: there is nothing to release any more. */
+  /** Records that the holder finished the grant by other means, so no release is needed. */
   protected endedWell(): void {
     this.#release ??= Promise.resolve({ heldToTheEnd: true });
     this.#gone();
   }
 
-  /** The operation that ends it. */
+  /** The operation that releases this grant. */
   protected get releasing(): OperationName {
     return "lock.release";
   }
@@ -257,21 +259,24 @@ export class HeldGrant implements Held, LeasedGrant {
     return { heldToTheEnd: false };
   };
 
-  /** It was granted to this client, so a node that does not know it has forgotten it. */
+  /**
+   * The lock was granted to this client, so `NO_SUCH_GRANT` means that the node has forgotten it.
+   */
   readonly #forgotten = (error: HoldfastError, call: Call): boolean => {
     if (error.code !== "NO_SUCH_GRANT") return false;
     call.settle(this.#released({ released: false, ended: { reason: "forgotten" } }, call));
     return true;
   };
 
-  /** The loss, for `run`: known from the clocks, from an event, or from the release itself. */
+  /** The loss of the lock, if detected by the clocks, an event or the release. Used by `run`. */
   get loss(): LockLostError | null {
     return this.#lost;
   }
 
   /**
-   * What the caller of the work gets for `error`. If the work has ended since the lock was lost, as
-   * with the AbortError of a `fetch`, that is the loss, with `error` as its cause.
+   * Returns the error to throw when the work failed with `error`. If the loss of the lock caused
+   * the failure, as with the AbortError of a `fetch`, the result is a `LockLostError` with `error`
+   * as its cause.
    */
   errorOfWork(error: unknown): unknown {
     const loss = this.#lost;
@@ -281,7 +286,7 @@ export class HeldGrant implements Held, LeasedGrant {
     return this.#lossOfWork;
   }
 
-  /** Whether `error` is its loss. */
+  /** Returns whether `error` is the `LockLostError` of this grant. */
   isLoss(error: unknown): boolean {
     return error !== null && (error === this.#lost || error === this.#lossOfWork);
   }
@@ -335,7 +340,7 @@ export class HeldClaim extends HeldGrant implements Claim {
     return this.#finish("failed", note, options);
   }
 
-  /** A release would count as an abandoned run. Older nodes support nothing else. */
+  /** A release would count as an abandoned run, so it is only the fallback for older nodes. */
   override giveBackUnused(): void {
     this.#finish("unused", undefined, undefined).catch(() => this.abandon());
   }
@@ -352,9 +357,9 @@ export class HeldClaim extends HeldGrant implements Claim {
 }
 
 /**
- * Whether `error` was caused by the loss of `held`: the loss itself, an abort by it, or a write
- * that the cluster refused since the grant had ended. That refusal may arrive before this client
- * learns of the end.
+ * Returns whether `error` was caused by the loss of `held`. It may be the loss itself, an abort
+ * triggered by the loss, or a write that the cluster rejected because the grant had ended. Such a
+ * rejection can arrive before the client learns of the loss.
  */
 export function isLossOf(error: unknown, held: HeldGrant): boolean {
   const { loss } = held;
@@ -369,7 +374,10 @@ export function isLossOf(error: unknown, held: HeldGrant): boolean {
 
 const MOST_CAUSES = 8;
 
-/** Of a write with `heldBy`, or of a call about the grant. */
+/**
+ * Returns whether `error` is `NOT_HELD` for this grant, from a `heldBy` write or a call on the
+ * grant.
+ */
 function isRefusalOf(error: unknown, { key, name, token }: HeldGrant): boolean {
   if (!(error instanceof HoldfastError) || error.code !== "NOT_HELD") return false;
   const { grant } = error.details;
@@ -378,5 +386,5 @@ function isRefusalOf(error: unknown, { key, name, token }: HeldGrant): boolean {
 }
 
 function nothing(): void {
-  // the answer is of no interest
+  // The response is not needed.
 }

@@ -1,13 +1,15 @@
-/** Public types of locks, elections and scheduled runs. `types.ts` says what holds for all. */
+/** Public types of locks, elections and scheduled runs. See `types.ts` for general conventions. */
 import type { YieldAsked } from "../errors.js";
 import type { Value } from "../protocol/text.js";
 import type { CallOptions } from "../types.js";
 
 export interface WaitOptions extends CallOptions {
   /**
-   * How long to wait for the lock, 0 … 2,147,483,647. Absent: without limit; 0: do not wait. A
-   * client can have 8,600 waiting requests. Beyond that, one without a limit is refused at once
-   * (`TOO_MANY_REQUESTS`), and one with a limit is held back within its time.
+   * How long to wait for the lock, from 0 (do not wait) to 2,147,483,647. Default: no limit.
+   *
+   * A client can have 8,600 waiting requests. Beyond that, a request without `waitMs` fails
+   * immediately with `TOO_MANY_REQUESTS`, and a request with `waitMs` is held back in the client
+   * until there is room or its time is up.
    */
   readonly waitMs?: number;
   /**
@@ -19,7 +21,7 @@ export interface WaitOptions extends CallOptions {
 
 /** The position of a waiting request. */
 export interface Waiting {
-  /** 1 is next. */
+  /** The position in the queue. The request at position 1 is next. */
   readonly position: number;
   readonly holders: readonly Holder[];
 }
@@ -28,155 +30,175 @@ export interface Waiting {
 export interface Holder {
   readonly key: string;
   readonly token: number;
-  /** Absent when the lease has expired and the lock is in its lock delay; see `shutForMs`. */
+  /** Absent if the lease has expired and the lock delay is in effect; see `shutForMs`. */
   readonly lease?: string;
   readonly owner?: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly actor?: string;
   /** How long it has held the lock, or waited for it. */
   readonly sinceMs: number;
-  /** Absent: exclusive. */
+  /** Absent for an exclusive lock. */
   readonly mode?: "shared" | "permit";
   /** Progress, as reported by the holder. */
   readonly progress?: string;
-  /** How long ago that last changed. */
+  /** How long ago `progress` last changed. */
   readonly progressMs?: number;
-  /** The TTL of its lease, and what is left of it. */
+  /** The TTL of the holder's lease. `remainingMs` is the time until the lease expires. */
   readonly ttlMs?: number;
   readonly remainingMs?: number;
-  /** How long ago its client last renewed the lease. Absent: unknown. */
+  /** The time since the last keep-alive of the lease. Absent if unknown. */
   readonly aliveMs?: number;
-  /** The holder was asked to release the lock; `graceMs` is the time that it has left for that. */
+  /** Set if the holder was asked to release the lock. `graceMs` is the remaining grace period. */
   readonly asked?: {
     readonly by?: string;
     readonly why?: string;
     readonly graceMs: number;
     readonly toKey?: string;
-    /** The grant is broken at the end of that time. */
+    /** True if the grant will be broken when the grace period is over. */
     readonly breaks?: boolean;
   };
-  /** Its grant ends after this time, even if its lease is renewed. */
+  /** The time until the grant is revoked, even if its lease is renewed. */
   readonly endsInMs?: number;
   /**
-   * Lock delay: its lease has expired, it holds nothing, and no other client gets the lock for this
-   * time.
+   * The remaining lock delay. The holder's lease has expired and it no longer holds the lock, but
+   * no other client is granted the lock during this time.
    */
   readonly shutForMs?: number;
 }
 
 export interface LockOptions {
   /**
-   * `shared`: a reader, which can hold the lock together with other readers, but not with a writer.
-   * The queue is FIFO for all. Default: exclusive.
+   * In `shared` mode, several readers can hold the lock together, but not with a writer. Readers
+   * and writers wait in the same FIFO queue. Default: `exclusive`.
    */
   readonly mode?: "exclusive" | "shared";
   /**
    * Names a logical thread within the session. An actor cannot request the same lock twice, and a
-   * wait that would deadlock is refused (`DEADLOCK`).
+   * wait that would deadlock fails with `DEADLOCK`.
    */
   readonly actor?: string;
 }
 
-/** A lock by its name. It has no state: share it, and acquire from many tasks; they queue. */
+/**
+ * A handle for a named lock. The handle is stateless, so many tasks can share it. Each call to
+ * `acquire` joins the queue separately.
+ */
 export interface Lock {
-  /** The only name, or the first of several. */
+  /** The name of the lock, or the first name if there are several. */
   readonly name: string;
   readonly names: readonly string[];
   /**
-   * Waits until the lock is granted. Rejects with `WaitTimeoutError` when `waitMs` is over. Keeps
-   * its position in the queue through lost connections and changes of leader.
+   * Waits until the lock is granted. Rejects with `WaitTimeoutError` after `waitMs`. The request
+   * keeps its position in the queue across reconnects and leader changes.
    */
   acquire(options?: WaitOptions): Promise<Held>;
-  /** The lock if it is free now, else null. */
+  /** Acquires the lock if it is free. Otherwise resolves with null without waiting. */
   tryAcquire(options?: CallOptions): Promise<Held | null>;
   /**
-   * Acquires, runs `fn`, releases. Resolves or rejects with the result of `fn`, even if the release
-   * fails; but if the lock was lost while `fn` ran and `fn` itself threw nothing, rejects with
-   * `LockLostError`. Pass `held.signal` on to whatever `fn` does. The `signal` of the options ends
-   * only the wait for the lock.
+   * Acquires the lock, runs `fn`, and releases the lock. Returns the result of `fn` or rethrows its
+   * error, even if the release fails. If the lock was lost while `fn` ran and `fn` did not throw,
+   * rejects with `LockLostError`.
+   *
+   * Pass `held.signal` to the operations that `fn` starts. The `signal` option aborts only the wait
+   * for the lock.
    */
   run<T>(fn: (held: Held) => T | Promise<T>, options?: WaitOptions): Promise<T>;
-  /** Holders, queue and the last grants that ended. */
+  /** Returns the holders, the waiting requests and the most recent past holders. */
   inspect(options?: CallOptions): Promise<LockInfo>;
-  /** Asks all holders to release the lock: their `yieldSignal` fires. Ends no grant. */
+  /** Asks all holders to release the lock by firing their `yieldSignal`. They keep the lock. */
   askToYield(options?: YieldOptions): Promise<void>;
   /**
-   * Ends one grant of this lock. The holder is asked first and gets the remaining TTL of its lease
-   * as a deadline. Resolves when the grant has ended, for whatever reason. The holder is notified
-   * who did it and why.
+   * Takes the lock away from one holder. The holder is first asked to release the lock, with the
+   * remaining TTL of its lease as a deadline. Resolves when the holder no longer has the lock, for
+   * any reason. The holder is notified of who broke the lock and why.
    *
-   * With `force` the grant ends at once, and the call has the usual time limit. Otherwise a node
-   * must respond within the client's `timeoutMs` (`UnavailableError`); after that the call waits
-   * for the end without limit, through outages. A `timeoutMs` given here limits the whole call, but
-   * does not cancel the break.
+   * With `force`, the lock is broken immediately and the usual timeout applies. Without `force`, a
+   * node must respond within the client's `timeoutMs` (otherwise `UnavailableError`), and the call
+   * then waits indefinitely, even through outages. A `timeoutMs` passed here limits the whole call
+   * but does not cancel the break.
    */
   break(options: BreakOptions): Promise<void>;
 }
 
 export interface YieldOptions extends CallOptions {
   /**
-   * The time that the holder is given. Nothing happens when it is over. 0 … 86,400,000; default 0.
+   * The grace period that is announced to the holder, from 0 to 86,400,000. It is not enforced.
+   * Default: 0.
    */
   readonly graceMs?: number;
   /** Shown to the holder, and in `inspect`. */
   readonly reason?: string;
-  /** The key of a waiting request that is to be granted next. Those ahead of it are requeued. */
+  /** The key of a waiting request to grant next. The requests ahead of it are requeued. */
   readonly to?: string;
 }
 
 /**
- * Which grant, as `inspect` shows it. Readers that hold together share a token, so name one of them
- * by its key (`AMBIGUOUS_GRANT` by its token).
+ * Identifies the grant to break by its token or key, as shown by `inspect`. Concurrent readers
+ * share a token, so identify a reader by its key. A shared token fails with `AMBIGUOUS_GRANT`.
  */
 export type BreakOptions = ({ readonly token: number } | { readonly key: string }) &
   CallOptions & {
     /** Shown in `inspect`, and to the holder who loses the grant. */
     readonly reason: string;
-    /** End it at once, without asking the holder. */
+    /** Breaks the lock immediately, without asking the holder first. */
     readonly force?: boolean;
   };
 
-/** One grant. */
+/** A granted lock. */
 export interface Held extends AsyncDisposable {
   readonly name: string;
   /** Identifies the grant, for `heldBy`. */
   readonly key: string;
-  /** The fencing token: greater than that of every holder before. */
+  /** The fencing token, which is greater than the token of every earlier holder. */
   readonly token: number;
   /**
-   * Fires when the lock is lost, or cannot be proven to be held; its reason is a `LockLostError`.
+   * Fires with a `LockLostError` when the lock is lost, or when the client can no longer be sure
+   * that it holds the lock.
    */
   readonly signal: AbortSignal;
   /**
-   * Fires when another client asks for the lock, with a `YieldAsked`. The lock is still held:
-   * finish what cannot wait, and release it.
+   * Fires with a `YieldAsked` when another client asks for the lock. The lock is still held: finish
+   * any urgent work and then release it.
    */
   readonly yieldSignal: AbortSignal;
   /**
-   * Called each time another client asks for the lock, also by a break that asks first, and when
-   * the lock will end since its user has lost the right to it. `yieldSignal` fires only once. If
-   * there was a request before this call, the callback gets the newest one soon. Not called once
-   * the lock is lost or released. Returns a function that removes the callback.
+   * Calls `listener` for every request to release the lock, unlike `yieldSignal`, which fires only
+   * once. Such requests come from `askToYield`, from `break` without `force`, and from the cluster
+   * when the holder's permission for the lock is revoked.
+   *
+   * If a request arrived earlier, the listener receives the most recent request shortly after it is
+   * added. It is not called after the lock is lost or released. Returns a function that removes the
+   * listener.
    */
   onYieldAsked(listener: (asked: YieldAsked) => void): () => void;
-  /** For how long it is certainly held, according to the clocks; 0 when it is lost or released. */
+  /**
+   * How much longer the lock is guaranteed to be held, measured by this process's clock. The value
+   * is 0 after the lock is lost or released.
+   */
   readonly remainingMs: number;
   /**
-   * Throws `LockLostError` unless the lock is certainly held now. Only reads clocks, sends nothing.
+   * Throws `LockLostError` unless the lock is guaranteed to be held now. Reads only local clocks
+   * and sends no request.
    */
   assertHeld(): void;
-  /** Checks with the cluster. Rejects with `LockLostError` if it is not held. Does not fence. */
+  /**
+   * Asks the cluster whether the lock is still held, and rejects with `LockLostError` if not. This
+   * is no substitute for fencing.
+   */
   confirm(options?: CallOptions): Promise<void>;
   /**
-   * Progress, shown to people with the grant; cut at 1,024 bytes of UTF-8, at the end of a
-   * character. The last call counts. Throws only if it is not text.
+   * Sets a progress message that is displayed with the lock, replacing any earlier message. The
+   * text is truncated to 1,024 bytes of UTF-8 at a character boundary. Throws only if `progress` is
+   * not a string.
    */
   annotate(progress: string): void;
   /**
-   * Releases the lock. `heldToTheEnd` is false if the grant had ended before, or the clocks could
-   * no longer prove it; then the cluster may still count it as held for up to a TTL. If no node
-   * responds in time, or the signal has fired, this rejects, and the client continues to try while
-   * the session lives. Repeated calls have the same result.
+   * Releases the lock. `heldToTheEnd` is false if the lock was lost earlier, or if the lease was
+   * not renewed in time. In the latter case the cluster may consider the lock held for up to one
+   * more TTL.
+   *
+   * Rejects if no node responds in time or the call is aborted. The client then keeps retrying the
+   * release for as long as the session is alive. Repeated calls return the same result.
    */
   release(options?: CallOptions): Promise<{ readonly heldToTheEnd: boolean }>;
 }
@@ -200,11 +222,11 @@ export interface LockSummary {
 export interface LockInfo extends LockSummary {
   /** The first waiting requests, in order. */
   readonly waiters: readonly Holder[];
-  /** The last grants that ended, newest first. */
+  /** The most recent past holders, newest first. */
   readonly recent: readonly Transition[];
-  /** Keys below the name that are no lock requests: they neither hold nor block. */
+  /** Keys under the lock's name that are not lock requests. They do not hold or block the lock. */
   readonly ignored: readonly string[];
-  /** The cluster was restored from a backup, and grants no lock for so long. */
+  /** After a restore from a backup, the time until the cluster grants locks again. */
   readonly quietForMs?: number;
   readonly revision: number;
 }
@@ -215,70 +237,82 @@ export interface Transition {
   readonly lease: string;
   readonly owner?: string;
   readonly reason: string;
-  /** Who ended it and why, if it was not the holder. */
+  /** Who ended the grant, if the holder did not. `why` is the reason they gave. */
   readonly by?: string;
   readonly why?: string;
-  /** How long it was held. */
+  /** How long the lock was held. */
   readonly heldMs: number;
-  /** How long ago it ended. */
+  /** How long ago the grant ended. */
   readonly sinceMs: number;
 }
 
-/** Leadership: a grant with a value that everybody can read. `release` resigns. */
+/**
+ * The leadership of an election: a lock with a value that others can read. Call `release` to
+ * resign.
+ */
 export interface Leadership extends Held {
-  /** Changes the leader's value. Rejects with `NOT_HELD` if it does not lead any more. */
+  /** Changes the leader's value. Rejects with `NOT_HELD` if this client is no longer the leader. */
   proclaim(value: Value, options?: CallOptions): Promise<void>;
   /**
-   * Resigns. `to` is the key of a waiting candidate that is to lead next; those ahead of it are
-   * requeued. With `NOT_IN_LINE` or `NOT_MOVABLE` this leader still leads.
+   * Resigns. `to` is the key of a waiting candidate that should lead next; the candidates ahead of
+   * it are requeued. If the call fails with `NOT_IN_LINE` or `NOT_MOVABLE`, this client is still
+   * the leader.
    */
   handOver(options?: CallOptions & { readonly to?: string }): Promise<void>;
 }
 
 export interface ScheduleOptions {
   /**
-   * How long a tick is, from 1 s on: `"5m"`, `"1d"`, or milliseconds. The run is then that of the
-   * present tick, or of the tick that contains the given time. All processes must agree on it.
+   * The length of a tick, at least 1 s: `"5m"`, `"1d"`, or a number of milliseconds. The job runs
+   * once per tick. A call claims the current tick, or the tick that contains the given time. All
+   * processes must use the same value.
    */
   readonly every?: string | number;
   /**
-   * The zone in whose local time ticks are counted, like `"Europe/Berlin"`: a daily tick then
-   * begins at midnight there, also when the clocks are changed. Default: UTC.
+   * The time zone in which ticks are counted, such as `"Europe/Berlin"`. A daily tick begins at
+   * local midnight, even across daylight saving changes. Default: UTC.
    */
   readonly tz?: string;
   /**
-   * What happens to a run whose claim ends without an outcome: it can be claimed again (and may
-   * happen twice), or it is over (and may not happen at all). Default: reclaim.
+   * What happens to a run whose claim is lost or released without an outcome. With `reclaim`, the
+   * run can be claimed again, so the work may happen twice. With `close`, it cannot, so the work
+   * may not happen at all. Default: `reclaim`.
    */
   readonly onAbandon?: "reclaim" | "close";
-  /** Refuse the claim if the cluster's wall clock is later than the slot by more than this. */
+  /** Rejects the claim if the cluster's wall clock is more than this far past the slot. */
   readonly lateMs?: number;
-  /** Also claims runs that failed or were abandoned. Their former outcomes are then forgotten. */
+  /** Also claims runs that failed or were abandoned. Their earlier outcomes are discarded. */
   readonly retry?: boolean;
 }
 
-/** The runs of one job, each named by an integer, by custom the time it was scheduled for. */
+/**
+ * The runs of one job. Each run is identified by an integer, its slot, which is normally the
+ * scheduled time.
+ */
 export interface Schedule {
   readonly job: string;
   /**
-   * Claims that run; without a slot that of the present tick (see {@link ScheduleOptions.every}).
-   * null: another client has it, it is over, or it is too late.
+   * Claims the run for `slot`, or for the current tick if `slot` is omitted (see {@link
+   * ScheduleOptions.every}). Resolves with null if another client has claimed the run, the run has
+   * finished, or it is too late.
    */
   claim(slot?: Date | number, options?: CallOptions): Promise<Claim | null>;
   /**
-   * Runs `fn` for the present tick, in one of all processes that call this:
+   * Runs `fn` for the current tick in only one of the processes that make this call:
    *
    *     await hf.schedule("nightly", { every: "1d", tz: "Europe/Berlin" }).run(() => report());
    *
-   * It does not wait for a time: call it from a timer or at each start.
+   * This method does not wait for the next tick. Call it from a timer or at startup.
    */
   run<T>(fn: (claim: Claim) => T | Promise<T>, options?: CallOptions): Promise<T | null>;
   /**
-   * Claims that run, runs `fn`, and settles the claim: done, or failed with the message of what
-   * `fn` throws, which is thrown to the caller. Resolves with the result of `fn`, or null if the
-   * run could not be claimed. If the signal has fired when `fn` throws, the run did not fail but
-   * was interrupted: it is abandoned, as `onAbandon` says. If the claim was lost and `fn` threw
-   * nothing, this rejects with `LockLostError`. `fn` may settle the claim itself, with a note.
+   * Claims the run for `slot`, runs `fn`, and records the outcome. Resolves with the result of
+   * `fn`, or with null if the run could not be claimed. `fn` may also record the outcome itself,
+   * with a note.
+   *
+   * If `fn` throws, the run is marked as failed with the error's message, and the error is
+   * rethrown. If the signal had fired by then, the run counts as abandoned instead (see
+   * `onAbandon`). If the claim was lost and `fn` did not throw, rejects with `LockLostError`.
    */
   run<T>(
     slot: Date | number,
@@ -287,11 +321,11 @@ export interface Schedule {
   ): Promise<T | null>;
 }
 
-/** A claimed run of a job. If released without an outcome it is abandoned. */
+/** A claimed run of a job. Releasing the claim without an outcome abandons the run. */
 export interface Claim extends Held {
-  /** The run is over, and never claimed again. */
+  /** Marks the run as done. It can never be claimed again. */
   done(note?: string, options?: CallOptions): Promise<void>;
-  /** The run has failed: it is not run again, unless a client claims it with `retry`. */
+  /** Marks the run as failed. It can be claimed again only with the `retry` option. */
   fail(note?: string, options?: CallOptions): Promise<void>;
 }
 
@@ -300,12 +334,14 @@ export interface Election {
   /** Campaigns, and resolves when elected. */
   campaign(value: Value, options?: WaitOptions): Promise<Leadership>;
   /**
-   * Campaigns, and runs `fn` while it leads. When `fn` returns or throws while still leading, the
-   * client resigns and that is the result. When leadership was lost it campaigns again; after a
-   * first term it keeps trying however long no node can be reached. Resolves when the client (or
-   * its own session) is closed; then the leadership is lost, and `fn` should stop. Aborting the
-   * signal ends this between two terms; within a term that is up to `fn`. On a separate session it
-   * ends when that session is lost.
+   * Campaigns, and runs `fn` once elected. If `fn` returns or throws while this client is the
+   * leader, the client resigns and the call resolves or rejects accordingly. If leadership is lost,
+   * the client campaigns again. After the first term, it keeps trying through outages of any
+   * length.
+   *
+   * Resolves when the client or the election's session is closed. Leadership is then lost, and `fn`
+   * should stop. The `signal` option takes effect only between terms; during a term, `fn` must
+   * handle it. On a separate session, the call also finishes when that session is lost.
    */
   runWhileLeading(
     value: Value,
@@ -314,10 +350,12 @@ export interface Election {
   ): Promise<void>;
   leader(options?: CallOptions): Promise<Leader | null>;
   /**
-   * Every leader and every value from revision `from` on (absent: beginning with the present
-   * leader), in order; null: there is no leader. Throws `HISTORY_GONE` if `from` is no longer in
-   * the history. Without `from`, changes missed during a lost connection are skipped, and it
-   * continues with the leader of that moment.
+   * Yields every change of the leader or its value, in order, and null when there is no leader.
+   * Starts at revision `from`, or with the current leader if `from` is omitted.
+   *
+   * Throws `HISTORY_GONE` if `from` is no longer in the history. Without `from`, changes that left
+   * the history while the client was disconnected are skipped, and the stream continues with the
+   * current leader.
    */
   observe(options?: ObserveOptions): AsyncIterable<Leader | null>;
 }
@@ -333,15 +371,15 @@ export interface Leader {
   readonly key: string;
   readonly token: number;
   readonly lease: string;
-  /** Its value as text; bytes that are not UTF-8 become U+FFFD. */
+  /** The leader's value as a string. Invalid UTF-8 is replaced with U+FFFD. */
   readonly value: string;
-  /** The exact bytes. */
+  /** The leader's value as raw bytes. */
   readonly bytes: Uint8Array;
   readonly owner?: string;
   readonly labels?: Readonly<Record<string, string>>;
-  /** How long it has led. */
+  /** How long this leader has been in office. */
   readonly sinceMs: number;
 }
 
-/** A grant: a {@link Held}, its key, or its name and token. */
+/** Identifies a grant by its {@link Held} object, by its key, or by its name and token. */
 export type Grant = Pick<Held, "key"> | { readonly name: string; readonly token: number };

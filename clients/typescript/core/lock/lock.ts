@@ -37,7 +37,7 @@ export class LockImpl implements Lock {
   readonly #flow: AcquireFlow<HeldGrant>;
   readonly #base: Readonly<Record<string, unknown>>;
 
-  /** `how`: mode, permits and actor, if given. */
+  /** `how` contains the optional `mode`, `permits` and `actor` parameters. */
   constructor(
     context: ClientContext,
     session: SessionImpl,
@@ -100,7 +100,8 @@ export class LockImpl implements Lock {
       await this.#context.run(call, options);
       return;
     }
-    // The wait for the holder has no limit, but finding a node has the usual one.
+    // The wait for the holder is unlimited, so first check within the usual timeout that a node
+    // responds.
     await this.#context.request("lock.inspect", { name: this.name }, options, () => {});
     await this.#context.run(call, { ...options, timeoutMs: Number.POSITIVE_INFINITY });
   }
@@ -138,9 +139,10 @@ export async function runHolding<H extends HeldGrant, T>(
 }
 
 /**
- * Releases it, and returns its loss. The clocks decide at the end of the work, not after the
- * release. A lock that is lost is released as well, since the cluster may still count it as held,
- * but the caller does not wait for that: in an outage it would take as long as a call may.
+ * Releases the lock and returns its loss, if any. The clocks are checked when the work finishes,
+ * not after the release. A lost lock is released too, because the cluster may still consider it
+ * held. The caller does not wait for that release, which could take the full timeout during an
+ * outage.
  */
 async function end(held: HeldGrant): Promise<HeldGrant["loss"]> {
   void held.remainingMs; // reads the clocks

@@ -1,4 +1,6 @@
-/** Runs of a job: each is claimed by one client at a time, and never again once it is over. */
+/**
+ * Scheduled runs. One client at a time can claim a run, and a finished run is never claimed again.
+ */
 
 import { LIMITS, parseDuration } from "holdfast-protocol";
 import { checkFunction, checkOptions, checkText, invalid } from "../arguments.js";
@@ -13,12 +15,12 @@ import { HeldClaim, isLossOf } from "./held.js";
 import type { Claim, Schedule, ScheduleOptions } from "./lock-types.js";
 import { tickAt, zoneNamed } from "./ticks.js";
 
-/** Claimed by another client, over, or too late: this caller gets no claim. */
+/** The errors for which `claim` returns null: the run is taken, finished or too late. */
 const NOT_OURS = ["SLOT_TAKEN", "SLOT_CLOSED", "SLOT_LATE"];
 
 const SCHEDULE_OPTIONS = new Set(["onAbandon", "lateMs", "retry", "every", "tz"]);
 const SECOND_MS = 1000;
-/** Smaller numbers are some other kind of slot, not times. */
+/** Slots below this value are assumed not to be timestamps. */
 const EARLIEST_MS = Date.UTC(2000, 0);
 
 type Slot = Date | number;
@@ -29,7 +31,7 @@ export class ScheduleImpl implements Schedule {
   readonly #platform: Platform;
   readonly #flow: AcquireFlow<HeldClaim>;
   readonly #options: ScheduleOptions;
-  /** The length of a tick, and the zone in which ticks are counted; null: slots are given. */
+  /** The tick length and time zone, or null if the caller supplies the slots. */
   readonly #ticks: { readonly everyMs: number; readonly zone: string } | null;
 
   constructor(context: ClientContext, session: SessionImpl, job: string, options: ScheduleOptions) {
@@ -66,7 +68,7 @@ export class ScheduleImpl implements Schedule {
       throw claim.errorOfWork(error);
     }
     if (claim.loss !== null) throw claim.loss;
-    // The function may have settled it itself, with a note.
+    // `fn` may have recorded the outcome itself, with a note.
     if (!claim.isOver) await claim.done(undefined, whileClaimed(claim));
     return result;
   }
@@ -100,7 +102,7 @@ export class ScheduleImpl implements Schedule {
     return at;
   }
 
-  /** A run has the name of its slot, so another host's run a millisecond later is another one. */
+  /** The slot identifies the run, so hosts whose slots differ by a millisecond all run the job. */
   #warnOfMoment(at: number): void {
     this.#platform.warn?.(
       `schedule("${this.job}"): the slot ${new Date(at).toISOString()} is not a whole second, so each ` +
@@ -126,9 +128,9 @@ function ticksOf({ every, tz }: ScheduleOptions) {
 }
 
 /**
- * The work has ended with an error. If it was asked to stop, or has lost the run, that is no
- * failure: others may run it, as `onAbandon` says. The error of the work is thrown to the caller,
- * so nothing is thrown here.
+ * Settles a claim whose work threw an error. If the work was aborted or the claim was lost, the run
+ * is abandoned instead of failed, and `onAbandon` applies. Never throws, because the caller
+ * rethrows the original error.
  */
 async function giveUp(
   claim: HeldClaim,
@@ -146,15 +148,15 @@ async function giveUp(
 }
 
 /**
- * An outcome that is not recorded has others run the job again. So that is tried for as long as the
- * run is this client's.
+ * Options that retry a call for as long as the claim is held. If the outcome is not recorded,
+ * another client runs the job again.
  */
 const whileClaimed = ({ signal }: HeldClaim): CallOptions => ({
   signal,
   timeoutMs: Number.POSITIVE_INFINITY,
 });
 
-/** Not by class: a Date may come from another realm. */
+/** Avoids `instanceof`, because a Date may come from another realm. */
 function timeOf(slot: unknown): unknown {
   if (typeof slot !== "object" || slot === null || !("getTime" in slot)) return slot;
   return typeof slot.getTime === "function" ? slot.getTime() : slot;

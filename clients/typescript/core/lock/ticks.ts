@@ -1,14 +1,14 @@
 /**
- * Computes the tick of a job for a given time. A run is named by the start of its tick, in
- * milliseconds since 1970, so all hosts must compute the same. Ticks are counted in UTC, or in the
- * local time of a zone: then a daily tick has 23 or 25 hours when the clocks change, like a
- * crontab's day.
+ * Computes the tick of a job for a given time. A run is identified by the start of its tick, in
+ * milliseconds since 1970, so all hosts must compute the same value. Ticks are counted in UTC or in
+ * a time zone. In a time zone, a daily tick lasts 23 or 25 hours when the clocks change, as in
+ * cron.
  */
 
 const DAY_MS = 86_400_000;
 const SECOND_MS = 1_000;
 
-/** Leaves an operator the time to change the crontab. */
+/** How many days ahead to warn, so that the operator has time to change the crontab. */
 const WARNED_DAYS = 14;
 
 /** A zone without clock changes; the default. */
@@ -30,7 +30,7 @@ function formatFor(zone: string): Intl.DateTimeFormat {
   return format;
 }
 
-/** The zone's name in `Intl`; null: there is no such zone. `local`: this machine's zone. */
+/** Returns the zone's `Intl` name, or null if it is unknown. `local` means this machine's zone. */
 export function zoneNamed(text: string): string | null {
   const zone = text.toLowerCase() === "local" ? undefined : text;
   try {
@@ -62,13 +62,13 @@ export function tickAt(nowMs: number, everyMs: number, zone = UTC): number {
     .map(offset => localMs - offset)
     .filter(beginMs => beginMs + offsetMs(zone, beginMs) === localMs);
   const [first = localMs - (offsets[0] ?? 0), second = first] = begins;
-  // An hour that occurs twice has two hourly ticks, and makes a longer tick longer.
+  // A repeated hour contains two hourly ticks, and extends any longer tick.
   return second - first >= everyMs && second <= nowMs ? second : first;
 }
 
 /**
- * Whether within `days` a run at the same local time as this one will be skipped, since clocks are
- * set forward.
+ * Returns whether, within `days`, a run at the same local time of day will be skipped because the
+ * clocks are set forward.
  */
 export function willBeSkipped(
   nowMs: number,
@@ -85,9 +85,9 @@ export function willBeSkipped(
 }
 
 /**
- * Whether the run of this tick has ended only because clocks were set forward since it began: by
- * the earlier offset of `zone`, `nowMs` is in the next tick. That happens to a daily crontab line
- * within the first hour of a day in UTC.
+ * Returns whether `nowMs` falls into an earlier UTC tick only because the clocks of `zone` were set
+ * forward: with the previous offset, it would be in the next tick. This affects a daily cron job
+ * that is scheduled in the first hour of the UTC day.
  */
 export function isSkippedByClocks(nowMs: number, everyMs: number, zone: string): boolean {
   const tick = tickAt(nowMs, everyMs);

@@ -1,19 +1,19 @@
 /**
- * Explains in a terminal why a program waits: one line about the holder of the lock that it has
- * requested. After a restart that is often its own former process, which was killed and holds the
- * lock until its lease has expired.
+ * Prints one line to the terminal that says who holds the lock that the program is waiting for.
+ * After a restart, the holder is often the program's previous process, which was killed and keeps
+ * the lock until its lease expires.
  */
 import type { ClientContext } from "../context.js";
 import { holdersOf } from "../protocol/parse.js";
 import type { Holder } from "./lock-types.js";
 
 const AFTER_MS = 2000;
-/** A program may wait for thousands of locks at once. */
+/** Limits the rate of notices, because a program may wait for thousands of locks. */
 const AT_MOST_EVERY_MS = 10_000;
 
 const lastNotices = new WeakMap<ClientContext, number>();
 
-/** `granted` is the request for the lock `name`, which is sent now. */
+/** Prints a notice if `granted`, the request just sent for the lock `name`, stays pending. */
 export function noticeWaiting(
   context: ClientContext,
   name: string,
@@ -26,7 +26,7 @@ export function noticeWaiting(
     const nowMs = platform.monotonicMs();
     if (nowMs - (lastNotices.get(context) ?? Number.NEGATIVE_INFINITY) < AT_MOST_EVERY_MS) return;
     lastNotices.set(context, nowMs);
-    // Only a notice: a role may allow to take the lock and not to look at it.
+    // Ignore errors, because a role may allow acquiring the lock but not inspecting it.
     describe(context, name).then(notice, () => {});
   });
   granted.then(cancel, cancel);

@@ -1,6 +1,6 @@
 /**
- * Encodes frames in msgpack, with msgpackr, and decodes received ones after a check. Integers from
- * 2^32 on are int64 in both directions and safe numbers here; undefined fields are left out.
+ * Encodes frames as msgpack, and validates and decodes received frames. Integers of 2^32 and above
+ * are int64 on the wire and numbers in JavaScript. Undefined fields are omitted.
  */
 import { msgpackProblem } from "holdfast-protocol";
 import { Packr } from "msgpackr";
@@ -26,7 +26,7 @@ const UINT32_MAX = 0xffff_ffff;
 const INT32_MIN = -0x8000_0000;
 const INT64_END = 2n ** 63n;
 
-/** `messages` as one frame, in its own memory. Throws for values that msgpack does not support. */
+/** Encodes `messages` as one frame. Throws for values that msgpack does not support. */
 export const encodeFrame = (messages: readonly object[]): Uint8Array => packr.pack(messages);
 
 const isWide = (value: number): boolean =>
@@ -48,7 +48,7 @@ export class ParameterError extends Error {
     this.#isOfWhole = isOfWhole;
   }
 
-  /** The same, seen from the object or list that holds it. */
+  /** Returns this error with `parent` prepended to its path. */
   within(parent: string): ParameterError {
     if (this.#isOfWhole) return new ParameterError(parent, this.#problem, true);
     const path = this.field.startsWith("[") ? `${parent}${this.field}` : `${parent}.${this.field}`;
@@ -56,16 +56,18 @@ export class ParameterError extends Error {
   }
 }
 
-/** A node reads 64 levels; the frame and the message around the parameters take some. */
+/**
+ * A node accepts 64 levels of nesting, including the frame and the message around the parameters.
+ */
 const MAX_PARAMETER_DEPTH = 60;
 
 /**
- * `params` as they are packed: wide integers as bigint, text well-formed, undefined fields left
- * out. Whatever is within them is copied, so that the caller may change it afterwards; the object
- * itself is returned as it is when none of its own fields needs a change, which is usual.
+ * Prepares `params` for encoding. Wide integers become bigints, strings are made well-formed, and
+ * undefined fields are removed. Nested values are copied, so the caller may modify them afterwards.
+ * If no field changes, which is the usual case, `params` itself is returned.
  *
- * Throws {@link ParameterError} for anything that msgpack would send as an extension: no node reads
- * those, and would close the connection with all other calls on it.
+ * Throws {@link ParameterError} for values that msgpack would encode as an extension. A node
+ * rejects extensions by closing the connection, which would affect all other calls.
  */
 export function packable(params: Readonly<Record<string, unknown>>): object {
   let copy: Record<string, unknown> | null = null;
@@ -107,7 +109,7 @@ function int64(value: bigint, field: string): bigint {
 }
 
 function packableObject(value: object, field: string, depth: number): unknown {
-  // Not by class: it may be of another realm, as under Jest.
+  // Avoid `instanceof`, because the value may come from another realm, as under Jest.
   if (ArrayBuffer.isView(value))
     return new Uint8Array(value.buffer, value.byteOffset, value.byteLength).slice();
   const kind = Object.prototype.toString.call(value).slice(8, -1);
@@ -126,7 +128,7 @@ function packableObject(value: object, field: string, depth: number): unknown {
 
 function packableList(list: readonly unknown[], depth: number): unknown[] {
   const copy: unknown[] = [];
-  // By index: `map` leaves holes, and msgpack sends a hole as undefined.
+  // Iterate by index, because `map` preserves holes and msgpack encodes a hole as undefined.
   for (let at = 0; at < list.length; at += 1) copy.push(packableValue(list[at], `[${at}]`, depth));
   return copy;
 }
@@ -141,7 +143,7 @@ function packableFields(fields: Readonly<Record<string, unknown>>, depth: number
   return copy;
 }
 
-/** How long `value` is when it is packed, roughly. */
+/** Returns the approximate encoded size of `value`. */
 export function sizeOf(value: unknown): number {
   if (typeof value === "string") return value.length;
   if (typeof value !== "object" || value === null) return 1;

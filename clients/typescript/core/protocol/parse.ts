@@ -1,6 +1,6 @@
 /**
- * Checks received messages. Only fields that the client itself uses are checked; those that are
- * merely passed on to callers are not.
+ * Validates received messages. Only the fields that the client itself uses are checked, not those
+ * that it passes on to callers.
  */
 import type { OperationName } from "holdfast-protocol";
 import { HoldfastError } from "../errors.js";
@@ -25,7 +25,7 @@ export function fieldsOf(value: unknown, what: string): Fields {
   throw new MessageError(`${what} is not an object`);
 }
 
-/** A list of objects; an absent one is empty. Throws {@link MessageError}. */
+/** Returns `value` as an array of objects, or [] if undefined. Throws {@link MessageError}. */
 export function listOf(value: unknown, what: string): readonly Fields[] {
   if (value === undefined) return [];
   if (Array.isArray(value) && value.every(isFields)) return value;
@@ -50,7 +50,7 @@ export const pageOf =
   <Item>(list: string, itemOf: (one: Fields) => Item) =>
   (ok: Fields): Page<Item> => ({ items: listOf(ok[list], list).map(itemOf), ok });
 
-/** An invalid response becomes a failure of the call. */
+/** Converts a parse error into the error that the call fails with. */
 export function unreadable(op: OperationName, error: unknown): HoldfastError {
   if (error instanceof HoldfastError) return error;
   const why = error instanceof Error ? error.message : String(error);
@@ -60,11 +60,11 @@ export function unreadable(op: OperationName, error: unknown): HoldfastError {
 
 const LONGEST_TTL_MS = 86_400_000;
 
-/** A valid TTL: deadlines and timers are computed from it. */
+/** Validates a received TTL, because deadlines and timers are computed from it. */
 export const isTtlMs = (value: unknown): value is number =>
   typeof value === "number" && value >= 1 && value <= LONGEST_TTL_MS;
 
-/** " by ops (stuck)": who broke a grant and why, if given. */
+/** Formats who broke a grant and why, as in " by ops (stuck)". */
 export function blameOf({ by, why }: Fields): string {
   const who = typeof by === "string" ? ` by ${by}` : "";
   return typeof why === "string" ? `${who} (${why})` : who;

@@ -5,7 +5,10 @@
 let encoder: TextEncoder | undefined;
 let decoder: TextDecoder | undefined;
 
-/** Made when first needed: Jest's jsdom has neither, and a page's tests may only load the client. */
+/**
+ * Created lazily, because Jest's jsdom has no `TextEncoder` or `TextDecoder`, and importing the
+ * client there must still work.
+ */
 function textEncoder(): TextEncoder {
   encoder ??= new TextEncoder();
   return encoder;
@@ -16,18 +19,18 @@ function textDecoder(): TextDecoder {
   return decoder;
 }
 
-/** A key: text, which means its UTF-8 form, or the bytes themselves. */
+/** A key, given as a string (encoded as UTF-8) or as raw bytes. */
 export type Key = string | Uint8Array;
-/** A value: text, which means its UTF-8 form, or the bytes themselves. */
+/** A value, given as a string (encoded as UTF-8) or as raw bytes. */
 export type Value = string | Uint8Array;
 
-/** As text; bytes that are not UTF-8 become U+FFFD. Anything else is "". */
+/** Converts to a string, replacing invalid UTF-8 with U+FFFD. Returns "" for other types. */
 export function textOf(wire: unknown): string {
   if (typeof wire === "string") return wire;
   return wire instanceof Uint8Array ? textDecoder().decode(wire) : "";
 }
 
-/** The longest beginning of `text` within this many bytes, without half a character at its end. */
+/** Truncates `text` to at most `bytes` bytes of UTF-8, at a character boundary. */
 export function textWithin(text: string, bytes: number): string {
   // A code unit takes at most three bytes.
   if (text.length * 3 <= bytes) return text;
@@ -56,21 +59,21 @@ interface WellFormedText {
 }
 
 /**
- * `text` with U+FFFD in place of each half of a surrogate pair, as `TextEncoder` and HTTP send it.
- * For those msgpackr sends bytes that are not UTF-8, which a node reads as another name.
+ * Replaces each lone surrogate in `text` with U+FFFD, as `TextEncoder` and HTTP do. msgpackr would
+ * encode a lone surrogate as invalid UTF-8, which a node would treat as a different name.
  */
 export function wellFormed(text: string): string {
   if ((text as WellFormedText).isWellFormed?.() === true) return text;
   return text.replace(HALF_CHARACTER, "\ufffd");
 }
 
-/** As bytes, exactly. */
+/** Converts to raw bytes. */
 export function bytesOf(wire: unknown): Uint8Array {
   if (wire instanceof Uint8Array) return wire;
   return textEncoder().encode(typeof wire === "string" ? wire : "");
 }
 
-/** A list of names or keys; anything else is empty. */
+/** Converts an array of names or keys to strings. Returns [] for other types. */
 export function textsOf(wire: unknown): string[] {
   return Array.isArray(wire) ? wire.map(textOf) : [];
 }

@@ -1,6 +1,6 @@
 /**
- * Claims items on a session's lease. Items that arrive too late for their caller are given back at
- * once.
+ * Claims items on a session's lease. Items that arrive after the caller has given up are returned
+ * to the queue immediately.
  */
 
 import type { ClientContext } from "../context.js";
@@ -35,9 +35,10 @@ export class QueueClaims<T> {
   }
 
   /**
-   * `waitMs` may be Infinity. A wait that ends with its lease continues with the next one of the
-   * session, if that gets a new one. An empty result means that no item was claimable: if a claim
-   * returns only unreadable items, those become dead and the next ones are claimed.
+   * Claims up to `limit` items. `waitMs` may be Infinity. If the lease is lost during the wait and
+   * the session can renew it, the wait continues on the new lease. Items that cannot be decoded are
+   * marked as dead and the claim is repeated, so an empty result always means that nothing was
+   * claimable.
    */
   async claim(
     session: SessionImpl,
@@ -60,7 +61,7 @@ export class QueueClaims<T> {
     }
   }
 
-  /** `onLeaseEnded`: it fails since its lease has ended. */
+  /** Calls `onLeaseEnded` if the claim fails because its lease has ended. */
   async #claimOnce(
     session: SessionImpl,
     limit: number,

@@ -1,4 +1,4 @@
-/** An item that is claimed: how it is settled, and when it is lost. */
+/** A claimed item, which is either settled by its worker or lost. */
 import { LIMITS, type OperationName } from "holdfast-protocol";
 import { callOptions, checkOptions, checkText } from "../arguments.js";
 import { onAbort } from "../base/callbacks.js";
@@ -31,15 +31,15 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
   readonly value: T;
   readonly ageMs: number;
   declare readonly lastError?: string;
-  /** `ack` or `nack` was called and not refused: the item is done or belongs to others. */
+  /** True once `ack` or `nack` has been called, unless the call was rejected. */
   isSettled = false;
-  /** The cluster says that the claim has ended. */
+  /** True once the cluster has reported that the claim has ended. */
   isLost = false;
   readonly #context: ClientContext;
   readonly #lease: Lease;
   readonly #controller = new AbortController();
   readonly #lost: AbortSignal;
-  /** The request that settles it. */
+  /** The request that settles the item. */
   #call: Call | null = null;
   #stopListening: () => void = () => {};
 
@@ -58,7 +58,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
     this.#listen();
   }
 
-  /** To the loss of the session, and to that of the item alone. */
+  /** Listens for the loss of the session and for the loss of this item. */
   #listen(): void {
     if (this.isLost) return;
     const lost = this.#lost;
@@ -92,7 +92,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
     checkOptions(options, ACK_OPTIONS);
     const { queue: name, token } = this;
     const { also } = options;
-    // A worker may have no results this time.
+    // Allow an empty `put`, because a worker may have no results for an item.
     const put = options.put?.length === 0 ? undefined : options.put;
     if (also === undefined) return this.#settle("queue.ack", { name, token, put }, options);
     const success = [{ ack: { name, token } }, ...(put ?? []).map(one => ({ put: one })), ...also];
@@ -114,8 +114,8 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
   }
 
   /**
-   * Continues after the caller's timeout, until it is answered: the lease stays alive, and nobody
-   * else would get the item.
+   * The request is retried even after the caller's timeout. The lease stays alive, so no other
+   * worker would ever get the item otherwise.
    */
   async #settle(
     op: OperationName,
@@ -128,7 +128,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
     try {
       await this.#sent(op, params, options);
     } catch (error) {
-      // Refused for another reason, such as a result that is too large: it is still claimed.
+      // After any other rejection, such as an oversized result, the item is still claimed.
       const isRefused = error instanceof HoldfastError && error.outcome === "not-applied";
       if (isRefused && error.code !== "NOT_CLAIMED") {
         this.isSettled = false;
@@ -139,7 +139,10 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
     }
   }
 
-  /** The same again, after the caller's timeout: the outcome of the request that continues. */
+  /**
+   * Sends the request. If an equivalent request is still in progress after its caller timed out,
+   * returns the outcome of that request instead.
+   */
   #sent(op: OperationName, params: Fields, options: CallOptions | undefined): Promise<unknown> {
     const before = this.#call;
     if (before !== null && before.late !== null && isCovered(op, params, before))
@@ -154,7 +157,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
 
 /** Whether `before` does all that this request would do. */
 function isCovered(op: OperationName, params: Fields, before: Call): boolean {
-  // An acknowledgement alone is part of any other one.
+  // Every acknowledgement includes the effect of a plain `ack`.
   if (op === "queue.ack" && params.put === undefined && before.op !== "queue.nack") return true;
   if (op !== before.op) return false;
   const [a, b] = [params, before.params].map(one => encodeFrame([packable(one) as object]).slice());

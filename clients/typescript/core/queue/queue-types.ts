@@ -7,27 +7,33 @@ import type { CallOptions } from "../types.js";
 /** Encodes and decodes values. Default: JSON. */
 export interface QueueCodec<T> {
   encode(value: T): Value;
-  /** If it throws, the item becomes a dead one: no further attempt could decode it either. */
+  /** If `decode` throws, the item is marked as dead, because a retry would fail in the same way. */
   decode(bytes: Uint8Array): T;
 }
 
-/** Who deletes items, and why. */
+/** `by` and `why` record who deleted the items and why. */
 export interface PurgeOptions extends CallOptions {
   readonly by?: string;
   readonly why?: string;
 }
 
 export interface PushOptions {
-  /** Items of one group are worked on one after another, in the order of their pushes. */
+  /**
+   * Items in the same group are processed one at a time, in the order in which they were pushed.
+   */
   readonly group?: string;
-  /** The item cannot be claimed earlier. */
+  /** How long after the push the item becomes claimable. */
   readonly delayMs?: number;
   /**
-   * While it is taken, a push under the same key adds nothing. That is right for "send order 7",
-   * and with `dedupeMs: 0` also for "synchronise customer 7", where each later change counts.
+   * While this key is reserved, another push with the same key adds no item. Use it for one-off
+   * work such as "send order 7". Combine it with `dedupeMs: 0` for work such as "synchronise
+   * customer 7", which must run again after each later change.
    */
   readonly dedupeKey?: string;
-  /** How long the key is taken, at least until a worker has the item; default 600,000. */
+  /**
+   * How long `dedupeKey` stays reserved. It is always reserved until a worker claims the item.
+   * Default: 600,000.
+   */
   readonly dedupeMs?: number;
 }
 
@@ -38,35 +44,35 @@ export interface Pushed {
 }
 
 export interface ClaimOptions extends CallOptions {
-  /** The maximum number of items, 1 … 100; default 1. */
+  /** The maximum number of items, from 1 to 100. Default: 1. */
   readonly limit?: number;
-  /** How long to wait for an item; absent: without limit; 0: do not wait. */
+  /** How long to wait for an item, or 0 to return immediately. Default: no limit. */
   readonly waitMs?: number;
 }
 
 export interface WorkOptions<T = unknown> {
-  /** How many items are worked on at once; default 1. */
+  /** How many items are processed concurrently. Default: 1. */
   readonly concurrency?: number;
-  /** Ends the work: nothing more is claimed, and what runs has `drainMs` to finish. */
+  /** Stops the worker. It claims no more items, and running handlers have `drainMs` to finish. */
   readonly signal?: AbortSignal;
   /**
-   * Ends the work when there is nothing to claim and nothing runs here. Items that wait for a time
-   * or for another attempt stay.
+   * Stops the worker when no item is claimable and none of its handlers is running. Delayed items
+   * and items that are waiting for a retry stay in the queue.
    */
   readonly untilEmpty?: boolean;
   /**
-   * Default 30,000. After that the items' signals fire, and items that do not end soon are given
-   * back.
+   * How long running handlers may continue after the worker is stopped. The items' signals then
+   * fire, and items that do not finish soon afterwards are returned to the queue. Default: 30,000.
    */
   readonly drainMs?: number;
   /**
-   * The TTL of the worker's lease; default 30,000. If the process dies, others get its items after
-   * that time.
+   * The TTL of the worker's lease. If the process dies, other workers get its items after this
+   * time. Default: 30,000.
    */
   readonly ttlMs?: number;
   /**
-   * Called with the error of a handler, or of a failed acknowledgement. Default: a warning, at most
-   * every 10 s.
+   * Called when a handler throws or an acknowledgement fails. By default, the client prints a
+   * warning at most every 10 s.
    */
   onError?(error: unknown, item: Item<T>): void;
 }
@@ -75,47 +81,58 @@ export interface WorkOptions<T = unknown> {
 export interface Item<T> {
   readonly queue: string;
   readonly id: number;
-  /** Greater than that of every earlier claim: store it with results, and refuse lower ones. */
+  /**
+   * The fencing token, which increases with each claim. Store it with your results, and reject
+   * writes that carry a lower token.
+   */
   readonly token: number;
-  /** 1 the first time. */
+  /** The attempt number, starting at 1. */
   readonly attempt: number;
   readonly group?: string;
   readonly value: T;
   /** The age of the item when it was claimed. */
   readonly ageMs: number;
-  /** The last worker's message about its failure. */
+  /** The error message of the last failed attempt. */
   readonly lastError?: string;
-  /** Fires when others may have the item, with a `LockLostError`: stop the work. */
+  /**
+   * Fires with a `LockLostError` when another worker may have claimed the item. Stop working on the
+   * item then.
+   */
   readonly signal: AbortSignal;
-  /** For how long others certainly do not have it, by the clocks; 0: it is lost, or settled. */
+  /**
+   * How much longer the claim is guaranteed to be valid, measured by this process's clock. The
+   * value is 0 after the item is lost or settled.
+   */
   readonly remainingMs: number;
   /**
-   * The item is done, and is deleted. Rejects with `NOT_CLAIMED` if the claim had ended. `put` are
-   * keys to write with it, such as the result of the work: either everything happens, or nothing.
+   * Marks the item as done and deletes it. Rejects with `NOT_CLAIMED` if the claim has been lost.
+   * The keys in `put`, such as the result of the work, are written atomically with the
+   * acknowledgement.
    */
   ack(options?: AckOptions): Promise<void>;
   /**
-   * The attempt has failed: the item is tried again after a pause, or never (`dead`). With `return`
-   * it was no attempt: others get it at once, or after `delayMs`.
+   * Reports a failed attempt. By default, the item is retried after a delay. With the outcome
+   * `dead`, it is not retried. With `return`, the attempt does not count, and the item becomes
+   * claimable immediately or after `delayMs`.
    */
   nack(options?: NackOptions): Promise<void>;
-  /** Needed only if the queue has `maxRunMs`: gives the claim that time again. */
+  /** Restarts the claim's `maxRunMs` timer. Needed only if the queue sets `maxRunMs`. */
   extend(options?: CallOptions): Promise<void>;
 }
 
 export interface AckOptions extends CallOptions {
   readonly put?: readonly { readonly key: Key; readonly value: Value }[];
-  /** Further steps that happen with it, as in `kv.txn`: pushes to other queues, say. */
+  /** Further `kv.txn` operations to apply atomically, such as pushes to other queues. */
   readonly also?: Txn["success"];
 }
 
-/** Names a claim: an {@link Item}, or its queue and token. */
+/** Identifies a claim by its {@link Item}, or by its queue and token. */
 export type ClaimRef = Pick<Item<unknown>, "queue" | "token">;
 
 export interface NackOptions extends CallOptions {
   readonly outcome?: "retry" | "return" | "dead";
   readonly delayMs?: number;
-  /** Cut at 1,024 bytes of UTF-8. */
+  /** The error message, which is truncated to 1,024 bytes of UTF-8. */
   readonly error?: string;
 }
 
@@ -126,7 +143,7 @@ export type QueueInfo = ResultOf<"queue.inspect">;
 export interface StoredItem {
   readonly id: number;
   readonly state: "ready" | "blocked" | "delayed" | "claimed" | "dead";
-  /** As text; bytes that are not UTF-8 become U+FFFD. */
+  /** The value as a string. Invalid UTF-8 is replaced with U+FFFD. */
   readonly text: string;
   readonly group?: string;
   readonly attempt: number;
@@ -135,65 +152,71 @@ export interface StoredItem {
   readonly ageMs: number;
   readonly sinceMs: number;
   readonly dueInMs?: number;
-  /** Numbers of sequences that belong to it. */
+  /** The sequence numbers that were allocated for this item. */
   readonly numbers?: readonly { readonly name: string; readonly first: number }[];
 }
 
-/** A work queue by its name. It has no state. */
+/** A stateless handle for a named work queue. */
 export interface Queue<T = unknown> {
   readonly name: string;
   push(value: T, options?: PushOptions & CallOptions): Promise<Pushed>;
-  /** All items or none; at most 1,000. */
+  /** Pushes up to 1,000 items atomically. */
   pushAll(
     items: readonly (PushOptions & { readonly value: T })[],
     options?: CallOptions,
   ): Promise<readonly Pushed[]>;
   /**
-   * Works on items until `signal` fires (or `untilEmpty`). `fn` gets one item at a time, or
-   * `concurrency` of them. When it returns, the item is acknowledged; when it throws, the item is
-   * tried again later, by any worker. It may also settle the item itself. Rejects only with errors
-   * that a retry cannot solve. Also resolves when the client is closed, but then the items that are
-   * being worked on are lost: use `signal` to finish them.
+   * Processes items until `signal` fires or, with `untilEmpty`, until no item is left. Calls `fn`
+   * for up to `concurrency` items at a time. If `fn` returns, the item is acknowledged. If it
+   * throws, any worker may retry the item later. `fn` may also call `ack` or `nack` itself.
+   *
+   * Rejects only with errors that a retry cannot fix. Closing the client also resolves the call,
+   * but the claims in progress are then lost. Use `signal` to let them finish.
    */
   work(fn: (item: Item<T>) => unknown, options?: WorkOptions<T>): Promise<void>;
   /**
-   * Claims items on the client's default session. Acknowledge each, or give it back: it stays
-   * claimed while the client lives.
+   * Claims items on the client's default session. Call `ack` or `nack` for each item; otherwise it
+   * stays claimed for as long as the client is alive.
    */
   claim(options?: ClaimOptions): Promise<readonly Item<T>[]>;
   inspect(options?: CallOptions): Promise<QueueInfo>;
-  /** The items, the oldest first, without claiming them. */
+  /** Lists the items, oldest first, without claiming them. */
   items(options?: {
     readonly state?: "dead";
     readonly signal?: AbortSignal;
   }): AsyncIterable<StoredItem>;
-  /** Changes settings; those left out stay. */
+  /** Changes the given settings and leaves the others unchanged. */
   configure(settings: Partial<QueueSettings>, options?: CallOptions): Promise<QueueSettings>;
   /**
-   * Has all dead items tried again; or these items, dead or delayed. Resolves with their number.
+   * Requeues the given dead or delayed items, or all dead items if `ids` is omitted. Resolves with
+   * the number of requeued items.
    */
   requeue(ids?: readonly number[], options?: CallOptions): Promise<number>;
   /**
-   * Deletes these items, all dead ones, or all. Resolves with their number. `by` and `why` are for
-   * the audit log.
+   * Deletes the given items, all dead items, or all items. Resolves with the number of deleted
+   * items. `by` and `why` are recorded in the audit log.
    */
   purge(which: readonly number[] | "dead" | "all", options?: PurgeOptions): Promise<number>;
 }
 
-/** A sequence of numbers from 1 on, each returned once. */
+/** A sequence that starts at 1 and allocates each number only once. */
 export interface Sequence {
   readonly name: string;
   /**
-   * The next number, or the first of `count` consecutive ones. With `item` the number belongs to
-   * that item: every attempt to process it gets the same numbers.
+   * Allocates the next number, or `count` consecutive numbers and returns the first. With `item`,
+   * the numbers are tied to that item, so every attempt to process it gets the same numbers.
    */
   next(
     options?: CallOptions & { readonly count?: number; readonly item?: ClaimRef },
   ): Promise<number>;
-  /** The number that would come next. */
+  /** Returns the next number without allocating it. */
   get(options?: CallOptions): Promise<number>;
-  /** Has `next` come next. Rejects with `SEQUENCE_MISMATCH` if that one was given out already. */
+  /**
+   * Sets the next number. Rejects with `SEQUENCE_MISMATCH` if that number was already allocated.
+   */
   set(next: number, options?: CallOptions): Promise<void>;
-  /** Deletes the sequence, if `next` is what would come next (else `SEQUENCE_MISMATCH`). */
+  /**
+   * Deletes the sequence if `next` is its next number. Otherwise rejects with `SEQUENCE_MISMATCH`.
+   */
   drop(next: number, options?: CallOptions): Promise<void>;
 }

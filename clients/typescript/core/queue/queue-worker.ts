@@ -1,6 +1,6 @@
 /**
- * `queue.work`: claims as many items as can be worked on at once, and never more. It has a session
- * of its own, so that all remaining claims end with it.
+ * Implements `queue.work`. The worker never claims more items than it can process concurrently. It
+ * uses its own session, so that closing the session releases all remaining claims.
  */
 
 import { onAbort } from "../base/callbacks.js";
@@ -12,13 +12,13 @@ import type { ClaimedItem } from "./queue-item.js";
 import type { Item, WorkOptions } from "./queue-types.js";
 
 const MOST_ITEMS = 100;
-/** Of a timer. */
+/** The maximum delay of a timer. */
 const LONGEST_MS = 2_147_483_647;
 /** The pause after a failed claim. */
 const PAUSE_MS = 1_000;
 const DRAIN_MS = 30_000;
 const WARN_EVERY_MS = 10_000;
-/** The time for handlers after their signals have fired. */
+/** How long handlers have to stop after their signals have fired. */
 const STOP_WITHIN_MS = 5_000;
 
 /** Temporary errors: the lease is being replaced, or the cluster will have space again. */
@@ -48,12 +48,12 @@ export class QueueWorker<T> {
   readonly #running = new Set<ClaimedItem<T>>();
   /** Acknowledgements in flight. They do not count towards the concurrency. */
   #settling = 0;
-  /** How often one of these counts has fallen. */
+  /** How often `#running` or `#settling` has decreased. */
   #changes = 0;
   #nextWarningMs = Number.NEGATIVE_INFINITY;
   /** Failures since the last warning. */
   #unreported = 0;
-  /** Called whenever that happens. */
+  /** Called whenever `#changes` is incremented. */
   #onChange: () => void = () => {};
 
   constructor(
@@ -78,7 +78,7 @@ export class QueueWorker<T> {
       await this.#claimAndRun();
     } catch (error) {
       if (!this.#hold.session.isClosed) throw error;
-      // The claims have ended, so nothing that runs can still be finished.
+      // The claims are lost, so the running handlers can no longer acknowledge their items.
       drainMs = 0;
       if (wasClosed) throw error;
     } finally {
@@ -88,8 +88,9 @@ export class QueueWorker<T> {
   }
 
   /**
-   * It is unknown whether the last claim has taken items. If so, they become claimable again when
-   * the session ends, which is when its known items are settled.
+   * Switches to a new session when the old session may hold items that the worker does not know
+   * about. The old session is closed once its known items are settled, which makes the others
+   * claimable again.
    */
   #replaceSession(): void {
     const hold = this.#hold;
@@ -116,7 +117,7 @@ export class QueueWorker<T> {
         const changes = this.#changes;
         const items = await this.#claims.claim(hold.session, free, waitMs, options);
         for (const item of items) void this.#runOne(item, hold);
-        // An item that ends here makes the next one of its group claimable, perhaps just now.
+        // An item that finished during the claim may have unblocked the next item of its group.
         if (items.length > 0 || !untilEmpty || changes !== this.#changes) continue;
         if (this.#running.size + this.#settling === 0) return;
         await this.#changed(Number.POSITIVE_INFINITY);
@@ -134,7 +135,7 @@ export class QueueWorker<T> {
     hold.items++;
     let failure: { readonly error: unknown } | null = null;
     try {
-      // The response came so late that others may have the item: the work must not begin.
+      // Do not start if the response was so late that another worker may have the item.
       if (item.remainingMs === 0) throw item.signal.reason;
       await this.#fn(item);
     } catch (error) {
@@ -149,7 +150,7 @@ export class QueueWorker<T> {
       if (!isOver) await this.#settle(item, failure);
     } catch (error) {
       this.#report(error, item);
-      // It may still be claimed, and would be while the session lives.
+      // The item may still be claimed, and would stay claimed for as long as the session lives.
       const isOver = error instanceof HoldfastError && error.code === "NOT_CLAIMED";
       if (!isOver && hold === this.#hold) this.#replaceSession();
     }
@@ -164,12 +165,12 @@ export class QueueWorker<T> {
     this.#onChange();
   }
 
-  /** Without a timeout: the item stays with this worker until the cluster has responded. */
+  /** Uses no timeout, because the item stays with this worker until the cluster responds. */
   #settle(item: ClaimedItem<T>, failure: { readonly error: unknown } | null): Promise<void> {
     const timeoutMs = Number.POSITIVE_INFINITY;
     if (failure === null) return item.ack({ timeoutMs });
     const { error } = failure;
-    // It was asked to stop, so it did not fail.
+    // The handler was aborted, so this does not count as a failed attempt.
     if (item.signal.aborted) return item.nack({ outcome: "return", timeoutMs });
     return item.nack({ error: error instanceof Error ? error.message : String(error), timeoutMs });
   }
@@ -187,9 +188,9 @@ export class QueueWorker<T> {
     }
   }
 
-  /** Without `onError` the reason for repeated attempts would stay unknown. */
+  /** Prints a warning, because without `onError` the user would not learn why items are retried. */
   #warn(error: unknown, { queue, id, attempt }: ClaimedItem<T>): void {
-    // What is stopped may throw.
+    // Handlers are expected to throw when they are aborted.
     if (this.#isStopped || this.#hold.session.isClosed) return;
     const nowMs = this.#platform.monotonicMs();
     if (nowMs < this.#nextWarningMs) {
@@ -213,7 +214,7 @@ export class QueueWorker<T> {
     await Promise.all(left.map(item => item.nack({ outcome: "return" }).catch(() => {})));
   }
 
-  /** Waits until nothing runs and everything is settled, or for this time. */
+  /** Waits up to `withinMs` until no handler is running and all items are settled. */
   async #idle(withinMs: number): Promise<void> {
     const endMs = this.#platform.monotonicMs() + withinMs;
     while (this.#running.size + this.#settling > 0) {
@@ -223,7 +224,7 @@ export class QueueWorker<T> {
     }
   }
 
-  /** Waits until a count changes, the signal fires, or this time has passed. */
+  /** Waits up to `withinMs` until a handler or an acknowledgement finishes, or the signal fires. */
   #changed(withinMs: number): Promise<void> {
     return new Promise(resolve => {
       const { signal } = this.#options;

@@ -100,7 +100,7 @@ export class QueueImpl<T> implements Queue<T> {
     if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > 1000)
       throw invalid("concurrency", "an integer from 1 to 1,000");
     if (!(drainMs >= 0)) throw invalid("drainMs", "a number from 0 on");
-    // A lost one is replaced.
+    // The worker's sessions replace a lost lease automatically.
     const times = leaseTimes(ttlMs, undefined);
     const newSession = (): SessionImpl => new SessionImpl(this.#context, times, true);
     await new QueueWorker(this.#context.platform, this.#claims, newSession, fn, options).run();
@@ -165,7 +165,7 @@ export class QueueImpl<T> implements Queue<T> {
     return this.#change("queue.purge", { ...itemsToPurge(which), by, why }, options);
   }
 
-  /** One call changes at most a thousand items: repeats it until there are no more. */
+  /** Repeats the operation until no items remain, because one call changes at most 1,000 items. */
   async #change(
     op: "queue.requeue" | "queue.purge",
     more: object,

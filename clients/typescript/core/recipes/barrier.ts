@@ -1,15 +1,16 @@
-/** A barrier: clients wait while it is closed. It is one key, which exists while it is closed. */
+/** A barrier blocks clients while it is closed. It is a key that exists only while it is closed. */
 import { HoldfastError } from "../errors.js";
 import type { CallOptions, Client, Session } from "../types.js";
 
 export interface Barrier {
   /**
-   * With `session` it opens by itself when that session ends, so that a process that has
-   * ended blocks no other; but not if it was closed without one.
+   * Closes the barrier. With `session`, the barrier opens automatically when that session expires
+   * or is closed, so a crashed process cannot block the others. A barrier that was already closed
+   * without a session stays closed.
    */
   close(options?: CallOptions & { readonly session?: Session }): Promise<void>;
   open(options?: CallOptions): Promise<void>;
-  /** Resolves when the barrier is open, at once if it is. */
+  /** Resolves as soon as the barrier is open. */
   wait(options?: Pick<CallOptions, "signal">): Promise<void>;
 }
 
@@ -22,14 +23,14 @@ export function barrier(hf: Client, name: string): Barrier {
       }
       for (;;) {
         const closed = await hf.kv.get(name, options);
-        // It was closed for good, and must not open with this session.
+        // The barrier was closed without a session, so it must not open when this session expires.
         if (closed !== null && closed.lease === undefined) return;
         try {
           const ifRevision = closed?.modRevision ?? "absent";
           await hf.kv.put(name, "closed", { ...options, ifRevision });
           return;
         } catch (error) {
-          // Another client has opened or closed it meanwhile.
+          // Another client opened or closed the barrier in the meantime.
           if (!(error instanceof HoldfastError && error.code === "CONDITION_FAILED")) throw error;
         }
       }
@@ -45,7 +46,7 @@ export function barrier(hf: Client, name: string): Barrier {
           const changes = hf.kv.watch({ ...options, key: name, from: closed.modRevision + 1 });
           for await (const { kind } of changes) if (kind === "delete") return;
         } catch (error) {
-          // Without a connection for so long that the changes are forgotten: look again.
+          // The client was disconnected for longer than the history reaches. Read the key again.
           if (!(error instanceof HoldfastError && error.code === "HISTORY_GONE")) throw error;
         }
       }

@@ -1,14 +1,14 @@
 /**
- * A shared counter: one key, written only if no other client has written it meanwhile. For
- * numbers that must not repeat use a sequence, which needs no second try.
+ * A shared counter, stored in one key and updated with compare-and-swap. To allocate unique
+ * numbers, use a sequence instead, which does not need to retry under contention.
  */
 import { HoldfastError } from "../errors.js";
 import type { CallOptions, Client } from "../types.js";
 
 export interface Counter {
-  /** 0 at first. */
+  /** Returns the current value, which is initially 0. */
   get(options?: CallOptions): Promise<number>;
-  /** Adds `delta` (1) and resolves with the sum. */
+  /** Adds `delta` (default: 1) and resolves with the new value. */
   add(delta?: number, options?: CallOptions): Promise<number>;
 }
 

@@ -1,13 +1,13 @@
 /**
- * A double barrier: so many begin a round together, and end it together. The same barrier serves
- * one round after another.
+ * A double barrier lets `count` members begin a round together and finish it together. The same
+ * barrier can be used for any number of rounds. It uses these keys:
  *
- *   <name>/members/<number>   one that has entered; the key ends with its session
- *   <name>/round              there while a round is on: those who entered before it take part
+ * - `<name>/members/<number>` exists for each member that has entered, and is tied to its session.
+ * - `<name>/round` exists during a round. Members that entered before it was created take part.
  *
- * A round begins when enough members are there. It is over when all who take part have left or
- * died; the first client to see that deletes its key. Those who come in between wait for the next
- * one.
+ * A round begins when enough members have entered. It is over when all its members have left or
+ * died, and the first client to notice deletes the round's key. Members that enter during a round
+ * wait for the next round.
  */
 import { HoldfastError, LockLostError } from "../errors.js";
 import type { LiveMap } from "../kv/kv-types.js";
@@ -16,12 +16,15 @@ import type { CallOptions, Client } from "../types.js";
 type Wait = Pick<CallOptions, "signal">;
 
 export interface DoubleBarrier {
-  /** Resolves when `count` have entered. Rejects with a `LockLostError` if the session is lost. */
+  /**
+   * Resolves when `count` members have entered. Rejects with `LockLostError` if the session is
+   * lost.
+   */
   enter(options?: Wait): Promise<Round>;
 }
 
 export interface Round {
-  /** Resolves when all who took part have left, or died. */
+  /** Resolves when all members of the round have left or died. */
   leave(options?: Wait): Promise<void>;
 }
 
@@ -36,7 +39,7 @@ function lostMember(key: string): LockLostError {
 export function doubleBarrier(hf: Client, name: string, count: number): DoubleBarrier {
   const roundKey = `${name}/${ROUND}`;
 
-  /** The revision at which the present round began; 0: there is none. */
+  /** Returns the revision at which the current round began, or 0 if no round is in progress. */
   const roundOf = (map: LiveMap): number => map.entry(ROUND)?.createRevision ?? 0;
   const membersBefore = (map: LiveMap, revision: number): number => {
     let members = 0;
@@ -45,7 +48,9 @@ export function doubleBarrier(hf: Client, name: string, count: number): DoubleBa
     return members;
   };
 
-  /** Only while `own` is there: else a member that was taken for dead could begin a round. */
+  /**
+   * Requires that `own` still exists, so that a member whose lease expired cannot begin a round.
+   */
   const beginRound = async (own: string, options: Wait): Promise<void> => {
     await hf.kv.txn(
       {
@@ -63,12 +68,12 @@ export function doubleBarrier(hf: Client, name: string, count: number): DoubleBa
     try {
       await hf.kv.delete(roundKey, { ...options, ifRevision: revision });
     } catch (error) {
-      // Another one has seen it, too.
+      // Another member has already ended the round.
       if (!(error instanceof HoldfastError && error.code === "CONDITION_FAILED")) throw error;
     }
   };
 
-  /** Without the caller's signal or a time limit: the others wait for a member that stays. */
+  /** Ignores the caller's signal and timeout, because a leftover key would block other members. */
   const remove = async (own: string): Promise<void> => {
     await hf.kv.delete(own, { timeoutMs: Number.POSITIVE_INFINITY });
   };
@@ -92,7 +97,7 @@ export function doubleBarrier(hf: Client, name: string, count: number): DoubleBa
       let map: LiveMap | null = null;
       try {
         const { revision } = await hf.kv.put(own, "", { ...options, session: hf });
-        // It outlives `signal`, which is for entering.
+        // The map is not tied to `signal`, which applies only to entering.
         map = await hf.kv.live({ prefix: `${name}/` });
         for (;;) {
           const seen = map.revision;
@@ -106,7 +111,7 @@ export function doubleBarrier(hf: Client, name: string, count: number): DoubleBa
         }
       } catch (error) {
         map?.close();
-        // Also if the put was aborted: it may take effect, and is applied before this.
+        // An aborted put may still take effect, and is then applied before this delete.
         remove(own).catch(() => {}); // it ends with the session anyway
         throw error;
       }

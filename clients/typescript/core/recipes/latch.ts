@@ -1,12 +1,15 @@
-/** A latch: opens for all when so many have counted down. One key for each that has. */
+/** A latch opens after `count` participants have counted down. Each participant writes one key. */
 import type { CallOptions, Client } from "../types.js";
 
 export interface Latch {
-  /** `by`: who counts, if the same one may do so again after a crash: that counts once. */
+  /**
+   * Counts down. Calls with the same `by` count only once, so a participant can safely repeat the
+   * call after a crash.
+   */
   countDown(by?: string, options?: CallOptions): Promise<void>;
-  /** Resolves when `count` have counted down. */
+  /** Resolves when `count` participants have counted down. */
   wait(options?: Pick<CallOptions, "signal">): Promise<void>;
-  /** Begins anew, with a count of 0. */
+  /** Resets the latch, as if no participant had counted down. */
   reset(options?: CallOptions): Promise<void>;
 }
 

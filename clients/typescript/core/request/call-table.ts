@@ -1,8 +1,10 @@
 /**
- * The calls in progress, by number, and in the order in which they started. Not a Map: V8 links a
- * Map's outgrown tables to their successors, so once one of them is in the old generation,
- * everything that is ever inserted is kept until the next full collection (measured: a quarter of
- * the CPU of a client under load). Calls contain their links, and a removed call has none.
+ * The calls in progress, indexed by request id and kept in the order in which they started.
+ *
+ * This is not a Map, because V8 links a Map's outgrown tables to their successors. Once such a
+ * table is in the old generation, everything inserted later survives until the next full garbage
+ * collection, which cost a quarter of a busy client's CPU time. Here each call contains its own
+ * links, which are cleared on removal.
  */
 import type { Call } from "./call.js";
 
@@ -30,7 +32,7 @@ export class CallTable {
     return call ?? undefined;
   }
 
-  /** Adds a call with its number, which must be unique. */
+  /** Adds a call, whose id must be unique. */
   add(call: Call): void {
     if (this.#size >= this.#buckets.length) this.#grow();
     this.#hang(call);
@@ -41,7 +43,7 @@ export class CallTable {
     this.#size += 1;
   }
 
-  /** Removes a call by the number with which it was added. False: it was not here. */
+  /** Removes a call, whose id must not have changed. Returns false if it was not in the table. */
   remove(call: Call): boolean {
     if (!this.#unhang(call)) return false;
     const { before, after } = call;

@@ -1,6 +1,6 @@
 /**
- * One request of the client, from the call to its final outcome. Data with its links in the lists
- * of `Requests`; it sends nothing itself.
+ * The state of one request, from the call to its final outcome. A `Call` holds only data and list
+ * links; `Requests` sends it.
  */
 import { isDoneAnew, isOfNode, OPERATION_KINDS, type OperationName } from "holdfast-protocol";
 import { onAbort } from "../base/callbacks.js";
@@ -11,31 +11,37 @@ import { rejectionOf } from "./for-caller.js";
 export interface CallPolicy {
   /** Not subject to the limit of requests in flight. */
   readonly bypassLimit?: true;
-  /** Ends with its connection instead of being sent again, since each connection makes its own. */
+  /**
+   * Fails when the connection is lost instead of being resent. A new connection sends a new
+   * request.
+   */
   readonly perConnection?: true;
   /** Continues after the caller's timeout or signal, until it is answered. */
   readonly untilAnswered?: true;
-  /** Sent again, after a while, if the client is not accepted: with `NOT_AUTHENTICATED`. */
+  /** Retried after a delay if it fails with `NOT_AUTHENTICATED`. */
   readonly outlivesDenial?: true;
-  /** Sent before others that wait because large requests are unanswered. */
+  /** Sent ahead of requests that are held back by the limit on bytes in flight. */
   readonly overtakes?: true;
-  /** Queued at the cluster: its response may take any time, and it has a limit of its own. */
+  /**
+   * Waits in a queue at the cluster, so its response may take any time. Has a separate in-flight
+   * limit.
+   */
   readonly isQueued?: true;
 }
 
 export const ORDINARY: CallPolicy = {};
 /** Waits for a lock, an election, or the end of a grant. */
 export const QUEUED: CallPolicy = { isQueued: true };
-/** Releases something. Others may wait for it, so it is sent even if its caller has gone. */
+/** For releases. Other clients may be waiting, so a release is sent even if its caller gave up. */
 export const RELEASE: CallPolicy = {
   bypassLimit: true,
   untilAnswered: true,
   outlivesDenial: true,
 };
 /**
- * Acknowledges an item, or gives it back. If it is refused, the caller decides what follows. It
- * counts among the requests in flight: it cannot be sent twice, so its response must be among those
- * that a node still has after a lost connection.
+ * For `ack` and `nack`. If the request is rejected, the caller decides what to do. It counts
+ * towards the in-flight limit because it must not be applied twice, so the node must still have its
+ * stored response after a reconnect.
  */
 export const SETTLE: CallPolicy = { untilAnswered: true };
 /** Requests a session's lease, for which all other requests of the session wait. */
@@ -51,8 +57,14 @@ export type Fields = Readonly<Record<string, unknown>>;
 export type Decode = (ok: Fields, call: Call) => unknown;
 
 /**
- * idle: not started. heldBack: waits until fewer are in flight. queued: sent with the next frame.
- * inFlight: sent on the present connection. parked: retried after a while. done: complete.
+ * The state of a call.
+ *
+ * - `idle`: Not started.
+ * - `heldBack`: Waiting until fewer requests are in flight.
+ * - `queued`: Will be sent with the next frame.
+ * - `inFlight`: Sent on the current connection.
+ * - `parked`: Waiting for a retry.
+ * - `done`: Complete.
  */
 export type CallState = "idle" | "heldBack" | "queued" | "inFlight" | "parked" | "done";
 
@@ -62,77 +74,82 @@ export class Call {
   /** Converts the response for the caller. May return a promise. */
   readonly decode: Decode;
   readonly policy: CallPolicy;
-  /** Its number; 0 until it is first sent. Kept when it is sent again. */
+  /** The request id, or 0 until one is allocated. Retries keep the same id. */
   id = 0;
   state: CallState = "idle";
-  /** It is counted among the requests in flight. */
+  /** Whether the call counts towards the in-flight limit. */
   isCounted = false;
   /**
-   * Sent on a connection that was lost since, or answered with an unknown outcome: it may have
-   * taken effect.
+   * True if the call may have taken effect, because its connection was lost or the node reported an
+   * unknown outcome.
    */
   isOutcomeUnknown = false;
   /**
-   * Sent as a new request although an earlier one may have taken effect. So a refusal does not show
-   * that nothing was applied.
+   * True if the call was resent with a new id although an earlier copy may have taken effect. A
+   * rejection then does not prove that nothing was applied.
    */
   isPossibleDuplicate = false;
-  /** It was refused for want of a valid token, and is sent again with a new one. */
+  /** True if the call failed authentication and has been resent with a new token. */
   isIdentifiedAgain = false;
-  /** The response to its latest copy is late. */
+  /** True if the response to the latest copy is overdue. */
   isOverdue = false;
   attempts = 0;
   sentAtMs = 0;
-  /** Grows with each frame; a node that responds has received all frames up to this one. */
+  /**
+   * Increases with each frame. A response shows that the node has received all frames up to this
+   * one.
+   */
   sentOrder = 0;
   retryAtMs = 0;
-  /** From then on a temporary error fails it, and it is not retried. */
+  /** After this time, a temporary error fails the call instead of causing a retry. */
   retryUntilMs = Number.POSITIVE_INFINITY;
-  /** When the caller's timeout ends; Infinity: never. */
+  /** When the caller's timeout expires, or Infinity. */
   deadlineMs = Number.POSITIVE_INFINITY;
   /** The timeout as given by the caller. */
   limitMs = Number.POSITIVE_INFINITY;
-  /** When its `waitMs` is over; Infinity if it has no limit or does not queue. */
+  /** When `waitMs` expires, or Infinity if the call has no limit or does not wait. */
   waitEndMs = Number.POSITIVE_INFINITY;
   /**
-   * If a response takes longer, the connection is in doubt. Infinity: it may take any time.
+   * If the response takes longer than this, the connection is in doubt. Infinity disables the
+   * check.
    */
   answerWithinMs = 4000;
-  /** Additional time, since large requests are being sent before it. */
+  /** Extra time for the response, to allow for large requests that are sent ahead of this call. */
   transferMs = 0;
-  /** The maximum for the above, however slow the connection is. */
+  /** The upper limit for `answerWithinMs + transferMs`, however slow the connection is. */
   longestAnswerMs = Number.POSITIVE_INFINITY;
-  /** Its size, while it counts towards the bytes in flight. */
+  /** The size of the request while it counts towards the bytes in flight. */
   bytesInFlight = 0;
-  /** The caller has its result; only cleaning up is left. */
+  /** True once the caller has its result and only cleanup remains. */
   settled = false;
-  /** The lease it belongs to. When that ends, a release on it is unnecessary. */
+  /** The lease that the call belongs to. When the lease ends, pending releases are dropped. */
   lease = "";
   /**
-   * A claim of items: what it brings too late is given back, also when its lease is being ended.
+   * True for a claim of queue items. Items that arrive too late are returned to the queue, even
+   * while the lease is being closed.
    */
   bringsItems = false;
-  /** A caller that asks again after its time limit gets the outcome of this request. */
+  /** If true, a caller that retries after a timeout gets the outcome of this same request. */
   keepsOutcome = false;
-  /** The outcome for such a caller, once the first one has gone. */
+  /** The outcome for a retrying caller. Set when the first caller gives up. */
   late: Promise<unknown> | null = null;
-  /** From then on it is useless, even if its policy is `untilAnswered`. */
+  /** After this time the call is dropped, even if its policy is `untilAnswered`. */
   pointlessAtMs = Number.POSITIVE_INFINITY;
-  /** Undoes a result that came too late for its caller: releases the grant. */
+  /** Undoes a result that arrived after the caller gave up, for example by releasing the lock. */
   undo: ((ok: Fields) => void) | null = null;
-  /** Handles a failure: true if it will complete the caller's promise. */
+  /** Handles a failure. Returns true if it takes over settling the caller's promise. */
   recover: ((error: HoldfastError, call: Call) => boolean) | null = null;
-  /** Called when it was removed from all lists, before its promise is settled. */
+  /** Called after the call is removed from all lists and before its promise is settled. */
   onDone: ((call: Call) => void) | null = null;
   onPosition: ((event: Fields) => void) | null = null;
-  /** Called when no node can serve it for now: a caller that need not wait for it may go on. */
+  /** Called when no node can currently serve the call, so that the caller can stop waiting. */
   onStalled: (() => void) | null = null;
-  /** Others wait for it, each with a timeout: those with one of at most `limitMs` get `error`. */
+  /** Set if several callers share the call. Fails those whose timeout is at most `limitMs`. */
   onUnreachable: ((error: HoldfastError, limitMs: number) => void) | null = null;
   /** The last temporary failure, for the message on timeout. */
   lastFailure: HoldfastError | null = null;
 
-  /** Its links in the list of calls in progress, or of those held back. */
+  /** The links in the list of calls in progress, or in the list of held-back calls. */
   before: Call | null = null;
   after: Call | null = null;
   nextInBucket: Call | null = null;
@@ -157,7 +174,7 @@ export class Call {
     return OPERATION_KINDS[this.op] === "write";
   }
 
-  /** No node stores its response: once sent, it is never repeated. */
+  /** Whether the call must never be resent, because nodes do not store its response. */
   get goesOnce(): boolean {
     return isDoneAnew(this.op);
   }
@@ -167,14 +184,14 @@ export class Call {
     return !isOfNode(this.op) && this.params.consistency !== "serializable";
   }
 
-  /** Whether it may have reached a node. */
+  /** Whether the call is a write that may have been applied. */
   get mayHaveTakenEffect(): boolean {
     return this.isWrite && (this.isOutcomeUnknown || this.state === "inFlight");
   }
 
   /**
-   * If the connection has received no response by then, and is receiving none, it is in doubt.
-   * Infinity: a response may take any time.
+   * The time at which the connection is in doubt unless a response has arrived or is arriving.
+   * Infinity if the response may take any time.
    */
   get answerByMs(): number {
     const isAwaited = this.state === "inFlight" && this.policy.isQueued !== true;
@@ -182,13 +199,13 @@ export class Call {
     return this.sentAtMs + Math.min(this.answerWithinMs + this.transferMs, this.longestAnswerMs);
   }
 
-  /** If it is sent later than it was made, a limited wait gets only the remaining time, above 0. */
+  /** Reduces `waitMs` to the remaining time (at least 1 ms) for a call that is sent late. */
   shortenWait(nowMs: number): void {
     if (this.waitEndMs === Number.POSITIVE_INFINITY) return;
     this.params = { ...this.params, waitMs: Math.max(Math.ceil(this.waitEndMs - nowMs), 1) };
   }
 
-  /** The caller's promise: made once, before the call starts. */
+  /** Creates the caller's promise. Call this once, before the call starts. */
   promise(): Promise<unknown> {
     return new Promise(resolve => {
       this.resolve = resolve;
@@ -200,7 +217,7 @@ export class Call {
     if (this.resolve !== nothing) this.resolve(rejectionOf(error));
   }
 
-  /** Leaves the caller's promise to the function that is returned. */
+  /** Detaches the caller's promise from this call, and returns a function that rejects it. */
   detachCaller(): (error: unknown) => void {
     const { resolve } = this;
     this.resolve = nothing;
@@ -223,7 +240,7 @@ export class Call {
     this.reject(error);
   }
 
-  /** Its caller has gone, and it continues. */
+  /** Keeps the outcome in `late` after the caller has given up. */
   keepOutcome(): void {
     this.settled = false;
     this.late = this.promise();
@@ -243,5 +260,5 @@ export class Call {
 }
 
 function nothing(): void {
-  // no caller waits
+  // No caller is waiting.
 }

@@ -1,6 +1,7 @@
 /**
- * Brings calls to a node, and ends them: gives them their numbers, holds back those that must wait,
- * and sends everything again after a lost connection. Hot path: no timer and no closure for a call.
+ * Sends calls and completes them. The dispatcher allocates request ids, holds back calls that must
+ * wait, and resends everything after a reconnect. This is the hot path, so it creates no timer or
+ * closure per call.
  */
 import { DeadlineTimer } from "../base/deadline-timer.js";
 import type { Link } from "../connection/link.js";
@@ -24,10 +25,10 @@ export class Dispatcher {
   readonly deadlines: DeadlineTimer;
   readonly link: Link;
   readonly #platform: Platform;
-  /** A request is in flight that shows whether the connection is alive. */
+  /** True while a request that tests the connection is in flight. */
   #isCheckingSilence = false;
 
-  /** `look` handles all calls whose time is over, and returns when to look again. */
+  /** `look` handles all calls that have timed out, and returns the next deadline. */
   constructor(platform: Platform, link: Link, look: (nowMs: number) => number) {
     this.#platform = platform;
     this.link = link;
@@ -55,7 +56,7 @@ export class Dispatcher {
     this.link.want();
   }
 
-  /** Sends a call that has a number, unless it must wait for the end of an outage. */
+  /** Sends a call that has an id, unless it must wait for an outage to end. */
   enqueue(call: Call): void {
     if (this.outage.holds(call)) call.onStalled?.();
     else this.#send(call);
@@ -73,8 +74,8 @@ export class Dispatcher {
   }
 
   /**
-   * Nothing was received for long. If the process was frozen meanwhile, as a serverless function
-   * is, the connection may be dead: a small request shows that sooner than the call.
+   * Tests a connection that has been silent for a long time. It may be dead if the process was
+   * frozen, as serverless functions are. A small request detects this sooner than the call would.
    */
   #checkSilence(): void {
     const nowMs = this.#platform.monotonicMs();
@@ -92,13 +93,13 @@ export class Dispatcher {
     this.admit(call);
   }
 
-  /** A request that does not fit into a frame. */
+  /** Fails a request that does not fit into a frame. */
   #unsendable(id: number, failure: HoldfastError): void {
     const call = this.calls.get(id);
     if (call !== undefined) this.fail(call, failure);
   }
 
-  /** A new request to the cluster: nothing that is stored under the old number applies to it. */
+  /** Gives `call` a new id, so that the response stored for its old id no longer applies. */
   renumber(call: Call): void {
     const before = call.id;
     this.calls.renumber(call);
@@ -120,13 +121,13 @@ export class Dispatcher {
     this.enqueue(next);
   }
 
-  /** Ends `call`, and rejects its promise with `error`. */
+  /** Removes `call` and rejects its promise with `error`. */
   fail(call: Call, error: unknown): void {
     this.drop(call);
     call.settleFailed(error);
   }
 
-  /** Rejects the promise with `error`. A request that may have been sent is followed to its end. */
+  /** Rejects the promise with `error`, but keeps tracking a request that still needs an outcome. */
   giveUp(call: Call, error: unknown): void {
     if (call.settled || call.late !== null) return;
     call.deadlineMs = call.pointlessAtMs;
@@ -147,7 +148,7 @@ export class Dispatcher {
     this.outbox.clear();
     const nowMs = this.#platform.monotonicMs();
     for (const call of this.calls.numbered()) {
-      // The node counts the time of a lock request from its first copy, and that of a claim anew.
+      // The node measures a lock request's wait from its first copy, but restarts a claim's wait.
       if (call.bringsItems) call.shortenWait(nowMs);
       call.state = "queued";
       call.bytesInFlight = 0;
@@ -157,7 +158,7 @@ export class Dispatcher {
       this.outage.connectedWithoutLeader();
       for (const call of this.calls.numbered()) if (!isOrdered(call)) this.outbox.add(call);
     }
-    // In the same frame: a watch must see the writes that were called before it.
+    // Restart streams in the same frame, because a watch must see the writes called before it.
     this.sinks.connected();
     this.outbox.flush();
   }

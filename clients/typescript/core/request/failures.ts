@@ -12,9 +12,7 @@ import { ParameterError } from "../protocol/codec.js";
 import { isFields } from "../protocol/parse.js";
 import type { Call } from "./call.js";
 
-/**
- * The caller's timeout is over; `linkFailure` says why there is no connection, if there is none.
- */
+/** Creates the error for a call that timed out. `linkFailure` explains a missing connection. */
 export function outOfTime(call: Call, linkFailure: string): HoldfastError {
   const last = call.lastFailure;
   const reason = whyOf(call, linkFailure);
@@ -22,7 +20,7 @@ export function outOfTime(call: Call, linkFailure: string): HoldfastError {
   if (call.mayHaveTakenEffect) return outcomeUnknown(call, reason);
   if (last?.code === "NOT_AUTHENTICATED") return last;
   const message = `${call.op}: ${reason}; nothing was applied, try again later`;
-  // Every copy of the call was refused, whatever the code means in general.
+  // Every copy of the call was rejected, so it had no effect, whatever the error code.
   const outcome = "not-applied";
   return new UnavailableError({
     code: transientCodeOf(call),
@@ -32,7 +30,7 @@ export function outOfTime(call: Call, linkFailure: string): HoldfastError {
   });
 }
 
-/** Whatever has happened so far, the request is sent again until it is answered. */
+/** Creates the error for a request that the client keeps retrying after its caller has failed. */
 function continues(call: Call, why: string, cause: HoldfastError | null): OutcomeUnknownError {
   const message = `${call.op}: ${why}; the client keeps sending it, so it may still take effect`;
   return new OutcomeUnknownError({
@@ -42,13 +40,13 @@ function continues(call: Call, why: string, cause: HoldfastError | null): Outcom
   });
 }
 
-/** No endpoint can be reached: the error for `call`, which may continue nevertheless. */
+/** Returns the error for `call` when no endpoint is reachable. The call may still be retried. */
 export const unreachableFor = (call: Call, error: HoldfastError): HoldfastError =>
   call.policy.untilAnswered === true ? continues(call, error.message, error) : error;
 
 /**
- * There was no lease in time, so the request that needed it was never sent, and a lease that
- * arrives later is revoked. So the caller's request certainly had no effect.
+ * Creates the error for a request that timed out waiting for a lease. The request was never sent,
+ * and a lease that arrives later is revoked, so the call certainly had no effect.
  */
 export function noLease(grant: Call, linkFailure: string): UnavailableError {
   const why = whyOf(grant, linkFailure);
@@ -72,7 +70,7 @@ export const historyGone = (why: string): HoldfastError =>
     details: {},
   });
 
-/** There is a connection, but no answer. */
+/** The reason that is reported when the client is connected but receives no response. */
 const SILENCE = "no node answered in time; most members may be down (holdfast status shows them)";
 
 function whyOf({ lastFailure }: Call, linkFailure: string): string {
@@ -84,7 +82,7 @@ function transientCodeOf({ lastFailure }: Call): ErrorCode {
   return lastFailure !== null && isTransient(lastFailure.code) ? lastFailure.code : "UNAVAILABLE";
 }
 
-/** All endpoints refuse this client, and would do so again. */
+/** Creates the error for a client that all endpoints have rejected permanently. */
 export function refusedByAll(refusal: HoldfastError, linkFailure: string): HoldfastError {
   const message = `every endpoint refuses this client: ${linkFailure}`;
   const { code, details } = refusal;
@@ -106,7 +104,7 @@ export function noLocalNode(linkFailure: string): UnavailableError {
   return new UnavailableError({ code: "UNAVAILABLE", message, outcome: "not-applied" });
 }
 
-/** It was sent, and its outcome will remain unknown. */
+/** Creates the error for a request that was sent and whose outcome will remain unknown. */
 export function outcomeUnknown(call: Call, why: string): OutcomeUnknownError {
   const message = `${call.op}: ${why}; it may have taken effect or not, so read before you repeat it`;
   const cause = call.lastFailure;
@@ -117,13 +115,13 @@ export function outcomeUnknown(call: Call, why: string): OutcomeUnknownError {
   });
 }
 
-/** Its time was over before it was queued, or before it was queued again. */
+/** Creates the error for a request whose `waitMs` expired before it could be queued or requeued. */
 export function waitOver(call: Call): WaitTimeoutError {
   const message = `${call.op}: not granted within waitMs; the request is no longer queued`;
   return new WaitTimeoutError({ code: "WAIT_TIMEOUT", message });
 }
 
-/** A wait without a limit is not held back: that might last forever, before it is even queued. */
+/** A wait without `waitMs` fails instead of being held back, because it might never be sent. */
 export function tooManyWaits(call: Call, limit: number): UnavailableError {
   const message =
     `${call.op}: limit of ${limit} waiting requests reached; ` +
@@ -148,7 +146,8 @@ export function notEncodable(op: string, error: unknown): HoldfastError {
 }
 
 /**
- * The error of a refused call. It names the grant that is not held: the caller may hold several.
+ * Creates the error for a rejected call. `NOT_HELD` identifies the grant, because the caller may
+ * hold several.
  */
 export function errorFor({ params }: Call, wire: TakenError): HoldfastError {
   if (wire.code !== "NOT_HELD") return errorFrom(wire);

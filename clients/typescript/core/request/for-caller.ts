@@ -1,7 +1,8 @@
 /**
- * Errors that name the caller. An error is made when a response arrives, and its stack then has
- * only the client's own lines. V8 adds those that wait for the present function, so the caller gets
- * a copy that is made in an async function. Only a failure costs anything.
+ * Gives errors a stack trace that includes the caller. An error is created when a response arrives,
+ * so its stack contains only the client's own frames. V8 adds the frames that await the current
+ * async function, so the caller receives a copy that is created in an async function. Successful
+ * calls pay nothing for this.
  */
 import {
   HoldfastError,
@@ -13,17 +14,21 @@ import {
 } from "../errors.js";
 
 /**
- * Rejects with `error` for the caller. To be returned, or passed to the `resolve` of a promise that
- * is still pending; nothing else may handle it, since V8 follows a promise to one successor only.
+ * Returns a promise that rejects with a copy of `error`. Return it, or pass it to the `resolve` of
+ * a pending promise. Do not attach other handlers, because V8 only follows a promise with a single
+ * successor.
  */
 export async function rejectionOf(error: unknown): Promise<never> {
-  // `resolve` links the two promises in a microtask that comes between these.
+  // `resolve` links the two promises in a microtask that runs between these two awaits.
   await undefined;
   await undefined;
   throw copyOf(error);
 }
 
-/** The same object for what is known by its identity: the reasons of signals, errors of others. */
+/**
+ * Copies a client error. Abort reasons and foreign errors are compared by identity, so they are
+ * returned unchanged.
+ */
 export function copyOf(error: unknown): unknown {
   if (!(error instanceof HoldfastError) || error instanceof LockLostError) return error;
   const { code, message, retryable, outcome, details, requestId, cause } = error;

@@ -1,6 +1,6 @@
 /**
- * A release or an acknowledgement continues after the time limit of its caller. A caller that asks
- * again gets the outcome of the same request, within limits of its own.
+ * A release or an acknowledgement continues after its caller times out. A caller that retries gets
+ * the outcome of the original request, subject to its own timeout and signal.
  */
 
 import { onAbort } from "../base/callbacks.js";
@@ -10,7 +10,7 @@ import type { Call } from "./call.js";
 import { outOfTime } from "./failures.js";
 import { rejectionOf } from "./for-caller.js";
 
-/** Of a timer. */
+/** The maximum delay of a timer. */
 const LONGEST_MS = 2_147_483_647;
 
 export function lateOutcome(

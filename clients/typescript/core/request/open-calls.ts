@@ -1,6 +1,6 @@
 /**
- * The calls of a client that have no response yet. A call gets its number when it may be sent;
- * while too many others are in flight it is held back, without a number.
+ * The calls that have no response yet. A call gets its request id when it may be sent. While too
+ * many calls are in flight, it is held back without an id.
  */
 import { LIMITS } from "holdfast-protocol";
 import { LinkedList } from "../base/lists.js";
@@ -8,14 +8,15 @@ import type { Call } from "./call.js";
 import { CallTable } from "./call-table.js";
 
 /**
- * How many requests may be in flight. A node keeps at least the last 768 responses to a client's
- * writes, so a request repeated after a lost connection should be among those. Waits and requests
- * that bypass the limit are not counted here, so with many of those it may not be: then it is
- * refused (`REQUEST_EXPIRED`), and its outcome is unknown.
+ * The maximum number of requests in flight. A node stores at least the last 768 responses to a
+ * client's writes, so it can normally deduplicate a request that is resent after a reconnect. Waits
+ * and requests that bypass the limit are not counted here. If there are many, a resent request may
+ * fail with `REQUEST_EXPIRED`, and its outcome is then unknown.
  */
 const MAX_CALLS_IN_FLIGHT = 700;
 /**
- * Waits have their own limit, below that of a connection. Only those with a `waitMs` are held back.
+ * Waits have a separate limit, below the node's limit per connection. Above it, only waits with a
+ * `waitMs` are held back.
  */
 export const MAX_WAITS_IN_FLIGHT = LIMITS.outstandingRequests - 2 * MAX_CALLS_IN_FLIGHT;
 
@@ -25,12 +26,12 @@ export class OpenCalls {
   readonly #waits = new InFlightLimit(MAX_WAITS_IN_FLIGHT);
   #nextId = 1;
 
-  /** How many have a number. */
+  /** The number of calls that have an id. */
   get size(): number {
     return this.#numbered.size;
   }
 
-  /** The lowest number without a response. */
+  /** The lowest request id without a response. */
   get lowestId(): number {
     return this.#numbered.first?.id ?? this.#nextId;
   }
@@ -39,22 +40,25 @@ export class OpenCalls {
     return this.#numbered.get(id);
   }
 
-  /** In order of their numbers. */
+  /** Returns the calls that have an id, in order of their ids. */
   numbered(): Iterable<Call> {
     return this.#numbered;
   }
 
-  /** With those that are held back. A list of its own: calls may end while it is read. */
+  /**
+   * Returns all calls, including held-back calls. The array is a copy, so calls may finish during
+   * iteration.
+   */
   all(): readonly Call[] {
     return [...this.#numbered, ...this.#calls, ...this.#waits];
   }
 
-  /** Those that have no number yet. */
+  /** Returns the calls that have no id yet. */
   heldBack(): readonly Call[] {
     return [...this.#calls, ...this.#waits];
   }
 
-  /** Gives `call` a number. False: it is held back. */
+  /** Gives `call` an id, or holds it back and returns false. */
   admit(call: Call): boolean {
     if (!call.policy.bypassLimit && !this.#limitOf(call).enter(call)) return false;
     this.renumber(call);
@@ -76,7 +80,7 @@ export class OpenCalls {
     this.#numbered.remove(call);
   }
 
-  /** A call that was held back, and gets its number now that `removed` is complete. */
+  /** Admits and returns a held-back call, if the completion of `removed` has made room for it. */
   admitAfter(removed: Call): Call | null {
     const next = this.#limitOf(removed).next();
     if (next !== null) this.renumber(next);
@@ -108,7 +112,7 @@ export class InFlightLimit {
     return false;
   }
 
-  /** `call` is complete. Does nothing if it is neither counted nor held back. */
+  /** Removes a completed call. Does nothing if the call is neither counted nor held back. */
   leave(call: Call): void {
     if (call.isCounted) {
       call.isCounted = false;

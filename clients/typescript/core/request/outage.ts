@@ -1,12 +1,12 @@
 /**
- * Requests that no node can serve at the moment, as without a quorum. They are sent again in the
- * order of their numbers, with those that were called meanwhile behind them. One goes ahead, and
- * the others follow when it is served: were all sent at once, the first might still be refused and
- * a later one be carried out.
+ * Holds requests while no node can serve them, for example without a quorum. They are resent in the
+ * order of their ids, and new calls wait behind them. One request is sent ahead, and the others
+ * follow when it succeeds. If all were sent together, the first might be rejected and a later
+ * request applied.
  *
- * A node may also refuse one operation alone with `UNAVAILABLE`, as while a cluster is upgraded.
- * Others must not wait for that: when the node says that it serves, all are sent, and an operation
- * that is refused once more is repeated on its own.
+ * A node may also reject a single operation with `UNAVAILABLE`, for example during an upgrade.
+ * Other requests must not wait for that operation. When the node reports that it is ready, all
+ * requests are sent, and an operation that is rejected again is retried separately.
  */
 
 import { type HoldfastError, UnavailableError } from "../errors.js";
@@ -15,10 +15,10 @@ import type { Call } from "./call.js";
 import type { OpenCalls } from "./open-calls.js";
 
 const FIRST_PAUSE_MS = 20;
-/** Short, since an election takes about that long. */
+/** The maximum backoff, which is about as long as an election. */
 const LONGEST_PAUSE_MS = 200;
 
-/** Others, such as `OVERLOADED`, concern single requests. */
+/** The errors that indicate an outage. Others, such as `OVERLOADED`, affect single requests. */
 const OF_ALL: ReadonlySet<string> = new Set([
   "UNAVAILABLE",
   "NO_QUORUM",
@@ -26,7 +26,7 @@ const OF_ALL: ReadonlySet<string> = new Set([
   "OUTCOME_UNKNOWN",
 ]);
 
-/** A refusal so soon after the node said that it serves concerns the operation alone. */
+/** A rejection within this time after the node reported ready affects only that operation. */
 const RECENTLY_MS = 1000;
 
 /** A random pause, longer after each failed attempt. */
@@ -39,13 +39,13 @@ export class Outage {
   readonly #platform: Platform;
   readonly #calls: OpenCalls;
   readonly #send: (call: Call) => void;
-  /** The last refusal; null: there is no outage. */
+  /** The last rejection, or null if there is no outage. */
   #error: HoldfastError | null = null;
   #attempts = 0;
-  /** When one request is sent again; Infinity: one is in flight. */
+  /** When to resend the first request, or Infinity while a request is in flight. */
   #retryAtMs = Number.POSITIVE_INFINITY;
   #ahead: Call | null = null;
-  /** When the node said last that it serves. */
+  /** When the node last reported that it is ready. */
   #servesAtMs = Number.NEGATIVE_INFINITY;
   readonly #refusedAlone = new Set<string>();
 
@@ -55,16 +55,19 @@ export class Outage {
     this.#send = send;
   }
 
-  /** True: `call` waits behind others, which were called before. */
+  /** Holds `call` behind earlier calls if there is an outage. Returns whether the call is held. */
   holds(call: Call): boolean {
     if (this.#error === null || !isOrdered(call)) return false;
     this.#hold(call, this.#error);
     return true;
   }
 
-  /** `call` was refused with `error`. Returns when to look again; null: that concerns it alone. */
+  /**
+   * Handles the rejection of `call`. Returns when to check again, or null if the rejection affects
+   * only this call.
+   */
   refused(call: Call, error: HoldfastError): number | null {
-    // Whatever the reason: nothing else is sent until the one that goes ahead was served.
+    // After any rejection of the request sent ahead, the other requests keep waiting.
     const isAhead = this.#ahead === call;
     if (!isOrdered(call) || !(isAhead || OF_ALL.has(error.code))) return null;
     const isRecent = this.#platform.monotonicMs() - this.#servesAtMs < RECENTLY_MS;
@@ -83,7 +86,7 @@ export class Outage {
     return this.#retryAtMs;
   }
 
-  /** A node has served `call`, or refused it for a reason of its own. */
+  /** Called when a node has served `call`, or rejected it for a reason other than an outage. */
   served(call: Call): void {
     if (this.#ahead === call) this.#end(call);
   }
@@ -93,13 +96,13 @@ export class Outage {
     this.served(call);
   }
 
-  /** The node says that it can serve. */
+  /** Called when the node reports that it is ready. */
   nodeServes(): void {
     if (this.#error === null) return;
     this.#servesAtMs = this.#platform.monotonicMs();
     const attempts = this.#attempts;
     this.#end(null);
-    // That nothing is refused any more is only known later.
+    // Keep the backoff, because the resent requests may be rejected again.
     this.#attempts = attempts;
   }
 
@@ -110,8 +113,8 @@ export class Outage {
   }
 
   /**
-   * A write that was sent before the first refusal may still get an unknown outcome, and is sent
-   * again then. Until it is answered, it is the one that goes ahead.
+   * A write that was sent before the first rejection may still get an unknown outcome and be
+   * resent. Until its response arrives, it counts as the request sent ahead.
    */
   #waitsForEarlier(served: Call | null = null): boolean {
     for (const call of this.#calls.numbered()) {
@@ -125,7 +128,7 @@ export class Outage {
     return false;
   }
 
-  /** `call` is complete, perhaps since its caller has gone. */
+  /** Called when `call` is removed, for example because its caller gave up. */
   dropped(call: Call): void {
     if (this.#ahead !== call) return;
     this.#ahead = null;
@@ -133,8 +136,8 @@ export class Outage {
   }
 
   /**
-   * The new connection is to a node that knows no leader. It keeps requests for some seconds until
-   * there is one, also those of closed connections, so several of them could change their order.
+   * Called after connecting to a node that knows no leader. Such a node buffers requests for a few
+   * seconds, even those from closed connections, so sending several requests could reorder them.
    */
   connectedWithoutLeader(): void {
     const message = "the connected node knows no leader";
@@ -144,13 +147,13 @@ export class Outage {
     this.#sendFirst();
   }
 
-  /** Returns when to look again. */
+  /** Resends the first request if it is due, and returns when to check again. */
   look(nowMs: number): number {
     if (this.#retryAtMs <= nowMs) this.#sendFirst();
     return this.#retryAtMs;
   }
 
-  /** It is over, or there is a new connection, over which all requests are sent in their order. */
+  /** Resets the state when the outage is over, or before a new connection resends all requests. */
   clear(): void {
     this.#error = null;
     this.#attempts = 0;
@@ -164,7 +167,10 @@ export class Outage {
     call.lastFailure = error;
   }
 
-  /** Waits are not answered soon, so the first request behind them goes ahead as well. */
+  /**
+   * Sends the first held request. Waits get no prompt response, so this continues up to the first
+   * request that is not a wait.
+   */
   #sendFirst(): void {
     if (this.#waitsForEarlier()) return;
     this.#retryAtMs = Number.POSITIVE_INFINITY;
@@ -182,6 +188,9 @@ export class Outage {
 const isHeld = (call: Call): boolean =>
   call.state === "parked" && call.retryAtMs === Number.POSITIVE_INFINITY;
 
-/** Keep-alives and the like come anew, and a read of one node's state needs no others. */
+/**
+ * Whether a call must keep its order. Per-connection requests such as keep-alives are exempt, as
+ * are reads of one node's local state.
+ */
 export const isOrdered = ({ policy, needsQuorum }: Call): boolean =>
   policy.overtakes !== true && policy.perConnection !== true && needsQuorum;

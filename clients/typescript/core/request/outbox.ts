@@ -1,9 +1,10 @@
 /**
- * Sends requests. Those of one event-loop iteration are sent together, in as few frames as a node
- * accepts. At most {@link MAX_BYTES_IN_FLIGHT} are unanswered at a time, and keep-alives overtake
- * requests that wait for that: a lease must not expire because a large value is being sent. A
- * request that is queued at the cluster counts only until it has arrived: others would be held back
- * for as long as it waits, perhaps the release that it waits for.
+ * Batches the requests of one event-loop iteration into as few frames as a node accepts.
+ *
+ * At most {@link MAX_BYTES_IN_FLIGHT} may be unanswered at a time. Keep-alives bypass this limit,
+ * because a lease must not expire while a large value is being sent. A request that waits at the
+ * cluster counts only until it has arrived. Otherwise it would hold back other requests, possibly
+ * including the release that it is waiting for.
  */
 import { LIMITS } from "holdfast-protocol";
 import type { Link } from "../connection/link.js";
@@ -23,15 +24,15 @@ const EXPECTED_BYTES_PER_MS = 256;
 const LEAST_BYTES_PER_MS = 8;
 
 export interface OutboxOwner {
-  /** The lowest number without a response. */
+  /** Returns the lowest request id without a response. */
   lowestId(): number;
-  /** `calls` were sent; the first of them must be answered by `answerByMs`. */
+  /** Requests were sent, and the earliest response is due at `answerByMs`. */
   onSent(answerByMs: number, nowMs: number): void;
-  /** The request with this number does not fit into a frame. */
+  /** The request with this id does not fit into a frame. */
   onUnsendable(id: number, failure: HoldfastError): void;
   /**
-   * Requests are held back only since waits may still be in transfer. Any response shows that those
-   * have arrived, so a small request must be sent.
+   * Requests are held back only because waits may still be in transit. Any response proves that the
+   * waits have arrived, so the owner must send a small request.
    */
   onResponseNeeded(): void;
 }
@@ -44,7 +45,7 @@ export class Outbox {
   #queue: Call[] = [];
   #cancels: number[] = [];
   #isScheduled = false;
-  /** Of requests whose response is due. */
+  /** The total size of the unanswered requests, excluding waits. */
   #bytesInFlight = 0;
   readonly #waits = new WaitsInTransfer();
   /** Counts flushes; the requests that overtake others are sent first in each. */
@@ -76,7 +77,7 @@ export class Outbox {
     this.#waits.clear();
   }
 
-  /** A node has responded to `call`, and so has received all that was sent before. */
+  /** A response to `call` shows that the node has received everything that was sent before it. */
   answered(call: Call): void {
     if (this.#waits.bytes === 0 || call.state !== "inFlight") return;
     this.#waits.arrivedUntil(call.sentOrder);
@@ -94,8 +95,8 @@ export class Outbox {
   }
 
   /**
-   * Nothing was answered in time. If much data was in flight, the connection may only have been
-   * slower than expected: the next one gets twice the time for it.
+   * Called when no response arrived in time. If much data was in flight, the connection may just be
+   * slower than expected, so the next connection gets twice as long.
    */
   onSilence(): void {
     if (this.#bytesInTransfer >= LARGE_BYTES)
@@ -134,7 +135,8 @@ export class Outbox {
       call.sentOrder = this.#flushes - (call.policy.overtakes === true ? 1 : 0);
       call.transferMs = this.#transferMs();
       answerByMs = Math.min(answerByMs, call.answerByMs);
-      // Its caller has gone. It only finds out the outcome, and must not be queued again.
+      // The caller has given up. The request is resent only to learn its outcome, so cancel the
+      // wait.
       if (call.settled && call.undo !== null) cancels.push(call.id);
     }
     if (this.#bytesInTransfer - bytesBefore < LARGE_BYTES) {
@@ -179,7 +181,7 @@ export class Outbox {
     return ready;
   }
 
-  /** The time for transferring all data in flight, in addition to that of any response. */
+  /** Returns the extra time to allow for transferring all data in flight. */
   #transferMs(): number {
     const bytes = this.#bytesInTransfer;
     return bytes < LARGE_BYTES ? 0 : bytes / this.#bytesPerMs;
@@ -195,7 +197,7 @@ export class Outbox {
     this.#sendAll(messages);
   }
 
-  /** In as few frames as a node accepts. */
+  /** Sends `messages` in as few frames as a node accepts. */
   #sendAll(messages: readonly object[]): void {
     if (messages.length === 0) return;
     if (messages.length <= LIMITS.messagesPerFrame) {

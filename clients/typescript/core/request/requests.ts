@@ -1,7 +1,7 @@
 /**
- * The requests of a client, as its other parts see them. {@link Dispatcher} sends them, {@link
- * Responses} handles what the node responds, and timeouts.ts ends those that take too long. Knows
- * no locks; streams are in streams.ts and only pass through.
+ * The request layer's interface to the rest of the client. {@link Dispatcher} sends requests,
+ * {@link Responses} handles responses, and timeouts.ts enforces timeouts. This layer knows nothing
+ * about locks, and only routes the events of streams (see streams.ts).
  */
 import type { Link } from "../connection/link.js";
 import type { HoldfastError } from "../errors.js";
@@ -49,7 +49,7 @@ export class Requests {
     return this.#link.isOpen;
   }
 
-  /** Why there is no connection, for people; "" if nothing went wrong yet. */
+  /** A human-readable explanation of why there is no connection, or "" if nothing has failed. */
   get linkFailure(): string {
     return this.#link.lastFailure;
   }
@@ -63,8 +63,8 @@ export class Requests {
     if (this.#closed !== null) return this.refuse(call, this.#closed);
     const hasGone = signal?.aborted === true;
     if (hasGone && call.policy.untilAnswered !== true) return this.refuse(call, signal.reason);
-    // Now, not when the frame is sent: the parameters count as they are at the call, and if they
-    // cannot be encoded only this call fails.
+    // Copy the parameters now, so that later changes by the caller have no effect and an encoding
+    // error fails only this call.
     try {
       call.params = packable(call.params) as Fields;
     } catch (error) {
@@ -92,14 +92,14 @@ export class Requests {
     return this.#dispatcher.calls.nextId();
   }
 
-  /** Ends `call` before it starts: its promise rejects with `error`. */
+  /** Rejects `call` with `error` without starting it. */
   refuse(call: Call, error: unknown): Promise<unknown> {
     const promise = call.promise();
     this.fail(call, error);
     return promise;
   }
 
-  /** Repeats a failed call, under a new number and with other parameters, for the same caller. */
+  /** Retries a failed call for the same caller, with a new id and new parameters. */
   again(call: Call, params: Readonly<Record<string, unknown>>): void {
     if (call.settled) return;
     if (this.#closed !== null) {
@@ -122,29 +122,29 @@ export class Requests {
     this.#dispatcher.admit(call);
   }
 
-  /** Ends `call`, and rejects its promise with `error`. */
+  /** Removes `call` and rejects its promise with `error`. */
   fail(call: Call, error: unknown): void {
     this.#dispatcher.fail(call, error);
   }
 
-  /** Rejects the promise with `error`. A request that may have been sent is followed to its end. */
+  /** Rejects the promise with `error`, but keeps tracking a request that still needs an outcome. */
   giveUp(call: Call, error: unknown): void {
     this.#dispatcher.giveUp(call, error);
   }
 
-  /** Whether `error` is the end of a token that may be replaced: a repeated call may succeed. */
+  /** Returns whether `error` rejects a token that may be replaced, so that a retry may succeed. */
   mayGetToken(error: HoldfastError): boolean {
     return this.#responses.mayGetToken(error);
   }
 
-  /** The first request of a stream. Its events go to `sink` until `endStream`. */
+  /** Sends the request that starts a stream. Its events go to `sink` until `endStream`. */
   startStream(call: Call, sink: StreamSink): Promise<unknown> {
     const promise = this.run(call, Number.POSITIVE_INFINITY, undefined);
     if (call.id > 0) this.#dispatcher.sinks.started(call.id, sink);
     return promise;
   }
 
-  /** No more events under this number; `mustNotify`: also at the node. */
+  /** Stops delivering the events of a stream. With `mustNotify`, also cancels it at the node. */
   endStream(id: number, mustNotify: boolean): void {
     this.#dispatcher.sinks.ended(id);
     const call = this.#dispatcher.calls.get(id);
@@ -155,7 +155,7 @@ export class Requests {
     if (mustNotify && this.#link.isOpen) this.#dispatcher.outbox.cancel(id);
   }
 
-  /** `sink` needs a connection, and is notified of it. */
+  /** Registers `sink`, which keeps the client connected and is notified of connection changes. */
   addSink(sink: StreamSink): void {
     if (this.#closed !== null) {
       sink.onClosed(this.#closed);
@@ -178,7 +178,10 @@ export class Requests {
     }
   }
 
-  /** Ends the requests that wait on `lease`. Their callers get `error` from what it returns. */
+  /**
+   * Cancels the requests that wait on `lease`. Returns a function that rejects their callers with
+   * `error`.
+   */
   endWaits(lease: string, error: HoldfastError): () => void {
     const callers: ((error: unknown) => void)[] = [];
     for (const call of this.#dispatcher.calls.all()) {
@@ -193,8 +196,8 @@ export class Requests {
   }
 
   /**
-   * Acknowledgements on `lease` that are held back, since too many requests are in flight: resolves
-   * when all are answered. Null: there are none.
+   * Returns a promise that resolves when all held-back acknowledgements on `lease` have been
+   * answered, or null if there are none.
    */
   heldBackSettled(lease: string): Promise<void> | null {
     const calls = this.#dispatcher.calls
@@ -211,7 +214,7 @@ export class Requests {
     });
   }
 
-  /** The connected node says that it can serve. */
+  /** Called when the connected node reports that it is ready. */
   nodeServes(): void {
     this.#dispatcher.outage.nodeServes();
   }
@@ -221,13 +224,13 @@ export class Requests {
     this.#dispatcher.outbox.flush();
   }
 
-  /** The client is being closed: its streams and callbacks get nothing more. */
+  /** Stops delivering events to streams and callbacks, because the client is closing. */
   closing(): void {
     this.#dispatcher.sinks.closing();
     for (const call of this.#dispatcher.calls.all()) call.onPosition = null;
   }
 
-  /** Ends everything; `closed` is the error for later calls. */
+  /** Fails all calls and streams. Later calls are rejected with `closed`. */
   close(closed: HoldfastError): void {
     this.#closed = closed;
     for (const call of this.#dispatcher.calls.all()) {
@@ -238,8 +241,8 @@ export class Requests {
   }
 
   /**
-   * No endpoint can be reached. Calls with a timeout of at most `limitMs` end now; those that may
-   * have taken effect continue.
+   * Called when no endpoint is reachable. Fails the calls whose timeout is at most `limitMs`,
+   * except those that may have taken effect.
    */
   unreachable(error: HoldfastError, limitMs: number): void {
     for (const call of this.#dispatcher.calls.all()) {
@@ -249,7 +252,7 @@ export class Requests {
     }
   }
 
-  /** Ends all streams. */
+  /** Fails all streams with `error`. */
   endStreams(error: HoldfastError): void {
     this.#dispatcher.sinks.close(error);
   }

@@ -1,4 +1,4 @@
-/** Responses and events of the node: they settle calls, repeat them, or reach their streams. */
+/** Handles responses and events by settling calls, retrying them, or passing events to streams. */
 import { type ErrorCode, isTransient } from "holdfast-protocol";
 import { TokenExchange } from "../connection/token-exchange.js";
 import { errorFrom, type HoldfastError, type TakenError } from "../errors.js";
@@ -9,7 +9,7 @@ import type { Dispatcher } from "./dispatcher.js";
 import { errorFor, outcomeUnknown } from "./failures.js";
 import { pauseMs } from "./outage.js";
 
-/** Before a request is repeated whose token was refused; the same for all, to keep their order. */
+/** The retry delay after a token was rejected. It is constant so that requests keep their order. */
 const DENIED_PAUSE_MS = 500;
 
 export interface RequestsWatcher {
@@ -18,23 +18,27 @@ export interface RequestsWatcher {
 }
 
 /**
- * What follows a refusal. retry: the same request again, after a while. retryAnew: the same, as a
- * new request. renumber: as a new request at once. renewToken: the same with a new token. fail: the
- * caller gets the error.
+ * How the client reacts to an error response.
+ *
+ * - `retry`: Resend with the same id after a delay.
+ * - `retryAnew`: Resend with a new id after a delay.
+ * - `renumber`: Resend with a new id immediately.
+ * - `renewToken`: Resend with a new id and a new token.
+ * - `fail`: Report the error to the caller.
  */
 type Reaction = "retry" | "retryAnew" | "renumber" | "renewToken" | "fail";
 
 function reactionTo(call: Call, code: ErrorCode, hasNewTokens: boolean): Reaction {
   if (isTransient(code)) return "retry";
   if (code === "OUTCOME_UNKNOWN" && call.isWrite && !call.goesOnce) return "retry";
-  // Its number is too old by now. If it may have had an effect, a new request could have a second
-  // one. Repeating a release does no harm, and it must be carried out.
+  // The request id is too old. If the request may have taken effect, a new id could apply it twice.
+  // Releases are the exception, because repeating them is harmless and they must be applied.
   if (code === "REQUEST_EXPIRED" && (!call.isOutcomeUnknown || call.policy.untilAnswered === true))
     return "renumber";
-  // The refusal is stored under its old number.
+  // A new id is needed, because the node has stored the rejection under the old id.
   if (code === "NOT_AUTHENTICATED" && hasNewTokens && !call.isIdentifiedAgain) return "renewToken";
-  // When the client is accepted again its lease lives on, and others wait for what it has not
-  // released.
+  // The lease survives if the client authenticates again, so a dropped release would block other
+  // clients.
   if (code === "NOT_AUTHENTICATED" && call.policy.outlivesDenial === true) return "retryAnew";
   return "fail";
 }
@@ -66,9 +70,7 @@ export class Responses {
     }
   }
 
-  /**
-   * Whether `error` is the end of a token that may be replaced: then a repeated call may succeed.
-   */
+  /** Returns whether `error` rejects a token that may be replaced, so that a retry may succeed. */
   mayGetToken({ code, message }: HoldfastError): boolean {
     if (code !== "NOT_AUTHENTICATED" || !this.#tokens.mayCome()) return false;
     this.#dispatcher.link.renewToken(message);
@@ -106,7 +108,7 @@ export class Responses {
     } catch (error) {
       call.reject(unreadable(call.op, error));
     }
-    // If `decode` returns a promise, the signal may end that as well.
+    // Detach only now, because a promise returned by `decode` may need the signal.
     call.detachSignal();
     if (!call.needsQuorum) return;
     this.#tokens.accepted();
@@ -176,7 +178,7 @@ export class Responses {
     this.#dispatcher.enqueue(call);
   }
 
-  /** Repeats `call` after a pause, or when the outage is over. */
+  /** Retries `call` after a delay, or when the outage is over. */
   #park(call: Call, error: HoldfastError): void {
     const { deadlines, link, outage, outbox } = this.#dispatcher;
     this.#watcher.onService(false);
@@ -204,7 +206,7 @@ export class Responses {
 const endsDoubt = (call: Call): boolean =>
   call.op === "lease.keepalive" || (call.isOverdue && call.needsQuorum);
 
-/** Its caller has gone. An invalid result cannot be undone. */
+/** Undoes the result of a call whose caller has given up. An invalid result cannot be undone. */
 function undo(call: Call, ok: Fields): void {
   try {
     call.undo?.(ok);

@@ -1,4 +1,4 @@
-/** The streams of a client, which outlive connections: each connection starts them anew. */
+/** The streams of a client. They outlive connections and are restarted on each new connection. */
 
 import type { HoldfastError } from "../errors.js";
 import type { Fields } from "./call.js";
@@ -9,7 +9,7 @@ export interface StreamSink {
   onConnection(isOpen: boolean): void;
   /** The next connection is to another cluster, with revisions of its own. */
   onOtherCluster(error: HoldfastError): void;
-  /** The client is being closed: its user gets nothing more. */
+  /** The client is closing, so nothing more may be delivered to the consumer. */
   onClosing(): void;
   /** The client was closed; no event follows. */
   onClosed(error: HoldfastError): void;
@@ -17,7 +17,7 @@ export interface StreamSink {
 
 export class StreamSinks {
   readonly #all = new Set<StreamSink>();
-  /** By the numbers of the requests that have started them on this connection. */
+  /** The streams that were started on this connection, by request id. */
   readonly #started = new Map<number, StreamSink>();
 
   get size(): number {
@@ -36,7 +36,7 @@ export class StreamSinks {
     this.#started.set(id, sink);
   }
 
-  /** The request that has started a stream, if it is one, was sent again under another number. */
+  /** Called when a request is resent with a new id. Does nothing unless it started a stream. */
   renumbered(from: number, to: number): void {
     const sink = this.#started.get(from);
     if (sink === undefined) return;

@@ -1,4 +1,4 @@
-/** Ends what takes too long: calls, waits, and connections without a response. */
+/** Enforces the timeouts of calls and waits, and detects connections that do not respond. */
 import type { Call } from "./call.js";
 import type { Dispatcher } from "./dispatcher.js";
 import { outOfTime, waitOver } from "./failures.js";
@@ -35,7 +35,7 @@ function markOverdue(dispatcher: Dispatcher, call: Call): void {
   call.onStalled?.();
 }
 
-/** The limits of the caller, and the pause before a retry. */
+/** Enforces the caller's timeouts and starts a retry that is due. Returns when to check again. */
 function checkCall(dispatcher: Dispatcher, call: Call, nowMs: number): number {
   let nextMs = Number.POSITIVE_INFINITY;
   if (call.state === "heldBack") {
@@ -56,14 +56,14 @@ function checkCall(dispatcher: Dispatcher, call: Call, nowMs: number): number {
 }
 
 /**
- * The response may be so large that it takes longer over this connection. If the platform does not
- * show partial frames, it gets more time on the next one.
+ * A large response may need more time on a slow connection. If the platform does not report partial
+ * frames, the read gets a longer timeout on the next connection.
  */
 function allowLongerAnswer({ link }: Dispatcher, call: Call): void {
   if (!call.isWrite && !link.seesPartialFrames)
     call.answerWithinMs = Math.min(call.answerWithinMs * 2, LONGEST_ANSWER_MS);
 }
 
-/** Its response is late, but a frame is arriving, which may contain it or delay it. */
+/** Returns whether a frame is still arriving that may contain or delay the late response. */
 const isStillComing = ({ link }: Dispatcher, call: Call, nowMs: number): boolean =>
   nowMs < call.sentAtMs + call.longestAnswerMs && link.isReceiving(nowMs);

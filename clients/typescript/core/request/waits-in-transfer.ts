@@ -1,7 +1,7 @@
 /**
- * The bytes of waiting requests (for a lock, for items) that may still be on their way to the node.
- * A response to a wait may take a day, so it cannot show when the request has arrived. The response
- * to anything sent together with it or later does: a connection keeps the order.
+ * Counts the bytes of waiting requests (for locks or items) that may still be in transit. The
+ * response to a wait may take a day, so it cannot confirm arrival. Because a connection preserves
+ * order, a response to any request in the same frame or a later frame does.
  */
 import { Fifo } from "../base/lists.js";
 

@@ -1,7 +1,7 @@
 /**
- * Closes leases with all that is on them, as `close()` of a session or a client does. Everything is
- * released before any caller learns that its call has ended: an uncaught rejection ends
- * the process, and its locks would then stay until their lease has expired.
+ * Closes leases and everything attached to them, for `close()` of a session or client. Everything
+ * is released before any pending call is rejected. An unhandled rejection terminates the process,
+ * and its locks would then stay held until their leases expire.
  */
 import type { ClientContext } from "../context.js";
 import type { HoldfastError } from "../errors.js";
@@ -12,8 +12,9 @@ import type { Lease } from "./lease.js";
 export const CLOSE_WITHIN_MS = 2000;
 
 /**
- * Resolves when the cluster has revoked them, or after {@link CLOSE_WITHIN_MS}; the revocation then
- * continues in the background. Never rejects. `closed` is the error for requests that wait on them.
+ * Resolves when the cluster has revoked the leases, or after {@link CLOSE_WITHIN_MS}, in which case
+ * the revocation continues in the background. Never rejects. Requests that wait on the leases are
+ * rejected with `closed`.
  */
 export async function closeLeases(
   context: ClientContext,
@@ -35,11 +36,11 @@ async function closeOwn(
 ): Promise<void> {
   const { platform, requests, keepAlive } = context;
   const rejections = leases.map(lease => requests.endWaits(lease.id, closed));
-  // A cancelled claim may have taken items all the same. They are given back first: those that end
-  // with their lease count as failed attempts, though no worker had them.
+  // A cancelled claim may still have taken items. Return them first, because items released by a
+  // revocation count as failed attempts although no worker received them.
   const claiming = leases.filter(lease => lease.claims.size > 0).map(claimsEnded);
-  // Those that are sent already arrive before the revocation. After it, these would come too late,
-  // and others would get the items although the work is done.
+  // Held-back acknowledgements must be sent before the revocation. Otherwise other workers would
+  // get items that are already done.
   const acknowledging = leases.flatMap(lease => requests.heldBackSettled(lease.id) ?? []);
   let withinMs = CLOSE_WITHIN_MS;
   if (claiming.length + acknowledging.length > 0) {
@@ -47,7 +48,7 @@ async function closeOwn(
     await within(platform, withinMs, Promise.all([...claiming, ...acknowledging]));
   }
   const revoked = leases.map(lease => keepAlive.revokeAtCluster(lease, withinMs));
-  // Before the holders' signals fire, which may end the process as well.
+  // Send before firing the holders' signals, whose listeners may terminate the process.
   requests.flush();
   for (const lease of leases) keepAlive.end(lease, "revoked", cause, closed);
   await Promise.all(revoked);
@@ -59,7 +60,7 @@ const claimsEnded = (lease: Lease): Promise<void> =>
     lease.onClaimsEnded = resolve;
   });
 
-/** Waits until `promise` has resolved, or for this time. */
+/** Waits up to `ms` for `promise` to resolve. */
 export function within(platform: Platform, ms: number, promise: Promise<unknown>): Promise<void> {
   return new Promise(resolve => {
     const cancel = platform.after(ms, resolve);

@@ -5,8 +5,9 @@ import type { LeasedGrant } from "./lease.js";
 
 export class Grants extends LinkedList<LeasedGrant> {
   /**
-   * By key. Created for a lookup and dropped with the next grant: a node reports every grant of an
-   * ended lease, one by one, while in normal operation there are no lookups.
+   * An index by key, built on the first lookup and discarded when a grant is added. Normal
+   * operation needs no lookups, but when a lease ends, the node reports each of its grants
+   * separately.
    */
   #byKey: Map<string, LeasedGrant> | null = null;
 

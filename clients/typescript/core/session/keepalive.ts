@@ -1,8 +1,8 @@
 /**
- * Renews all leases of a client: one keep-alive for all that are due, at a third of their TTL.
- * Fires the signals of lost leases at their deadlines, and handles reported ends. A lease that
- * could not be proven in time is renewed only for requests that still wait on it; otherwise it is
- * revoked at its end.
+ * Renews the client's leases after a third of their TTL, with one keep-alive for all leases that
+ * are due. Also fires the signals of leases that reach their deadline, and handles losses that the
+ * cluster reports. A lease that missed its deadline is renewed only while requests still wait on
+ * it. Otherwise it is revoked once its margin has passed.
  */
 import { LIMITS } from "holdfast-protocol";
 import { DeadlineTimer } from "../base/deadline-timer.js";
@@ -16,10 +16,10 @@ import { Call, type Fields, GRANT_CHECK, KEEPALIVE, RELEASE } from "../request/c
 import type { Requests } from "../request/requests.js";
 import { type Lease, type LeasedItem, type Sending, sendingNow } from "./lease.js";
 
-/** The login has ended, or the lease belongs to another user. */
+/** The errors returned when the login has expired or the lease belongs to another user. */
 const DENIED: ReadonlySet<string> = new Set(["NOT_AUTHENTICATED", "PERMISSION_DENIED"]);
 const LONGEST_SILENCE_MS = 4000;
-/** The share of the TTL after which a failed keep-alive is repeated. */
+/** The fraction of the TTL after which a failed keep-alive is retried. */
 const SOON = 1 / 12;
 
 export class LeaseKeepAlive {
@@ -34,7 +34,7 @@ export class LeaseKeepAlive {
     this.#deadlines = new DeadlineTimer(platform, nowMs => this.#look(nowMs));
   }
 
-  /** The TTL of the shortest lease; Infinity: there is none. */
+  /** The shortest TTL of all leases, or Infinity if there are none. */
   get shortestMs(): number {
     return Math.min(...[...this.#leases.values()].map(lease => lease.ttlMs));
   }
@@ -56,7 +56,7 @@ export class LeaseKeepAlive {
     this.#plan(lease, this.#platform.monotonicMs());
   }
 
-  /** Ends it in this client; its grants are lost. See {@link Lease.end} for `closed`. */
+  /** Ends the lease locally and marks its grants as lost. See {@link Lease.end} for `closed`. */
   end(lease: Lease, endReason: unknown, cause: string, closed?: HoldfastError): void {
     this.#leases.delete(lease.id);
     this.#requests.forgetLease(lease.id);
@@ -64,27 +64,28 @@ export class LeaseKeepAlive {
   }
 
   /**
-   * Ends it in this client and at the cluster. Resolves when the cluster has responded, or after
-   * `timeoutMs`; then it continues in the background until the lease would have expired. Never
-   * rejects. No request waits on it any more; see also close-leases.ts.
+   * Ends the lease locally and revokes it at the cluster. Resolves when the cluster responds or
+   * after `timeoutMs`; the request is then retried in the background until the lease would have
+   * expired. Never rejects. No request may be waiting on the lease; see close-leases.ts for that
+   * case.
    */
   revoke(lease: Lease, cause: string, timeoutMs: number): Promise<void> {
     this.end(lease, "revoked", cause);
     return this.revokeAtCluster(lease, timeoutMs);
   }
 
-  /** The same without ending it in this client. */
+  /** Like {@link revoke}, but does not end the lease locally. */
   revokeAtCluster(lease: Lease, timeoutMs: number): Promise<void> {
     const call = new Call("lease.revoke", { lease: lease.id }, nothing, RELEASE);
     call.lease = lease.id;
-    // By then it has expired by itself.
+    // After one TTL the lease has expired anyway.
     call.pointlessAtMs = this.#platform.monotonicMs() + lease.ttlMs;
     return this.#requests.run(call, timeoutMs, undefined).then(nothing, nothing);
   }
 
   /**
-   * A wait or a grant on `lease` has ended. If the session is lost, the lease ends with the last of
-   * them, but not before holders of lost locks have had the margin to stop.
+   * Called when a wait or a grant on `lease` has finished. The lease of a lost session is revoked
+   * once nothing uses it, but not before the holders of lost locks have had the margin to stop.
    */
   tidy(lease: Lease): void {
     if (!lease.isOrphan || lease.waits > 0 || !this.#leases.has(lease.id)) return;
@@ -100,8 +101,8 @@ export class LeaseKeepAlive {
   }
 
   /**
-   * A new connection: handles the status of the leases in the welcome, and requests a fresh proof
-   * for each.
+   * Called for each new connection. Applies the lease statuses in the welcome, renews all leases,
+   * and rechecks their grants and items.
    */
   connected(welcome: Welcome): void {
     for (const status of listOf(welcome.leases, "the welcome's leases")) this.#endedIf(status);
@@ -112,7 +113,10 @@ export class LeaseKeepAlive {
     }
   }
 
-  /** A keep-alive for the most urgent leases, to test a new connection; null if none is valid. */
+  /**
+   * Returns a keep-alive for the most urgent leases, to test a new connection. Returns null if no
+   * lease is valid.
+   */
   probe(): Probe | null {
     const leases = [...this.#leases.values()]
       .filter(lease => lease.isProven)
@@ -149,14 +153,14 @@ export class LeaseKeepAlive {
     const message = `the lock is lost: ${cause}; stop the work and acquire again (key ${keyId})`;
     const details = { key: keyId, lease: lease.id, cause };
     grant.lose(new LockLostError(lossReason(reason), { message, details }));
-    // Its holder need not release what is over, and the lease may live for years.
+    // Remove the grant now, because its holder may never release it and the lease may live for
+    // years.
     lease.grants.remove(grant);
   }
 
   /**
-   * While there was no connection, `lost` and `yield` events were not delivered. So the client
-   * requests the status of its grants until this connection answers; the next connection repeats
-   * that.
+   * Rechecks a grant, because `lost` and `yield` events are not delivered while the client is
+   * disconnected. If this connection is lost too, the next connection repeats the check.
    */
   #confirm(lease: Lease, keyId: string): void {
     const onStands = ({ asked }: Fields): void => {
@@ -173,7 +177,7 @@ export class LeaseKeepAlive {
     this.#requests.run(call, Number.POSITIVE_INFINITY, undefined).catch(nothing);
   }
 
-  /** The same for an item: a transaction that does nothing, and only while the claim stands. */
+  /** Rechecks a claimed item with an empty transaction that is guarded by the claim. */
   #confirmItem(item: LeasedItem): void {
     const { queue, token } = item;
     const call = new Call("kv.txn", { heldBy: { queue, token } }, nothing, GRANT_CHECK);
@@ -190,7 +194,7 @@ export class LeaseKeepAlive {
       lease.check();
       if (nowMs >= passesOnAtMs(lease)) this.#pastItsTime(lease);
       if (!this.#leases.has(lease.id) || !isKept(lease)) continue;
-      // All leases that have reached a sixth of their TTL are renewed with the first that is due.
+      // When one lease is due, renew all leases that have used a sixth of their TTL along with it.
       if (nowMs >= lease.keptAliveAtMs + lease.ttlMs / 6) due.push(lease);
     }
     if (due.some(lease => nowMs >= dueMs(lease))) this.#keepAlive(due);
@@ -206,8 +210,8 @@ export class LeaseKeepAlive {
   }
 
   /**
-   * From now on others may hold the locks that were lost with it. If the lease was proven again too
-   * late, its grants are not returned, so they end now as well.
+   * Called when other clients may hold the locks that were lost with `lease`. A late renewal does
+   * not restore lost grants, so they are released even if the lease survives.
    */
   #pastItsTime(lease: Lease): void {
     const grants = lease.grants.all();
@@ -235,13 +239,13 @@ export class LeaseKeepAlive {
     const call = new Call("lease.keepalive", params, onAnswer, KEEPALIVE);
     const leftMs = Math.min(...leases.map(lease => lease.remainingMs).filter(ms => ms > 0));
     call.answerWithinMs = patienceMs(leftMs, shortestMs);
-    // Behind a large value it may take longer, as long as there is time for another connection.
+    // Allow more time behind a large value, but leave enough time to try another connection.
     call.longestAnswerMs = Math.max(leftMs * 0.7, call.answerWithinMs);
-    // A response counts for as long as it can renew a lease, even if the next keep-alive was sent
-    // meanwhile. Without a connection, the next one replaces this one.
+    // Accept the response for as long as it can renew a lease, even after the next keep-alive was
+    // sent. While disconnected, the next keep-alive replaces this one.
     const longestMs = Math.max(...leases.map(lease => lease.ttlMs));
     const timeoutMs = this.#requests.isConnected ? longestMs : shortestMs / 3;
-    // A node that has rejected it gets the next one instead, which renews the leases for longer.
+    // Stop retrying when the next keep-alive is due, because that one extends the leases further.
     call.retryUntilMs = sending.stamp + shortestMs / 3;
     this.#requests
       .run(call, timeoutMs, undefined)
@@ -262,7 +266,7 @@ export class LeaseKeepAlive {
     if (lease === undefined || this.#endedIf(status)) return;
     const ttlMs = status.ttlMs;
     if (typeof status.remainingMs !== "number") {
-      // Undecided: its expiry is in the log, and may or may not take effect.
+      // The lease's expiry is in the log, and may or may not take effect.
       this.#retrySoon(lease, sending);
       return;
     }
@@ -270,7 +274,7 @@ export class LeaseKeepAlive {
     this.#plan(lease, this.#platform.monotonicMs());
   }
 
-  /** Handles a status that says that the lease has ended. */
+  /** Ends the lease locally and returns true if `status` reports that it has ended. */
   #endedIf(status: Fields): boolean {
     if (status.ended === undefined) return false;
     const { reason } = fieldsOf(status.ended, "a lease's end");
@@ -279,9 +283,7 @@ export class LeaseKeepAlive {
     return true;
   }
 
-  /**
-   * Refused, or not answered in time. A new connection sends a new one; on this one, retry soon.
-   */
+  /** Schedules an early retry for a keep-alive that was rejected or timed out. */
   #again(leases: readonly Lease[], sending: Sending, error: HoldfastError): void {
     for (const lease of leases) {
       if (!this.#leases.has(lease.id)) continue;
@@ -300,8 +302,8 @@ export class LeaseKeepAlive {
 }
 
 /**
- * When a keep-alive is overdue: after at most half of what the most urgent lease has left, so that
- * there is time to renew it over another connection.
+ * Returns how long to wait for a keep-alive response. This is normally at most half of the most
+ * urgent lease's remaining time, which leaves time to renew it over another connection.
  */
 const patienceMs = (leftMs: number, shortestMs: number): number =>
   Math.min(LONGEST_SILENCE_MS, shortestMs / 4, Math.max(leftMs / 2, shortestMs / 20));
@@ -321,10 +323,12 @@ function loseItem(item: LeasedItem, reason: unknown): void {
 /** A lost session is renewed only for requests that still wait on it. */
 const isKept = (lease: Lease): boolean => lease.isProven || lease.waits > 0;
 const dueMs = (lease: Lease): number => lease.keptAliveAtMs + lease.ttlMs / 3;
-/** From then on others may hold the locks that were lost with it; Infinity: none was. */
+/**
+ * Returns when other clients may hold the locks lost with `lease`, or Infinity if none was lost.
+ */
 const passesOnAtMs = (lease: Lease): number =>
   lease.isProven ? lease.lossEndMs : lease.provableEndMs;
 
 function nothing(): void {
-  // the answer is of no interest
+  // The response is not needed.
 }

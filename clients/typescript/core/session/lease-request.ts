@@ -1,7 +1,7 @@
 /**
- * Requests the lease of a session, once for all callers that need it. Each waits within its own
- * timeout and signal, and the request lasts as long as the longest of them. A lease that arrives
- * after its own deadline is revoked, and another one requested.
+ * Requests a session's lease once for all callers that need it. Each caller has its own timeout and
+ * signal, and the request lasts until the last caller gives up. A lease that arrives after its own
+ * deadline is revoked and requested again.
  */
 
 import { onAbort } from "../base/callbacks.js";
@@ -22,9 +22,9 @@ interface Waiter {
 }
 
 export interface LeaseRequestOwner {
-  /** The lease has arrived, and can be proven. */
+  /** The lease has arrived and is valid. */
   onLease(lease: Lease): void;
-  /** This request is complete: later callers start a new one. */
+  /** This request is complete. Later callers must start a new request. */
   onOver(): void;
 }
 
@@ -47,7 +47,7 @@ export class LeaseRequest {
     this.#call = this.#send();
   }
 
-  /** The lease. `withinMs` may be Infinity. */
+  /** Waits for the lease. `withinMs` may be Infinity. */
   wait(withinMs: number, signal: AbortSignal | undefined): Promise<Lease> {
     const nowMs = this.#context.platform.monotonicMs();
     return new Promise((resolve, reject) => {
@@ -73,8 +73,8 @@ export class LeaseRequest {
   }
 
   /**
-   * Resolves when every lease that this request may have created is revoked, or after `withinMs`,
-   * and rejects all waiters with `error` then.
+   * Cancels the request. Waits up to `withinMs` until any lease that it created is revoked, and
+   * then rejects all waiters with `error`.
    */
   async abandon(error: HoldfastError, withinMs: number): Promise<void> {
     const call = this.#call;
@@ -91,7 +91,7 @@ export class LeaseRequest {
   #send(): Call {
     const { platform, requests, shown } = this.#context;
     const sending = sendingNow(platform);
-    // The stamp is that of the first attempt: retries repeat all parameters.
+    // Retries resend the same parameters, so the stamp is always the time of the first attempt.
     const params = { ttlMs: this.#times.ttlMs, ...shown, stamp: sending.stamp };
     const call = new Call(
       "lease.grant",
@@ -99,8 +99,8 @@ export class LeaseRequest {
       ok => this.#granted(this.#leaseOf(ok, sending)),
       LEASE_GRANT,
     );
-    // A lease that arrives when no caller waits for it is revoked at once. It was never the
-    // session's, which may have another by now.
+    // Revoke a lease that arrives after all callers have given up. The session never used it and
+    // may have another lease by now.
     call.undo = ok => {
       this.#givenBack = this.#giveBack(this.#leaseOf(ok, sending));
     };
@@ -109,7 +109,7 @@ export class LeaseRequest {
         if (waiter.limitMs <= limitMs) this.#leave(waiter, error);
     };
     requests.run(call, Number.POSITIVE_INFINITY, undefined).catch(error => {
-      // If it was abandoned, its waiters learn that last.
+      // If the request was abandoned, `abandon` rejects the waiters after the cleanup.
       if (!this.#isOver) this.#end(error);
     });
     return call;
@@ -146,7 +146,7 @@ export class LeaseRequest {
     return nextMs;
   }
 
-  /** `waiter` stops waiting. With the last one the request is cancelled. */
+  /** Rejects `waiter`, and cancels the request if no other waiter remains. */
   #leave(waiter: Waiter, why: unknown): void {
     this.#waiters.delete(waiter);
     waiter.reject(why);

@@ -1,8 +1,9 @@
 /**
- * One lease as the client knows it, and the rule for trusting it: a grant on it is held until
- * `newest echoed stamp + ttl × 0.99 − margin` by this process's own monotonic clock, unless the
- * machine was suspended. Only responses to the lease's grant and to keep-alives move that deadline.
- * Reads clocks, but sets no timer and sends nothing: keepalive.ts does.
+ * The client's view of a lease, and the rule for trusting it. A grant on the lease is held until
+ * `newest echoed stamp + ttl × 0.99 − margin` on this process's monotonic clock, unless the machine
+ * was suspended. Until then the lease is called "proven". Only responses to the lease's grant and
+ * keep-alives move that deadline. This class reads clocks; keepalive.ts sets the timers and sends
+ * the requests.
  */
 
 import type { Linked } from "../base/lists.js";
@@ -11,13 +12,13 @@ import type { Platform } from "../platform.js";
 import type { Fields } from "../request/call.js";
 import { Grants } from "./grants.js";
 
-/** The clocks of two processes may differ in rate by this much. */
+/** Allows the clock rates of two processes to differ by 1 %. */
 const CLOCK_RATE = 0.99;
 
 /**
- * As a share of the TTL: shorter differences between the clocks do not count as a suspension, since
- * a wall clock has whole milliseconds and is adjusted gradually. {@link CLOCK_RATE} covers a
- * suspension this short.
+ * The smallest difference between the two clocks that counts as a suspension, as a fraction of the
+ * TTL. The wall clock has millisecond resolution and is adjusted gradually, so small differences
+ * are normal. {@link CLOCK_RATE} covers a suspension this short.
  */
 const SLEEP_GRAIN = (1 - CLOCK_RATE) / 2;
 
@@ -28,16 +29,16 @@ const SLEPT_GRAIN_MS = 20;
 export interface LeasedGrant extends Linked<LeasedGrant> {
   readonly keyId: string;
   readonly isLost: boolean;
-  /** The thread that holds it; "": none was given. */
+  /** The actor that holds the grant, or "" if none was given. */
   readonly actor: string;
-  /** Its key, or with several names all keys. */
+  /** The grant's keys, one for each name. */
   readonly allKeys: readonly string[];
   /** Another client asks for the lock; it is still held. */
   onYieldRequested(request: Fields): void;
-  /** Repeats the last request to yield, which is delivered only if it was missed before. */
+  /** Reports a pending yield request, which is delivered only if the holder missed it. */
   onYieldPending(request: Fields): void;
   lose(error: LockLostError): void;
-  /** Releases it at the cluster, without the caller. */
+  /** Releases the grant at the cluster in the background. */
   abandon(): void;
 }
 
@@ -53,7 +54,10 @@ export interface LeaseTimes {
   readonly marginMs: number;
 }
 
-/** The time of a first attempt: the stamp sent with it, and how far the wall clock was ahead. */
+/**
+ * The clock readings at the first attempt of a request: the stamp that is sent, the offset of the
+ * wall clock, and the total suspended time.
+ */
 export interface Sending {
   readonly stamp: number;
   readonly wallAheadMs: number;
@@ -72,25 +76,27 @@ export function sendingNow(platform: Platform): Sending {
 export class Lease {
   readonly id: string;
   readonly marginMs: number;
-  /** Grants on it that this process holds. */
+  /** The grants that this process holds on the lease. */
   readonly grants = new Grants();
-  /** Items that this process has claimed on it and not settled, by the tokens of their claims. */
+  /** The unsettled items that this process has claimed on the lease, by claim token. */
   readonly items = new Map<number, LeasedItem>();
   /** Requests for items that have no response yet. */
   readonly claims = new Set<object>();
-  /** Its close, from when that begins. */
+  /** Set when the lease starts closing, and resolves when it is closed. */
   closing: Promise<void> | null = null;
-  /** Called when there are none any more. */
+  /** Called when `claims` becomes empty. */
   onClaimsEnded: () => void = () => {};
-  /** Lock requests that wait on it. */
+  /** The number of lock requests that wait on the lease. */
   waits = 0;
-  /** Its session does not use it any more: it ends with its last grant or wait. */
+  /**
+   * True once the session has stopped using the lease. It is revoked after its last grant or wait.
+   */
   isOrphan = false;
-  /** When the last keep-alive for it was sent. */
+  /** When the last keep-alive for the lease was sent. */
   keptAliveAtMs: number;
-  /** Why the cluster refuses to renew it; "": it does not. */
+  /** The cluster's reason for rejecting keep-alives, or "" if it accepts them. */
   refusal = "";
-  /** Called once, when it is no longer certain that its grants are held: the session is lost. */
+  /** Called once, when the lease's grants are no longer guaranteed and the session is lost. */
   onLost: (error: LockLostError) => void = () => {};
   #ttlMs: number;
   #stamp: number;
@@ -117,17 +123,20 @@ export class Lease {
     return this.#ttlMs;
   }
 
-  /** Until then grants on it are held, unless it is lost before. */
+  /** The time until which the lease's grants are held, unless the lease is lost earlier. */
   get deadlineMs(): number {
     return this.#stamp + this.#ttlMs * CLOCK_RATE - this.marginMs;
   }
 
-  /** From then on the cluster may have granted its locks to others. */
+  /** The time after which the cluster may have granted the lease's locks to other clients. */
   get provableEndMs(): number {
     return this.#state === "unproven" ? this.#lostAtMs + this.marginMs : this.deadlineMs;
   }
 
-  /** Until then former holders have time to stop, even if it was proven again; or Infinity. */
+  /**
+   * The time by which the holders of lost locks must have stopped, even if the lease was renewed
+   * since. Infinity if the lease was never lost.
+   */
   get lossEndMs(): number {
     return this.isOrphan ? this.#lostAtMs + this.marginMs : Number.POSITIVE_INFINITY;
   }
@@ -141,12 +150,12 @@ export class Lease {
     return this.#state === "ended";
   }
 
-  /** Why it ended, if it has. */
+  /** The error that ended the lease, if any. */
   get ended(): LockLostError | null {
     return this.#ended;
   }
 
-  /** Whether this thread has something on it. */
+  /** Returns whether `actor` holds a grant on this lease. */
   carries(actor: string): boolean {
     for (const grant of this.grants) if (grant.actor === actor && !grant.isLost) return true;
     return false;
@@ -162,7 +171,7 @@ export class Lease {
     return Math.max(this.deadlineMs - this.#platform.monotonicMs(), 0);
   }
 
-  /** Reads the clocks. If it cannot be proven any more, it is lost now. */
+  /** Reads the clocks, and marks the lease as lost if it is no longer guaranteed to be valid. */
   check(): void {
     if (this.#state !== "proven") return;
     if (this.#hasSlept()) this.#unproven("the machine was suspended for longer than the margin");
@@ -194,8 +203,8 @@ export class Lease {
   }
 
   /**
-   * The cluster reports its end, or the client has given it up. `closed`: it was closed, which is
-   * the error for callers whose grant has not been delivered yet.
+   * Called when the cluster reports that the lease has ended, or the client gives it up. If the
+   * lease was closed, `closed` is the error for callers whose grant has not been delivered yet.
    */
   end(reason: LossReason, cause: string, closed?: HoldfastError): void {
     if (this.#state === "ended") return;
@@ -207,7 +216,7 @@ export class Lease {
     if (wasProven) this.#lose(error);
   }
 
-  /** Calls back when it is proven (again), or with the error that ended it. */
+  /** Calls back with null as soon as the lease is proven, or with the error that ended it. */
   whenProven(callback: (error: HoldfastError | null) => void): void {
     if (this.#ended !== null) callback(this.#ended);
     else if (this.isProven) callback(null);
@@ -221,8 +230,9 @@ export class Lease {
   }
 
   /**
-   * Whether the machine was suspended since the newest proof was first sent. The wall clock shows
-   * it cheaply, but also differs after a correction; `sleptMs` decides if the platform has it.
+   * Returns whether the machine was suspended since the last successful keep-alive was first sent.
+   * The wall clock is a cheap indicator, but it also jumps when it is corrected. If the platform
+   * provides `sleptMs`, that value decides.
    */
   #hasSlept(): boolean {
     if (!this.#ranAhead()) return false;
@@ -230,12 +240,13 @@ export class Lease {
     if (totalMs === undefined) return true;
     const sleptMs = Math.max(totalMs - this.#sleptMs, 0);
     if (sleptMs > Math.max(this.marginMs, SLEPT_GRAIN_MS)) return true;
-    // The rest was a correction. A short suspension still counts, since another one may follow.
+    // The rest of the jump was a clock correction. Keep a short suspension, because several can add
+    // up.
     this.#wallAheadMs = this.#platform.wallMs() - this.#platform.monotonicMs() - sleptMs;
     return false;
   }
 
-  /** The wall clock has advanced more than the monotonic one. */
+  /** Returns whether the wall clock has advanced further than the monotonic clock. */
   #ranAhead(): boolean {
     const aheadMs = this.#platform.wallMs() - this.#platform.monotonicMs();
     // If the wall clock was set back, that must not hide a suspension.

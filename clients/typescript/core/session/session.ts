@@ -1,6 +1,6 @@
 /**
- * A session: one lease, granted when it is first needed. A client's default session gets a new
- * lease when one is lost; an explicitly created session has ended then.
+ * A session owns one lease, which is granted on first use. A client's default session replaces a
+ * lost lease. A session that was created explicitly cannot be used after its lease is lost.
  */
 import { LIMITS } from "holdfast-protocol";
 import { checkOptions, invalid } from "../arguments.js";
@@ -20,7 +20,7 @@ const LOCK_OPTIONS = new Set(["mode", "actor"]);
 export class SessionImpl implements Session {
   readonly #context: ClientContext;
   readonly #times: LeaseTimes;
-  /** A lost lease is replaced by a new one. */
+  /** Whether a lost lease is replaced automatically. */
   readonly #renews: boolean;
   #lease: Lease | null = null;
   /** Includes lost leases that still have waiting requests. */
@@ -97,7 +97,7 @@ export class SessionImpl implements Session {
     return context === this.#context;
   }
 
-  /** Nothing can be acquired on it any more. */
+  /** Whether the session or its client is closed, so that nothing can be acquired. */
   get isClosed(): boolean {
     return this.#closed || this.#context.closing !== null;
   }
@@ -114,8 +114,8 @@ export class SessionImpl implements Session {
   }
 
   /**
-   * Like {@link lease}. An actor that holds a lock on a lost lease continues with that lease: on
-   * another one it would be a different actor to the cluster, which would not detect a deadlock.
+   * Like {@link lease}, but an actor that holds a lock on an older lease keeps using that lease. On
+   * a different lease, the cluster would treat it as a different actor and miss a deadlock.
    */
   leaseFor(actor: string): Lease | null {
     const { lease } = this;
@@ -126,8 +126,8 @@ export class SessionImpl implements Session {
   }
 
   /**
-   * The lease, granted first if need be, within the options' time limit. Callers share the
-   * request; each has its own limit and signal.
+   * Returns the lease, requesting it first if necessary. Concurrent callers share the request, but
+   * each has its own timeout and signal.
    */
   obtain(options?: CallOptions): Promise<Lease> {
     const lease = this.lease;
@@ -171,7 +171,7 @@ export class SessionImpl implements Session {
       this.#controller = null;
     }
     lease.onLost = error => this.#onLost(lease, error);
-    // Last, since it reads the clocks.
+    // This must come last, because it reads the clocks and may call `onLost`.
     this.#context.keepAlive.add(lease);
   }
 
@@ -187,7 +187,7 @@ export class SessionImpl implements Session {
   }
 }
 
-/** For a session that is closed and has no lease. */
+/** Creates the loss error for a session that was closed without a lease. */
 function lossByClose(): LockLostError {
   const cause = "the session was closed";
   return new LockLostError("revoked", { message: cause, details: { cause } });
@@ -198,7 +198,7 @@ export function closedError(what: "session" | "client" | "map" | "registration")
   return new UnavailableError({ code: "UNAVAILABLE", message, retryable: false });
 }
 
-/** The times of a lease, checked. */
+/** Validates the TTL and margin of a lease. */
 export function leaseTimes(ttlMs: number, marginMs: number | undefined): LeaseTimes {
   if (!Number.isInteger(ttlMs) || ttlMs < 1000 || ttlMs > 86_400_000)
     throw invalid("ttlMs", "an integer from 1,000 to 86,400,000");
