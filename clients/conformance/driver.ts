@@ -1,10 +1,12 @@
-/** A client under test, in a process of its own: it gets commands and tells what happens. */
+/**
+ * Runs the client under test in a separate process, which receives commands and reports results.
+ */
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import type { Fields } from "./healthy-answer.js";
 
 export interface Told extends Fields {
-  /** The command that this belongs to. */
+  /** The name of the command that this report belongs to. */
   readonly of: string;
   readonly atMs: number;
 }
@@ -14,7 +16,7 @@ export class Driver {
   readonly #told: Told[] = [];
   #said = "";
 
-  /** `command`: a program with its arguments. */
+  /** `command` is the program followed by its arguments. */
   constructor(command: readonly string[]) {
     const [program = "", ...args] = command;
     this.#child = spawn(program, args, { stdio: ["pipe", "pipe", "pipe"] });
@@ -26,11 +28,11 @@ export class Driver {
       this.#said += text;
     });
     this.#child.once("exit", code => {
-      this.#said += `\nit has ended with ${code}`;
+      this.#said += `\nthe driver exited with code ${code}`;
     });
   }
 
-  /** What it has written for people. */
+  /** The driver's stderr output and exit status. */
   get said(): string {
     return this.#said;
   }
@@ -39,7 +41,7 @@ export class Driver {
     this.#child.stdin?.write(`${JSON.stringify(command)}\n`);
   }
 
-  /** All that was told about a command, oldest first. */
+  /** Returns all reports about a command, oldest first. */
   told(of: string): readonly Told[] {
     return this.#told.filter(one => one.of === of);
   }

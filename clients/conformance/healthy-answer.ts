@@ -1,4 +1,4 @@
-/** What a node of a healthy cluster responds, as far as clients look at it. */
+/** The responses of a healthy node, limited to the fields that clients use. */
 export type Fields = Readonly<Record<string, unknown>>;
 
 type Answer = (params: Fields, revision: () => number) => Fields;
@@ -12,7 +12,7 @@ function granted(params: Fields, revision: () => number): Fields {
 }
 
 const leaseOf = (lease: unknown): Fields => ({ lease, ttlMs: ttls.get(lease), remainingMs: 1 });
-/** By lease. */
+/** The TTL of each lease. */
 const ttls = new Map<unknown, unknown>();
 
 const ANSWERS: Readonly<Record<string, Answer>> = {

@@ -16,7 +16,7 @@ export interface Scenario {
   readonly steps: readonly Fields[];
 }
 
-/** A busy machine may take so long for anything. */
+/** The timeout for each step, which is generous because the machine may be busy. */
 const PATIENCE_MS = 30_000;
 const LOOK_EVERY_MS = 10;
 
@@ -51,7 +51,7 @@ export class Player {
     },
     connected: async ({ connected }) => {
       const node = this.#cluster.nodes[Number(connected)];
-      await this.#until("that connection", () => this.#cluster.connection?.node === node);
+      await this.#until("a connection to that node", () => this.#cluster.connection?.node === node);
     },
     hello: step => this.#hello(step),
     end: ({ end, reason }) => this.#endLease(String(end), String(reason)),
@@ -76,7 +76,7 @@ export class Player {
     this.#cluster = cluster;
   }
 
-  /** `prefix` tells scenarios apart that share a driver. */
+  /** `prefix` distinguishes scenarios that share a driver. */
   static async play(scenario: Scenario, driver: Driver, prefix: string): Promise<void> {
     const cluster = await ScriptedCluster.start(scenario.nodes ?? 1);
     const player = new Player(scenario, driver, prefix, cluster);
@@ -104,7 +104,7 @@ export class Player {
     for (const [at, step] of steps.entries()) {
       const kind = Object.keys(step)[0] ?? "";
       const play = this.#kinds[kind];
-      if (play === undefined) throw new Error(`step ${at + 1}: there is no "${kind}"`);
+      if (play === undefined) throw new Error(`step ${at + 1}: unknown step type "${kind}"`);
       try {
         await play(step);
       } catch (error) {
@@ -126,7 +126,7 @@ export class Player {
     for (;;) {
       const found = find();
       if (found !== undefined && found !== false) return found;
-      if (performance.now() > endMs) throw new Error(`waited in vain for ${what}`);
+      if (performance.now() > endMs) throw new Error(`timed out waiting for ${what}`);
       await pause(LOOK_EVERY_MS);
     }
   }
@@ -150,18 +150,18 @@ export class Player {
         throw new Error(`params.${name} is ${found.params[name]}`);
     if (former === undefined) return;
     if (differs !== undefined && found.params[String(differs)] === former.params[String(differs)])
-      throw new Error(`it has the same ${differs}`);
-    if (again !== undefined) expectEqual("its number", found.id, former.id);
-    else if (found.id === former.id) throw new Error(`it has the number ${found.id} again`);
+      throw new Error(`the request has the same ${differs} as before`);
+    if (again !== undefined) expectEqual("the request id", found.id, former.id);
+    else if (found.id === former.id) throw new Error(`the request reuses the id ${found.id}`);
   }
 
   #named(name: unknown): Pending {
     const found = this.#requests.get(String(name));
-    if (found === undefined) throw new Error(`no request was called ${name}`);
+    if (found === undefined) throw new Error(`no request is named ${name}`);
     return found;
   }
 
-  /** Without `ok` or `error` it is that of a healthy cluster. */
+  /** Sends the response of a healthy cluster unless the step specifies `ok` or `error`. */
   #answer({ answer, ok, error, details }: Fields): void {
     const request = this.#named(answer);
     const { id, connection } = request;
@@ -177,11 +177,11 @@ export class Player {
     this.#cluster.connection?.send({ event, ...named, ...id, ...fields });
   }
 
-  /** What the cluster has granted to a call. */
+  /** Returns the grant that `call` received. */
   #grant(call: unknown): Fields {
     const told = this.#told(String(call)).find(one => "ok" in one);
     const grant = this.#cluster.grants.get((told?.ok as Fields | undefined)?.token);
-    if (grant === undefined) throw new Error(`${call} was granted nothing`);
+    if (grant === undefined) throw new Error(`${call} received no grant`);
     return grant;
   }
 
@@ -194,20 +194,23 @@ export class Player {
       this.#told(String(result)).find(one => "ok" in one || "error" in one),
     );
     if (error === undefined && outcome === undefined) {
-      if (!("ok" in told)) throw new Error(`it has failed: ${JSON.stringify(told.error)}`);
+      if (!("ok" in told)) throw new Error(`the call failed: ${JSON.stringify(told.error)}`);
       for (const [name, value] of Object.entries((ok ?? {}) as Fields))
         expectEqual(name, (told.ok as Fields)[name], value);
       return;
     }
     const failure = told.error as Fields | undefined;
-    if (failure === undefined) throw new Error(`it has not failed: ${JSON.stringify(told.ok)}`);
-    if (error !== undefined) expectEqual("its code", failure.code, error);
-    if (outcome !== undefined) expectEqual("its outcome", failure.outcome, outcome);
+    if (failure === undefined)
+      throw new Error(`the call succeeded unexpectedly: ${JSON.stringify(told.ok)}`);
+    if (error !== undefined) expectEqual("the error code", failure.code, error);
+    if (outcome !== undefined) expectEqual("the outcome", failure.outcome, outcome);
   }
 
-  /** `withinTtl`: before the lease can have expired, counted from its last renewal. */
+  /**
+   * Waits for an event. `withinTtl` and `notWithin` bound its time since the last lease renewal.
+   */
   async #expectTold({ told, event, withinTtl, notWithin, ...fields }: Fields): Promise<void> {
-    const found = await this.#until(`${told} to tell "${event}"`, () =>
+    const found = await this.#until(`${told} to report "${event}"`, () =>
       this.#told(String(told)).find(
         one =>
           one.event === event &&
@@ -216,18 +219,19 @@ export class Player {
     );
     const sinceMs = found.atMs - this.#cluster.renewedAtMs;
     if (withinTtl !== undefined && sinceMs > Number(withinTtl))
-      throw new Error(`that was ${Math.round(sinceMs)} ms after the last renewal`);
+      throw new Error(`the event arrived ${Math.round(sinceMs)} ms after the last renewal`);
     if (notWithin !== undefined && sinceMs < Number(notWithin))
-      throw new Error(`that was only ${Math.round(sinceMs)} ms after the last renewal`);
+      throw new Error(`the event arrived only ${Math.round(sinceMs)} ms after the last renewal`);
   }
 
-  /** For a while no request of this operation comes, or a call tells nothing. */
+  /** Asserts that no request for an operation, or no report about a call, arrives for a while. */
   async #expectNothing({ untold, forMs }: Fields): Promise<void> {
     const endMs = performance.now() + Number(forMs ?? 300);
     const name = String(untold);
     while (performance.now() < endMs) {
       const request = this.#cluster.pending.find(one => !one.isTaken && one.op === name);
-      if (request !== undefined || this.#told(name).length > 0) throw new Error(`${name} came`);
+      if (request !== undefined || this.#told(name).length > 0)
+        throw new Error(`unexpected ${name}`);
       await pause(LOOK_EVERY_MS);
     }
   }

@@ -1,6 +1,6 @@
 /**
- * Nodes that a scenario controls: real WebSocket endpoints, which respond like a healthy cluster to
- * all operations that are not held back, and to those as the scenario says.
+ * Scripted nodes with real WebSocket endpoints. They respond like a healthy cluster, except that
+ * the scenario supplies the responses to operations that it holds back.
  */
 import { createServer, type Server } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
@@ -43,14 +43,14 @@ export class Connection {
     this.#socket.send(this.#isText ? JSON.stringify([message]) : packr.pack([message]));
   }
 
-  /** As a node that is shut down. */
+  /** Closes the connection like a node that is shutting down. */
   stop(): void {
     this.send({ id: 0, error: wireError("SHUTTING_DOWN") });
     this.isOpen = false;
     this.#socket.close(1001, "SHUTTING_DOWN");
   }
 
-  /** Without a closing handshake, as when a machine dies and its kernel answers. */
+  /** Drops the connection without a closing handshake, as when the node's process crashes. */
   cut(): void {
     this.isOpen = false;
     this.#socket.terminate();
@@ -63,7 +63,7 @@ export class Connection {
   }
 }
 
-/** What all nodes of a cluster know. */
+/** The state that all nodes of a scripted cluster share. */
 export class ScriptedCluster {
   readonly nodes: ScriptedNode[] = [];
   readonly pending: Pending[] = [];
@@ -71,12 +71,14 @@ export class ScriptedCluster {
   readonly cancelled = new Set<number>();
   /** Operations whose requests wait for the scenario. */
   readonly held = new Set<string>();
-  /** Why leases have ended, for the welcome of those that name them. */
+  /**
+   * The reason why each lease ended, reported in the welcome to clients that ask about the lease.
+   */
   readonly endedLeases = new Map<string, string>();
   readonly refusedTokens = new Set<string>();
   /** Fields for all welcomes, such as the leader. */
   welcome: Fields = {};
-  /** When the last keep-alive or grant of a lease that was answered has arrived. */
+  /** The arrival time of the last keep-alive or lease grant that was answered. */
   renewedAtMs = 0;
   /** All grants, by their tokens. */
   readonly grants = new Map<unknown, Fields>();
@@ -117,7 +119,7 @@ export class ScriptedNode {
   readonly url: string;
   readonly id: string;
   readonly connections: Connection[] = [];
-  /** It reads and says nothing, and its connections stay open. */
+  /** If true, the node ignores all messages and sends nothing, but keeps its connections open. */
   isSilent = false;
   readonly #cluster: ScriptedCluster;
   readonly #server: Server;

@@ -1,6 +1,6 @@
 /**
- * A client of the test cluster: the real one, on a platform with a virtual clock and connections in
- * memory. Pausing its process and losing its keep-alives are implemented here.
+ * A client of the test cluster. It is the real client, running with a virtual clock and in-memory
+ * connections. This file implements pausing the client and dropping its keep-alives.
  */
 import {
   type Client,
@@ -51,14 +51,16 @@ export class TestClient {
     this.client = connectOver(this.#platform(), nodes.map(clientUrl), options);
   }
 
-  /** Whether it waits for something that a healthy cluster answers at once. */
+  /**
+   * Returns whether the client is waiting for a response that a healthy cluster sends immediately.
+   */
   isResponseDue(nowMs: number): boolean {
     return (
       !this.process.isPaused && this.client.state !== "closed" && this.#traffic.isResponseDue(nowMs)
     );
   }
 
-  /** It has requests without a response. */
+  /** Whether the client has unanswered requests. */
   get waits(): boolean {
     return this.client.state !== "closed" && this.#traffic.waits;
   }

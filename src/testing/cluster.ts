@@ -1,7 +1,7 @@
 /**
- * `startTestCluster()`: a whole cluster and its clients in one thread, for users' own tests. It
- * uses the real modules with a virtual clock, disks and network. The README beside this file
- * explains when the clock moves; pace.ts decides it.
+ * `startTestCluster()` runs a whole cluster and its clients in one thread, for users' tests. It
+ * uses the real modules with a virtual clock, disks and network. README.md explains when the clock
+ * advances, and pace.ts implements those rules.
  */
 import type { Client, ConnectOptions } from "holdfast-client";
 import { TestClient } from "./client.js";
@@ -12,27 +12,27 @@ import { Pace } from "./pace.js";
 import { VirtualEventLoop } from "./virtual-loop.js";
 
 export interface TestClusterOptions {
-  /** How many nodes, 1 … 7; default 3. */
+  /** The number of nodes, from 1 to 7. Default: 3. */
   readonly nodes?: number;
-  /** The seed of all random numbers: an integer from 0 to 2^53-1; default 1. */
+  /** The seed for all random choices, an integer from 0 to 2^53-1. Default: 1. */
   readonly seed?: number;
 }
 
-/** A cluster in this process. Its time passes only as its tests require. */
+/** A cluster that runs in this process, on a virtual clock that the test controls. */
 export interface TestCluster extends AsyncDisposable {
-  /** Virtual time since the cluster began to serve. */
+  /** The virtual time since the cluster became ready. */
   readonly nowMs: number;
-  /** The real client, with a connection in memory and the cluster's clock. */
+  /** Creates a real client that uses an in-memory connection and the cluster's clock. */
   connect(options?: ConnectOptions): Client;
   /**
-   * Advances the clock, step by step. When it resolves, everything that is due within `ms` has
-   * happened, and the promises that depend on it have run. If several calls are in progress, time
-   * passes for all.
+   * Advances the clock by `ms`. Resolves after all events within that time, and the promise
+   * callbacks that depend on them, have run. Concurrent calls share the clock, so their durations
+   * overlap.
    */
   advance(ms: number): Promise<void>;
   /**
-   * Advances the clock until `promise` is settled, and no further; the result is that of `promise`.
-   * Rejects if it is not settled within `limitMs`, default 60,000.
+   * Advances the clock until `promise` settles, and returns its result. Rejects if it has not
+   * settled within `limitMs` (default: 60,000).
    */
   until<T>(promise: PromiseLike<T>, limitMs?: number): Promise<T>;
   /**
@@ -43,32 +43,35 @@ export interface TestCluster extends AsyncDisposable {
   /** Resumes the process. It must find out from its clocks whether it still holds its locks. */
   resume(client: Client): void;
   /**
-   * Kills the leader's process. Resolves when another node leads and serves, the old one has
-   * restarted from its disk as a follower, and clients have reconnected: some seconds of virtual
-   * time.
+   * Kills the leader's process. Resolves when another node is the leader, the old leader has
+   * restarted from its disk as a follower, and clients have reconnected. This takes a few seconds
+   * of virtual time.
    */
   dropLeader(): Promise<void>;
-  /** While on, the client's keep-alives are lost; all other messages arrive. */
+  /** Drops the client's keep-alives while `on` is true. All other messages are delivered. */
   loseKeepAlives(client: Client, on: boolean): void;
   /** Closes all clients, including paused ones, and stops the nodes. Nothing keeps running. */
   close(): Promise<void>;
 }
 
-const MOST_NODES = 7;
+const MAX_NODES = 7;
 const LONGEST_ELECTION_MS = 60_000;
 const UNTIL_MS = 60_000;
-/** Clients end their farewell to the cluster before that. */
+/** How long to wait for the clients to close. Their own limit is shorter. */
 const CLOSE_WITHIN_MS = 10_000;
 /** The longest time before a client retries with a new leader. */
 const ASKED_AGAIN_WITHIN_MS = 250;
 
-/** Resolves when a leader serves. Throws a `RangeError` for invalid options. */
+/**
+ * Starts a cluster, and resolves when it has a leader. Rejects with a `RangeError` for invalid
+ * options.
+ */
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   const { nodes = 3, seed = 1 } = options;
-  if (!Number.isInteger(nodes) || nodes < 1 || nodes > MOST_NODES)
-    throw new RangeError(`nodes must be an integer from 1 to ${MOST_NODES}, and is ${nodes}`);
+  if (!Number.isInteger(nodes) || nodes < 1 || nodes > MAX_NODES)
+    throw new RangeError(`nodes must be an integer from 1 to ${MAX_NODES}; got ${nodes}`);
   if (!Number.isSafeInteger(seed) || seed < 0)
-    throw new RangeError(`seed must be an integer from 0 to 2^53-1, and is ${seed}`);
+    throw new RangeError(`seed must be an integer from 0 to 2^53-1; got ${seed}`);
   const cluster = new Cluster(nodes, seed);
   await cluster.begin();
   return cluster;
@@ -83,7 +86,7 @@ class Cluster implements TestCluster {
   readonly #nodes: readonly TestNode[];
   readonly #clients = new Map<Client, TestClient>();
   #beganMs = 0;
-  /** Makes one drop wait for the other. */
+  /** Serialises calls to `dropLeader`. */
   #dropping: Promise<void> = Promise.resolve();
   #closing: Promise<void> | null = null;
 
@@ -143,7 +146,7 @@ class Cluster implements TestCluster {
     };
     promise.then(settled, settled);
     if (await this.#pace.advance(limitMs, () => isSettled)) return promise;
-    throw new Error(`the promise is not settled after ${limitMs} ms of virtual time`);
+    throw new Error(`the promise did not settle within ${limitMs} ms of virtual time`);
   }
 
   pause(client: Client): void {
@@ -216,7 +219,7 @@ class Cluster implements TestCluster {
     return this.#nodes.find(({ serves }) => serves);
   }
 
-  /** There is a serving leader, and all others follow and have applied as much as it has. */
+  /** Returns whether there is a serving leader and all other nodes have caught up with it. */
   #isWell(): boolean {
     const leader = this.#leader;
     if (leader === undefined) return false;
@@ -248,5 +251,5 @@ function closedError(): Error {
 
 function checkedMs(name: string, ms: number): number {
   if (Number.isFinite(ms) && ms >= 0) return ms;
-  throw new RangeError(`${name} must be a number of milliseconds, 0 or more, and is ${ms}`);
+  throw new RangeError(`${name} must be a number of milliseconds, 0 or more; got ${ms}`);
 }

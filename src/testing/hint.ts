@@ -1,10 +1,9 @@
 /**
- * Prints a warning if a test waits for something that only the virtual clock can cause: otherwise
- * it would just time out without an explanation. A warning of Node's, once for each cluster. Does
- * not move the clock.
+ * Emits a Node warning, once per cluster, if a test waits for something that requires the virtual
+ * clock to advance. The test would otherwise time out without an explanation.
  */
 
-// Saved now: a test that fakes its own timers must not fake this one.
+// Capture the real timers before a test can replace them with fake timers.
 const { setTimeout, clearTimeout } = globalThis;
 
 const STANDS_FOR_MS = 2_000;
@@ -14,19 +13,19 @@ export class Hint {
   #timer: NodeJS.Timeout | null = null;
   #wasGiven = false;
 
-  /** `afterMs`: in real time. */
+  /** `afterMs` is measured in real time. */
   constructor(afterMs: number = STANDS_FOR_MS) {
     this.#afterMs = afterMs;
   }
 
-  /** Nothing more happens by itself, and a client waits. */
+  /** Starts the timer. Called when the cluster is idle and a client is waiting. */
   arm(nowMs: number): void {
     if (this.#wasGiven) return;
     this.disarm();
     this.#timer = setTimeout(() => {
       this.#wasGiven = true;
       const message =
-        `a client of the test cluster waits, but virtual time stands at ${nowMs} ms: only advance() ` +
+        `a test client is waiting, but the virtual clock is stopped at ${nowMs} ms; only advance() ` +
         "and until() move it. To wait for a lock, write `await cluster.until(promise)`.";
       process.emitWarning(message, { code: "HOLDFAST_CLOCK_STANDS" });
     }, this.#afterMs);

@@ -1,8 +1,8 @@
 /**
- * `holdfast/testing`: `startTestCluster()`, a whole cluster in this process with a virtual clock,
- * for tests of programs that use Holdfast; and its parts (an event loop with virtual time, a
- * network and a disk in memory, seeded randomness) for tests of programs that embed Holdfast's
- * modules. Only tests call it.
+ * `holdfast/testing` provides `startTestCluster()`, which runs a whole cluster in this process on a
+ * virtual clock, for testing programs that use Holdfast. It also exports the underlying parts for
+ * testing programs that embed Holdfast's modules: a virtual event loop, an in-memory network and
+ * disk, and seeded random numbers.
  */
 export type { Disk, DiskError, DiskFile } from "../base/disk.js";
 export type { Connection, Network, NetworkError } from "../base/network.js";

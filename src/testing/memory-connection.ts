@@ -1,13 +1,12 @@
 /**
- * One side of a connection in memory. Sent data stays in its queue until the other side receives
- * it, so the queue is both the network and the system's buffers. Created by MemoryNetwork, for both
- * sides.
+ * One side of an in-memory connection. Sent data stays in a queue until the other side receives it,
+ * so the queue models both the network and the kernel's buffers. MemoryNetwork creates both sides.
  */
 import { assert } from "../base/assert.js";
 import type { Address, CloseReason, Connection, ConnectionEvents } from "../base/network.js";
 import type { MemoryNetwork } from "./memory-network.js";
 
-/** The system takes this much before `bufferedBytes` begins to count. */
+/** The size of the simulated kernel buffer. `bufferedBytes` counts only the data beyond it. */
 const SYSTEM_BUFFER_BYTES = 128 * 1024;
 
 interface Packet {
@@ -104,7 +103,7 @@ export class MemoryConnection implements Connection {
     this.#finish("local");
   }
 
-  /** Both sides get a reset, whatever is in transit. */
+  /** Resets both sides and discards the data in transit. */
   broken(): void {
     this.#queue.length = 0;
     this.#finish("reset");
@@ -119,7 +118,7 @@ export class MemoryConnection implements Connection {
     this.destroy();
   }
 
-  /** The host on this side has failed: not even the end of the connection is sent. */
+  /** Simulates a host failure on this side. The other side is not notified. */
   vanish(): void {
     this.#events = null;
     this.#over = true;
@@ -195,7 +194,9 @@ export class MemoryConnection implements Connection {
     this.pump();
   }
 
-  /** Data that the system has not taken yet is lost, possibly in the middle of a write. */
+  /**
+   * Discards the data that has not reached the kernel buffer, possibly in the middle of a write.
+   */
   #loseBuffered(): void {
     let kept = Math.min(this.#queuedBytes, SYSTEM_BUFFER_BYTES);
     if (kept > 0) kept = this.#network.piece(kept);

@@ -1,10 +1,10 @@
 /**
- * The Disk port in memory, with all faults that a disk may have: it loses or tears unsynced data,
- * forgets names whose directory was not synced, fails, fills up, is slow and corrupts data.
- * Randomness and time are injected. Used by storage's tests and by the simulator.
+ * An in-memory implementation of the Disk port that can simulate the faults of a real disk. It can
+ * lose or tear unsynced data, forget names whose directory was not synced, fail, fill up, be slow
+ * and corrupt data. Randomness and time are injected. The storage tests and the simulator use it.
  *
- * A `MemoryDisk` outlives its node; each start of the node mounts it again. `crash` simulates a
- * power failure, `kill` only the end of the process: then the page cache stays, durable or not.
+ * A `MemoryDisk` outlives its node, which mounts it again on each start. `crash` simulates a power
+ * failure. `kill` terminates only the process, so the page cache survives.
  */
 import type { Disk, DiskError, DiskErrorCode } from "../base/disk.js";
 import type { Random } from "../base/ports.js";
@@ -37,24 +37,26 @@ export interface DiskOperation {
 export interface MemoryDiskOptions {
   readonly random: Random;
   /**
-   * Runs `complete` in a later event-loop iteration, never at once: determines the disk's speed and
-   * order.
+   * Must call `complete` in a later event-loop iteration, never synchronously. This determines the
+   * disk's speed and the order of completions.
    */
   readonly schedule: (operation: DiskOperation, complete: () => void) => void;
 }
 
-/** What a process does to the names of a directory; durable when that is synced. */
+/** A change to a directory entry, which becomes durable when the directory is synced. */
 export interface NameChange {
   readonly removes: string | null;
   readonly sets: string | null;
   readonly inode: MemoryInode | null;
 }
 
-/** The outcomes of an operation: one of them happens, unless the process has ended before it. */
+/** The callbacks for the possible outcomes of an operation. At most one of them is called. */
 export interface Outcomes {
   readonly perform: () => void;
   readonly failed: (error: DiskError) => void;
-  /** What part of it is done if the process or the power ends during it; by default nothing. */
+  /**
+   * Applies the partial effect of an operation that a crash or kill interrupts. Default: no effect.
+   */
   readonly interrupted?: () => void;
 }
 
@@ -64,7 +66,7 @@ const directoryOf = ({ removes, sets }: NameChange): string => parentOf(sets ?? 
 export class MemoryDisk {
   /** Returns an error code to make an operation fail; called when it would succeed. */
   fault: (operation: DiskOperation) => DiskErrorCode | null = () => null;
-  /** Called before a synchronous write: it may end the process. */
+  /** Called before a synchronous write. The callback may call `crash` or `kill`. */
   beforeNow: (operation: DiskOperation) => void = () => {};
   /** The limit for all files together. */
   capacityBytes = Number.MAX_SAFE_INTEGER;
@@ -75,7 +77,7 @@ export class MemoryDisk {
   #changes: NameChange[] = [];
   #directories = new Set<string>(["/"]);
   readonly #locked = new Set<string>();
-  /** What the operations in progress do if the process ends now. */
+  /** The `interrupted` callbacks of the operations in progress. */
   readonly #interrupts = new Set<() => void>();
   #process = 0;
 
@@ -89,7 +91,7 @@ export class MemoryDisk {
     return new Mount(this, this.#process);
   }
 
-  /** Power is lost. */
+  /** Simulates a power failure. */
   crash(): void {
     this.#endProcess();
     for (const change of this.#changes) {
@@ -100,7 +102,7 @@ export class MemoryDisk {
     for (const inode of new Set(this.#seen.values())) inode.crash(this.random);
   }
 
-  /** The process ends. The next one sees what it wrote, although that may not be durable. */
+  /** Terminates the process. The next process sees its writes, even those that are not durable. */
   kill(): void {
     this.#endProcess();
   }
@@ -109,14 +111,14 @@ export class MemoryDisk {
     return [...this.#seen.keys()].sort();
   }
 
-  /** A copy of what programs see, or null. */
+  /** Returns a copy of the file as programs see it, or null if it does not exist. */
   bytes(path: string): Uint8Array | null {
     return this.#seen.get(path)?.bytes() ?? null;
   }
 
   /**
-   * Corrupts a file: `change` gets the bytes as programs see them, then as they are on the disk.
-   * The result repeats that for the same file, whatever its name is then.
+   * Corrupts a file by calling `change` on the cached bytes and then on the durable bytes. Returns
+   * a function that corrupts the same file again, even after a rename.
    */
   rot(
     path: string,
@@ -127,7 +129,7 @@ export class MemoryDisk {
     return again => inode.rot(again);
   }
 
-  /** Truncates a file, for cache and disk alike. */
+  /** Truncates a file both in the cache and on disk. */
   cut(path: string, sizeBytes: number): void {
     this.#inode(path).cut(sizeBytes);
   }
@@ -138,7 +140,7 @@ export class MemoryDisk {
     this.#durable.delete(path);
   }
 
-  /** A second disk with the same content, not mounted. No operation may be in progress. */
+  /** Returns an unmounted copy of this disk. No operation may be in progress. */
   copy(options: MemoryDiskOptions): MemoryDisk {
     const twin = new MemoryDisk(options);
     const inodes = new Map<MemoryInode, MemoryInode>();
@@ -159,7 +161,7 @@ export class MemoryDisk {
 
   // The following methods are for memory-mount.ts only.
 
-  /** Runs an operation, later. */
+  /** Schedules an asynchronous operation. */
   begin(process: number, operation: DiskOperation, outcomes: Outcomes): void {
     if (process !== this.#process) return;
     const interrupt = (): void => outcomes.interrupted?.();
@@ -173,7 +175,9 @@ export class MemoryDisk {
     });
   }
 
-  /** Before a synchronous operation: false if the process ends during it. */
+  /**
+   * Called before a synchronous operation. Returns false if the process is terminated during it.
+   */
   outlasts(process: number, operation: DiskOperation, interrupt: () => void): boolean {
     if (process !== this.#process) return false;
     this.#interrupts.add(interrupt);

@@ -1,6 +1,7 @@
 /**
- * A file's content, stored twice: as programs see it (the page cache) and as it is on the disk.
- * Only a sync copies the first to the second; a crash leaves any of the unsynced sectors, or none.
+ * A file's content, stored twice: as programs see it (the page cache) and as it is on disk. Only a
+ * sync guarantees that the cache reaches the disk. After a crash, any subset of the unsynced
+ * sectors may survive.
  */
 import type { Random } from "../base/ports.js";
 
@@ -50,7 +51,7 @@ export class MemoryInode {
     }
   }
 
-  /** A write interrupted by a crash: any of its sectors. */
+  /** Simulates an interrupted write by writing a random subset of its sectors. */
   writeSome(bytes: Uint8Array, position: number, random: Random): void {
     let at = 0;
     while (at < bytes.length) {
@@ -89,7 +90,9 @@ export class MemoryInode {
     this.#durableSizeBytes = Math.max(this.#durableSizeBytes, this.sizeBytes);
   }
 
-  /** A failed sync: the cache considers the sectors written, the disk has them or not. */
+  /**
+   * Simulates a failed sync. The cache marks all sectors as clean, but only some reach the disk.
+   */
   loseTrack(random: Random): void {
     const { sectors } = this.capture();
     this.#durable = grown(this.#durable, this.#seen.length);
@@ -99,7 +102,7 @@ export class MemoryInode {
     this.#dirty.clear();
   }
 
-  /** A power failure: unsynced data is there, is not, or is in part. */
+  /** Simulates a power failure, which keeps all, some or none of the unsynced data. */
   crash(random: Random): void {
     const mood = random.below(3);
     const kept = this.capture().sectors.filter(
@@ -116,7 +119,7 @@ export class MemoryInode {
     this.#seen.fill(0, this.sizeBytes);
   }
 
-  /** Corrupts the content, for cache and disk alike. */
+  /** Corrupts the content both in the cache and on disk. */
   rot(change: (bytes: Uint8Array) => void): void {
     change(this.#seen.subarray(0, this.sizeBytes));
     change(this.#durable.subarray(0, this.sizeBytes));

@@ -91,7 +91,7 @@ export class Mount implements Disk {
     this.#change("remove", path, done, perform);
   }
 
-  /** `change`: false if there is no such file. */
+  /** Runs a directory operation. `change` returns false if the file does not exist. */
   #change(kind: DiskOperationKind, path: string, done: DiskDone, change: () => boolean): void {
     this.#disk.begin(
       this.#process,
@@ -169,9 +169,7 @@ class MemoryFile implements DiskFile {
     });
   }
 
-  /**
-   * Copies the bytes when the operation completes, which reveals callers that change them before.
-   */
+  /** Copies the bytes only on completion, which exposes callers that modify them too early. */
   writeAndSync(parts: readonly Uint8Array[], position: number, done: DiskDone): void {
     const length = parts.reduce((sum, part) => sum + part.length, 0);
     this.#begin("writeAndSync", length, {
@@ -191,8 +189,7 @@ class MemoryFile implements DiskFile {
   writeAndSyncNow(parts: readonly Uint8Array[], position: number): DiskError | null {
     const bytes = joined(parts);
     const operation: DiskOperation = { kind: "writeAndSync", path: this.path, bytes: bytes.length };
-    // A process that has ended in this iteration writes nothing more, except for an interrupted
-    // part.
+    // If the process is terminated at this point, only part of the data may be written.
     const interrupt = (): void => this.#writePart(bytes, position);
     if (!this.#disk.outlasts(this.#process, operation, interrupt))
       return diskError("IO", this.path, "the process has ended");
@@ -219,7 +216,7 @@ class MemoryFile implements DiskFile {
     return null;
   }
 
-  /** An interrupted write: all of it or some sectors. */
+  /** Simulates an interrupted write, which stores either all of the data or some of its sectors. */
   #writePart(bytes: Uint8Array, position: number): void {
     if (!this.#disk.hasRoom(this.#inode, position + bytes.length)) return;
     if (this.#disk.random.below(3) === 0) this.#inode.write(bytes, position);

@@ -1,8 +1,8 @@
 /**
- * The Network port in memory, for any number of hosts in one thread, with injected faults: delay,
- * one-way loss, connections that break between two hosts or during a transfer, hosts that die.
- * Bytes arrive in order or not at all, as with TCP; with a Random they arrive in pieces of random
- * size. Time comes from the given event loop, so a run can be repeated exactly.
+ * An in-memory implementation of the Network port for any number of hosts in one thread. It can
+ * inject delays, one-way packet loss, broken connections and host failures. As with TCP, bytes
+ * arrive in order or not at all. If a `Random` is given, they arrive in pieces of random size. Time
+ * comes from the given event loop, so runs are reproducible.
  */
 import type { Address, Connection, Listener, Network, NetworkError } from "../base/network.js";
 import { NETWORK_ERROR_CODE } from "../base/network.js";
@@ -41,8 +41,8 @@ export class MemoryNetwork {
   }
 
   /**
-   * The network for a process on the host `name`, which is also its address's host. After a crash
-   * it is dead, like that process: a restarted one must call this again.
+   * Returns the network as seen by a process on the host `name`. The returned object stops working
+   * when the host crashes, so a restarted process must call this again.
    */
   host(name: string): Network {
     const life = this.#lifeOf(name);
@@ -62,12 +62,12 @@ export class MemoryNetwork {
     this.#delayMs = delayMs;
   }
 
-  /** Nothing arrives from one host at the other, not even ends and resets, until `heal`. */
+  /** Blocks all traffic in one direction, including closes and resets, until `heal` is called. */
   silence(from: string, to: string): void {
     this.#silent.add(`${from}>${to}`);
   }
 
-  /** No host receives anything from `name`, and it receives nothing from them. */
+  /** Blocks all traffic between `name` and `others` in both directions. */
   isolate(name: string, others: readonly string[]): void {
     for (const other of others) {
       this.silence(name, other);
@@ -75,13 +75,13 @@ export class MemoryNetwork {
     }
   }
 
-  /** Ends all silence. Retained data arrives. */
+  /** Unblocks all traffic, and delivers the data that was held back. */
   heal(): void {
     this.#silent.clear();
     this.release();
   }
 
-  /** Delivers retained data where there is no silence any more. */
+  /** Delivers held-back data on the paths that are no longer blocked. */
   protected release(): void {
     for (const connection of this.#connections) connection.pump();
     for (const dial of this.#dials) this.#clock.after(0, () => this.#reach(dial));
@@ -101,7 +101,7 @@ export class MemoryNetwork {
     }
   }
 
-  /** The host's process dies: others see its connections end, and it receives nothing any more. */
+  /** Kills the host's process. Its peers see their connections close. */
   crash(name: string): void {
     this.#lives.set(name, this.#lifeOf(name) + 1);
     for (const key of [...this.#listeners.keys()]) {
@@ -113,10 +113,7 @@ export class MemoryNetwork {
     }
   }
 
-  /**
-   * The host loses its power: like `crash`, but the others are not notified that its connections
-   * have ended.
-   */
+  /** Simulates a power failure. Unlike with `crash`, the host's peers are not notified. */
   vanish(name: string): void {
     for (const connection of [...this.#connections]) {
       if (connection.local === name) connection.vanish();
@@ -124,7 +121,7 @@ export class MemoryNetwork {
     this.crash(name);
   }
 
-  /** How many connections are open, each side counted. */
+  /** The number of open connections, counting each side separately. */
   get openConnections(): number {
     let open = 0;
     for (const connection of this.#connections) if (!connection.isOver) open++;
@@ -140,7 +137,7 @@ export class MemoryNetwork {
     return this.delayMs;
   }
 
-  /** The bandwidth of a connection in bytes per millisecond; null: unlimited. Can be overridden. */
+  /** Returns the bandwidth in bytes per millisecond, or null for no limit. Can be overridden. */
   bytesEachMs(_from: string, _to: string): number | null {
     return null;
   }
@@ -153,7 +150,7 @@ export class MemoryNetwork {
     return this.#silent.has(`${from}>${to}`);
   }
 
-  /** How much of `length` bytes is transferred in one piece: 1…length. */
+  /** Returns the size of the next piece to deliver, from 1 to `length`. */
   piece(length: number): number {
     return this.#random === null ? length : 1 + this.#random.below(length);
   }

@@ -25,7 +25,7 @@ import type { VirtualEventLoop } from "./virtual-loop.js";
 export const CLIENT_PORT = 2379;
 const PEER_PORT = 2380;
 
-/** Small files: they are in memory, and are zero-filled before use. */
+/** Use small segments, because they are kept in memory and zero-filled before use. */
 const LOG_LIMITS: LogLimits = {
   ...DEFAULT_LOG_LIMITS,
   storage: { ...DEFAULT_LOG_LIMITS.storage, segmentBytes: 512 * 1024, synchronousBytes: 0 },
@@ -41,13 +41,13 @@ export interface NodeEnvironment {
   readonly loop: VirtualEventLoop;
   readonly network: MemoryNetwork;
   readonly seed: number;
-  /** The names of all members, this one's included. */
+  /** The names of all members, including this node. */
   readonly names: readonly string[];
-  /** The node cannot continue, which no fault of a test cluster causes. */
+  /** Called if the node cannot continue. None of the test cluster's faults should cause this. */
   onFatal(message: string): void;
 }
 
-/** The node from a start to its end. */
+/** One run of the node, from start until it is killed. */
 interface Instance {
   readonly process: Process;
   readonly log: ReplicatedLog;
@@ -74,12 +74,12 @@ export class TestNode {
     });
   }
 
-  /** It leads and may serve. */
+  /** Whether the node is the leader and can serve requests. */
   get serves(): boolean {
     return this.#instance?.log.leadership().serving === true;
   }
 
-  /** It has started and knows the leader. */
+  /** Whether the node has started and knows the leader. */
   get knowsLeader(): boolean {
     return this.#instance?.replica.coordinator.status().state === "ready";
   }
@@ -116,7 +116,9 @@ export class TestNode {
     );
   }
 
-  /** Its process dies. Its disk keeps what was written; others see its connections end. */
+  /**
+   * Kills the node's process. Its disk keeps all writes, and its peers see their connections close.
+   */
   kill(): void {
     this.#instance?.process.end();
     this.#instance = null;
@@ -154,7 +156,7 @@ export class TestNode {
   #failed(process: Process, failure: LogFailure): void {
     if (!process.isAlive) return;
     this.kill();
-    this.#environment.onFatal(`${this.name} stops: ${failure.code}: ${failure.message}`);
+    this.#environment.onFatal(`${this.name} stopped: ${failure.code}: ${failure.message}`);
   }
 }
 

@@ -1,17 +1,17 @@
 /**
- * Decides when the event loop runs: always if no time has to pass, in `advance` for the given
- * time, and in the smallest possible steps while `isResponseDue` reports that a client waits for a
- * response which a healthy cluster sends at once. After every iteration in which a client ran, the
- * promises of the test program run first. Knows no cluster; the cluster owns one.
+ * Decides when the virtual event loop runs. Events that need no time to pass always run. `advance`
+ * lets a given time pass. While `isResponseDue` reports that a client waits for a response that a
+ * healthy cluster would send immediately, time passes in the smallest possible steps. After each
+ * iteration in which a client ran, the test's promise callbacks run first.
  */
 import * as timers from "node:timers";
 import type { VirtualEventLoop } from "./virtual-loop.js";
 
-/** After this many iterations of nodes alone, the program's own event loop runs. */
-const MOST_TURNS = 2_000;
+/** Yield to the real event loop after this many iterations in which only nodes ran. */
+const MAX_TURNS = 2_000;
 
-// Saved now: a test that fakes its own timers must not stop this one. Jest can fake the global one
-// before it loads this module.
+// Use the real `setImmediate`, so that fake timers in a test do not stop the cluster. Jest may
+// replace the global function before this module is loaded.
 const { setImmediate } = timers;
 
 const macrotask = (): Promise<void> =>
@@ -19,10 +19,10 @@ const macrotask = (): Promise<void> =>
     setImmediate(resolve);
   });
 
-/** A caller that waits for the clock. Time passes for all alike. */
+/** A caller that waits for the clock. All jobs share the same clock. */
 interface Job {
   readonly untilMs: number;
-  /** It is complete before its time is over. */
+  /** Returns true if the job can finish before `untilMs`. */
   readonly isDone: () => boolean;
   resolve(isDone: boolean): void;
   reject(error: unknown): void;
@@ -31,9 +31,9 @@ interface Job {
 export class Pace {
   readonly #loop: VirtualEventLoop;
   readonly #isResponseDue: () => boolean;
-  /** Called when there is nothing left to do, and when there is again. */
+  /** Called when the loop becomes idle, and when it becomes busy again. */
   readonly #onIdle: (isIdle: boolean) => void;
-  /** In order of their calls. */
+  /** The pending jobs, in the order of their calls. */
   readonly #jobs: Job[] = [];
   #isDriving = false;
   #hasRun = false;
@@ -49,18 +49,18 @@ export class Pace {
     this.#onIdle = onIdle;
   }
 
-  /** A client ran: before the next iteration, the promises that waited for it run. */
+  /** Records that a client ran, so that its promise callbacks run before the next iteration. */
   ran(): void {
     this.#hasRun = true;
   }
 
-  /** There may be something to do now. */
+  /** Starts the loop if it is idle, because there may be new work. */
   kick(): void {
     if (!this.#isDriving && this.#stopped === null) void this.#drive();
   }
 
   /**
-   * Runs the loop until this much time has passed, or until `isDone`; resolves with the last
+   * Runs the loop until `ms` has passed or `isDone` returns true. Resolves with the last result of
    * `isDone`.
    */
   advance(ms: number, isDone: () => boolean = () => false): Promise<boolean> {
@@ -72,12 +72,12 @@ export class Pace {
     });
   }
 
-  /** Rejects all present waits with `why`. */
+  /** Rejects all pending waits with `why`. */
   clear(why: Error): void {
     for (const job of this.#jobs.splice(0)) job.reject(why);
   }
 
-  /** Stops the clock; rejects present and later waits with `why`. */
+  /** Stops the clock, and rejects pending and future waits with `why`. */
   stop(why: Error): void {
     this.#stopped = why;
     this.clear(why);
@@ -103,7 +103,9 @@ export class Pace {
     }
   }
 
-  /** Runs the loop until a client ran, or a job is done. False: there is nothing left to do. */
+  /**
+   * Runs the loop until a client has run or a job is done. Returns false if nothing is left to do.
+   */
   #step(): boolean {
     const job = this.#nextJob();
     if (job === undefined) return this.#turn(this.#loop.monotonicMs()) || this.#stepToResponse();
@@ -115,7 +117,7 @@ export class Pace {
     return true;
   }
 
-  /** The first job that is done, else the first whose time is over. */
+  /** Returns the first job that is done, or else the job with the earliest deadline. */
   #nextJob(): Job | undefined {
     let next: Job | undefined;
     for (const job of this.#jobs) {
@@ -128,7 +130,7 @@ export class Pace {
   #turn(untilMs: number): boolean {
     const isDone = (): boolean => this.#jobs.some(job => job.isDone());
     let turns = 0;
-    while (!this.#hasRun && turns < MOST_TURNS && !isDone() && this.#loop.turn(untilMs)) turns += 1;
+    while (!this.#hasRun && turns < MAX_TURNS && !isDone() && this.#loop.turn(untilMs)) turns += 1;
     return turns > 0;
   }
 

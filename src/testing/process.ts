@@ -1,7 +1,6 @@
 /**
- * One process of a cluster in one thread: a node's or a client's. Everything that reaches it, such
- * as a timer, a frame or a disk's completion, passes through `enter`, so that the process can be
- * paused and resumed, or end. It uses the loop's clock. Independent of what runs in it.
+ * A simulated process for a node or a client. Every timer, frame and disk completion reaches it
+ * through `enter`, so that the process can be paused, resumed or killed. It uses the loop's clock.
  */
 import { type Cancel, type Clock, type EndOfTurn, STAGE, type TurnStage } from "../base/ports.js";
 import { TurnEnd } from "../base/turn-end.js";
@@ -16,7 +15,7 @@ export class Process implements Clock, EndOfTurn {
   readonly #turnEnd = new TurnEnd();
   #isEnding = false;
 
-  /** `onRun` is called before any callback runs in it. */
+  /** `onRun` is called before each callback that runs in the process. */
   constructor(loop: VirtualEventLoop, onRun: () => void = () => {}) {
     this.#loop = loop;
     this.#onRun = onRun;
@@ -40,7 +39,7 @@ export class Process implements Clock, EndOfTurn {
 
   after(delayMs: number, callback: () => void): Cancel {
     let cancelled = false;
-    // It may be cancelled while the process is paused and the callback waits.
+    // The timer may be cancelled after it has fired, while the paused process holds its callback.
     const fire = (): void => {
       if (!cancelled) callback();
     };
@@ -57,7 +56,7 @@ export class Process implements Clock, EndOfTurn {
     this.#endSoon();
   }
 
-  /** Runs `callback` in the process: now, after its pause, or never if it has ended by then. */
+  /** Runs `callback` now, or after the process is resumed. A killed process never runs it. */
   enter(callback: () => void): void {
     if (!this.#alive) return;
     if (this.#paused) {
@@ -74,8 +73,8 @@ export class Process implements Clock, EndOfTurn {
   }
 
   /**
-   * Like SIGCONT: runs the callbacks that came meanwhile first, in order, each in an iteration of
-   * its own.
+   * Like SIGCONT. The callbacks that arrived during the pause run in order, each in its own
+   * iteration.
    */
   resume(): void {
     this.#paused = false;

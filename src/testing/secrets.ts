@@ -1,6 +1,6 @@
 /**
- * Secrets for clusters in one process: drawn from a seed, so that a run can be repeated, and with
- * passwords that are hashed at once.
+ * Secrets for in-process clusters. They are generated from a seed so that runs are reproducible,
+ * and passwords are hashed synchronously.
  */
 import { createHash } from "node:crypto";
 import type { Random, Secrets } from "../base/ports.js";

@@ -1,7 +1,7 @@
 /**
- * Observes the frames of one client, to decide whether the clock should advance because the client
- * waits for a response that a healthy cluster sends at once. Waits for locks and keep-alives do not
- * count: tests advance the clock for those themselves. Does not change the frames.
+ * Observes one client's frames to decide whether the clock should advance automatically. It should
+ * if the client waits for a response that a healthy cluster sends immediately. Lock waits and
+ * keep-alives do not count, because tests advance the clock for those explicitly.
  */
 import { isOperationName, isTransient, OPERATION_KINDS } from "holdfast-protocol";
 
@@ -25,11 +25,11 @@ interface Pending {
 }
 
 export class Traffic {
-  /** How long after its first request a call counts; then the client has given it up. */
+  /** How long a call counts after its first request. The client has given up by then. */
   readonly #timeoutMs: number;
   readonly #pending = new Map<number, Pending>();
   #isOpen = false;
-  /** When the present search for a node began. */
+  /** When the current search for a node began. */
   #seeksSinceMs: number | null = null;
   #dialsUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -44,7 +44,7 @@ export class Traffic {
     return false;
   }
 
-  /** It has requests without a response, of any kind. */
+  /** Whether the client has unanswered requests of any kind. */
   get waits(): boolean {
     return this.#pending.size > 0;
   }
@@ -53,13 +53,13 @@ export class Traffic {
     return (this.#seeksSinceMs ?? Number.NEGATIVE_INFINITY) + this.#timeoutMs;
   }
 
-  /** It dials. That will succeed or fail at some time. */
+  /** Records a connection attempt, which will eventually succeed or fail. */
   dialled(nowMs: number): void {
     this.#seeksSinceMs ??= nowMs;
     this.#dialsUntilMs = Number.POSITIVE_INFINITY;
   }
 
-  /** It has no connection: it may dial again after a pause, or never. */
+  /** Records a lost connection. The client may or may not dial again after a delay. */
   lost(nowMs: number): void {
     this.#isOpen = false;
     this.#seeksSinceMs ??= nowMs;
@@ -91,7 +91,7 @@ export class Traffic {
     this.#seeksSinceMs = null;
   }
 
-  /** The client has received a response to each of these, or has given them up. */
+  /** Forgets requests below `low`, which the client has completed or abandoned. */
   #forgetBelow(low: number): void {
     for (const id of this.#pending.keys()) if (id < low) this.#pending.delete(id);
   }

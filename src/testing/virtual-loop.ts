@@ -1,7 +1,7 @@
 /**
- * An event loop with virtual time: Clock and EndOfTurn for whole clusters in one thread. Callbacks
- * run in the order of (time, order of request), so a run can be repeated exactly. It injects no
- * faults itself.
+ * An event loop with virtual time, which implements Clock and EndOfTurn for whole clusters in one
+ * thread. Callbacks run in order of their due time and then in the order in which they were
+ * scheduled, so runs are reproducible. The loop itself injects no faults.
  */
 import { assert } from "../base/assert.js";
 import { type Cancel, type Clock, type EndOfTurn, STAGE, type TurnStage } from "../base/ports.js";
@@ -10,7 +10,7 @@ import { TurnEnd } from "../base/turn-end.js";
 interface Timer {
   readonly dueMs: number;
   readonly number: number;
-  /** null: it was cancelled, and stays in the heap until it is due. */
+  /** Null if the timer was cancelled. It then stays in the heap until it is due. */
   callback: (() => void) | null;
 }
 
@@ -50,13 +50,14 @@ export class VirtualEventLoop implements Clock, EndOfTurn {
     this.after(0, callback);
   }
 
-  /** The wall clock jumps; the monotonic one does not. */
+  /** Shifts the wall clock without affecting the monotonic clock. */
   shiftWall(byMs: number): void {
     this.#wallOffsetMs += byMs;
   }
 
   /**
-   * Runs the next iteration that is due at or before `untilMs`, with its end. False: there is none.
+   * Runs the next iteration that is due at or before `untilMs`, including its end-of-turn
+   * callbacks. Returns false if nothing is due.
    */
   turn(untilMs: number = this.#nowMs): boolean {
     if (this.#endTurn()) return true;
@@ -76,7 +77,7 @@ export class VirtualEventLoop implements Clock, EndOfTurn {
     }
   }
 
-  /** Lets `ms` pass, and runs callbacks at their own times. */
+  /** Advances the clock by `ms`, running each callback at its due time. */
   advance(ms: number): void {
     const until = this.#nowMs + ms;
     while (this.turn(until)) {
@@ -85,12 +86,16 @@ export class VirtualEventLoop implements Clock, EndOfTurn {
     this.#nowMs = until;
   }
 
-  /** The process is paused for this time: time passes and nothing runs; due callbacks are late. */
+  /**
+   * Advances the clock without running anything, as in a paused process. Due callbacks run late.
+   */
   stall(ms: number): void {
     this.#nowMs += ms;
   }
 
-  /** Runs the loop until `condition` is true, at most `limitMs` ahead; returns whether it is. */
+  /**
+   * Runs the loop until `condition` is true, for at most `limitMs`. Returns whether it became true.
+   */
   runUntil(condition: () => boolean, limitMs = 60_000): boolean {
     const until = this.#nowMs + limitMs;
     while (!condition()) if (!this.turn(until)) return false;
@@ -111,7 +116,7 @@ export class VirtualEventLoop implements Clock, EndOfTurn {
 class TimerHeap {
   readonly #timers: Timer[] = [];
 
-  /** The first one that is not cancelled. */
+  /** Returns the earliest timer that is not cancelled. */
   next(): Timer | undefined {
     while (this.#timers[0]?.callback === null) this.take();
     return this.#timers[0];
@@ -130,7 +135,7 @@ class TimerHeap {
     timers[place] = timer;
   }
 
-  /** Removes the first one, cancelled or not. */
+  /** Removes the earliest timer, whether or not it is cancelled. */
   take(): void {
     const timers = this.#timers;
     const last = timers.pop();

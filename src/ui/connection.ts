@@ -1,20 +1,20 @@
 /**
- * The page's client. It begins with the node that served the page. If that goes away, it continues
- * with the other members, as far as the browser reaches their client URLs.
+ * The web UI's client. It connects to the node that served the web UI. If that node becomes
+ * unreachable, it fails over to other members whose client URLs the browser can reach.
  */
 import { signal } from "@preact/signals";
 import { type Client, connect, type HoldfastError } from "holdfast-client";
 
 const TOKEN = "holdfast-token";
-/** A restart of the node takes about as long. */
+/** The delay before failing over, which is about as long as a node restart. */
 const OTHERS_AFTER_MS = 1_500;
 const AGAIN_MS = 1_000;
 
-/** Why there is no connection; null: there is one. */
+/** The message about a lost connection, or null while connected. */
 export const trouble = signal<string | null>(null);
-/** The node wants to know who looks. */
+/** True if the node requires authentication. */
 export const needsLogin = signal(false);
-/** Grows with each login and logout: what depends on rights is found out anew. */
+/** Incremented on each login and logout, so that permission-dependent data is reloaded. */
 export const logins = signal(0);
 
 let others: readonly string[] = [];
@@ -34,7 +34,7 @@ function open(endpoints: readonly string[]): Client {
       return;
     }
     waiting = setTimeout(() => {
-      trouble.value = "The node does not answer. Shown is what it last said.";
+      trouble.value = "The node is not responding. The data below may be out of date.";
       const all = [...others, location.origin];
       if (others.length > 0) replace(all);
     }, OTHERS_AFTER_MS);
@@ -42,7 +42,7 @@ function open(endpoints: readonly string[]): Client {
   return opened;
 }
 
-/** A client of its own, which shows `owner` to those whom its calls concern. */
+/** Creates a separate client whose calls are attributed to `owner`. */
 export function connectAs(owner: string): Client {
   const token = sessionStorage.getItem(TOKEN);
   return connect([...new Set([location.origin, ...others])], {
@@ -57,7 +57,7 @@ function replace(endpoints: readonly string[]): void {
   void former.close();
 }
 
-/** The members' client URLs, for when this node goes away. */
+/** Records the members' client URLs for failover. */
 export function knowMembers(urls: readonly string[]): void {
   const { protocol } = location;
   others = urls.filter(url => url.startsWith(protocol) && !url.startsWith(location.origin));
@@ -66,7 +66,7 @@ export function knowMembers(urls: readonly string[]): void {
 export async function login(user: string, password: string): Promise<void> {
   const ask = () => client.call("auth.login", { user, password });
   const { token } = await ask().catch(async error => {
-    // After a wrong password the node wants a pause, which is short at first.
+    // After a wrong password, the node enforces a delay, which is short at first.
     if (codeOf(error) !== "TOO_MANY_LOGINS") throw error;
     await new Promise(resolve => setTimeout(resolve, AGAIN_MS));
     return ask();
@@ -87,7 +87,7 @@ function enter(): void {
 }
 
 export const codeOf = (error: unknown): string => (error as HoldfastError)?.code ?? "";
-/** Without the code, which is for programs. */
+/** Returns the error's message without its code prefix. */
 export const messageOf = (error: unknown): string =>
   error instanceof Error ? error.message.replace(/^[A-Z_]+: /, "") : String(error);
 

@@ -1,4 +1,4 @@
-/** What surrounds each view: the cluster in a line, the search, the lists. */
+/** The frame around each view: cluster status, search and navigation. */
 import type { WireResultOf } from "holdfast-protocol";
 import { useEffect, useRef } from "preact/hooks";
 import { isUnlocked, setUnlocked } from "./actions/action.js";
@@ -25,13 +25,15 @@ const LABELS: Readonly<Record<List, string>> = {
   keys: "Keys",
 };
 
-/** The state of the cluster: its color, and a line. */
+/** Returns the color and text of the cluster status line. */
 function stateOf({ voters, reachable, spare, hasLeader }: Cluster): readonly [string, string] {
   const members = voters === 1 ? "1 member" : `${reachable} of ${voters} members`;
-  if (!hasLeader) return ["bad", `${members} · nothing can be locked or changed`];
-  if (voters === 1) return ["ok", "1 member works"];
-  if (spare === 0) return ["warn", `${members} work · no further one may stop`];
-  return reachable < voters ? ["warn", `${members} work`] : ["ok", `All ${voters} members work`];
+  if (!hasLeader) return ["bad", `${members} · no leader, writes are unavailable`];
+  if (voters === 1) return ["ok", "1 member is healthy"];
+  if (spare === 0) return ["warn", `${members} healthy · cannot tolerate another failure`];
+  return reachable < voters
+    ? ["warn", `${members} healthy`]
+    : ["ok", `All ${voters} members are healthy`];
 }
 
 function ClusterLine() {
@@ -53,7 +55,7 @@ const Lock = () => (
     type="button"
     class={isUnlocked.value ? "quiet danger" : "quiet"}
     aria-pressed={isUnlocked.value}
-    title={isUnlocked.value ? "Go back to only showing" : "Allow changes for 15 minutes"}
+    title={isUnlocked.value ? "Return to read-only mode" : "Allow changes for 15 minutes"}
     onClick={() => setUnlocked(!isUnlocked.value)}
   >
     {isUnlocked.value ? "Changes allowed" : "Read only"}
@@ -88,7 +90,7 @@ export function Frame() {
   useEffect(() => {
     document.title = `${"name" in here ? shown(here.name) : here.view === "overview" ? "Overview" : LABELS[here.view]} · Holdfast`;
   }, [here]);
-  // A screen reader goes on with what the link has brought, not at the top of the page.
+  // Move the focus to the new view, so that a screen reader does not start again at the top.
   const main = useRef<HTMLElement>(null);
   const first = useRef(here);
   useEffect(() => {

@@ -1,6 +1,6 @@
 /**
- * What the page shows stays up to date with one call, `live.next`: the node answers it when one of
- * the reads has another result. A page that nobody sees asks nothing.
+ * Keeps all displayed data up to date with a single long poll. The node responds to `live.next`
+ * when the result of any read has changed. A hidden tab sends no requests.
  */
 import { type ReadonlySignal, type Signal, signal } from "@preact/signals";
 import type { WireParamsOf, WireResultOf } from "holdfast-protocol";
@@ -11,10 +11,12 @@ type Params = WireParamsOf<"live.next">;
 type Operation = Params["reads"][number]["operation"];
 
 export interface Reading<Name extends Operation> {
-  /** null: not yet, or refused. */
+  /** Null while loading, or if the read failed. */
   readonly result: WireResultOf<Name> | null;
   readonly error: { readonly code: string; readonly message: string } | null;
-  /** When it came, by `performance.now()`: durations in it have grown since. */
+  /**
+   * When the result arrived, as a `performance.now()` value. Durations are advanced from this time.
+   */
   readonly atMs: number;
 }
 
@@ -28,18 +30,18 @@ interface Entry {
 
 const NOTHING = { result: null, error: null, atMs: 0 };
 const PAUSE_MS = 700;
-/** The node takes no more in one call. */
-const MOST_READS = 16;
+/** The node's limit on reads per call. */
+const MAX_READS = 16;
 
-const MOST_KEPT = 40;
+const MAX_KEPT = 40;
 
 const entries = new Map<string, Entry>();
 let current: AbortController | null = null;
 let wake = (): void => {};
 
-/** Another set of reads: the call under way ends, and the next one has them. */
+/** Restarts the poll after the set of reads has changed. */
 function changed(): void {
-  // In the next task, since a view removes and adds several at once.
+  // Defer to the next task, because a view change removes and adds several reads together.
   setTimeout(() => {
     current?.abort();
     wake();
@@ -71,10 +73,10 @@ export function useRead<Name extends Operation>(
     return () => {
       known.users--;
       if (known.users > 0) return;
-      // Shown at once when somebody comes back, until the next result is here.
+      // Keep the last result, so that it can be shown immediately if the user returns to this view.
       known.version = undefined;
       for (const [old, { users }] of entries)
-        if (entries.size > MOST_KEPT && users === 0) entries.delete(old);
+        if (entries.size > MAX_KEPT && users === 0) entries.delete(old);
       changed();
     };
   }, [key]);
@@ -82,7 +84,7 @@ export function useRead<Name extends Operation>(
 }
 
 async function next(): Promise<void> {
-  const used = [...entries.values()].filter(({ users }) => users > 0).slice(0, MOST_READS);
+  const used = [...entries.values()].filter(({ users }) => users > 0).slice(0, MAX_READS);
   if (used.length === 0 || document.hidden || needsLogin.value) {
     await new Promise<void>(resolve => {
       wake = resolve;
@@ -126,10 +128,10 @@ export async function keepUpToDate(): Promise<never> {
   }
 }
 
-/** Of the last call; shown only while nothing else is. */
+/** The error of the last failed poll. It is shown only in place of data that has not loaded. */
 export const lastError = signal("");
 
-/** Grows each second while the page is seen. */
+/** Updated every second while the tab is visible. */
 export const nowMs = signal(performance.now());
 setInterval(() => {
   if (!document.hidden) nowMs.value = performance.now();

@@ -1,4 +1,4 @@
-/** Shown where the cluster enforces rights, until somebody has logged in. */
+/** The login form, shown when access control is enabled and no user is logged in. */
 import { useState } from "preact/hooks";
 import { login, messageOf } from "./connection.js";
 
@@ -25,7 +25,7 @@ export function Login() {
       }}
     >
       <h1>Log in</h1>
-      <p class="soft">This cluster shows its locks to its users.</p>
+      <p class="soft">Access control is enabled on this cluster.</p>
       <label>
         User
         <input name="user" required autocomplete="username" />

@@ -1,4 +1,4 @@
-/** The page of a node, at `/ui`. */
+/** The entry point of the web UI, which is served at `/ui`. */
 import { render } from "preact";
 import { Frame } from "./frame.js";
 import { keepUpToDate } from "./live.js";

@@ -6,7 +6,7 @@ import { lastError, nowMs, type Reading } from "./live.js";
 import { go, type Place, thing, urlOf } from "./route.js";
 import { durationText, shown, type Text } from "./words.js";
 
-/** When the surrounding result came. */
+/** The arrival time of the result that is being rendered. */
 const At = createContext(0);
 
 interface ShownProps<T> {
@@ -14,7 +14,7 @@ interface ShownProps<T> {
   readonly children: (result: T) => ComponentChildren;
 }
 
-/** What a read has brought; until then, and where it is refused, a sentence. */
+/** Renders the result of a read, or a message while it is loading or after it has failed. */
 export function Shown<T>({ of: { result, error, atMs }, children }: ShownProps<T>) {
   if (error !== null) return <p class="soft">{refusalText(error)}</p>;
   if (result === null) return <p class="soft">{lastError.value || "Loading …"}</p>;
@@ -22,14 +22,14 @@ export function Shown<T>({ of: { result, error, atMs }, children }: ShownProps<T
 }
 
 const refusalText = ({ code, message }: { readonly code: string; readonly message: string }) =>
-  code === "PERMISSION_DENIED" ? "You have no right to see this." : message;
+  code === "PERMISSION_DENIED" ? "You do not have permission to view this." : message;
 
-/** How long ago the result came. */
+/** Returns the time since the result arrived. */
 export const useElapsedMs = (): number => Math.max(0, nowMs.value - useContext(At));
 
-/** A duration that grows. */
+/** A duration that counts up. */
 export const Age = ({ ms }: { readonly ms: number }) => <>{durationText(ms + useElapsedMs())}</>;
-/** One that ends. */
+/** A duration that counts down. */
 export const Rest = ({ ms }: { readonly ms: number }) => <>{durationText(ms - useElapsedMs())}</>;
 
 interface LinkProps {
@@ -54,7 +54,9 @@ export const Link = ({ to, isCurrent = false, children, ...rest }: LinkProps) =>
   </a>
 );
 
-/** Text of users, of whatever direction: it does not turn what stands around it. */
+/**
+ * Renders user-supplied text, isolated so that right-to-left scripts cannot reorder nearby text.
+ */
 export const UserText = ({ text }: { readonly text: Text }) => <bdi>{shown(text)}</bdi>;
 
 export const Named = ({ kind, name }: { readonly kind: string; readonly name: Text }) => (
@@ -86,7 +88,7 @@ export const Card = ({ title, aside, children }: CardProps) => (
   </section>
 );
 
-/** Read aloud by screen readers, and gone after a while. */
+/** A temporary notification, which screen readers announce. */
 export const notice = signal("");
 let fading: ReturnType<typeof setTimeout> | undefined;
 export function notify(text: string): void {
@@ -97,7 +99,7 @@ export function notify(text: string): void {
   }, 8_000);
 }
 
-/** The clipboard's own interface exists only with TLS and on this machine. */
+/** The Clipboard API is available only over HTTPS or on localhost, so this has a fallback. */
 async function copy(text: string): Promise<void> {
   if (navigator.clipboard !== undefined) return navigator.clipboard.writeText(text);
   const field = document.createElement("textarea");

@@ -1,4 +1,4 @@
-/** What the user may do, so that nothing else is offered. The node decides all the same. */
+/** The user's permissions, used to hide actions that would fail. The node still enforces them. */
 import { signal } from "@preact/signals";
 import type { WireResultOf } from "holdfast-protocol";
 import { codeOf, hf, logins, needsLogin } from "./connection.js";
@@ -8,7 +8,7 @@ type Permission = WireResultOf<"role.get">["permissions"][number];
 export type Verb = Permission["verbs"][number];
 
 interface Rights {
-  /** Absent: nobody has logged in. */
+  /** Absent if no user is logged in. */
   readonly user?: string;
   readonly mayAll: boolean;
   readonly permissions: readonly Permission[];
@@ -17,13 +17,13 @@ interface Rights {
 export const rights = signal<Rights>({ mayAll: false, permissions: [] });
 
 const encoder = new TextEncoder();
-/** As a string of bytes, which compares as keys do. */
+/** Converts to a string with one character per byte, which sorts in key order. */
 const keyText = (text: Text): string =>
   Array.from(typeof text === "string" ? encoder.encode(text) : text, byte =>
     String.fromCharCode(byte),
   ).join("");
 
-/** The first key after all that begin with `prefix`; null: there is none. */
+/** Returns the first key after all keys with `prefix`, or null if there is no such key. */
 function endOf(prefix: string): string | null {
   const rest = prefix.replace(/\u00ff+$/, "");
   if (rest === "") return null;
@@ -37,7 +37,10 @@ function rangeOf({ key, prefix, rangeEnd, toEnd }: Permission): [string, string 
   return [from, rangeEnd === undefined ? `${from}\0` : keyText(rangeEnd)];
 }
 
-/** Whether one of the verbs is allowed for a lock, queue or job of this name: keys below `NAME/`. */
+/**
+ * Returns whether any of `verbs` is allowed on a lock, queue or job, that is, on all keys under
+ * `NAME/`.
+ */
 export function may(verbs: readonly Verb[], name: Text): boolean {
   const { mayAll, permissions } = rights.value;
   if (mayAll) return true;
@@ -73,7 +76,7 @@ async function findOut(): Promise<void> {
     };
   } catch (error) {
     if (codeOf(error) === "NOT_AUTHENTICATED") needsLogin.value = true;
-    // Without a leader, or while the node restarts: nothing can be changed now.
+    // There is no leader or the node is restarting. No changes are possible now, so retry later.
     else if (client === hf()) setTimeout(() => void findOut(), 2_000);
   }
 }

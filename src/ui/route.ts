@@ -1,6 +1,6 @@
 /**
- * What the page shows is in its URL, so that a link can be passed on and the back button works:
- * `/ui?lock=jobs/import`, `/ui?list=locks&search=web`. The node ignores the query.
+ * The URL identifies the current view, so that links can be shared and the back button works.
+ * Examples are `/ui?lock=jobs/import` and `/ui?list=locks&search=web`. The node ignores the query.
  */
 import { signal } from "@preact/signals";
 import { fromHex, type Text, toHex } from "./words.js";
@@ -26,7 +26,7 @@ export type Place =
 export const OVERVIEW: Place = { view: "overview" };
 
 export const listOf = (view: List, search = "", skip = 0): Place => ({ view, search, skip });
-/** An election is a lock. */
+/** Returns the view for a named resource. Elections use the lock view. */
 export const thing = (kind: string, name: Text): Place =>
   kind === "member" || kind === "cluster"
     ? listOf("members")
@@ -48,7 +48,7 @@ function parse(query: string): Place {
 
 const LONE_SURROGATE = /\p{Surrogate}/gu;
 
-/** Slashes and colons stay readable, which a query allows. */
+/** Leaves `/`, `:`, `@` and `,` unescaped for readability, which is valid in a query. */
 const encoded = (text: string): string =>
   encodeURIComponent(text.replace(LONE_SURROGATE, "\ufffd")).replace(
     /%(2F|3A|40|2C)/g,
@@ -74,7 +74,7 @@ addEventListener("popstate", () => {
   place.value = parse(location.search);
 });
 
-/** `replaces`: the present entry of the history, as while somebody types. */
+/** Navigates to `next`. With `replaces`, overwrites the current history entry, as during typing. */
 export function go(next: Place, replaces = false): void {
   const url = urlOf(next);
   if (replaces) history.replaceState(null, "", url);

@@ -1,4 +1,4 @@
-/** The field that finds a lock, queue or job by a part of its name; the key `/` goes to it. */
+/** The search field for locks, queues and jobs. Pressing `/` focuses it. */
 import type { WireResultOf } from "holdfast-protocol";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { hf } from "./connection.js";
@@ -9,7 +9,7 @@ type Match = WireResultOf<"diagnosis.find">["matches"][number];
 
 const TYPED_MS = 120;
 
-/** The matches of what is typed; null: not known yet. */
+/** Returns the matches for `text`, or null while they are loading. */
 function useMatches(text: string): readonly Match[] | null {
   const [matches, setMatches] = useState<readonly Match[] | null>(null);
   useEffect(() => {
@@ -97,8 +97,8 @@ interface MatchesProps {
 }
 
 const Matches = ({ matches, chosen, open }: MatchesProps) => (
-  <div id="found" class="found" role="listbox" aria-label="Found">
-    {matches.length === 0 && <p class="soft">Nothing is called so.</p>}
+  <div id="found" class="found" role="listbox" aria-label="Search results">
+    {matches.length === 0 && <p class="soft">No matches.</p>}
     {matches.map((match, at) => (
       <div
         key={`${match.kind} ${String(match.name)}`}
@@ -106,7 +106,7 @@ const Matches = ({ matches, chosen, open }: MatchesProps) => (
         role="option"
         tabIndex={-1}
         aria-selected={at === chosen}
-        // Before the field loses the focus.
+        // Use mousedown, because it fires before the field loses focus.
         onMouseDown={() => open(match)}
       >
         <span class="name">

@@ -1,4 +1,4 @@
-/** The view of a place. */
+/** Selects the view for the current route. */
 import type { Place } from "./route.js";
 import { ClientsView } from "./views/clients.js";
 import { ElectionsView } from "./views/elections.js";

@@ -1,4 +1,4 @@
-/** How durations, counts and names are written. */
+/** Formats durations, counts and names. */
 import { formatDuration } from "holdfast-protocol";
 
 /** Formats a duration that is still growing, for which milliseconds would only flicker. */
@@ -11,15 +11,18 @@ export const numberText = (count: number): string => NUMBERS.format(count);
 export const countText = (count: number, one: string, many: string = `${one}s`): string =>
   `${numberText(count)} ${count === 1 ? one : many}`;
 
-/** Names, owners and values are text, or bytes that are none. */
+/** Names, owners and values are strings, or bytes if they are not valid UTF-8. */
 export type Text = string | Uint8Array;
 
 const hex = (byte: number): string => byte.toString(16).padStart(2, "0");
 
-/** Invisible, and able to turn the text around: `\u{202e}` is shown instead. */
+/**
+ * Invisible characters that change the text direction. They are displayed as escapes like
+ * `\u{202e}`.
+ */
 const TURNING = /[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
 
-/** Readable, and different for different bytes. */
+/** Converts to a displayable string, escaping bytes that are not printable. */
 export const shown = (text: Text): string =>
   typeof text === "string"
     ? text.replace(TURNING, one => `\\u{${one.charCodeAt(0).toString(16)}}`)
@@ -27,14 +30,14 @@ export const shown = (text: Text): string =>
         byte > 0x20 && byte < 0x7f ? String.fromCharCode(byte) : `\\x${hex(byte)}`,
       ).join("");
 
-/** For operations that take text only. */
+/** Converts to a string for operations that do not accept bytes. */
 export const asText = (text: Text): string => (typeof text === "string" ? text : shown(text));
 
 export const toHex = (bytes: Uint8Array): string => Array.from(bytes, hex).join("");
 export const fromHex = (text: string): Uint8Array =>
   Uint8Array.from(text.match(/[0-9a-f]{2}/gi) ?? [], pair => Number.parseInt(pair, 16));
 
-/** For a shell. null: it cannot be typed. */
+/** Formats a shell command, or returns null if an argument cannot be typed. */
 export function commandText(...words: readonly Text[]): string | null {
   const typed: string[] = [];
   for (const word of words) {
@@ -45,10 +48,10 @@ export function commandText(...words: readonly Text[]): string | null {
   return `holdfast ${typed.join(" ")}`;
 }
 
-/** The year 2000. Smaller numbers of runs are no times. */
+/** The start of the year 2000. Smaller slots are assumed not to be timestamps. */
 const EARLIEST_MS = 946_684_800_000;
 
-/** The run of a job: by custom its number is the time for which it was scheduled. */
+/** Formats a run's slot, which is normally its scheduled time. */
 export const slotText = (slot: number): string =>
   slot < EARLIEST_MS ? numberText(slot) : timeText(slot);
 

@@ -91,5 +91,5 @@ test("a page loaded over https gets an explanation why it may not connect to a n
   await page.go("https://ops.example/");
   const refused = await refusedBy(page, "http://node.example:2379");
   expect(refused).toMatchObject({ isUnavailable: true, outcome: "not-applied" });
-  expect(refused.message).toMatch(/the browser does not allow it: .*HTTPS/);
+  expect(refused.message).toMatch(/the browser blocked the connection: .*HTTPS/);
 });

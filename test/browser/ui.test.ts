@@ -1,4 +1,4 @@
-/** The page of a node, as people use it: in a browser, with a cluster of three. */
+/** The web UI in a real browser, against a cluster of three nodes. */
 import { type Client, connect } from "holdfast-client";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { Cluster, type Node } from "../e2e/harness/cluster.js";
@@ -55,7 +55,7 @@ test("a search leads to the page of a lock, which the back button leaves", async
   const name = "jobs/דוח <b>&amp;";
   await holder.lock(name).acquire();
   await open("");
-  await shows(".state", "All 3 members work");
+  await shows(".state", "All 3 members are healthy");
   await type("[role=combobox]", "דוח");
   await shows("[role=option]", name);
   const enter = { key: "Enter", code: "Enter", windowsVirtualKeyCode: 13 };
@@ -74,10 +74,10 @@ test("a break says what will happen, wants a reason, and hands the lock on", asy
   const next = connect(cluster.endpoints, { owner: "import@db2" });
   const granted = next.lock("jobs/import").acquire();
   await open("?lock=jobs/import");
-  await shows("main", "1 request waits");
+  await shows("main", "1 request waiting");
   await press("Break…");
   await press("Unlock", "dialog");
-  await shows("dialog", "Then import@db2 has the lock.");
+  await shows("dialog", "The lock then passes to import@db2.");
   await press("Break the lock", "dialog");
   expect(await page.evaluate('document.querySelector("dialog [name=why]").validity.valid')).toBe(
     false,
@@ -88,7 +88,7 @@ test("a break says what will happen, wants a reason, and hands the lock on", asy
   await press("Break the lock", "dialog");
   expect((await granted).token).toBeGreaterThan(held.token);
   await shows(".holder", "import@db2");
-  await shows(".turns", "was broken by ana (db1 is gone)");
+  await shows(".turns", "had its lock broken by ana (db1 is gone)");
   await next.close();
 });
 
@@ -102,18 +102,18 @@ test("the last page of a list leads back to the full one before it", async () =>
   await shows(".pager", "None of 0");
 });
 
-test("the page goes on when the node that served it dies", async () => {
+test("the web UI fails over when the node that served it dies", async () => {
   const dying = await cluster.follower();
   await open("?list=locks", dying);
-  await shows(".state", "All 3 members work");
+  await shows(".state", "All 3 members are healthy");
   await dying.kill();
-  await shows(".state", "2 of 3 members work");
+  await shows(".state", "2 of 3 members healthy");
   const late = await holder.lock("jobs/late").acquire();
   await shows("table", "jobs/late");
   await late.release();
 });
 
-test("with rights enforced it asks who looks, and offers what that user may do", async () => {
+test("with access control it requires a login and offers only permitted actions", async () => {
   const node = await cluster.leader();
   await holder.lock("jobs/night").acquire();
   await holder.lock("secret").acquire();

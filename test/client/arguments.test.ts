@@ -79,7 +79,9 @@ describe("an invalid argument is refused by its own name:", () => {
 
   test("endpoints, in place of which the options of connect() were given", () => {
     for (const endpoints of [{ ttlMs: 5000 }, 2379, [2379]] as Untyped[])
-      expect(() => webSocketUrls(endpoints)).toThrow(/^endpoints must be .*options come after it$/);
+      expect(() => webSocketUrls(endpoints)).toThrow(
+        /^endpoints must be a URL .*an array of URLs$/,
+      );
   });
 
   test("the options of connect() themselves", () => {
@@ -169,11 +171,11 @@ describe("the progress that a holder reports", () => {
     expect(await annotated(`ab${"🔒".repeat(300)}`)).toBe(`ab${"🔒".repeat(255)}`);
   });
 
-  test("must be text", async () => {
+  test("must be a string", async () => {
     for (const progress of [7, undefined, null, {}])
       await expect(annotated(progress)).rejects.toMatchObject({
         code: "INVALID_PARAMETER",
-        message: "progress must be text",
+        message: "progress must be a string",
       });
   });
 });

@@ -116,7 +116,7 @@ describe("closing a client", () => {
     const { client } = recorder();
     void client.close();
     await cluster.settle();
-    const closed = { message: "this client is closed; make a new one" };
+    const closed = { message: "this client is closed; create a new one" };
     await expect(client.queue("jobs").work(() => {})).rejects.toMatchObject(closed);
     await expect(
       client.election("leader").runWhileLeading("me", async () => {}),
@@ -160,7 +160,7 @@ describe("after close() or an abort", () => {
     await cluster.close();
     const closed = await reading(client => void client.close());
     expect(closed.seen).toEqual(["a/1"]);
-    expect(closed.fate.error).toMatchObject({ message: "this client is closed; make a new one" });
+    expect(closed.fate.error).toMatchObject({ message: "this client is closed; create a new one" });
   });
 
   test("a live map calls no callback any more", async () => {

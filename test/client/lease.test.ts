@@ -224,7 +224,7 @@ describe("keep-alives", () => {
     expect(held.signal.aborted).toBe(false);
     await cluster.advance(1000);
     expect(held.signal.reason).toBeInstanceOf(LockLostError);
-    expect(String(held.signal.reason)).toContain("it is not renewed: NOT_AUTHENTICATED");
+    expect(String(held.signal.reason)).toContain("keep-alives are rejected: NOT_AUTHENTICATED");
   });
 
   test("bring a fresh stamp on a new connection", async () => {
@@ -637,6 +637,6 @@ describe("a grant that waits for a fresh proof", () => {
     const { client, fate } = await grantedUnproven();
     void client.close();
     await cluster.settle();
-    expect(fate.error).toMatchObject({ message: "this client is closed; make a new one" });
+    expect(fate.error).toMatchObject({ message: "this client is closed; create a new one" });
   });
 });

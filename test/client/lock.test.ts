@@ -246,7 +246,7 @@ describe("acquiring", () => {
     void session.close();
     await cluster.advance(2000);
     expect(fate.error).toBeInstanceOf(UnavailableError);
-    expect(fate.error).toMatchObject({ message: "this session is closed; make a new one" });
+    expect(fate.error).toMatchObject({ message: "this session is closed; create a new one" });
   });
 
   test("with invalid times is refused before anything is sent", async () => {

@@ -85,7 +85,7 @@ describe("a value that cannot be sent", () => {
     const token = () => Promise.resolve(new Date() as Untyped);
     const fate = watchFate(cluster.connect({ token }).kv.get("a"));
     await cluster.advance(10_000);
-    expect(String(fate.error)).toContain("the token must be text");
+    expect(String(fate.error)).toContain("the token must be a string");
     expect(cluster.node.hellos).toEqual([]);
   });
 });

@@ -258,7 +258,7 @@ test("a repeated dedupe key adds nothing; an invalid name is refused", async () 
   await expect(client.queue("").work(() => {})).rejects.toMatchObject({
     code: "INVALID_PARAMETER",
   });
-  expect(() => client.queue(7 as never)).toThrow("name must be text");
+  expect(() => client.queue(7 as never)).toThrow("name must be a string");
   await expect(jobs.push({ n: 1 }, { delay: 5 } as never)).rejects.toMatchObject({
     code: "UNKNOWN_FIELD",
   });

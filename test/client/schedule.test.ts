@@ -150,7 +150,7 @@ test("a slot that each process takes from its own clock is warned about", async 
   await cluster.outcome(jobs.claim(7));
   expect(warnings).toEqual([]);
   await cluster.outcome(jobs.claim(new Date("2026-07-01T22:30:00.123Z")));
-  expect(warnings).toEqual([expect.stringContaining("each process runs the job for itself")]);
+  expect(warnings).toEqual([expect.stringContaining("each process will run the job separately")]);
   expect(warnings[0]).toContain('schedule(job, { every: "1d"');
 });
 

@@ -361,7 +361,7 @@ describe("closing a client or a session while requests wait on it", () => {
         expect(error).toBeInstanceOf(UnavailableError);
         expect(error).toMatchObject({
           retryable: false,
-          message: `this ${what} is closed; make a new one`,
+          message: `this ${what} is closed; create a new one`,
         });
       }
       expect(leading).toStrictEqual({ value: undefined });
@@ -377,7 +377,7 @@ describe("closing a client or a session while requests wait on it", () => {
     await cluster.settle();
     void client.close();
     await cluster.settle();
-    expect(fate.error).toMatchObject({ message: "this client is closed; make a new one" });
+    expect(fate.error).toMatchObject({ message: "this client is closed; create a new one" });
   });
 });
 
@@ -396,7 +396,7 @@ describe("closing while the lease is still requested", () => {
       expect(fate.error).toMatchObject({
         code: "UNAVAILABLE",
         retryable: false,
-        message: `this ${what} is closed; make a new one`,
+        message: `this ${what} is closed; create a new one`,
       });
       expect(unhandled).toEqual([]);
       await cluster.close();
@@ -449,7 +449,7 @@ describe("closing while the lease is still requested", () => {
     await cluster.advance(2000);
     expect(closed).toStrictEqual({ value: undefined });
     for (const { error } of [waiting, late])
-      expect(error).toMatchObject({ message: "this client is closed; make a new one" });
+      expect(error).toMatchObject({ message: "this client is closed; create a new one" });
     const revoked = cluster.node.of("lease.revoke").map(({ params }) => params.lease);
     expect(revoked).toEqual(["a1", "a2"]);
     expect(cluster.node.of("lock.acquire")).toHaveLength(1);

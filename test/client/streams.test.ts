@@ -232,8 +232,8 @@ describe("a watch", () => {
   test("as a map needs a prefix, and a registry a name", async () => {
     cluster = new Cluster();
     const client = cluster.connect();
-    await expect(client.kv.live(undefined as never)).rejects.toThrow("prefix must be text");
-    expect(() => client.registry("")).toThrow("name must be text, and not empty");
+    await expect(client.kv.live(undefined as never)).rejects.toThrow("prefix must be a string");
+    expect(() => client.registry("")).toThrow("name must be a non-empty string");
   });
 
   test("begins at a revision, or is refused", () => {

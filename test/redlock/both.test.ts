@@ -226,7 +226,7 @@ function describeLosses(title: string, start: () => Promise<RedisUnderTest>): vo
           expect(await inLine(resource)).toEqual([1, 0]);
         }),
       );
-      expect(error.message).toMatch(/Redis does not have it any more/);
+      expect(error.message).toMatch(/the Redis lock no longer exists/);
       expect(await inLine(resource)).toEqual([0, 0]);
       expect(await redis.get(resource)).toBe("somebody else's");
     });
@@ -279,7 +279,7 @@ function describeLosses(title: string, start: () => Promise<RedisUnderTest>): vo
           handled.before = () => {};
         }),
       );
-      expect(error.message).toMatch(/ran out in Redis/);
+      expect(error.message).toMatch(/the Redis lock expired/);
       await until("the end in Redis", async () => !(await inRedis(resource)));
     });
 

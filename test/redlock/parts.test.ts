@@ -80,7 +80,7 @@ test("a redlock of version 4 is detected before anything is acquired", () => {
   const version4: unknown = { lockWithOptions: () => {}, acquire: () => {}, on: () => {} };
   const ours = new Redlock([made.client]);
   expect(() => both(version4 as Parameters<typeof both>[0], ours)).toThrow(
-    /^redis must be a Redlock of npm's redlock 5; this one is of version 4/,
+    /^redis must be an instance of redlock 5, not redlock 4/,
   );
 });
 

@@ -74,7 +74,7 @@ describe("the hint", () => {
     hint.arm(5);
     const [warning] = (await warned) as [Error & { code: string }];
     expect(warning.code).toBe("HOLDFAST_CLOCK_STANDS");
-    expect(warning.message).toContain("stands at 5 ms");
+    expect(warning.message).toContain("stopped at 5 ms");
     const later: unknown[] = [];
     const onWarning = (warning: unknown): void => void later.push(warning);
     process.on("warning", onWarning);
@@ -88,7 +88,7 @@ describe("the hint", () => {
     last.arm(8);
     const [first] = (await heard) as [Error];
     process.off("warning", onWarning);
-    expect(first.message).toContain("stands at 8 ms");
+    expect(first.message).toContain("stopped at 8 ms");
     expect(later).toEqual([first]);
   });
 });

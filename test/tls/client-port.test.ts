@@ -189,7 +189,7 @@ describe("a node with a certificate", () => {
   test("is refused by clients that cannot trust it, at once and with the reason", async () => {
     const began = performance.now();
     const untrusted = await put(node.url, { timeoutMs: 60_000 });
-    expect(untrusted).toMatch(/^UNAVAILABLE .*signed by no CA that is trusted here.*--cacert/);
+    expect(untrusted).toMatch(/^UNAVAILABLE .*not signed by a trusted CA.*--cacert/);
     const name = await put(node.url, { tls: { ca, serverName: "n9" }, timeoutMs: 60_000 });
     expect(name).toMatch(
       /^UNAVAILABLE .*is for IP Address:127\.0\.0\.1, DNS:localhost.* not for n9/,

@@ -1,4 +1,4 @@
-"""The Python client as a driver: commands on stdin, what happens on stdout, each a line of JSON."""
+"""The driver for the Python client. It reads commands and reports results as JSON lines."""
 
 from __future__ import annotations
 

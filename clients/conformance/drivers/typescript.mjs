@@ -1,11 +1,11 @@
-// The client for TypeScript as a driver: it gets commands and tells what happens, in JSON.
+// The driver for the TypeScript client. It reads commands and reports results as JSON lines.
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { connect } from "holdfast-client";
 
 /** @type {Map<string, import("holdfast-client").Client>} */
 const clients = new Map();
-/** Results and ways to cancel, by the names of their commands. */
+/** The result and the abort controller of each command, by name. */
 const results = new Map();
 const controllers = new Map();
 

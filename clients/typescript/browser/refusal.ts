@@ -41,7 +41,8 @@ const request = (url: string, mode: RequestMode): Promise<Response> =>
 function messageOf({ error }: ErrorResponse): string {
   // The node's usual response to a request without an upgrade header: it would have accepted an
   // upgrade.
-  if (error?.code === "INVALID_REQUEST") return "it responds, but the WebSocket was not opened";
+  if (error?.code === "INVALID_REQUEST")
+    return "the node responds over HTTP, but the WebSocket failed";
   return `${String(error?.code)}: ${String(error?.message)}`;
 }
 
@@ -54,7 +55,7 @@ function closedToThisPage(url: string): string {
   const isName = hostname !== "localhost" && /[a-z]/i.test(hostname) && !hostname.startsWith("[");
   const orHost = isName ? `, or --allowed-hosts=${hostname} (FORBIDDEN_HOST)` : "";
   return (
-    `it answers, but not to pages of ${origin} (FORBIDDEN_ORIGIN): ` +
+    `the node rejects pages from ${origin} (FORBIDDEN_ORIGIN): ` +
     `start the node with --allowed-origins=${origin}${orHost}`
   );
 }

@@ -50,6 +50,6 @@ export function dial(url: string, events: WireEvents): Wire {
 function neverWas(error: unknown, events: WireEvents): Wire {
   const why = error instanceof Error ? error.message : String(error);
   // No callback may run within `dial`.
-  queueMicrotask(() => events.onClose(`the browser does not allow it: ${why}`));
+  queueMicrotask(() => events.onClose(`the browser blocked the connection: ${why}`));
   return { send: () => {}, close: () => {} };
 }

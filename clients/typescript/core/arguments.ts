@@ -16,7 +16,7 @@ export function invalid(parameter: string, expected: string): HoldfastError {
 
 /** Throws `INVALID_PARAMETER`. */
 export function checkText(parameter: string, value: unknown): void {
-  if (typeof value !== "string") throw invalid(parameter, "text");
+  if (typeof value !== "string") throw invalid(parameter, "a string");
 }
 
 /**
@@ -32,7 +32,7 @@ export function listFrom(parameter: string, value: unknown, expected: string): r
 
 /** Throws `INVALID_PARAMETER` if a callback is missing or at the wrong position. */
 export function checkFunction(value: unknown): void {
-  if (typeof value !== "function") throw invalid("fn", "a function, and the options come after it");
+  if (typeof value !== "function") throw invalid("fn", "a function; pass the options after it");
 }
 
 export const isSignal = (value: unknown): boolean =>

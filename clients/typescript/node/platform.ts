@@ -39,7 +39,7 @@ function dial(url: string, events: WireEvents, tls: Certificates): Wire {
   try {
     certificates = connectionOptions(tls.options);
   } catch (error) {
-    setImmediate(() => events.onClose(`no certificates: ${(error as Error).message}`));
+    setImmediate(() => events.onClose(`cannot load the certificates: ${(error as Error).message}`));
     return NO_WIRE;
   }
   const socket = new WebSocket(url, SUBPROTOCOL, {

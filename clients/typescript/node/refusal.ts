@@ -10,8 +10,8 @@ const REASONS: Readonly<Record<string, string>> = {
   EHOSTUNREACH: "no route to this host",
   ENETUNREACH: "no route to this network",
   ENOTFOUND: "no such host name",
-  EAI_AGAIN: "the name server does not answer",
-  ETIMEDOUT: "no answer",
+  EAI_AGAIN: "the DNS server did not respond",
+  ETIMEDOUT: "connection timed out",
 };
 
 /**
@@ -25,7 +25,7 @@ export function reasonOf(error: Error): string {
   return error.message === "" ? code : error.message;
 }
 
-const MOST_BYTES = 16_384;
+const MAX_BYTES = 16_384;
 /** Timeouts and rate limits are temporary; other errors of a request are permanent. */
 const PASSING = new Set([408, 425, 429]);
 
@@ -46,7 +46,7 @@ async function textOf(response: IncomingMessage): Promise<string> {
   try {
     for await (const chunk of response.setEncoding("utf8")) {
       text += String(chunk);
-      if (text.length > MOST_BYTES) break;
+      if (text.length > MAX_BYTES) break;
     }
   } catch {
     // Use whatever part of the body has arrived.
@@ -67,9 +67,7 @@ function errorIn(text: string): Refusal | null {
 function messageOf({ code, message }: Refusal): string {
   // A node's response to a plain request: a proxy has removed the upgrade headers.
   const hint =
-    code === "INVALID_REQUEST"
-      ? "; a proxy on the way must pass on the headers Upgrade and Connection"
-      : "";
+    code === "INVALID_REQUEST" ? "; any proxy must forward the Upgrade and Connection headers" : "";
   return `${String(message)}${hint}`;
 }
 

@@ -49,7 +49,7 @@ export function connectionOptions(tls: TlsOptions) {
   };
 }
 
-const WHERE = "HOLDFAST_CERT and HOLDFAST_KEY, or the option tls";
+const WHERE = "HOLDFAST_CERT and HOLDFAST_KEY, or the tls option";
 
 const OWN: Readonly<Record<string, string>> = {
   ERR_OSSL_X509_KEY_VALUES_MISMATCH: `the client's private key does not belong to its certificate: check ${WHERE}`,
@@ -63,12 +63,12 @@ type TlsError = NodeJS.ErrnoException & {
 };
 
 const UNTRUSTED =
-  "its certificate is signed by no CA that is trusted here: give the CA's certificate " +
+  "the node's certificate is not signed by a trusted CA; provide the CA certificate " +
   "(HOLDFAST_CACERT, --cacert, tls.caFile)";
 
 const MEANINGS: Readonly<Record<string, string>> = {
-  CERT_HAS_EXPIRED: "its certificate has expired, by this machine's clock",
-  CERT_NOT_YET_VALID: "its certificate is not valid yet, by this machine's clock",
+  CERT_HAS_EXPIRED: "the node's certificate has expired according to this machine's clock",
+  CERT_NOT_YET_VALID: "the node's certificate is not yet valid according to this machine's clock",
   DEPTH_ZERO_SELF_SIGNED_CERT: UNTRUSTED,
   SELF_SIGNED_CERT_IN_CHAIN: UNTRUSTED,
   UNABLE_TO_GET_ISSUER_CERT: UNTRUSTED,
@@ -89,8 +89,8 @@ export function ownCertificateFailure({ code = "" }: TlsError): string | null {
 export function tlsFailure(error: TlsError): string | null {
   const { code = "", message } = error;
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID") {
-    const names = error.cert?.subjectaltname ?? "no host at all";
-    return `its certificate is for ${names}, and not for ${error.host ?? "this host"} (${code})`;
+    const names = error.cert?.subjectaltname ?? "no host name";
+    return `the node's certificate is for ${names}, not for ${error.host ?? "this host"} (${code})`;
   }
   // This error may arrive as a generic EPROTO, recognisable only by OpenSSL's message.
   const known = /wrong version number/.test(message) ? "ERR_SSL_WRONG_VERSION_NUMBER" : code;

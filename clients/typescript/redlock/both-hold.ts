@@ -39,7 +39,7 @@ export class BothHold<L extends RedisLock> implements Hold {
     this.#wanted = wanted;
     this.#what = wanted.resources.join(", ");
     const { signal } = ours;
-    const lost = (): void => void this.#lost("lost at the Holdfast cluster", signal.reason);
+    const lost = (): void => void this.#lost("the Holdfast lock was lost", signal.reason);
     if (signal.aborted) lost();
     else signal.addEventListener("abort", lost, { once: true });
     this.#plan();
@@ -71,7 +71,12 @@ export class BothHold<L extends RedisLock> implements Hold {
 
   async prolong(durationMs: number, settings: Settings): Promise<Attempts> {
     const over = this.#over();
-    if (over !== null) throw new ExecutionError(`${this.#what}: over, not extended`, [], over);
+    if (over !== null)
+      throw new ExecutionError(
+        `${this.#what}: cannot extend a lock that is no longer held`,
+        [],
+        over,
+      );
     const inRedisMs = this.#isKept ? this.#wanted.durationMs : durationMs;
     try {
       await this.#extend(inRedisMs, settings);
@@ -97,7 +102,7 @@ export class BothHold<L extends RedisLock> implements Hold {
     const attempts = parts.flatMap(part => part.attempts);
     const failure = over ?? parts.find(part => part.error !== null)?.error ?? null;
     if (failure === null) return attempts;
-    const message = `${this.#what}: not held to the end, or not released: ${failure.message}`;
+    const message = `${this.#what}: the lock was lost or could not be released: ${failure.message}`;
     throw new ExecutionError(message, attempts, failure);
   }
 
@@ -105,7 +110,7 @@ export class BothHold<L extends RedisLock> implements Hold {
   #over(): ExecutionError | null {
     // Reading `expiration` fires the signal if the lease is no longer valid.
     void this.#ours.expiration;
-    if (Date.now() >= this.#untilMs) this.#lost("it ran out in Redis", undefined);
+    if (Date.now() >= this.#untilMs) this.#lost("the Redis lock expired", undefined);
     return this.#loss.error;
   }
 
@@ -147,7 +152,7 @@ export class BothHold<L extends RedisLock> implements Hold {
       await this.#extend(durationMs, { ...settings, retryCount: 0 });
     } catch (error) {
       if (this.#givenBack) return;
-      if (await saysGone(error)) this.#lost("Redis does not have it any more", error);
+      if (await saysGone(error)) this.#lost("the Redis lock no longer exists", error);
       // Retry until the lock has expired in Redis.
       else if (this.#untilMs > Date.now()) this.#extendIn(settings.retryDelay);
     }

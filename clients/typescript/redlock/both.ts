@@ -36,8 +36,8 @@ export function both<L extends RedisLock>(redis: RedisRedlock<L>, ours: Redlock)
  */
 function checkVersion(redis: object): void {
   if (!("lockWithOptions" in redis)) return;
-  const expected = "a Redlock of npm's redlock 5; this one is of version 4";
-  throw invalid("redis", `${expected}: npm install redlock@5.0.0-beta.2`);
+  const expected = "an instance of redlock 5, not redlock 4";
+  throw invalid("redis", `${expected}; run npm install redlock@5.0.0-beta.2`);
 }
 
 class Both<L extends RedisLock> extends Locker {

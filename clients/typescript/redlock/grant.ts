@@ -117,7 +117,11 @@ class Grant implements Hold {
     const sinceMs = performance.now();
     const over = this.#givenBack ? gone(this.#votes.what) : this.#over();
     if (over !== null)
-      throw new ExecutionError(`${this.#votes.what}: over, not extended`, [], over);
+      throw new ExecutionError(
+        `${this.#votes.what}: cannot extend a lock that is no longer held`,
+        [],
+        over,
+      );
     try {
       await this.#held.confirm({ signal: this.#loss.signal });
     } catch (error) {
@@ -136,7 +140,10 @@ class Grant implements Hold {
     clearTimeout(this.#lapse);
     const failure = (await this.#release()) ?? over;
     if (failure === null) return this.#votes.for();
-    throw this.#votes.against(`${this.#votes.what}: not held to the end`, failure);
+    throw this.#votes.against(
+      `${this.#votes.what}: the lock was lost or could not be released`,
+      failure,
+    );
   }
 
   /** Returns why the release failed or the lock was lost earlier, or null on success. */
@@ -179,7 +186,7 @@ class Grant implements Hold {
 
   /** Expires the lock. This also frees the lease of a lock that was lost and never released. */
   #lapsed(): void {
-    const message = `${this.#votes.what}: its duration has expired, and it was not extended`;
+    const message = `${this.#votes.what}: the lock expired because it was not extended`;
     this.#loss.declare(message, new LockLostError("expired", { message }));
     void this.#release();
   }

@@ -79,7 +79,7 @@ export abstract class Locker extends EventEmitter {
     const what = lock.resources.join(", ");
     if (Lock.isReplaced(lock))
       throw new ExecutionError(
-        `${what}: this object was replaced by that of a later extension`,
+        `${what}: this lock object is outdated; use the object that extend() returned`,
         [],
       );
     const hold = Lock.holdOf(lock);

@@ -61,10 +61,7 @@ async function tryOnce<L extends RedisLock>(
     const lock = await redis.acquire(names, durationMs, once);
     if (lock.expiration > Date.now()) return lock;
     await redis.release(lock, once).catch(() => {});
-    return new ExecutionError(
-      "the lock expired before the response of Redis arrived",
-      lock.attempts,
-    );
+    return new ExecutionError("the lock expired before Redis responded", lock.attempts);
   } catch (error) {
     return asError(error);
   }

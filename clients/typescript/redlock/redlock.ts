@@ -21,10 +21,7 @@ export class Redlock extends Locker {
     const [client] = this.clients;
     // This catches Redis clients, which are passed if a migration changed only the import.
     if (this.clients.size !== 1 || typeof client?.session !== "function")
-      throw invalid(
-        "clients",
-        "one Holdfast client, [connect()]: its cluster has its quorum within",
-      );
+      throw invalid("clients", "exactly one Holdfast client, as in new Redlock([connect()])");
     this.taker = new GrantTaker(client, error => void this.emit("error", error));
   }
 }

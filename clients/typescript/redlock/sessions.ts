@@ -6,7 +6,7 @@ import type { Session } from "../core/index.js";
 import type { HoldfastClient } from "./types.js";
 
 /** The maximum number of idle sessions. Programs typically use only a few different durations. */
-const MOST_IDLE = 4;
+const MAX_IDLE = 4;
 
 interface Shared {
   readonly key: string;
@@ -65,7 +65,7 @@ export class Sessions {
     if (shared.users > 0) return;
     if (this.#shared.get(shared.key) === shared) this.#idle.add(shared);
     else void shared.session.close();
-    if (this.#idle.size <= MOST_IDLE) return;
+    if (this.#idle.size <= MAX_IDLE) return;
     for (const oldest of this.#idle) {
       this.#idle.delete(oldest);
       this.#shared.delete(oldest.key);

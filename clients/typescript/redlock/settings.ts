@@ -5,8 +5,8 @@
 import { invalid } from "./errors.js";
 import type { Settings } from "./types.js";
 
-const LEAST_MS = 1000;
-const MOST_MS = 86_400_000;
+const MIN_MS = 1000;
+const MAX_MS = 86_400_000;
 const LONGEST_WAIT_MS = 2_147_483_647;
 /** As in redlock: how much longer than the threshold a duration must be. */
 const ABOVE_THRESHOLD_MS = 100;
@@ -31,7 +31,8 @@ export function settingsFrom(base: Settings, over: Partial<Settings> | undefined
       over.automaticExtensionThreshold ?? base.automaticExtensionThreshold,
   };
   const { driftFactor, retryCount, ...timesMs } = settings;
-  if (!(driftFactor >= 0 && driftFactor < 0.5)) throw invalid("driftFactor", "from 0 to below 0.5");
+  if (!(driftFactor >= 0 && driftFactor < 0.5))
+    throw invalid("driftFactor", "at least 0 and less than 0.5");
   if (!(retryCount >= 0 || retryCount === -1)) throw invalid("retryCount", "0 or more, or -1");
   for (const [name, value] of Object.entries(timesMs))
     if (!(value >= 0)) throw invalid(name, "a number of milliseconds, 0 or more");
@@ -58,8 +59,8 @@ export function withoutSpent(settings: Settings, spentMs: number): Settings {
 
 /** A duration is a lease's TTL, which has these limits. */
 export function checkDuration(durationMs: number): void {
-  if (Number.isInteger(durationMs) && durationMs >= LEAST_MS && durationMs <= MOST_MS) return;
-  throw invalid("duration", "an integer of milliseconds from 1,000 to 86,400,000");
+  if (Number.isInteger(durationMs) && durationMs >= MIN_MS && durationMs <= MAX_MS) return;
+  throw invalid("duration", "an integer from 1,000 to 86,400,000 (milliseconds)");
 }
 
 /** Checks that the duration passed to `using` is long enough for the threshold. */

@@ -1,19 +1,19 @@
-/** An action changes something, so a dialog says first what will happen. */
+/** An action changes the cluster's state. A dialog explains its effects before it runs. */
 import { signal } from "@preact/signals";
 import type { Text } from "../words.js";
 
 export interface Said {
-  /** Who does it, for those whom it concerns. */
+  /** The operator's name, which is shown to the affected clients. */
   readonly by: string;
   readonly why: string;
-  /** What was filled in, by the names of `fields`. */
+  /** The values that were entered, by field name. */
   readonly values: Readonly<Record<string, string>>;
 }
 
 export interface Field {
   readonly name: string;
   readonly label: string;
-  /** `flag`: "yes" or "". */
+  /** The value of a `flag` is "yes" or "". */
   readonly kind: "number" | "flag";
   readonly value: string;
   readonly hint?: string;
@@ -22,22 +22,25 @@ export interface Field {
 export interface Action {
   readonly title: string;
   readonly name: Text;
-  /** What will happen, a sentence each. */
+  /** The effects of the action, one sentence each. */
   readonly effects: readonly string[];
-  /** On the button that does it. */
+  /** The label of the confirm button. */
   readonly verb: string;
-  /** `asked`: others read it. `wanted`: somebody loses something, so it must be given. */
+  /**
+   * Asks for a reason. It is optional with `asked`, and required with `wanted`, which is used for
+   * disruptive actions.
+   */
   readonly reason?: "asked" | "wanted";
   readonly fields?: readonly Field[];
   readonly isDangerous?: boolean;
-  /** Resolves with what to say afterwards. */
+  /** Runs the action, and resolves with a confirmation message. */
   readonly run: (said: Said) => Promise<string>;
 }
 
-/** The one whose dialog is open. */
+/** The action whose dialog is open. */
 export const proposed = signal<Action | null>(null);
 
-/** Nobody changes anything by a slip: it takes a click to begin, and ends by itself. */
+/** Guards against accidental changes. Unlocking takes a click and expires automatically. */
 export const isUnlocked = signal(false);
 const UNLOCKED_MS = 15 * 60_000;
 let ending: ReturnType<typeof setTimeout> | undefined;

@@ -1,4 +1,4 @@
-/** Asks before something is changed: says what will happen, and wants a reason where it matters. */
+/** The confirmation dialog, which explains an action's effects and may ask for a reason. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import { messageOf } from "../connection.js";
 import { notify, UserText } from "../parts.js";
@@ -30,9 +30,7 @@ export function ActionDialog() {
 
 const Unlock = ({ close }: { readonly close: () => void }) => (
   <>
-    <p>
-      This page only shows, until you unlock it. Then it can also change things, for 15 minutes.
-    </p>
+    <p>The web UI is read-only. Unlock it to allow changes for 15 minutes.</p>
     <div class="buttons">
       <button type="button" onClick={close}>
         Cancel
@@ -112,7 +110,7 @@ const Reason = ({ isWanted, user }: ReasonProps) => (
       </label>
     )}
     <label>
-      {isWanted ? "Reason" : "Reason, if you like"}
+      {isWanted ? "Reason" : "Reason (optional)"}
       <input name="why" required={isWanted} maxLength={300} autocomplete="off" />
     </label>
   </>

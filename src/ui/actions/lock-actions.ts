@@ -1,4 +1,4 @@
-/** What can be done about a lock. */
+/** Actions on locks. */
 import type { Holder, WireForm, WireResultOf } from "holdfast-protocol";
 import { connectAs, hf } from "../connection.js";
 import { may } from "../rights.js";
@@ -7,14 +7,14 @@ import type { Action, Said } from "./action.js";
 
 type Rule = WireResultOf<"lock.inspect">["rule"];
 
-/** What the dialogs say about a grant. */
+/** The details of a grant that the dialogs display. */
 export interface Grant {
   readonly name: Text;
   readonly key: Text;
   readonly owner: string;
   readonly ttlMs?: number | undefined;
   readonly remainingMs?: number | undefined;
-  /** Who is next, if somebody waits. */
+  /** The owner of the first waiting request, if any. */
   readonly next?: string | undefined;
 }
 
@@ -37,14 +37,14 @@ export const grantOf = (
 });
 
 export const ownerText = (owner: Text | undefined): string =>
-  owner === undefined || owner.length === 0 ? "its holder" : shown(owner);
+  owner === undefined || owner.length === 0 ? "the unnamed client" : shown(owner);
 
 export const askToYield = ({ name, key, owner }: Grant): Action => ({
   title: "Ask to yield",
   name,
   effects: [
-    `${owner} is told that somebody needs the lock, by whom, and why.`,
-    "It keeps the lock until it releases it. Programs that do not listen go on as before.",
+    `${owner} is asked to release the lock, and sees your name and reason.`,
+    "The holder keeps the lock until it releases it. Programs may ignore the request.",
   ],
   verb: "Ask to yield",
   reason: "asked",
@@ -62,20 +62,25 @@ const named = (by: string, why: string) => ({
 export function breakLock(grant: Grant): Action {
   const { name, owner, next, ttlMs, remainingMs } = grant;
   const restMs = remainingMs ?? ttlMs;
-  const within = restMs === undefined ? "its lease has left" : `${durationText(restMs)}`;
+  const within = restMs === undefined ? "" : ` (${durationText(restMs)})`;
   return {
     title: "Break the lock",
     name,
     effects: [
-      `${owner} is asked to release it, and loses it after the time that its lease has left: ${within}.`,
-      next === undefined ? "Then the lock is free." : `Then ${next} has the lock.`,
-      "A process that is frozen and wakes up may still believe that it has it. Resources that check tokens refuse it.",
+      `${owner} is asked to release the lock, and loses it after its remaining lease time${within}.`,
+      next === undefined ? "The lock is then free." : `The lock then passes to ${next}.`,
+      "A frozen holder may still believe that it holds the lock when it resumes. Resources that check fencing tokens reject its writes.",
     ],
     verb: "Break the lock",
     reason: "wanted",
     isDangerous: true,
     fields: [
-      { name: "force", label: "At once, without asking the holder", kind: "flag", value: "" },
+      {
+        name: "force",
+        label: "Break immediately, without asking the holder",
+        kind: "flag",
+        value: "",
+      },
     ],
     run: said => takeAway(grant, said),
   };
@@ -89,17 +94,17 @@ async function takeAway({ name, key, owner }: Grant, { by, why, values }: Said):
     .break({ key: key as string, reason: why, force })
     .then(() => true);
   const late = new Promise<false>(resolve => setTimeout(() => resolve(false), SOON_MS));
-  // The break takes place whether this page waits for it or not.
+  // The break completes even if the web UI stops waiting for it.
   void ended.catch(() => {}).then(() => client.close());
   return (await Promise.race([ended, late]))
-    ? `${owner} no longer has the lock.`
-    : `${owner} was asked, and loses the lock when its time is over.`;
+    ? `${owner} no longer holds the lock.`
+    : `${owner} was asked to release the lock, and will lose it when the grace period is over.`;
 }
 
 export const configureLock = (name: Text, rule: Rule): Action => ({
-  title: "Settings of the lock",
+  title: "Lock settings",
   name,
-  effects: ["They hold for later grants. Who has the lock now keeps it."],
+  effects: ["The settings apply to future grants. The current holder keeps the lock."],
   verb: "Save",
   fields: [
     {
@@ -107,20 +112,20 @@ export const configureLock = (name: Text, rule: Rule): Action => ({
       label: "Lock delay, in seconds",
       kind: "number",
       value: String((rule.lockDelayMs ?? 0) / 1000),
-      hint: "So long nobody gets the lock after its holder's lease has expired.",
+      hint: "How long the lock stays unavailable after its holder's lease expires.",
     },
     {
       name: "maxHoldMs",
-      label: "Longest time to hold it, in seconds",
+      label: "Maximum hold time, in seconds",
       kind: "number",
       value: String((rule.maxHoldMs ?? 0) / 1000),
-      hint: "0: as long as the holder lives.",
+      hint: "Use 0 for no limit.",
     },
   ],
   run: async ({ values }) => {
     const ms = (field: string): number => Math.round(Number(values[field]) * 1000);
     const lockDelayMs = ms("lockDelayMs");
     await hf().call("lock.configure", { name, lockDelayMs, maxHoldMs: ms("maxHoldMs") });
-    return "The settings are saved.";
+    return "The settings were saved.";
   },
 });

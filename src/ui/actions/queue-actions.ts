@@ -1,4 +1,4 @@
-/** What can be done about a work queue. */
+/** Actions on work queues. */
 import type { WireResultOf } from "holdfast-protocol";
 import { hf } from "../connection.js";
 import { may } from "../rights.js";
@@ -14,7 +14,7 @@ export const pauseQueue = (name: Text): Action => ({
   title: "Pause the queue",
   name,
   effects: [
-    "Workers get no further items until it is resumed. Those that have one finish it.",
+    "Workers receive no new items until the queue is resumed. Items in progress are not interrupted.",
     "Items can still be added.",
   ],
   verb: "Pause",
@@ -28,25 +28,25 @@ export const pauseQueue = (name: Text): Action => ({
 export const resumeQueue = (name: Text): Action => ({
   title: "Resume the queue",
   name,
-  effects: ["Workers get items again, the oldest first."],
+  effects: ["Workers receive items again, oldest first."],
   verb: "Resume",
   run: async () => {
     await hf().call("queue.configure", { name: asText(name), paused: false });
-    return "The queue is resumed.";
+    return "The queue was resumed.";
   },
 });
 
-/** `id` absent: all dead items. */
+/** Retries the item `id`, or all dead items if `id` is omitted. */
 export const requeue = (name: Text, id?: number): Action => ({
-  title: id === undefined ? "Try all dead items again" : "Try the item again",
+  title: id === undefined ? "Retry all dead items" : "Retry the item",
   name,
   effects: [
     id === undefined
-      ? "Each dead item becomes ready again, with all its attempts."
-      : `Item ${id} becomes ready again, with all its attempts.`,
-    "If the cause of the failure remains, it fails again.",
+      ? "Each dead item becomes ready again, and its attempt count is reset."
+      : `Item ${id} becomes ready again, and its attempt count is reset.`,
+    "Items will fail again unless the cause of the failure has been fixed.",
   ],
-  verb: "Try again",
+  verb: "Retry",
   run: async () => {
     const ids = id === undefined ? {} : { ids: [id] };
     let count = 0;
@@ -55,20 +55,20 @@ export const requeue = (name: Text, id?: number): Action => ({
       count += done.requeued;
       more = id === undefined && done.more && done.requeued > 0;
     }
-    return `${countText(count, "item")} ready again.`;
+    return `Requeued ${countText(count, "item")}.`;
   },
 });
 
 export const deleteItem = (name: Text, id: number, value: string): Action => ({
   title: "Delete the dead item",
   name,
-  effects: [`Item ${id} is deleted for good, with its value: ${value}`],
+  effects: [`Item ${id} will be deleted permanently. Its value is: ${value}`],
   verb: "Delete",
   reason: "wanted",
   isDangerous: true,
   run: async ({ by, why }) => {
     await hf().call("queue.purge", { name: asText(name), ids: [id], state: "dead", by, why });
-    return `Item ${id} is deleted.`;
+    return `Item ${id} was deleted.`;
   },
 });
 
@@ -81,23 +81,23 @@ const number = (name: string, label: string, value: number, hint?: string): Fiel
 });
 
 export const configureQueue = ({ name, settings }: Queue): Action => ({
-  title: "Settings of the queue",
+  title: "Queue settings",
   name,
-  effects: ["They hold at once, also for items that are in the queue."],
+  effects: ["The settings apply immediately, including to items already in the queue."],
   verb: "Save",
   fields: [
     number(
       "maxAttempts",
-      "Attempts",
+      "Maximum attempts",
       settings.maxAttempts,
-      "After so many failures an item is dead.",
+      "An item is marked as dead after this many failures.",
     ),
-    number("retryMs", "First pause between attempts, in seconds", settings.retryMs / 1000),
-    number("retryMaxMs", "Longest pause, in seconds", settings.retryMaxMs / 1000),
-    number("maxClaimed", "Items in work at once", settings.maxClaimed, "0: any number."),
+    number("retryMs", "Initial retry delay, in seconds", settings.retryMs / 1000),
+    number("retryMaxMs", "Maximum retry delay, in seconds", settings.retryMaxMs / 1000),
+    number("maxClaimed", "Maximum items in progress", settings.maxClaimed, "Use 0 for no limit."),
     {
       name: "blockOnDead",
-      label: "A dead item stops its group",
+      label: "A dead item blocks its group",
       kind: "flag",
       value: settings.blockOnDead ? "yes" : "",
     },
@@ -113,6 +113,6 @@ export const configureQueue = ({ name, settings }: Queue): Action => ({
       maxClaimed: count("maxClaimed"),
       blockOnDead: values["blockOnDead"] === "yes",
     });
-    return "The settings are saved.";
+    return "The settings were saved.";
   },
 });

@@ -1,6 +1,6 @@
 /**
- * What blocks what: the holder of this lock may itself wait for another one, whose holder waits for
- * a third.
+ * Shows the chain of blocked locks. The holder of this lock may be waiting for a second lock, whose
+ * holder is waiting for a third.
  */
 import type { WireResultOf } from "holdfast-protocol";
 import { useRead } from "../live.js";
@@ -13,7 +13,7 @@ const LONGEST = 5;
 
 interface Props {
   readonly name: Text;
-  /** The locks before it, so that a circle ends. */
+  /** The earlier locks in the chain, used to detect a cycle. */
   readonly before?: readonly string[];
 }
 
@@ -30,7 +30,7 @@ export function Blocking({ name, before = [] }: Props) {
   const step = (
     <>
       <li>
-        <Named kind="lock" name={name} /> is held by <Owner owner={holder.owner} />, who waits for{" "}
+        <Named kind="lock" name={name} /> is held by <Owner owner={holder.owner} />, which waits for{" "}
         <Named kind={next.kind} name={next.name} />
         {next.sinceMs !== undefined && (
           <span class="soft">
@@ -39,14 +39,14 @@ export function Blocking({ name, before = [] }: Props) {
           </span>
         )}
       </li>
-      {isCircle && <li class="bad">They wait for each other.</li>}
+      {isCircle && <li class="bad">Deadlock: these clients wait for each other.</li>}
       {!isCircle && passed.length < LONGEST && <Blocking name={next.name} before={passed} />}
     </>
   );
   return before.length > 0 ? (
     step
   ) : (
-    <Card title="What blocks it">
+    <Card title="Blocked by">
       <ol class="chain">{step}</ol>
     </Card>
   );

@@ -5,12 +5,12 @@ import { Age, Empty, Named, Owner, Shown } from "../parts.js";
 import { ListHead, More } from "./list.js";
 
 type Tie = WireResultOf<"client.list">["clients"][number]["holds"][number];
-const MOST_TIES = 5;
+const MAX_TIES = 5;
 
 const Ties = ({ ties }: { readonly ties: readonly Tie[] }) => (
   <>
     {ties.length === 0 && <span class="soft">–</span>}
-    {ties.slice(0, MOST_TIES).map(({ kind, name, sinceMs }) => (
+    {ties.slice(0, MAX_TIES).map(({ kind, name, sinceMs }) => (
       <div key={`${kind} ${String(name)}`}>
         <Named kind={kind} name={name} />
         {sinceMs !== undefined && (
@@ -21,7 +21,7 @@ const Ties = ({ ties }: { readonly ties: readonly Tie[] }) => (
         )}
       </div>
     ))}
-    {ties.length > MOST_TIES && <span class="soft">and {ties.length - MOST_TIES} more</span>}
+    {ties.length > MAX_TIES && <span class="soft">and {ties.length - MAX_TIES} more</span>}
   </>
 );
 
@@ -30,12 +30,12 @@ export function ClientsView({ search }: { readonly search: string }) {
   const reading = useRead("client.list", { limit: 100, ...wanted });
   return (
     <>
-      <ListHead view="clients" title="Clients" search={search} filter="Part of an owner" />
+      <ListHead view="clients" title="Clients" search={search} filter="Filter by owner" />
       <div class="card">
         <Shown of={reading}>
           {({ clients, more }) =>
             clients.length === 0 ? (
-              <Empty>{search === "" ? "No client has a lease." : "No owner is called so."}</Empty>
+              <Empty>{search === "" ? "No client has a lease." : "No matching clients."}</Empty>
             ) : (
               <>
                 <table>
@@ -44,7 +44,7 @@ export function ClientsView({ search }: { readonly search: string }) {
                       <th>Client</th>
                       <th>Holds</th>
                       <th>Waits for</th>
-                      <th class="n">Sign of life</th>
+                      <th class="n">Last keep-alive</th>
                     </tr>
                   </thead>
                   <tbody>
@@ -64,7 +64,7 @@ export function ClientsView({ search }: { readonly search: string }) {
                         </td>
                         <td
                           class={(aliveMs ?? 0) >= ttlMs / 2 ? "n warn" : "n"}
-                          data-label="Sign of life"
+                          data-label="Last keep-alive"
                         >
                           {aliveMs === undefined ? "unknown" : <Age ms={aliveMs} />}
                         </td>

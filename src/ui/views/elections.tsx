@@ -1,4 +1,4 @@
-/** The elections with their leaders. An election is a lock, and has its page. */
+/** The elections and their leaders. Each election links to the lock view. */
 import type { WireResultOf } from "holdfast-protocol";
 import { useRead } from "../live.js";
 import { Age, Empty, Named, Owner, Shown } from "../parts.js";
@@ -13,7 +13,7 @@ export const ElectionTable = ({ elections }: { readonly elections: Elections }) 
       <tr>
         <th>Election</th>
         <th>Leader</th>
-        <th class="n">For</th>
+        <th class="n">Leading for</th>
         <th class="n">Candidates</th>
       </tr>
     </thead>
@@ -26,7 +26,7 @@ export const ElectionTable = ({ elections }: { readonly elections: Elections }) 
           <td data-label="Leader">
             {sinceMs === undefined ? <span class="warn">nobody</span> : <Owner owner={owner} />}
           </td>
-          <td class="n" data-label="For">
+          <td class="n" data-label="Leading for">
             {sinceMs === undefined ? "–" : <Age ms={sinceMs} />}
           </td>
           <td class="n" data-label="Candidates">
@@ -43,12 +43,12 @@ export function ElectionsView({ search }: { readonly search: string }) {
   const reading = useRead("election.list", { limit: 200, ...prefix });
   return (
     <>
-      <ListHead view="elections" title="Elections" search={search} filter="Beginning of a name" />
+      <ListHead view="elections" title="Elections" search={search} filter="Filter by prefix" />
       <div class="card">
         <Shown of={reading}>
           {({ elections, more }) =>
             elections.length === 0 ? (
-              <Empty>{search === "" ? "Nobody leads." : "No election begins with that."}</Empty>
+              <Empty>{search === "" ? "There are no elections." : "No matching elections."}</Empty>
             ) : (
               <>
                 <ElectionTable elections={elections} />

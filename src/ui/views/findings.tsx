@@ -1,4 +1,6 @@
-/** What needs a person: the cause, what to do, and one button that does it. */
+/**
+ * Problems that need attention, each with its cause, advice and a button for the suggested action.
+ */
 import type { WireResultOf } from "holdfast-protocol";
 import { type Action, proposed } from "../actions/action.js";
 import { askToYield, breakLock, type Grant, mayBreak } from "../actions/lock-actions.js";
@@ -15,7 +17,7 @@ const grantOf = ({ name, key = "", waiters }: Finding): Grant => ({
   next: waiters?.[0],
 });
 
-/** null: nothing, or nothing that this user may do. */
+/** Returns the suggested action, or null if there is none or the user lacks permission. */
 function actionOf(finding: Finding): { readonly label: string; readonly action: Action } | null {
   const { action, name, itemId } = finding;
   if (action === "break" && mayBreak(name))
@@ -25,7 +27,7 @@ function actionOf(finding: Finding): { readonly label: string; readonly action: 
   if (action === "resume" && mayConfigure(name))
     return { label: "Resume…", action: resumeQueue(name) };
   if (action === "requeue" && mayWork(name))
-    return { label: "Try again…", action: requeue(name, itemId) };
+    return { label: "Retry…", action: requeue(name, itemId) };
   return null;
 }
 
@@ -38,11 +40,11 @@ const KINDS = {
   job: "Job",
 } as const;
 
-const SEVERITIES = { critical: "Urgent", warning: "Needs you", notice: "Notice" } as const;
+const SEVERITIES = { critical: "Urgent", warning: "Needs attention", notice: "Notice" } as const;
 
 const FindingRow = ({ finding, isOwnPage }: { readonly finding: Finding; isOwnPage: boolean }) => {
   const { severity, kind, name, cause, advice, command } = finding;
-  // On the lock's own page its holder has these buttons.
+  // The lock view already shows these buttons next to the holder.
   const isTwice = isOwnPage && (finding.action === "break" || finding.action === "yield");
   const offered = isTwice ? null : actionOf(finding);
   return (
@@ -84,7 +86,7 @@ const FindingRow = ({ finding, isOwnPage }: { readonly finding: Finding; isOwnPa
 
 interface Props {
   readonly findings: readonly Finding[];
-  /** The page of what they are about. */
+  /** True if the findings are shown in the view of the resource that they concern. */
   readonly isOwnPage?: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** One scheduled job: its runs, the last first. */
+/** The runs of one scheduled job, newest first. */
 import { formatDuration } from "holdfast-protocol";
 import { useRead } from "../live.js";
 import { Card, Command, Empty, Owner, Shown, UserText } from "../parts.js";
@@ -16,15 +16,15 @@ export function JobView({ name }: { readonly name: Text }) {
         <Shown of={runs}>
           {({ runs: found }) =>
             found.length === 0 ? (
-              <Empty>No run of this job is remembered.</Empty>
+              <Empty>No runs of this job are recorded.</Empty>
             ) : (
               <table>
                 <thead>
                   <tr>
                     <th>Scheduled for</th>
                     <th>State</th>
-                    <th>By</th>
-                    <th class="n">Took</th>
+                    <th>Run by</th>
+                    <th class="n">Duration</th>
                   </tr>
                 </thead>
                 <tbody>
@@ -39,10 +39,10 @@ export function JobView({ name }: { readonly name: Text }) {
                           </div>
                         )}
                       </td>
-                      <td data-label="By">
+                      <td data-label="Run by">
                         <Owner owner={owner} />
                       </td>
-                      <td class="n" data-label="Took">
+                      <td class="n" data-label="Duration">
                         {heldMs === undefined ? "–" : formatDuration(heldMs)}
                       </td>
                     </tr>

@@ -15,7 +15,7 @@ export const STATES = {
   abandoned: ["abandoned", "warn"],
 } as const;
 
-/** Marks, the last run at the right; in words for those who do not see them. */
+/** Shows one marker per run, newest on the right, with a label for screen readers. */
 const Runs = ({ runs }: { readonly runs: readonly Run[] }) => (
   <span class="runs">
     {runs.toReversed().map(({ slot, state, note }) => (
@@ -35,8 +35,8 @@ export const JobTable = ({ jobs }: { readonly jobs: Jobs }) => (
     <thead>
       <tr>
         <th>Job</th>
-        <th>Last runs</th>
-        <th class="n">Last</th>
+        <th>Recent runs</th>
+        <th class="n">Last run</th>
       </tr>
     </thead>
     <tbody>
@@ -47,10 +47,10 @@ export const JobTable = ({ jobs }: { readonly jobs: Jobs }) => (
             <td data-label="">
               <Named kind="job" name={job} />
             </td>
-            <td data-label="Last runs">
+            <td data-label="Recent runs">
               <Runs runs={lastRuns} />
             </td>
-            <td class="n" data-label="Last">
+            <td class="n" data-label="Last run">
               {last !== undefined && (
                 <>
                   <span class={STATES[last.state][1]}>{last.state}</span> {slotText(last.slot)}
@@ -73,12 +73,12 @@ export function JobsView({ search }: { readonly search: string }) {
   });
   return (
     <>
-      <ListHead view="jobs" title="Jobs" search={search} filter="Beginning of a name" />
+      <ListHead view="jobs" title="Jobs" search={search} filter="Filter by prefix" />
       <div class="card">
         <Shown of={reading}>
           {({ jobs, more }) =>
             jobs.length === 0 ? (
-              <Empty>{search === "" ? "No job has run." : "No job begins with that."}</Empty>
+              <Empty>{search === "" ? "No job has run." : "No matching jobs."}</Empty>
             ) : (
               <>
                 <JobTable jobs={jobs} />

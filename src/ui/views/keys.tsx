@@ -1,4 +1,4 @@
-/** The keys by prefix. Values are shown when somebody wants to see them. */
+/** Lists keys by prefix. Values are loaded on demand. */
 import type { WireResultOf } from "holdfast-protocol";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { hf, logins, messageOf } from "../connection.js";
@@ -11,10 +11,10 @@ type Range = WireResultOf<"kv.range">;
 
 const SHOWN = 100;
 const SHOWN_LETTERS = 4_000;
-/** Writes elsewhere change the revision as well. */
+/** The minimum interval between reads, because any write in the cluster changes the revision. */
 const AGAIN_MS = 2_000;
 
-/** Read again when the keyspace has changed, and the last time is a while ago. */
+/** Reads the keys, and reads them again when the revision changes, at most every `AGAIN_MS`. */
 function useKeys(prefix: string): { readonly range: Range | null; readonly failure: string } {
   const revision = useRead("cluster.status", {}).result?.revision;
   const [state, setState] = useState<{ range: Range | null; failure: string }>({
@@ -23,7 +23,7 @@ function useKeys(prefix: string): { readonly range: Range | null; readonly failu
   });
   const readMs = useRef(0);
   const login = logins.value;
-  // A change elsewhere does not discard the answer that is under way: there may always be one.
+  // A new revision must not discard a response in flight, or a busy cluster would never show keys.
   const wanted = useRef("");
   wanted.current = `${login} ${prefix}`;
   useEffect(() => {
@@ -74,11 +74,11 @@ export function KeysView({ search }: { readonly search: string }) {
   const { range, failure } = useKeys(search);
   return (
     <>
-      <ListHead view="keys" title="Keys" search={search} filter="Beginning of a key" />
+      <ListHead view="keys" title="Keys" search={search} filter="Filter by prefix" />
       <div class="card">
         {failure !== "" && <p class="bad">{failure}</p>}
         {range?.records.length === 0 && (
-          <Empty>{search === "" ? "There are no keys." : "No key begins with that."}</Empty>
+          <Empty>{search === "" ? "There are no keys." : "No matching keys."}</Empty>
         )}
         {range !== null && range.records.length > 0 && (
           <table>

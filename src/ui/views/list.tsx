@@ -1,4 +1,4 @@
-/** What all lists have: a head with a filter, and further pages. */
+/** Components that all lists share: a header with a filter, and pagination. */
 
 import { Link } from "../parts.js";
 import { go, type List, listOf } from "../route.js";
@@ -9,11 +9,11 @@ interface HeadProps {
   readonly title: string;
   readonly hint?: string;
   readonly search?: string;
-  /** What the filter compares. */
+  /** The placeholder of the filter field. */
   readonly filter?: string;
 }
 
-export const ListHead = ({ view, title, hint, search, filter = "Part of a name" }: HeadProps) => (
+export const ListHead = ({ view, title, hint, search, filter = "Filter by name" }: HeadProps) => (
   <div class="row head">
     <div>
       <h1>{title}</h1>
@@ -36,7 +36,7 @@ interface PagerProps {
   readonly view: List;
   readonly search: string;
   readonly skip: number;
-  /** A full page. The last one may be shorter, or empty when others have gone meanwhile. */
+  /** The page size. The last page may be shorter, or empty if entries have since been removed. */
   readonly size: number;
   readonly shown: number;
   readonly more: boolean;
@@ -57,6 +57,6 @@ export const Pager = ({ view, search, skip, size, shown, more, total }: PagerPro
     </div>
   );
 
-/** For lists that are not paged by number. */
+/** The note for a truncated list that has no pagination. */
 export const More = ({ more }: { readonly more: boolean }) =>
-  more ? <p class="soft">There are more: narrow the list by a part of the name.</p> : null;
+  more ? <p class="soft">The list is truncated. Use the filter to narrow it.</p> : null;

@@ -1,4 +1,4 @@
-/** One lock: who has it and lives or not, who waits, who had it, and what it hangs on. */
+/** The lock view: holders and their keep-alives, waiters, previous holders and blocking locks. */
 import type { Holder, WireForm, WireResultOf } from "holdfast-protocol";
 import { type Action, proposed } from "../actions/action.js";
 import {
@@ -20,7 +20,7 @@ import { Explained, Title } from "./title.js";
 type Lock = WireResultOf<"lock.inspect">;
 type Request = WireForm<Holder>;
 
-const MOST_SHOWN = 100;
+const MAX_SHOWN = 100;
 
 const Offer = ({ action, isDangerous }: { readonly action: Action; isDangerous?: boolean }) => (
   <button
@@ -34,12 +34,12 @@ const Offer = ({ action, isDangerous }: { readonly action: Action; isDangerous?:
   </button>
 );
 
-/** What is left of the lease, as a ring. */
+/** Draws the remaining lease time as a ring. */
 function Ring({ holder: { ttlMs, remainingMs } }: { readonly holder: Request }) {
   const elapsedMs = useElapsedMs();
   if (ttlMs === undefined || remainingMs === undefined) return null;
   const restMs = Math.max(0, remainingMs - elapsedMs);
-  const label = `${durationText(restMs)} left of its lease`;
+  const label = `Lease expires in ${durationText(restMs)}`;
   return (
     <svg class="ring" viewBox="0 0 36 36" role="img" aria-label={label}>
       <title>{label}</title>
@@ -57,10 +57,10 @@ function Ring({ holder: { ttlMs, remainingMs } }: { readonly holder: Request }) 
 
 const Sign = ({ of }: { readonly of: Request }) =>
   of.aliveMs === undefined ? (
-    <>no sign of life yet</>
+    <>no keep-alive yet</>
   ) : (
     <span class={isSilent(of) ? "warn" : ""}>
-      alive <Age ms={of.aliveMs} /> ago
+      last keep-alive <Age ms={of.aliveMs} /> ago
     </span>
   );
 
@@ -78,10 +78,10 @@ const HolderRow = ({ name, holder, next }: HolderProps) => (
         <Owner owner={holder.owner} />
       </strong>
       <div class="soft">
-        for <Age ms={holder.sinceMs} />, <Sign of={holder} />
+        held for <Age ms={holder.sinceMs} />, <Sign of={holder} />
         {holder.remainingMs !== undefined && (
           <>
-            , lease has <Rest ms={holder.remainingMs} />
+            , lease expires in <Rest ms={holder.remainingMs} />
           </>
         )}
         , token {holder.token}
@@ -99,7 +99,7 @@ const HolderRow = ({ name, holder, next }: HolderProps) => (
       )}
       {holder.asked !== undefined && (
         <p class="warn">
-          Asked to release it by <Owner owner={holder.asked.by} />
+          Release requested by <Owner owner={holder.asked.by} />
           {holder.asked.why !== undefined && (
             <>
               : <UserText text={holder.asked.why} />
@@ -107,7 +107,7 @@ const HolderRow = ({ name, holder, next }: HolderProps) => (
           )}
           {holder.asked.breaks === true && (
             <>
-              . It loses the lock in <Rest ms={holder.asked.graceMs} />.
+              . The lock will be broken in <Rest ms={holder.asked.graceMs} />.
             </>
           )}
         </p>
@@ -123,14 +123,14 @@ const HolderRow = ({ name, holder, next }: HolderProps) => (
 );
 
 const Waiting = ({ waiters, waiterCount }: Lock) => (
-  <Card title={`Queue: ${countText(waiterCount, "request waits", "requests wait")}`}>
+  <Card title={`Queue: ${countText(waiterCount, "request waiting", "requests waiting")}`}>
     {waiters.length > 0 && (
       <table>
         <thead>
           <tr>
-            <th>Who</th>
-            <th>Sign of life</th>
-            <th class="n">Waits for</th>
+            <th>Client</th>
+            <th>Keep-alive</th>
+            <th class="n">Wait time</th>
           </tr>
         </thead>
         <tbody>
@@ -139,10 +139,10 @@ const Waiting = ({ waiters, waiterCount }: Lock) => (
               <td data-label="">
                 <span class="soft place">{at + 1}</span> <Owner owner={one.owner} />
               </td>
-              <td data-label="Sign of life" class="soft">
+              <td data-label="Keep-alive" class="soft">
                 <Sign of={one} />
               </td>
-              <td class="n" data-label="Waits for">
+              <td class="n" data-label="Wait time">
                 <Age ms={one.sinceMs} />
               </td>
             </tr>
@@ -174,7 +174,7 @@ const LockBody = ({ lock }: { readonly lock: Lock }) => {
           )
         }
       >
-        {holders.length === 0 && <Empty>Nobody has the lock.</Empty>}
+        {holders.length === 0 && <Empty>The lock is not held.</Empty>}
         {holders.map(holder => (
           <HolderRow key={String(holder.key)} name={name} holder={holder} next={waiters[0]} />
         ))}
@@ -186,7 +186,7 @@ const LockBody = ({ lock }: { readonly lock: Lock }) => {
 };
 
 export function LockView({ name }: { readonly name: Text }) {
-  const lock = useRead("lock.inspect", { name, limit: MOST_SHOWN });
+  const lock = useRead("lock.inspect", { name, limit: MAX_SHOWN });
   return (
     <>
       <Title kind="Lock" list="locks" name={name} />

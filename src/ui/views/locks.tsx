@@ -8,7 +8,7 @@ import { ListHead, Pager } from "./list.js";
 type Locks = WireResultOf<"lock.list">;
 const PAGE = 50;
 
-/** No sign of life for half the time that its lease lasts. */
+/** Returns whether the last keep-alive is at least half a TTL old. */
 export const isSilent = ({ aliveMs = 0, ttlMs }: WireForm<Holder>): boolean =>
   ttlMs !== undefined && aliveMs >= ttlMs / 2;
 
@@ -18,7 +18,7 @@ export const LockTable = ({ locks }: { readonly locks: Locks["locks"] }) => (
       <tr>
         <th>Lock</th>
         <th>Held by</th>
-        <th class="n">For</th>
+        <th class="n">Held for</th>
         <th class="n">Waiting</th>
         <th class="n">Longest wait</th>
       </tr>
@@ -36,9 +36,11 @@ export const LockTable = ({ locks }: { readonly locks: Locks["locks"] }) => (
               <Owner owner={holder.owner} />
             )}
             {holderCount > 1 && <span class="soft"> and {numberText(holderCount - 1)} more</span>}
-            {holder !== undefined && isSilent(holder) && <span class="warn"> silent</span>}
+            {holder !== undefined && isSilent(holder) && (
+              <span class="warn"> keep-alive overdue</span>
+            )}
           </td>
-          <td class="n" data-label="For">
+          <td class="n" data-label="Held for">
             {holder === undefined ? "–" : <Age ms={holder.sinceMs} />}
           </td>
           <td class={waiterCount === 0 ? "n void" : "n"} data-label="Waiting">
@@ -58,12 +60,12 @@ export function LocksView({ search, skip }: { readonly search: string; readonly 
   const reading = useRead("lock.list", { orderBy: "wait", limit: PAGE, skip, ...wanted });
   return (
     <>
-      <ListHead view="locks" title="Locks" search={search} hint="The longest wait first" />
+      <ListHead view="locks" title="Locks" search={search} hint="Sorted by longest wait" />
       <div class="card">
         <Shown of={reading}>
           {({ locks, more, total }) =>
             locks.length === 0 && skip === 0 ? (
-              <Empty>{search === "" ? "No lock is held." : "No lock has such a name."}</Empty>
+              <Empty>{search === "" ? "No lock is held." : "No matching locks."}</Empty>
             ) : (
               <>
                 <LockTable locks={locks} />

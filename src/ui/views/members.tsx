@@ -4,7 +4,7 @@ import { Card, Command, Shown, UserText } from "../parts.js";
 import { Findings } from "./findings.js";
 import { ListHead } from "./list.js";
 
-const ROLES = { voter: "votes", learner: "learns", leaving: "is leaving" } as const;
+const ROLES = { voter: "voter", learner: "learner", leaving: "leaving" } as const;
 
 export function MembersView() {
   const status = useRead("cluster.status", {});
@@ -33,7 +33,7 @@ export function MembersView() {
                   <tr>
                     <th>Member</th>
                     <th>Role</th>
-                    <th>For clients</th>
+                    <th>Client URLs</th>
                   </tr>
                 </thead>
                 <tbody>
@@ -43,10 +43,10 @@ export function MembersView() {
                         <strong>
                           <UserText text={name} />
                         </strong>
-                        {id === nodeId && <span class="soft"> shows this page</span>}
+                        {id === nodeId && <span class="soft"> (connected)</span>}
                       </td>
-                      <td data-label="Role">{id === leader ? "leads" : ROLES[role]}</td>
-                      <td data-label="For clients">
+                      <td data-label="Role">{id === leader ? "leader" : ROLES[role]}</td>
+                      <td data-label="Client URLs">
                         {clientUrls.length === 0 && <span class="soft">unknown</span>}
                         {clientUrls.map(url => (
                           <div key={url}>
@@ -60,7 +60,7 @@ export function MembersView() {
               </table>
               <p class="soft">
                 Cluster <code>{clusterId}</code>, version {version}.{" "}
-                <a href="ui/licenses">Licences of this page</a>
+                <a href="ui/licenses">Third-party licences</a>
               </p>
             </>
           )}

@@ -1,4 +1,4 @@
-/** First what needs a person, then the lists. */
+/** The overview: problems that need attention, followed by the first entries of each list. */
 import type { ComponentChildren } from "preact";
 import { useRead } from "../live.js";
 import { Card, Command, Link, Shown } from "../parts.js";
@@ -11,7 +11,7 @@ import { LockTable } from "./locks.js";
 import { QueueTable } from "./queues.js";
 
 const FEW = 8;
-const MOST_FINDINGS = 20;
+const MAX_FINDINGS = 20;
 
 interface PartProps {
   readonly view: List;
@@ -34,22 +34,24 @@ const Part = ({ view, title, isEmpty, children }: PartProps) =>
     </Card>
   );
 
-function NeedsYou() {
+function NeedsAttention() {
   const reading = useRead("diagnosis.list", {});
   return (
     <Shown of={reading}>
       {({ findings, total, isPartial }) =>
         total === 0 ? (
           <p class="lead">
-            <span class="dot ok" /> Nothing needs you.
+            <span class="dot ok" /> Nothing needs attention.
           </p>
         ) : (
-          <Card title="Needs you">
-            <Findings findings={findings.slice(0, MOST_FINDINGS)} />
-            {total > MOST_FINDINGS && (
-              <p class="soft">And {countText(total - MOST_FINDINGS, "other")}, less urgent.</p>
+          <Card title="Needs attention">
+            <Findings findings={findings.slice(0, MAX_FINDINGS)} />
+            {total > MAX_FINDINGS && (
+              <p class="soft">And {countText(total - MAX_FINDINGS, "less urgent problem")}.</p>
             )}
-            {isPartial === true && <p class="soft">There is more than was looked at.</p>}
+            {isPartial === true && (
+              <p class="soft">Not everything was checked, so there may be more problems.</p>
+            )}
           </Card>
         )
       }
@@ -58,8 +60,8 @@ function NeedsYou() {
 }
 
 const First = () => (
-  <Card title="Nothing is here yet">
-    <p>Take a lock, and it appears on this page:</p>
+  <Card title="No activity yet">
+    <p>Acquire a lock to see it here:</p>
     <Command text="holdfast lock jobs/42 -- sleep 60" />
   </Card>
 );
@@ -77,7 +79,7 @@ export function Overview() {
   return (
     <>
       <h1 class="hidden">Overview</h1>
-      <NeedsYou />
+      <NeedsAttention />
       {isEmpty && <First />}
       <Shown of={locks}>
         {({ locks: found }) => (

@@ -1,4 +1,4 @@
-/** Who had the lock, on a time line, with how each grant ended. */
+/** A timeline of the lock's previous holders, showing how each grant ended. */
 import { formatDuration, type WireResultOf } from "holdfast-protocol";
 import type { ComponentChildren } from "preact";
 import { Age, Card, Owner, useElapsedMs } from "../parts.js";
@@ -7,19 +7,19 @@ import { durationText, shown } from "../words.js";
 type Lock = WireResultOf<"lock.inspect">;
 type Past = Lock["recent"][number];
 
-const MOST_SHOWN = 8;
-/** A bar that is shorter cannot be seen. */
-const LEAST_PERCENT = 0.8;
+const MAX_SHOWN = 8;
+/** The minimum width that keeps a bar visible. */
+const MIN_PERCENT = 0.8;
 
 export const ENDS: Readonly<Record<Past["reason"], readonly [text: string, color: string]>> = {
-  released: ["released it", "ok"],
-  expired: ["was lost: its lease expired", "bad"],
-  revoked: ["ended its lease", "ok"],
-  broken: ["was broken", "bad"],
+  released: ["released the lock", "ok"],
+  expired: ["lost the lock when its lease expired", "bad"],
+  revoked: ["had its lease revoked", "ok"],
+  broken: ["had its lock broken", "bad"],
   deleted: ["had its key deleted", "bad"],
-  overdue: ["held it for too long", "bad"],
+  overdue: ["exceeded the maximum hold time", "bad"],
   moved: ["was moved back in the queue", "warn"],
-  forgotten: ["ended", "soft"],
+  forgotten: ["lost or released the lock", "soft"],
 };
 
 interface Turn {
@@ -38,12 +38,12 @@ function turnsOf({ holders, recent }: Lock, elapsedMs: number): Turn[] {
     color: "accent",
     row: (
       <>
-        <Owner owner={owner} /> <span class="soft">has it</span>
+        <Owner owner={owner} /> <span class="soft">holds the lock</span>
       </>
     ),
   }));
   const past = recent
-    .slice(0, MOST_SHOWN)
+    .slice(0, MAX_SHOWN)
     .map(({ key, owner, reason, by, why, heldMs, sinceMs }) => {
       const [text, color] = ENDS[reason];
       const who = by === undefined ? "" : ` by ${shown(by)}`;
@@ -83,8 +83,8 @@ const Turns = ({ lock }: { readonly lock: Lock }) => {
             <svg class="track" aria-hidden="true">
               <rect
                 class={color}
-                x={`${Math.min(100 - percent(fromMs), 100 - LEAST_PERCENT)}%`}
-                width={`${Math.max(LEAST_PERCENT, percent(fromMs - toMs))}%`}
+                x={`${Math.min(100 - percent(fromMs), 100 - MIN_PERCENT)}%`}
+                width={`${Math.max(MIN_PERCENT, percent(fromMs - toMs))}%`}
                 height="100%"
                 rx="2"
               />
@@ -102,7 +102,7 @@ const Turns = ({ lock }: { readonly lock: Lock }) => {
 
 export const PastHolders = ({ lock }: { readonly lock: Lock }) =>
   lock.recent.length === 0 ? null : (
-    <Card title="Who had it">
+    <Card title="Previous holders">
       <Turns lock={lock} />
     </Card>
   );

@@ -1,4 +1,4 @@
-/** One work queue: how much is where, who works on it, and the dead items. */
+/** The queue view: item counts by state, workers, dead items and the next items. */
 import type { WireResultOf } from "holdfast-protocol";
 import { type Action, proposed } from "../actions/action.js";
 import {
@@ -18,7 +18,7 @@ import { Explained, Title } from "./title.js";
 type Queue = WireResultOf<"queue.inspect">;
 type Item = WireResultOf<"queue.items">["items"][number];
 
-/** The read has dead ones among the others. */
+/** More items are read than shown, because dead items are filtered out of the result. */
 const ITEMS_READ = 50;
 const ITEMS_SHOWN = 15;
 const SHOWN_LETTERS = 300;
@@ -37,10 +37,10 @@ const Button = ({ label, action, kind = "" }: { label: string; action: Action; k
 );
 
 const PARTS = [
-  ["claimed", "in work", "accent"],
+  ["claimed", "in progress", "accent"],
   ["ready", "ready", "ready"],
-  ["blocked", "behind their group", "blocked"],
-  ["delayed", "later", "delayed"],
+  ["blocked", "blocked by their group", "blocked"],
+  ["delayed", "delayed", "delayed"],
   ["dead", "dead", "bad"],
 ] as const;
 
@@ -116,7 +116,7 @@ const ItemRow = ({ name, item }: { readonly name: Text; readonly item: Item }) =
     <td class="n" data-label="">
       {item.state === "dead" && mayWork(name) && (
         <span class="buttons">
-          <Button label="Try again…" action={requeue(name, item.id)} />
+          <Button label="Retry…" action={requeue(name, item.id)} />
           <Button
             label="Delete…"
             action={deleteItem(name, item.id, valueText(item))}
@@ -157,7 +157,7 @@ function Items({ name, isDead }: { readonly name: Text; readonly isDead: boolean
               </tbody>
             </table>
             {(more || fitting.length > items.length) && (
-              <p class="soft">These are the first {items.length}.</p>
+              <p class="soft">Showing the first {items.length} items.</p>
             )}
           </>
         );
@@ -190,7 +190,7 @@ const QueueBody = ({ queue }: { readonly queue: Queue }) => {
       {dead > 0 && (
         <Card
           title="Dead items"
-          aside={mayWork(name) && <Button label="Try all again…" action={requeue(name)} />}
+          aside={mayWork(name) && <Button label="Retry all…" action={requeue(name)} />}
         >
           <Items name={name} isDead />
         </Card>

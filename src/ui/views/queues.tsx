@@ -14,7 +14,7 @@ export const QueueTable = ({ queues }: { readonly queues: Queues }) => (
         <th>Queue</th>
         <th>Workers</th>
         <th class="n">Ready</th>
-        <th class="n">In work</th>
+        <th class="n">In progress</th>
         <th class="n">Dead</th>
         <th class="n">Oldest</th>
       </tr>
@@ -36,7 +36,7 @@ export const QueueTable = ({ queues }: { readonly queues: Queues }) => (
           <td class="n" data-label="Ready">
             {numberText(ready + blocked)}
           </td>
-          <td class="n" data-label="In work">
+          <td class="n" data-label="In progress">
             {numberText(queue.claimed)}
           </td>
           <td class={queue.dead > 0 ? "n bad" : "n"} data-label="Dead">
@@ -60,12 +60,12 @@ export function QueuesView({ search }: { readonly search: string }) {
   });
   return (
     <>
-      <ListHead view="queues" title="Queues" search={search} filter="Beginning of a name" />
+      <ListHead view="queues" title="Queues" search={search} filter="Filter by prefix" />
       <div class="card">
         <Shown of={reading}>
           {({ queues, more }) =>
             queues.length === 0 ? (
-              <Empty>{search === "" ? "There is no queue." : "No queue begins with that."}</Empty>
+              <Empty>{search === "" ? "There are no queues." : "No matching queues."}</Empty>
             ) : (
               <>
                 <QueueTable queues={queues} />

@@ -1,4 +1,4 @@
-/** The top of a page about one thing: its name, and why it does not go on. */
+/** The header of a lock, queue or job view: its name and the diagnosis. */
 import type { ComponentChildren } from "preact";
 import { useRead } from "../live.js";
 import { Link, Shown, UserText } from "../parts.js";
@@ -27,7 +27,7 @@ export const Title = ({ kind, list, name, children }: TitleProps) => (
   </div>
 );
 
-/** What `holdfast why NAME` says. */
+/** Shows the same explanation as `holdfast why NAME`. */
 export function Explained({ name }: { readonly name: Text }) {
   return (
     <Shown of={useRead("diagnosis.explain", { name })}>

@@ -18,14 +18,14 @@ export function connectArguments<Options extends { readonly endpoints?: Endpoint
 ): ConnectArguments<Options> {
   const isOptions = typeof first === "object" && first !== null && !Array.isArray(first);
   if (isOptions && second !== undefined)
-    throw invalid("connect", "given the endpoints before the options, or the options alone");
+    throw invalid("connect", "called with (endpoints, options) or with (options)");
   const options = isOptions ? (first as Options) : second;
   const endpoints = isOptions ? undefined : (first as Endpoints | undefined);
   if (typeof options !== "object" || options === null || !("endpoints" in options))
     return { endpoints, options };
   const { endpoints: named, ...others } = options;
   if (endpoints !== undefined && named !== undefined)
-    throw invalid("endpoints", "given once: before the options, or among them");
+    throw invalid("endpoints", "passed either as the first argument or as an option, not both");
   return { endpoints: endpoints ?? named, options: others as Options };
 }
 
@@ -34,19 +34,20 @@ export function connectArguments<Options extends { readonly endpoints?: Endpoint
  * an array or a comma-separated string. Throws `INVALID_PARAMETER`, naming the invalid endpoint.
  */
 export function webSocketUrls(endpoints: string | readonly string[]): readonly string[] {
-  const expected = "text or a list of it, such as http://127.0.0.1:2379; options come after it";
+  const expected = "a URL such as http://127.0.0.1:2379, or an array of URLs";
   const list = listFrom("endpoints", endpoints, expected)
     .flatMap(text => text.split(","))
     .map(text => text.trim())
     .filter(text => text !== "");
-  if (list.length === 0) throw invalid("endpoints", "at least one, such as http://127.0.0.1:2379");
+  if (list.length === 0)
+    throw invalid("endpoints", "at least one URL, such as http://127.0.0.1:2379");
   return list.map(webSocketUrl);
 }
 
 function webSocketUrl(endpoint: string): string {
   const parsed = parseEndpoint(endpoint);
   if (parsed === null)
-    throw invalid("endpoints", `like http://127.0.0.1:2379, and "${endpoint}" is not`);
+    throw invalid("endpoints", `URLs such as http://127.0.0.1:2379; "${endpoint}" is not valid`);
   return `${parsed.isSecure ? "wss" : "ws"}://${parsed.authority}/v1/ws`;
 }
 

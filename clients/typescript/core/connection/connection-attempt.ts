@@ -72,7 +72,7 @@ export class ConnectionAttempt {
     this.#startedAtMs = this.#platform.monotonicMs();
     const { withinMs } = this.target;
     this.#cancel = this.#platform.after(withinMs, () =>
-      this.#failed(`no answer within ${withinMs} ms`),
+      this.#failed(`no response within ${withinMs} ms`),
     );
     const { token } = this.#hello;
     if (typeof token !== "function") {
@@ -85,9 +85,9 @@ export class ConnectionAttempt {
       .then(
         (text: unknown) => {
           if (text === undefined || typeof text === "string") this.#dial(text);
-          else this.#failed("the token must be text");
+          else this.#failed("the token must be a string");
         },
-        error => this.#failed(`no token: ${String(error)}`),
+        error => this.#failed(`cannot obtain a token: ${String(error)}`),
       );
   }
 

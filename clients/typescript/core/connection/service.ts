@@ -14,7 +14,7 @@ const CHECK_EVERY_MS = 250;
 /** How long to stay with a node that has no quorum. This is longer than an election. */
 const LEAVE_AFTER_MS = 1500;
 /** With a short lease the client leaves the node sooner, but it always stays this long. */
-const STAY_AT_LEAST_MS = 400;
+const MIN_STAY_MS = 400;
 
 export class Service {
   readonly #platform: Platform;
@@ -80,7 +80,7 @@ export class Service {
   }
 
   get #leaveAfterMs(): number {
-    return Math.min(LEAVE_AFTER_MS, Math.max(STAY_AT_LEAST_MS, this.#shortestTtlMs() / 3));
+    return Math.min(LEAVE_AFTER_MS, Math.max(MIN_STAY_MS, this.#shortestTtlMs() / 3));
   }
 
   #checkLater(): void {

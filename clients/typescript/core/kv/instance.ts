@@ -113,7 +113,7 @@ export class Instance<T> implements Registration<T> {
   /** Another process has registered with this id. */
   #lose(): unknown {
     const cause = "another process has registered with this id";
-    const message = `${this.#key} is no longer this instance: ${cause}`;
+    const message = `${this.#key} is no longer registered to this process: ${cause}`;
     const details = { key: this.#key, cause };
     this.#end.abort(new LockLostError("broken", { message, details }));
     void this.#session.close();

@@ -62,7 +62,7 @@ export class KvImpl implements Kv {
     const ttlMs = options?.ttlMs;
     if (ttlMs !== undefined && options?.session !== undefined)
       return Promise.reject(
-        invalid("ttlMs", "absent where a session is given: the key ends with it"),
+        invalid("ttlMs", "omitted if a session is given, because the key expires with the session"),
       );
     const how = { ...(ttlMs === undefined ? {} : { ttlMs }), ...conditions(options) };
     return this.#onLease(options, (lease, rest) =>
@@ -100,7 +100,7 @@ export class KvImpl implements Kv {
 
   watch(options: WatchOptions): AsyncIterable<Change> {
     if ((options?.key === undefined) === (options?.prefix === undefined))
-      throw invalid("watch", "given a key or a prefix, and not both");
+      throw invalid("watch", "called with either a key or a prefix");
     const { key, prefix, from, signal } = options;
     const plan = {
       op: "watch.start" as const,
@@ -169,7 +169,7 @@ function wrongGuard(guard: Guard | undefined, known: Options): HoldfastError | n
   if (heldBy === undefined || isGrant(heldBy)) return null;
   return invalid(
     "heldBy",
-    "what acquire() gave, its key as { key }, or { name, token }; or an item that is claimed",
+    "the result of acquire(), { key }, { name, token }, or a claimed queue item",
   );
 }
 
@@ -210,7 +210,7 @@ async function* entriesOf(
   pages: ListPages,
   options: ListOptions,
 ): AsyncGenerator<Entry, void, undefined> {
-  if (!isKey(options?.prefix)) throw invalid("prefix", 'text or bytes, and "" for all keys');
+  if (!isKey(options?.prefix)) throw invalid("prefix", 'a string or bytes; use "" for all keys');
   yield* readAhead(pages, options.signal);
 }
 

@@ -6,7 +6,7 @@
 import { copyOf } from "../request/for-caller.js";
 
 /** The maximum number of records to read ahead, which bounds the memory used by a list. */
-const MOST_AHEAD = 20_000;
+const MAX_AHEAD = 20_000;
 
 export interface Pages<Item> {
   /** Returns the next page, or null after the last page. */
@@ -28,7 +28,7 @@ export async function* readAhead<Item>(
     if (isReading || isOver) return;
     isReading = true;
     try {
-      while (!isOver && unread < MOST_AHEAD) {
+      while (!isOver && unread < MAX_AHEAD) {
         const page = await pages.next();
         if (page === null) {
           isOver = true;

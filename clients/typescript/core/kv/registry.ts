@@ -27,7 +27,7 @@ export class RegistryImpl<T> implements Registry<T> {
   readonly #times: LeaseTimes;
 
   constructor(context: ClientContext, kv: Kv, name: string, times: LeaseTimes) {
-    if (typeof name !== "string" || name === "") throw invalid("name", "text, and not empty");
+    if (typeof name !== "string" || name === "") throw invalid("name", "a non-empty string");
     this.name = name;
     this.#context = context;
     this.#kv = kv;
@@ -38,7 +38,7 @@ export class RegistryImpl<T> implements Registry<T> {
     checkOptions(options, REGISTER_OPTIONS);
     const { id = randomId(this.#context.platform), ttlMs, ...callOptions } = options;
     if (typeof id !== "string" || id === "" || id.includes("/"))
-      throw invalid("id", "text without a slash");
+      throw invalid("id", "a non-empty string without a slash");
     const times = ttlMs === undefined ? this.#times : leaseTimes(ttlMs, undefined);
     const session = new SessionImpl(this.#context, times, true);
     const key = `${this.name}/${id}`;

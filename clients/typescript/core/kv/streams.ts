@@ -16,14 +16,14 @@ import type { Requests } from "../request/requests.js";
 import type { StreamSink } from "../request/stream-sinks.js";
 
 /** The stream is paused above this many buffered items, and resumed below `FEW_UNREAD`. */
-const MOST_UNREAD = 4096;
+const MAX_UNREAD = 4096;
 const FEW_UNREAD = 512;
 /**
  * The buffer is also limited by size, because 4,096 values of maximum size would exhaust memory.
  * The limit is several times the cluster's default history size, so that a burst is not lost.
  */
-const MOST_UNREAD_LENGTH = 256 * 1024 * 1024;
-const LITTLE_UNREAD_LENGTH = MOST_UNREAD_LENGTH / 8;
+const MAX_UNREAD_LENGTH = 256 * 1024 * 1024;
+const LITTLE_UNREAD_LENGTH = MAX_UNREAD_LENGTH / 8;
 const RESTART_AFTER_MS = 200;
 const LONGEST_TURN_MS = 10;
 
@@ -49,7 +49,7 @@ export interface StreamPlan<Item> {
 export function beginning(from: number | undefined): { readonly from?: number } {
   if (from === undefined) return {};
   if (Number.isSafeInteger(from) && from >= 0) return { from };
-  throw invalid("from", "an integer from 0 on, or absent");
+  throw invalid("from", "a non-negative integer");
 }
 
 type Reader<Item> = (result: IteratorResult<Item> | Promise<never>) => void;
@@ -188,7 +188,7 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
       this.#next = revision + 1;
     }
     for (const item of items) if (!this.#isRepeated(item)) this.#deliver(item);
-    if (this.#items.length > MOST_UNREAD || this.#unreadLength > MOST_UNREAD_LENGTH) this.#stop();
+    if (this.#items.length > MAX_UNREAD || this.#unreadLength > MAX_UNREAD_LENGTH) this.#stop();
   }
 
   #begin(): void {

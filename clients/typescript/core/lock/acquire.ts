@@ -234,7 +234,7 @@ function wrongWait(options: WaitOptions | undefined): HoldfastError | null {
   const { waitMs, onWaiting } = options;
   const isWait = typeof waitMs === "number" && waitMs >= 0 && waitMs <= LONGEST_WAIT_MS;
   if (waitMs !== undefined && !isWait)
-    return invalid("waitMs", `from 0 to ${LONGEST_WAIT_MS}, or absent`);
+    return invalid("waitMs", `from 0 to ${LONGEST_WAIT_MS}, or omitted`);
   const isHeard = onWaiting === undefined || typeof onWaiting === "function";
   return isHeard ? null : invalid("onWaiting", "a function");
 }
@@ -273,7 +273,7 @@ function leaseGone(lease: string): HoldfastError {
 function notProven(call: Call): HoldfastError {
   return outcomeUnknown(
     call,
-    "granted, but no keep-alive was answered in time, so it is released again",
+    "the lock was granted but is being released, because the lease was not renewed in time",
   );
 }
 

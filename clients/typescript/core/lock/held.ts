@@ -365,14 +365,14 @@ export function isLossOf(error: unknown, held: HeldGrant): boolean {
   const { loss } = held;
   if (loss !== null && error instanceof Error && error.name === "AbortError") return true;
   let one = error;
-  for (let depth = 0; depth < MOST_CAUSES && one !== undefined; depth += 1) {
+  for (let depth = 0; depth < MAX_CAUSES && one !== undefined; depth += 1) {
     if (held.isLoss(one) || isRefusalOf(one, held)) return true;
     one = one instanceof Error ? one.cause : undefined;
   }
   return false;
 }
 
-const MOST_CAUSES = 8;
+const MAX_CAUSES = 8;
 
 /**
  * Returns whether `error` is `NOT_HELD` for this grant, from a `heldBy` write or a call on the

@@ -44,7 +44,7 @@ export class LockImpl implements Lock {
     name: string | readonly string[],
     how: Readonly<Record<string, unknown>>,
   ) {
-    this.names = listFrom("name", name, "text, or a list of texts");
+    this.names = listFrom("name", name, "a string or an array of strings");
     this.name = this.names[0] ?? "";
     this.#context = context;
     this.#flow = new AcquireFlow(context, session, "lock.acquire", HeldGrant);
@@ -71,7 +71,8 @@ export class LockImpl implements Lock {
   }
 
   inspect(options?: CallOptions): Promise<LockInfo> {
-    if (this.names.length !== 1) return Promise.reject(invalid("name", "one name, to inspect it"));
+    if (this.names.length !== 1)
+      return Promise.reject(invalid("name", "a single name for inspect()"));
     return this.#context.request("lock.inspect", { name: this.name }, options, detailsOf);
   }
 
@@ -108,7 +109,7 @@ export class LockImpl implements Lock {
 
   #grantOf({ token, key }: { readonly token?: number; readonly key?: string }) {
     if (key !== undefined) return { key };
-    if (token === undefined) throw invalid("break", "given the token of a grant, or its key");
+    if (token === undefined) throw invalid("break", "called with the token or the key of a grant");
     return { name: this.name, token };
   }
 

@@ -93,10 +93,10 @@ export class ScheduleImpl implements Schedule {
 
   #slotOf(slot: Slot | undefined): number {
     if (slot === undefined && this.#ticks === null)
-      throw invalid("slot", "given, or `every` in the options of schedule()");
+      throw invalid("slot", "given unless schedule() has the option `every`");
     const at = slot === undefined ? this.#platform.wallMs() : timeOf(slot);
     if (typeof at !== "number" || !(slot === undefined || Number.isSafeInteger(at)) || at < 0)
-      throw invalid("slot", "a Date, or an integer of milliseconds since 1970");
+      throw invalid("slot", "a Date or an integer timestamp in milliseconds");
     if (this.#ticks !== null) return tickAt(at, this.#ticks.everyMs, this.#ticks.zone);
     if (at >= EARLIEST_MS && at % SECOND_MS !== 0) this.#warnOfMoment(at);
     return at;
@@ -106,8 +106,8 @@ export class ScheduleImpl implements Schedule {
   #warnOfMoment(at: number): void {
     this.#platform.warn?.(
       `schedule("${this.job}"): the slot ${new Date(at).toISOString()} is not a whole second, so each ` +
-        'process runs the job for itself; give every, as in schedule(job, { every: "1d", ' +
-        'tz: "Europe/Berlin" }).run(work), or the time for which the run is planned',
+        "process will run the job separately; pass the scheduled time as the slot, or use " +
+        'schedule(job, { every: "1d", tz: "Europe/Berlin" }).run(work)',
     );
   }
 }
@@ -115,15 +115,15 @@ export class ScheduleImpl implements Schedule {
 /** Throws `INVALID_PARAMETER`. */
 function ticksOf({ every, tz }: ScheduleOptions) {
   if (every === undefined) {
-    if (tz !== undefined) throw invalid("tz", "given with every");
+    if (tz !== undefined) throw invalid("tz", "used together with `every`");
     return null;
   }
   const everyMs = typeof every === "string" ? parseDuration(every) : every;
   if (everyMs === null || !Number.isSafeInteger(everyMs) || everyMs < SECOND_MS)
-    throw invalid("every", 'a duration from 1 s on, like "5m" or "1d", or its milliseconds');
+    throw invalid("every", 'at least 1 s, given as a duration such as "5m" or in milliseconds');
   if (tz === undefined) return { everyMs, zone: "UTC" };
   const zone = typeof tz === "string" ? zoneNamed(tz) : null;
-  if (zone === null) throw invalid("tz", 'a time zone, like "Europe/Berlin"');
+  if (zone === null) throw invalid("tz", 'a time zone such as "Europe/Berlin"');
   return { everyMs, zone };
 }
 

@@ -9,7 +9,7 @@ import type { Holder } from "./lock-types.js";
 
 const AFTER_MS = 2000;
 /** Limits the rate of notices, because a program may wait for thousands of locks. */
-const AT_MOST_EVERY_MS = 10_000;
+const MIN_INTERVAL_MS = 10_000;
 
 const lastNotices = new WeakMap<ClientContext, number>();
 
@@ -24,7 +24,7 @@ export function noticeWaiting(
   if (notice === undefined) return;
   const cancel = platform.after(AFTER_MS, () => {
     const nowMs = platform.monotonicMs();
-    if (nowMs - (lastNotices.get(context) ?? Number.NEGATIVE_INFINITY) < AT_MOST_EVERY_MS) return;
+    if (nowMs - (lastNotices.get(context) ?? Number.NEGATIVE_INFINITY) < MIN_INTERVAL_MS) return;
     lastNotices.set(context, nowMs);
     // Ignore errors, because a role may allow acquiring the lock but not inspecting it.
     describe(context, name).then(notice, () => {});
@@ -38,7 +38,7 @@ async function describe(context: ClientContext, name: string): Promise<string> {
   );
   const [holder] = holders;
   if (holder === undefined) return `waiting for the lock ${name}`;
-  const who = holder.owner ?? "a client without a name";
+  const who = holder.owner ?? "an unnamed client";
   const others = holders.length > 1 ? ` and ${holders.length - 1} others` : "";
   const renewed = await renewal(context, holder).catch(() => "");
   return `waiting for the lock ${name}: held by ${who}${others} for ${seconds(holder.sinceMs)}${renewed}`;

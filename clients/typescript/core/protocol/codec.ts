@@ -114,7 +114,7 @@ function packableObject(value: object, field: string, depth: number): unknown {
     return new Uint8Array(value.buffer, value.byteOffset, value.byteLength).slice();
   const kind = Object.prototype.toString.call(value).slice(8, -1);
   if (kind !== "Object" && kind !== "Array")
-    throw new ParameterError(field, `is of type ${kind}; pass text or bytes`);
+    throw new ParameterError(field, `is of type ${kind}; pass a string or bytes`);
   if (depth >= MAX_PARAMETER_DEPTH)
     throw new ParameterError(field, "is nested too deeply, or contains itself", true);
   try {
@@ -161,8 +161,8 @@ export function decodeFrame(frame: Uint8Array): readonly unknown[] {
   try {
     messages = packr.unpack(frame);
   } catch (error) {
-    throw new FrameError(error instanceof Error ? error.message : "it cannot be decoded");
+    throw new FrameError(error instanceof Error ? error.message : "the frame cannot be decoded");
   }
-  if (!Array.isArray(messages)) throw new FrameError("a frame is an array of messages");
+  if (!Array.isArray(messages)) throw new FrameError("a frame must be an array of messages");
   return messages;
 }

@@ -106,7 +106,9 @@ export class QueueClaims<T> {
       } catch (error) {
         const item = new ClaimedItem(this.#context, claimedOn, one, null);
         const why = error instanceof Error ? error.message : String(error);
-        item.nack({ outcome: "dead", error: `the value cannot be read: ${why}` }).catch(() => {});
+        item
+          .nack({ outcome: "dead", error: `the value cannot be decoded: ${why}` })
+          .catch(() => {});
         continue;
       }
       items.push(new ClaimedItem(this.#context, claimedOn, one, value));

@@ -11,7 +11,7 @@ import type { QueueClaims } from "./queue-claims.js";
 import type { ClaimedItem } from "./queue-item.js";
 import type { Item, WorkOptions } from "./queue-types.js";
 
-const MOST_ITEMS = 100;
+const MAX_ITEMS = 100;
 /** The maximum delay of a timer. */
 const LONGEST_MS = 2_147_483_647;
 /** The pause after a failed claim. */
@@ -107,7 +107,7 @@ export class QueueWorker<T> {
     const waitMs = untilEmpty ? 0 : Number.POSITIVE_INFINITY;
     const options = signal === undefined ? {} : { signal };
     while (!this.#isStopped) {
-      const free = Math.min(concurrency - this.#running.size, MOST_ITEMS);
+      const free = Math.min(concurrency - this.#running.size, MAX_ITEMS);
       if (free === 0) {
         await this.#changed(Number.POSITIVE_INFINITY);
         continue;
@@ -197,10 +197,11 @@ export class QueueWorker<T> {
       this.#unreported += 1;
       return;
     }
-    const more = this.#unreported === 0 ? "" : `, and ${this.#unreported} others before it`;
+    const more =
+      this.#unreported === 0 ? "" : `, as did ${this.#unreported} more since the last warning`;
     this.#unreported = 0;
     this.#nextWarningMs = nowMs + WARN_EVERY_MS;
-    const message = `item ${id} of queue ${queue} has failed (attempt ${attempt})${more}; give work() an onError to handle this`;
+    const message = `item ${id} of queue ${queue} failed (attempt ${attempt})${more}; pass onError to work() to handle failures`;
     const detail = error instanceof Error ? (error.stack ?? String(error)) : String(error);
     this.#platform.warn?.(message, detail);
   }
@@ -208,7 +209,8 @@ export class QueueWorker<T> {
   async #drain(drainMs: number): Promise<void> {
     const { signal } = this.#options;
     await this.#idle(drainMs);
-    for (const item of this.#running) item.stop(signal?.reason ?? new Error("the work ends"));
+    for (const item of this.#running)
+      item.stop(signal?.reason ?? new Error("the worker is stopping"));
     await this.#idle(STOP_WITHIN_MS);
     const left = [...this.#running].filter(({ isSettled }) => !isSettled);
     await Promise.all(left.map(item => item.nack({ outcome: "return" }).catch(() => {})));

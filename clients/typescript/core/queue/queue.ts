@@ -43,7 +43,7 @@ const WORKER_TTL_MS = 30_000;
 const JSON_CODEC: QueueCodec<unknown> = {
   encode: value => {
     const text = JSON.stringify(value);
-    if (text === undefined) throw invalid("value", "something that JSON can hold");
+    if (text === undefined) throw invalid("value", "serialisable as JSON");
     return text;
   },
   decode: bytes => JSON.parse(textOf(bytes)),
@@ -99,7 +99,7 @@ export class QueueImpl<T> implements Queue<T> {
     const { concurrency = 1, ttlMs = WORKER_TTL_MS, drainMs = 0 } = options;
     if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > 1000)
       throw invalid("concurrency", "an integer from 1 to 1,000");
-    if (!(drainMs >= 0)) throw invalid("drainMs", "a number from 0 on");
+    if (!(drainMs >= 0)) throw invalid("drainMs", "a non-negative number");
     // The worker's sessions replace a lost lease automatically.
     const times = leaseTimes(ttlMs, undefined);
     const newSession = (): SessionImpl => new SessionImpl(this.#context, times, true);
@@ -109,7 +109,7 @@ export class QueueImpl<T> implements Queue<T> {
   async claim(options: ClaimOptions = {}): Promise<readonly Item<T>[]> {
     checkOptions(options, CLAIM_OPTIONS);
     const { limit = 1, waitMs = Number.POSITIVE_INFINITY } = options;
-    if (!(waitMs >= 0)) throw invalid("waitMs", "a number from 0 on, or absent");
+    if (!(waitMs >= 0)) throw invalid("waitMs", "a non-negative number");
     return this.#claims.claim(this.#session, limit, waitMs, options);
   }
 

@@ -32,7 +32,7 @@ const MEMBERS = "members/";
 const ROUND = "round";
 
 function lostMember(key: string): LockLostError {
-  const cause = "the session of this member of a double barrier has ended";
+  const cause = "the session was lost while waiting to enter the double barrier";
   return new LockLostError("expired", { message: cause, details: { key, cause } });
 }
 

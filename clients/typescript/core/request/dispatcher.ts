@@ -176,7 +176,10 @@ export class Dispatcher {
       if (call.state === "inFlight") call.isOutcomeUnknown = true;
       call.state = "queued";
       if (call.isOutcomeUnknown && call.goesOnce)
-        this.fail(call, outcomeUnknown(call, "the connection was lost before the answer"));
+        this.fail(
+          call,
+          outcomeUnknown(call, "the connection was lost before the response arrived"),
+        );
     }
     this.sinks.disconnected();
   }

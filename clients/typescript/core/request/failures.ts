@@ -32,7 +32,7 @@ export function outOfTime(call: Call, linkFailure: string): HoldfastError {
 
 /** Creates the error for a request that the client keeps retrying after its caller has failed. */
 function continues(call: Call, why: string, cause: HoldfastError | null): OutcomeUnknownError {
-  const message = `${call.op}: ${why}; the client keeps sending it, so it may still take effect`;
+  const message = `${call.op}: ${why}; the client keeps retrying the request, so it may still take effect`;
   return new OutcomeUnknownError({
     code: "OUTCOME_UNKNOWN",
     message,
@@ -71,11 +71,11 @@ export const historyGone = (why: string): HoldfastError =>
   });
 
 /** The reason that is reported when the client is connected but receives no response. */
-const SILENCE = "no node answered in time; most members may be down (holdfast status shows them)";
+const SILENCE = "no node responded in time; most members may be down (run holdfast status)";
 
 function whyOf({ lastFailure }: Call, linkFailure: string): string {
   const why = lastFailure?.message ?? linkFailure;
-  return why === "" ? SILENCE : `no node could serve it in time: ${why}`;
+  return why === "" ? SILENCE : `no node could serve the request in time: ${why}`;
 }
 
 function transientCodeOf({ lastFailure }: Call): ErrorCode {
@@ -84,7 +84,7 @@ function transientCodeOf({ lastFailure }: Call): ErrorCode {
 
 /** Creates the error for a client that all endpoints have rejected permanently. */
 export function refusedByAll(refusal: HoldfastError, linkFailure: string): HoldfastError {
-  const message = `every endpoint refuses this client: ${linkFailure}`;
+  const message = `every endpoint rejected this client: ${linkFailure}`;
   const { code, details } = refusal;
   return new HoldfastError({
     code,
@@ -99,14 +99,14 @@ export function refusedByAll(refusal: HoldfastError, linkFailure: string): Holdf
 /** No endpoints were given, and there is no node on this machine. */
 export function noLocalNode(linkFailure: string): UnavailableError {
   const message =
-    `no Holdfast node runs on this machine (${linkFailure}): start one with "npx holdfast dev", ` +
-    "or name the nodes of your cluster in connect() or in HOLDFAST_ENDPOINTS";
+    `no Holdfast node is running on this machine (${linkFailure}): start one with "npx holdfast dev", ` +
+    "or pass your cluster's endpoints to connect() or set HOLDFAST_ENDPOINTS";
   return new UnavailableError({ code: "UNAVAILABLE", message, outcome: "not-applied" });
 }
 
 /** Creates the error for a request that was sent and whose outcome will remain unknown. */
 export function outcomeUnknown(call: Call, why: string): OutcomeUnknownError {
-  const message = `${call.op}: ${why}; it may have taken effect or not, so read before you repeat it`;
+  const message = `${call.op}: ${why}; the call may or may not have taken effect, so check before retrying`;
   const cause = call.lastFailure;
   return new OutcomeUnknownError({
     code: "OUTCOME_UNKNOWN",
@@ -125,12 +125,12 @@ export function waitOver(call: Call): WaitTimeoutError {
 export function tooManyWaits(call: Call, limit: number): UnavailableError {
   const message =
     `${call.op}: limit of ${limit} waiting requests reached; ` +
-    "use another client for more, or set waitMs";
+    "use an additional client, or set waitMs";
   return new UnavailableError({ code: "TOO_MANY_REQUESTS", message, details: { limit } });
 }
 
 export function tooLarge(bytes: number): HoldfastError {
-  const message = `the request has ${bytes} bytes, more than the limit of ${LIMITS.frameBytes}: split it`;
+  const message = `the request is ${bytes} bytes, which exceeds the limit of ${LIMITS.frameBytes}; split it`;
   return new HoldfastError({
     code: "FRAME_TOO_LARGE",
     message,

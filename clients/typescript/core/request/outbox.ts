@@ -21,7 +21,7 @@ const MAX_BYTES_IN_FLIGHT = 1_048_576;
 const LARGE_BYTES = 65_536;
 /** The assumed speed of a connection until it turns out to be slower: 2 Mbit/s. */
 const EXPECTED_BYTES_PER_MS = 256;
-const LEAST_BYTES_PER_MS = 8;
+const MIN_BYTES_PER_MS = 8;
 
 export interface OutboxOwner {
   /** Returns the lowest request id without a response. */
@@ -100,7 +100,7 @@ export class Outbox {
    */
   onSilence(): void {
     if (this.#bytesInTransfer >= LARGE_BYTES)
-      this.#bytesPerMs = Math.max(this.#bytesPerMs / 2, LEAST_BYTES_PER_MS);
+      this.#bytesPerMs = Math.max(this.#bytesPerMs / 2, MIN_BYTES_PER_MS);
   }
 
   get #bytesInTransfer(): number {

@@ -161,7 +161,7 @@ export class Responses {
         if (call.settled || call.recover?.(error, call) === true) return;
         call.settleFailed(
           call.isPossibleDuplicate
-            ? outcomeUnknown(call, `sent twice, then ${error.message}`)
+            ? outcomeUnknown(call, `the request was resent and then failed with ${error.message}`)
             : error,
         );
     }

@@ -25,7 +25,7 @@ export function checkTimeouts(dispatcher: Dispatcher, nowMs: number): number {
   }
   if (!isSilent) return nextMs;
   if (!link.isInDoubt) outbox.onSilence();
-  link.doubt("a request got no answer");
+  link.doubt("a request got no response");
   return link.isInDoubt ? Math.min(nextMs, nowMs + LOOK_AGAIN_MS) : nextMs;
 }
 

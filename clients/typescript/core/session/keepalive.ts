@@ -216,7 +216,7 @@ export class LeaseKeepAlive {
   #pastItsTime(lease: Lease): void {
     const grants = lease.grants.all();
     if (lease.waits === 0 && grants.every(grant => grant.isLost))
-      void this.revoke(lease, "it could not be proven in time", lease.ttlMs);
+      void this.revoke(lease, "the lease was not renewed in time", lease.ttlMs);
     else for (const grant of grants) if (grant.isLost) grant.abandon();
   }
 
@@ -310,13 +310,14 @@ const patienceMs = (leftMs: number, shortestMs: number): number =>
 
 const ITEM_LOSSES: Readonly<Record<string, string>> = {
   deleted: "the item was purged",
-  denied: "its user may no longer work on the queue",
+  denied: "the user's permission for the queue was revoked",
 };
 
 function loseItem(item: LeasedItem, reason: unknown): void {
   const { queue, token } = item;
-  const cause = ITEM_LOSSES[String(reason)] ?? "maxRunMs has expired, or another worker has it";
-  const message = `the item of ${queue} is lost: ${cause}; stop the work (claim ${token})`;
+  const cause =
+    ITEM_LOSSES[String(reason)] ?? "maxRunMs has expired, or another worker has claimed it";
+  const message = `the claim on an item in ${queue} is lost: ${cause}; stop the work (claim ${token})`;
   item.lose(new LockLostError(lossReason(reason), { message, details: { queue, token, cause } }));
 }
 

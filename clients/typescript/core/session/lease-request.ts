@@ -127,7 +127,7 @@ export class LeaseRequest {
   }
 
   #giveBack(lease: Lease): Promise<void> {
-    return this.#context.keepAlive.revoke(lease, "it arrived too late", lease.ttlMs);
+    return this.#context.keepAlive.revoke(lease, "the lease arrived too late", lease.ttlMs);
   }
 
   #leaseOf(ok: Fields, sending: Sending): Lease {

@@ -176,12 +176,14 @@ export class Lease {
     if (this.#state !== "proven") return;
     if (this.#hasSlept()) this.#unproven("the machine was suspended for longer than the margin");
     else if (this.#platform.monotonicMs() >= this.deadlineMs)
-      this.#unproven(this.refusal === "" ? this.#silence : `it is not renewed: ${this.refusal}`);
+      this.#unproven(
+        this.refusal === "" ? this.#silence : `keep-alives are rejected: ${this.refusal}`,
+      );
   }
 
   get #silence(): string {
     const ms = Math.round(this.deadlineMs - this.#stamp);
-    return `no keep-alive was answered for ${ms} ms, so it may have expired`;
+    return `no keep-alive was answered for ${ms} ms, so the lease may have expired`;
   }
 
   /** A keep-alive first sent at `sending` was answered. */

@@ -194,7 +194,7 @@ function lossByClose(): LockLostError {
 }
 
 export function closedError(what: "session" | "client" | "map" | "registration"): UnavailableError {
-  const message = `this ${what} is closed; make a new one`;
+  const message = `this ${what} is closed; create a new one`;
   return new UnavailableError({ code: "UNAVAILABLE", message, retryable: false });
 }
 
