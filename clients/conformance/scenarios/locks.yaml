@@ -1,7 +1,7 @@
-# What is known about a lock, and how it is given back.
+# How a client tracks and releases locks.
 
-- name: a lock is known to be lost before its lease can end
-  why: others get it then; the deadline counts from when the last answered keep-alive was sent
+- name: a lock is reported as lost before its lease can expire
+  why: other clients can acquire it after the expiry, which counts from when the last answered keep-alive was sent
   client: { ttlMs: 6000, marginMs: 3000 }
   hold: [lease.keepalive]
   steps:
@@ -9,8 +9,8 @@
     - { result: lock }
     - { told: lock, event: lost, reason: unproven, withinTtl: 6000, notWithin: 500 }
 
-- name: a keep-alive that is answered late proves nothing but its sending
-  why: the cluster counts from when it arrived, not from when it has responded
+- name: a late keep-alive response extends the lease only from the time of sending
+  why: the cluster counts from the arrival of the keep-alive, not from its response
   client: { ttlMs: 6000, marginMs: 3000 }
   hold: [lease.keepalive]
   steps:
@@ -22,7 +22,7 @@
     - { told: lock, event: lost, reason: unproven, withinTtl: 6000 }
 
 - name: a lock that is renewed stays held
-  why: work may last longer than a lease
+  why: work may take longer than a lease's TTL
   client: { ttlMs: 5000 }
   steps:
     - { call: lock, do: acquire, lock: a }
@@ -32,15 +32,15 @@
     - { result: release, ok: { value: true } }
 
 - name: the holder learns that its lock was broken
-  why: somebody else has it already
+  why: another client may already hold the lock
   steps:
     - { call: lock, do: acquire, lock: a }
     - { result: lock }
     - { event: lost, grant: lock, reason: broken }
     - { told: lock, event: lost, reason: broken }
 
-- name: a loss during a disconnection is noticed in the welcome
-  why: events are not repeated on a new connection
+- name: a lease that ended while disconnected is detected from the welcome
+  why: events are not resent on a new connection
   steps:
     - { call: lock, do: acquire, lock: a }
     - { result: lock }
@@ -49,8 +49,8 @@
     - { hello: 2, leases: 1 }
     - { told: lock, event: lost, reason: revoked }
 
-- name: after a disconnection each lock is checked
-  why: it may have been broken while its lease lives on
+- name: each lock is checked after a reconnect
+  why: the lock may have been broken although its lease is still alive
   hold: [lock.check]
   steps:
     - { call: lock, do: acquire, lock: a }
@@ -60,8 +60,8 @@
     - { answer: check, error: NOT_HELD, details: { reason: broken } }
     - { told: lock, event: lost, reason: broken }
 
-- name: a wait survives a disconnection
-  why: the request stays in the queue of the lock
+- name: a wait survives a reconnect
+  why: the request stays in the lock's queue
   hold: [lock.acquire]
   steps:
     - { call: lock, do: acquire, lock: a }
@@ -72,7 +72,7 @@
     - { answer: second }
     - { result: lock }
 
-- name: a lock that is granted after its caller has gone is released
+- name: a lock that is granted after its caller gave up is released
   why: nobody would release it otherwise
   hold: [lock.acquire, lock.release]
   steps:
@@ -85,8 +85,8 @@
     - { request: release, op: lock.release }
     - { answer: release }
 
-- name: a release is repeated until it is answered
-  why: others wait for it
+- name: a release is retried until it is answered
+  why: other clients are waiting for the lock
   client: { timeoutMs: 10000 }
   hold: [lock.release]
   steps:
@@ -99,8 +99,8 @@
     - { request: second, op: lock.release, again: first }
     - { answer: second }
 
-- name: closing gives everything back
-  why: the next program would wait for the lease
+- name: closing the client revokes its lease
+  why: the next holder would otherwise wait for the lease to expire
   hold: [lease.revoke]
   steps:
     - { call: lock, do: acquire, lock: a }
@@ -110,8 +110,8 @@
     - { answer: revoke }
     - { result: closing }
 
-- name: a majority that is away for a moment loses no lock
-  why: an election is shorter than a lease
+- name: a lock survives a brief loss of quorum
+  why: an election is shorter than a lease's TTL
   client: { ttlMs: 6000 }
   hold: [lease.keepalive]
   steps:
@@ -124,8 +124,8 @@
     - { call: release, do: release, of: lock }
     - { result: release, ok: { value: true } }
 
-- name: a node that is silent costs no lock
-  why: there is time for another one within a lease
+- name: a lock survives a node that stops responding
+  why: there is time to renew the lease through another node
   nodes: 2
   client: { ttlMs: 6000 }
   steps:
@@ -148,7 +148,7 @@
     - { answer: first }
     - { told: lock, event: lost, reason: unproven, notWithin: 4700 }
 
-- name: a wait whose lease has ended begins again on a new one
+- name: a wait whose lease has expired continues on a new lease
   why: its caller has not given up
   hold: [lock.acquire]
   steps:
@@ -159,8 +159,8 @@
     - { answer: second }
     - { result: lock }
 
-- name: another cluster behind the endpoints knows none of the requests
-  why: a repeated write would be the first one there
+- name: a write is not resent to a different cluster
+  why: the other cluster cannot detect that the write is a retry
   hold: [kv.put]
   steps:
     - { call: write, do: put, key: a, value: "1" }

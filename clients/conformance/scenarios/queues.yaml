@@ -1,7 +1,7 @@
-# Items of work queues.
+# How a client handles queue items.
 
-- name: an acknowledgement without an answer in time has an unknown outcome
-  why: it goes on, so whoever does the work again does it twice
+- name: an acknowledgement that times out has an unknown outcome
+  why: the client keeps retrying it, so a caller that repeats the work would do it twice
   hold: [queue.ack]
   steps:
     - { call: item, do: claim, queue: q }
@@ -15,8 +15,8 @@
     - { request: third, op: queue.ack, again: first }
     - { answer: third }
 
-- name: items that come after their caller has gone are given back
-  why: nobody would work on them
+- name: items that arrive after their caller gave up are returned to the queue
+  why: nobody would process them otherwise
   hold: [queue.claim, queue.nack]
   steps:
     - { call: item, do: claim, queue: q }
@@ -27,8 +27,8 @@
     - { request: back, op: queue.nack, params: { outcome: return } }
     - { answer: back }
 
-- name: a claim that is repeated waits for the rest of its time
-  why: its caller has a limit
+- name: a resent claim waits only for its remaining time
+  why: the caller's waitMs applies to the whole call
   hold: [queue.claim]
   steps:
     - { call: item, do: claim, queue: q, waitMs: 20000 }

@@ -1,7 +1,7 @@
-# How requests are numbered and repeated.
+# How a client assigns request ids and retries requests.
 
-- name: a write whose response was lost is repeated under its number
-  why: the node has stored the response, so it takes effect once
+- name: a write whose response was lost is retried with the same id
+  why: the node has stored the response, so the write takes effect only once
   hold: [kv.put]
   steps:
     - { call: write, do: put, key: a, value: "1" }
@@ -12,8 +12,8 @@
     - { answer: second }
     - { result: write }
 
-- name: a node that is silent is left, and its requests are repeated elsewhere
-  why: a machine without power closes no connection
+- name: requests are retried on another node if a node stops responding
+  why: a machine that loses power does not close its connections
   nodes: 2
   client: { timeoutMs: 60000 }
   hold: [kv.put]
@@ -25,8 +25,8 @@
     - { answer: second }
     - { result: write }
 
-- name: a write that no leader took is repeated until one does
-  why: an election takes some tenths of a second
+- name: a write is retried until there is a leader
+  why: an election takes a few tenths of a second
   hold: [kv.put]
   steps:
     - { call: write, do: put, key: a, value: "1" }
@@ -38,8 +38,8 @@
     - { answer: third }
     - { result: write }
 
-- name: a refusal is final
-  why: the same number would get it again
+- name: a permanent error is not retried
+  why: a retry with the same id would get the same error
   hold: [kv.put]
   steps:
     - { call: write, do: put, key: a, value: "1" }
@@ -49,7 +49,7 @@
     - { untold: kv.put }
 
 - name: writes that wait for a leader keep their order
-  why: the last write of a key must be the last one
+  why: the last write to a key must be applied last
   hold: [kv.put]
   steps:
     - { call: one, do: put, key: a, value: "1" }
@@ -59,15 +59,15 @@
     - { answer: first, error: NO_QUORUM }
     - { answer: second, error: NO_QUORUM }
     - { request: third, op: kv.put, again: first }
-    # A client may send one ahead, and the others when that is served.
+    # A client may resend one request first, and the others after it succeeds.
     - { answer: third }
     - { request: fourth, op: kv.put, again: second }
     - { answer: fourth }
     - { result: one }
     - { result: two }
 
-- name: a request without an answer in time has an unknown outcome
-  why: it may have been applied
+- name: a write that times out has an unknown outcome
+  why: the write may have been applied
   client: { timeoutMs: 1000 }
   hold: [kv.put]
   steps:
@@ -75,8 +75,8 @@
     - { request: first, op: kv.put }
     - { result: write, outcome: unknown }
 
-- name: a number that is too old is replaced if the request had no effect
-  why: the node cannot tell any more whether it has seen it
+- name: an expired request id is replaced if the request had no effect
+  why: the node can no longer tell whether it has seen that id
   hold: [kv.put]
   steps:
     - { call: write, do: put, key: a, value: "1" }
@@ -86,8 +86,8 @@
     - { answer: second }
     - { result: write }
 
-- name: a number that is too old ends a request that may have had an effect
-  why: a new request could take effect a second time
+- name: an expired request id fails a request that may have taken effect
+  why: a new id could apply the request a second time
   hold: [kv.put]
   steps:
     - { call: write, do: put, key: a, value: "1" }
@@ -98,7 +98,7 @@
     - { result: write, outcome: unknown }
     - { untold: kv.put }
 
-- name: a change of members is sent once
+- name: a membership change is sent only once
   why: no node stores its response
   hold: [cluster.remove]
   steps:
@@ -107,8 +107,8 @@
     - { cut: true }
     - { result: change, outcome: unknown }
 
-- name: the client goes to the leader if it knows its endpoint
-  why: that saves a hop for each request
+- name: the client switches to the leader if it knows the leader's endpoint
+  why: this saves a hop for each request
   nodes: 2
   steps:
     - { leader: 1 }
@@ -116,8 +116,8 @@
     - { result: write }
     - { connected: 1 }
 
-- name: a large value is sent while something waits
-  why: a wait may last for hours, and costs nothing of the limit of bytes in flight
+- name: a large value is sent while another request is waiting
+  why: a wait may last for hours, so it must not count towards the limit on bytes in flight
   hold: [queue.claim, kv.put]
   steps:
     - { call: wait, do: claim, queue: q }
@@ -127,8 +127,8 @@
     - { answer: first }
     - { result: write }
 
-- name: a node that is shut down is left, and its requests are repeated elsewhere
-  why: nodes are updated one after the other
+- name: requests are retried on another node if a node shuts down
+  why: a rolling upgrade restarts the nodes one at a time
   nodes: 2
   hold: [kv.put]
   steps:

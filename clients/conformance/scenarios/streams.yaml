@@ -1,7 +1,7 @@
-# Watches.
+# How a client resumes watches.
 
-- name: a watch resumes behind the last revision
-  why: no change may be missed or told twice
+- name: a watch resumes after the last delivered revision
+  why: no change may be missed or delivered twice
   hold: [watch.start]
   steps:
     - { call: watch, do: watch, prefix: a }
@@ -15,8 +15,8 @@
     - { event: watch, stream: second, revision: 12, changes: [{ kind: put, key: a2, value: "" }] }
     - { told: watch, event: change, key: a2 }
 
-- name: a watch that had no event yet resumes where it began
-  why: changes during the disconnection belong to it
+- name: a watch without events resumes from its start revision
+  why: it must report the changes made while the client was disconnected
   hold: [watch.start]
   steps:
     - { call: watch, do: watch, prefix: a }
@@ -27,8 +27,8 @@
     - { request: second, op: watch.start, params: { from: 11 } }
     - { answer: second, ok: { revision: 20 } }
 
-- name: a history that is gone ends a watch
-  why: the caller has to read the keys again
+- name: a watch fails if its revision has left the history
+  why: the caller must read the keys again
   hold: [watch.start]
   steps:
     - { call: watch, do: watch, prefix: a }
@@ -36,8 +36,8 @@
     - { answer: first, error: HISTORY_GONE }
     - { result: watch, error: HISTORY_GONE }
 
-- name: a watch goes on with a new token
-  why: tokens are exchanged while programs run
+- name: a watch continues with a new token
+  why: tokens are rotated while programs run
   client: { token: t1 }
   hold: [watch.start]
   steps:

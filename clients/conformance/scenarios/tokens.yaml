@@ -1,7 +1,7 @@
-# Tokens that are exchanged in their file.
+# How a client handles the rotation of its token file.
 
-- name: a call that was refused for its token is repeated with the new one
-  why: the old one has ended since the connection was made
+- name: a call whose token is rejected is retried with the new token
+  why: the old token has expired since the connection was opened
   client: { token: t1 }
   steps:
     - { call: one, do: put, key: a, value: "1" }
@@ -12,8 +12,8 @@
     - { result: two }
     - { hello: 2, token: t2 }
 
-- name: a lock is kept while its token is exchanged
-  why: the work goes on
+- name: a lock stays held while the token is rotated
+  why: rotation must not interrupt the work
   client: { token: t1, ttlMs: 6000 }
   steps:
     - { call: lock, do: acquire, lock: a }
