@@ -39,8 +39,8 @@ const request = (url: string, mode: RequestMode): Promise<Response> =>
   });
 
 function messageOf({ error }: ErrorResponse): string {
-  // The node's usual response to a request without an upgrade header: it would have accepted an
-  // upgrade.
+  // This is the node's normal response to a request without an upgrade header, so it would have
+  // accepted the upgrade.
   if (error?.code === "INVALID_REQUEST")
     return "the node responds over HTTP, but the WebSocket failed";
   return `${String(error?.code)}: ${String(error?.message)}`;

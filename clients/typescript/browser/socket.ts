@@ -8,7 +8,10 @@ import { whyRefused } from "./refusal.js";
 
 const SUBPROTOCOL = "holdfast.v1.msgpack";
 
-/** If a connection was open before, the page is allowed to connect, so there is no need to ask. */
+/**
+ * URLs that have been opened before. The page is allowed to use them, so failures need no
+ * diagnosis.
+ */
 const opened = new Set<string>();
 
 export function dial(url: string, events: WireEvents): Wire {

@@ -65,8 +65,8 @@ class ClientsOfProcess {
   #end(signal: EndingSignal): void {
     this.#isClosing = false;
     this.#stopListening();
-    // Linux discards a signal for process 1, the usual one in a container, unless it is handled.
-    // The process would then continue its work without its locks.
+    // Linux discards unhandled signals for PID 1, which is common in containers. The process would
+    // then continue its work without its locks, so exit explicitly.
     if (this.#source.pid === 1) this.#source.exit(128 + constants.signals[signal]);
     else this.#source.kill(this.#source.pid, signal);
   }

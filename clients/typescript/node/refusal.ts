@@ -65,7 +65,7 @@ function errorIn(text: string): Refusal | null {
 }
 
 function messageOf({ code, message }: Refusal): string {
-  // A node's response to a plain request: a proxy has removed the upgrade headers.
+  // The node received a plain HTTP request, which means that a proxy removed the upgrade headers.
   const hint =
     code === "INVALID_REQUEST" ? "; any proxy must forward the Upgrade and Connection headers" : "";
   return `${String(message)}${hint}`;

@@ -48,7 +48,7 @@ export interface ExecutionResult {
   readonly attempts: Attempts;
 }
 
-/** Aborted when the lock is lost; `error` and `reason` are the same `ExecutionError` then. */
+/** Aborted when the lock is lost, with the same `ExecutionError` as its `error` and `reason`. */
 export type RedlockAbortSignal = AbortSignal & { error?: Error };
 
 export interface UsingContext {

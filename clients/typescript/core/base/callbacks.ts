@@ -42,7 +42,7 @@ class SharedListener {
 export function onAbort(signal: AbortSignal, callback: Callback): () => void {
   const shared = listenersOf.get(signal) ?? new SharedListener(signal);
   listenersOf.set(signal, shared);
-  // A new function, so that the same callback can be added several times.
+  // Wrap the callback, so that the same callback can be added several times.
   const own = (): void => callback();
   shared.add(own);
   return () => shared.remove(own);

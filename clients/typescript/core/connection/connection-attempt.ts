@@ -153,7 +153,7 @@ export class ConnectionAttempt {
         this.#failed(isFields(error) ? errorFrom(error).message : "not a Holdfast node");
         return;
       }
-      // Only the fields that are used are checked, where they are used.
+      // Each field is validated where it is used.
       welcome = fieldsOf(body, "a welcome") as unknown as Welcome;
       rest = messages.slice(1);
     } catch (error) {

@@ -27,7 +27,7 @@ export interface LinkOwner {
   leases(): readonly string[];
   /** Returns a keep-alive to test a candidate connection with, or null if no lease is valid. */
   probe(): Probe | null;
-  /** Allocates a request id for such keep-alives. */
+  /** Allocates a request id for the keep-alives that `probe` returns. */
   nextRequestId(): number;
   onOpen(welcome: Welcome): void;
   onMessages(messages: readonly unknown[]): void;
@@ -337,7 +337,7 @@ export class Link {
 
   #welcomed(attempt: ConnectionAttempt, welcome: Welcome, rest: readonly unknown[]): void {
     const { urls, hasPassword = false } = this.#options;
-    // Where connecting is slow, a lease cannot afford a second connection just to save a hop.
+    // If connecting is slow and a lease is at risk, do not reconnect just to save a hop.
     const isUrgent = attempt.elapsedMs > LEADER_WELCOME_WITHIN_MS && this.#owner.probe() !== null;
     const leader = this.#seeksLeader || hasPassword || isUrgent ? -1 : leaderAmong(urls, welcome);
     this.#seeksLeader = leader >= 0 && leader !== attempt.target.at;

@@ -110,7 +110,7 @@ export class Instance<T> implements Registration<T> {
     return lease !== undefined && this.#leases.has(lease);
   }
 
-  /** Another process has registered with this id. */
+  /** Ends the registration because another process has registered with this id. */
   #lose(): unknown {
     const cause = "another process has registered with this id";
     const message = `${this.#key} is no longer registered to this process: ${cause}`;

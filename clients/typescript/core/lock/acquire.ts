@@ -78,7 +78,7 @@ export class AcquireFlow<H extends HeldGrant> {
       // Keep at least 1 ms, because a `waitMs` of 0 means "do not wait" and fails with a different
       // error.
       const leftMs = waitMs === 0 ? 0 : Math.max(Math.ceil(waitMs - spentMs), 1);
-      // The time spent waiting is not subtracted from the call's timeout as well.
+      // Time covered by `waitMs` does not count against the call's timeout.
       const timeoutLeftMs = Math.max(timeoutMs - Math.max(spentMs - waitMs, 0), 1);
       return this.#send(granted, base, leftMs, { ...options, timeoutMs: timeoutLeftMs });
     });
@@ -94,7 +94,7 @@ export class AcquireFlow<H extends HeldGrant> {
     const onWaiting = options?.onWaiting;
     const params: Record<string, unknown> = { lease: lease.id };
     const isBounded = waitMs < Number.POSITIVE_INFINITY;
-    // A claim never waits.
+    // `slot.claim` never waits, so it takes no `waitMs`.
     if (this.#op !== "slot.claim") params.waitMs = isBounded ? waitMs : FOR_EVER;
     for (const field in base) params[field] = base[field];
     if (onWaiting !== undefined) params.position = true;

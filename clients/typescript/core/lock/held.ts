@@ -38,7 +38,7 @@ export class HeldGrant implements Held, LeasedGrant {
   #yieldRequest: YieldAsked | null = null;
   #graceEndMs = 0;
   readonly #yieldListeners = new Set<(yieldRequest: YieldAsked) => void>();
-  /** The next progress to report, while one report is in flight. */
+  /** The progress message to send after the report that is in flight. */
   #progress: string | null = null;
   #isSendingProgress = false;
   #lost: LockLostError | null = null;

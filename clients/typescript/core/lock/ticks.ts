@@ -55,8 +55,8 @@ const floor = (ms: number, everyMs: number): number => Math.floor(ms / everyMs) 
 /** The start of the tick that contains `nowMs`. */
 export function tickAt(nowMs: number, everyMs: number, zone = UTC): number {
   const localMs = floor(nowMs + offsetMs(zone, nowMs), everyMs);
-  // Clocks showed `localMs` once, twice if they were set back, or never if the change skipped it.
-  // There is no other change within a day before or after it.
+  // The local time `localMs` occurred once, twice (if the clocks were set back) or never (if they
+  // were set forward). This assumes at most one clock change within a day of it.
   const offsets = [offsetMs(zone, localMs - DAY_MS), offsetMs(zone, localMs + DAY_MS)];
   const begins = offsets
     .map(offset => localMs - offset)

@@ -18,7 +18,7 @@ const packr = new Packr({
   int64AsType: "number",
   bundleStrings: false,
   moreTypes: false,
-  // Values must not keep the whole frame in memory.
+  // Copy values, so that they do not keep the whole frame in memory.
   copyBuffers: true,
 });
 

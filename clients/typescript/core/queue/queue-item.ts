@@ -155,7 +155,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
   }
 }
 
-/** Whether `before` does all that this request would do. */
+/** Returns whether the earlier request `before` includes all effects of this request. */
 function isCovered(op: OperationName, params: Fields, before: Call): boolean {
   // Every acknowledgement includes the effect of a plain `ack`.
   if (op === "queue.ack" && params.put === undefined && before.op !== "queue.nack") return true;

@@ -26,7 +26,7 @@ export function counter(hf: Client, name: string): Counter {
           await hf.kv.put(name, String(sum), { ...options, ifRevision });
           return sum;
         } catch (error) {
-          // Another client was faster.
+          // Another client updated the counter first, so retry.
           if (!(error instanceof HoldfastError && error.code === "CONDITION_FAILED")) throw error;
         }
       }

@@ -112,7 +112,7 @@ export function doubleBarrier(hf: Client, name: string, count: number): DoubleBa
       } catch (error) {
         map?.close();
         // An aborted put may still take effect, and is then applied before this delete.
-        remove(own).catch(() => {}); // it ends with the session anyway
+        remove(own).catch(() => {}); // If this fails, the key still expires with the session.
         throw error;
       }
     },

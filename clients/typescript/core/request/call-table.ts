@@ -11,7 +11,7 @@ import type { Call } from "./call.js";
 const FIRST_BUCKETS = 64;
 
 export class CallTable {
-  /** Its length is a power of two. Calls of one bucket are linked by `nextInBucket`. */
+  /** The number of buckets is a power of two. Calls in one bucket are linked by `nextInBucket`. */
   #buckets: (Call | null)[] = new Array<Call | null>(FIRST_BUCKETS).fill(null);
   #first: Call | null = null;
   #last: Call | null = null;

@@ -84,7 +84,7 @@ export class Outbox {
     if (this.#queue.length > 0) this.#schedule();
   }
 
-  /** `call` was answered, or no caller waits for its response any more. */
+  /** Called when `call` was answered, or when no caller waits for its response any more. */
   settled(call: Call): void {
     const { bytesInFlight } = call;
     if (bytesInFlight === 0) return;
@@ -142,7 +142,8 @@ export class Outbox {
     if (this.#bytesInTransfer - bytesBefore < LARGE_BYTES) {
       this.#send(calls, cancels);
     } else {
-      // Frames are read as a whole, so overtaking requests must not share one with a large value.
+      // A node reads whole frames, so overtaking requests must not share a frame with a large
+      // value.
       this.#send(
         calls.filter(call => call.policy.overtakes === true),
         [],

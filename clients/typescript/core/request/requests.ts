@@ -111,7 +111,7 @@ export class Requests {
     call.isOutcomeUnknown = false;
     call.attempts = 0;
     call.state = "idle";
-    // Time has passed meanwhile.
+    // The deadline may have passed while the call was being recovered.
     const nowMs = this.#platform.monotonicMs();
     if (nowMs >= call.deadlineMs) {
       this.giveUp(call, outOfTime(call, this.#link.lastFailure));
@@ -169,7 +169,7 @@ export class Requests {
     this.#dispatcher.sinks.remove(sink);
   }
 
-  /** `lease` has ended, so requests that would only release something on it are unnecessary. */
+  /** Drops the pending releases on `lease`, which are unnecessary now that it has ended. */
   forgetLease(lease: string): void {
     for (const call of this.#dispatcher.calls.all()) {
       if (call.lease !== lease || call.bringsItems) continue;

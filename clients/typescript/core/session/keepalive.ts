@@ -230,7 +230,7 @@ export class LeaseKeepAlive {
     const sending = sendingNow(this.#platform);
     const shortestMs = Math.min(...leases.map(lease => lease.ttlMs));
     for (const lease of leases) {
-      // A suspension since the last proof must be detected before this proof hides it.
+      // Check for a suspension now, because a successful keep-alive would hide it.
       lease.check();
       lease.keptAliveAtMs = sending.stamp;
       this.#plan(lease, sending.stamp);

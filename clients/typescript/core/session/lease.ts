@@ -186,7 +186,7 @@ export class Lease {
     return `no keep-alive was answered for ${ms} ms, so the lease may have expired`;
   }
 
-  /** A keep-alive first sent at `sending` was answered. */
+  /** Extends the deadline after a response to the keep-alive that was first sent at `sending`. */
   prove(sending: Sending, ttlMs: number): void {
     if (this.#state === "ended") return;
     this.refusal = "";
