@@ -104,7 +104,7 @@ describe("waitMs", () => {
       for (const [, wait] of waits(untyped(), waitMs))
         expect(await mistake(wait)).toMatchObject({
           code: "INVALID_PARAMETER",
-          message: "waitMs must be from 0 to 2147483647, or absent",
+          message: "waitMs must be from 0 to 2147483647, or omitted",
         });
   });
 

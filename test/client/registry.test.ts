@@ -124,7 +124,7 @@ test("a handler's error is warned about unless there is an onError, at most ever
   await cluster.advance(100);
   expect(cluster.node.of("queue.nack")).toHaveLength(3);
   expect(warnings).toHaveLength(1);
-  expect(warnings[0]?.[0]).toContain("item 1 of queue mails has failed (attempt 1)");
+  expect(warnings[0]?.[0]).toContain("item 1 of queue mails failed (attempt 1)");
   expect(warnings[0]?.[1]).toContain("Error: no disk\n");
   claims = 0;
   const errors: unknown[] = [];
