@@ -77,7 +77,8 @@ describe("a wait for a lock", () => {
     expect(next.token).toBeGreaterThan(token);
     expect(t.nowMs).toBeGreaterThanOrEqual(15_000);
     expect(t.nowMs).toBeLessThan(15_100);
-    await expect(t.until(new Promise(() => {}), 1_000)).rejects.toThrow(/did not settle within 1000/);
+    const never = new Promise(() => {});
+    await expect(t.until(never, 1_000)).rejects.toThrow(/did not settle within 1000/);
     await expect(t.until(Promise.reject(new Error("its own")))).rejects.toThrow("its own");
   });
 });
