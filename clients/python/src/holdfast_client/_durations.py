@@ -20,14 +20,14 @@ _UNITS = {
     604_800_000: ("w", "week"),
 }
 _PLURALS = {f"{name}s": ms for ms, names in _UNITS.items() for name in names}
-#: The names themselves last: "ms" is no plural of "m".
+#: Singular names take precedence, because "ms" is not the plural of "m".
 _MS = {**_PLURALS, **{name: ms for ms, names in _UNITS.items() for name in names}}
 _WHOLE = re.compile(r"(?:\d+(?:\.\d+)? *[a-z]+ *)+")
 _PART = re.compile(r"(\d+(?:\.\d+)?) *([a-z]+)")
 
 
 def ms_of(name: str, value: Duration, least: float = 0) -> float:
-    """Milliseconds; at least `least`."""
+    """Converts `value` to milliseconds. Raises an error if it is below `least`."""
     ms = _parse(value)
     if ms is None or math.isnan(ms) or ms < least:
         raise invalid(name, f"a duration from {least / 1000:g} s on, such as 30, 0.5 or '1h30m'")

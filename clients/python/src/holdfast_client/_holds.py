@@ -34,7 +34,8 @@ class Hold(Generic[G]):
 class Holds(Generic[G]):
     def __init__(self, name: str) -> None:
         self._name = name
-        #: Oldest first. A lost grant stays, or its owner's release would end somebody else's.
+        #: Oldest first. A lost grant stays listed, or its owner would release another caller's
+        #: grant.
         self._unreleased: dict[Hold[G], bool] = {}
         #: Blocks that were entered without a `with` statement, for example by an `ExitStack`.
         self._unpaired: dict[Hold[G], bool] = {}

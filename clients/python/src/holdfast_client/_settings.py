@@ -1,4 +1,4 @@
-"""What `connect` takes, and the variables that the `holdfast` command reads as well."""
+"""The options of `connect`, and the environment variables shared with the `holdfast` command."""
 
 from __future__ import annotations
 
@@ -16,20 +16,20 @@ from ._durations import Duration, ms_of
 from ._files import read_token
 from .errors import invalid
 
-#: A token, or a function that is asked for one at each connection.
+#: A token, or a function that is called to get a token for each connection.
 Secret = Union[str, Callable[[], Union[str, Awaitable[str]]]]
 
 
 @dataclass(frozen=True)
 class Tls:
-    """Certificates for ``https://`` endpoints. The files are read anew for each connection."""
+    """Certificates for ``https://`` endpoints. The files are reread for each connection."""
 
-    #: The CAs to trust, in place of the system's.
+    #: The CAs to trust instead of the system's CAs.
     ca_file: str | None = None
     #: This client's own certificate, and its key unless that is in the same file.
     cert_file: str | None = None
     key_file: str | None = None
-    #: The host in the nodes' certificates, if it is not that of the URL.
+    #: The host name in the nodes' certificates, if it differs from the host in the URL.
     server_name: str | None = None
 
 
@@ -58,7 +58,7 @@ class Settings:
         return self
 
     def shown(self) -> dict[str, object]:
-        """Who this is, for people. Read late, since a forked process is another one."""
+        """Returns the owner and labels. They are computed late because a fork changes the pid."""
         owner = default_owner() if self.owner is None else self.owner
         return {"owner": owner, "labels": dict(self.labels) or None}
 
@@ -108,7 +108,7 @@ def _credentials(
     if token:
         return token, None, None
     if path:
-        # Read at each connection, since tokens end and are exchanged.
+        # The file is reread for each connection, because tokens expire and are rotated.
         return (lambda: read_token(path)), None, None
     if user:
         return None, user, os.environ.get("HOLDFAST_PASSWORD", "").rstrip("\r\n")
@@ -123,7 +123,7 @@ def _tls() -> Tls | None:
 
 
 def authorization(user: str | None, secret: str) -> str:
-    """As in HTTP's header of this name; a token alone is good as well."""
+    """Returns the value of an HTTP Authorization header. Nodes also accept a bare token."""
     if user is None:
         return secret
     return "Basic " + base64.b64encode(f"{user}:{secret}".encode()).decode("ascii")

@@ -1,8 +1,8 @@
-"""The tick of a job at a given time.
+"""Computes the tick of a job at a given time.
 
-A run is named by the start of its tick, in milliseconds since 1970, so all hosts must compute the
-same, as `holdfast once` does. Ticks are counted in UTC or in the local time of a zone: there a
-daily tick has 23 or 25 hours when the clocks change.
+A run is identified by the start of its tick, in milliseconds since 1970, so all hosts and `holdfast
+once` must compute the same value. Ticks are counted in UTC or in the local time of a zone, where a
+daily tick lasts 23 or 25 hours when the clocks change.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ class Ticks:
             raise invalid("tz", f"a time zone like Europe/London, and not {tz!r}") from None
 
     def _offset(self, ms: int) -> int:
-        """How far the clocks there are ahead of UTC."""
+        """Returns the zone's offset from UTC at the given time, in milliseconds."""
         seconds = ms // 1000
         if self._is_local:
             return time.localtime(seconds).tm_gmtoff * 1000
@@ -51,11 +51,11 @@ class Ticks:
         if not found:
             return begins[0]
         first, second = found[0], found[-1]
-        # An hour that occurs twice has two hourly ticks, and makes a longer tick longer.
+        # A repeated hour contains two hourly ticks, and extends any tick longer than an hour.
         return second if second - first >= self.every and second <= ms else first
 
     def after(self, now: float) -> float:
-        """When to look for the next tick: its start, or some seconds later."""
+        """Returns the start of the next tick, or a time to check again if it cannot be found."""
         tick = self.at(now)
         for shift in (-2, -1, 0, 1, 2):
             following = tick + self.every + shift * HALF_HOUR

@@ -1,4 +1,4 @@
-"""The exceptions of this package. Codes are those of docs/reference/errors.md."""
+"""The exceptions of this package. The error codes are listed in docs/reference/errors.md."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ __all__ = [
     "WaitTimeout",
 ]
 
-#: A node cannot serve at the moment: the same request is repeated.
+#: These codes mean that a node is temporarily unable to serve. The client retries the request.
 TRANSIENT = frozenset(
     {
         "UNAVAILABLE",
@@ -46,12 +46,13 @@ class HoldfastError(Exception):
         self.message = message
         #: From the table in docs/reference/errors.md.
         self.code = code
-        #: Whether the same call may succeed if it is repeated unchanged.
+        #: Whether the same call may succeed if it is retried unchanged.
         self.retryable = retryable
-        #: ``not-applied``: the call had no effect and will have none; ``unknown``: read first.
+        #: ``not-applied`` means that the call had no effect and never will. After ``unknown``, read
+        #: the current state before retrying.
         self.outcome = outcome
         self.details: Mapping[str, Any] = details or {}
-        #: Finds the call in the node's log.
+        #: Identifies the call in the node's log.
         self.request_id = request_id
 
     def __reduce__(self) -> Any:
@@ -71,7 +72,7 @@ class Unavailable(HoldfastError, ConnectionError):
 
 
 class OutcomeUnknown(HoldfastError):
-    """The call may have taken effect or not: read before you repeat it."""
+    """The call may or may not have taken effect. Read the current state before retrying."""
 
 
 class WaitTimeout(HoldfastError, TimeoutError):
@@ -79,24 +80,24 @@ class WaitTimeout(HoldfastError, TimeoutError):
 
     @property
     def position(self) -> int:
-        """The last place in the queue; 1 was next. 0: the node did not tell."""
+        """The last known position in the queue, where 1 is next in line, or 0 if unknown."""
         return int(self.details.get("position") or 0)
 
     @property
     def holders(self) -> list[Mapping[str, Any]]:
-        """Who had the lock: ``owner``, ``token``, ``sinceMs`` and what else the node tells."""
+        """The holders of the lock, each with fields such as ``owner``, ``token``, ``sinceMs``."""
         return list(self.details.get("holders") or [])
 
 
 class LockHeld(WaitTimeout):
-    """Somebody else has the lock, and the call did not want to wait."""
+    """The lock is already held, and the caller asked not to wait."""
 
 
 class LockLost(HoldfastError):
-    """The lock or item is not held any more, or that cannot be proven: stop the work.
+    """The lock or item is no longer held, or may no longer be held. Stop the work.
 
-    ``reason`` is ``expired``, ``revoked``, ``broken`` (by somebody, or since the key was deleted)
-    or ``unproven`` (the cluster was out of reach for so long that the lease may have expired).
+    ``reason`` is ``expired``, ``revoked``, ``broken`` (the lock was broken or its key was deleted)
+    or ``unproven`` (the cluster was unreachable for so long that the lease may have expired).
     """
 
     def __init__(self, message: str, *, reason: str = "expired", **fields: Any) -> None:
@@ -106,7 +107,7 @@ class LockLost(HoldfastError):
 
 
 def error_from(wire: Mapping[str, Any]) -> HoldfastError:
-    """An error as a node sent it, as the class that callers catch."""
+    """Converts an error from a node to the matching exception class."""
     code = str(wire.get("code", "INTERNAL"))
     fields: dict[str, Any] = {
         "code": code,
@@ -128,7 +129,7 @@ def error_from(wire: Mapping[str, Any]) -> HoldfastError:
 
 
 def invalid(parameter: str, expected: str) -> HoldfastError:
-    """For an argument that cannot be sent, or would be misread."""
+    """Returns the error for an argument that cannot be sent or would be misinterpreted."""
     message = f"{parameter} must be {expected}"
     return HoldfastError(message, code="INVALID_PARAMETER", details={"parameter": parameter})
 
@@ -141,6 +142,6 @@ def loss_reason(ended: object) -> str:
 
 
 def blame(ended: Mapping[str, Any]) -> str:
-    """Who ended it and why, for people."""
+    """Formats who ended a grant and why, for use in a message."""
     by = f" by {ended['by']}" if ended.get("by") else ""
     return by + (f" ({ended['why']})" if ended.get("why") else "")

@@ -21,7 +21,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 if TYPE_CHECKING:
-    # Not at run time: pytest loads this module in projects that do not use it, too.
+    # Imported only for type checking, because pytest also loads this plugin in projects that do not
+    # use it.
     from holdfast_client import Client
 
     from .cluster import Cluster
@@ -33,7 +34,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 @pytest.fixture(scope="session")
 def holdfast_cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
-    """A cluster of three nodes on this machine, whose data ends with it."""
+    """A local three-node cluster whose data is discarded when it stops."""
     from .cluster import Cluster, command_in
 
     told = os.environ.get("HOLDFAST_COMMAND") or str(request.config.getini("holdfast_command"))
@@ -45,7 +46,7 @@ def holdfast_cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
 
 @pytest.fixture
 def holdfast(holdfast_cluster: Cluster) -> Iterator[Client]:
-    """A client. Keys, queues with their settings, and sequences of earlier tests are gone."""
+    """A client. Keys, queues, queue settings and sequences from earlier tests are removed first."""
     from holdfast_client import connect
 
     with connect(holdfast_cluster.endpoints) as client:

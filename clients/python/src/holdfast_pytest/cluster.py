@@ -1,4 +1,4 @@
-"""A cluster that runs as long as it is needed."""
+"""Starts and stops a local cluster for tests."""
 
 from __future__ import annotations
 
@@ -75,11 +75,11 @@ def free_port() -> int:
 
 
 class Cluster:
-    """Three nodes. One that is killed is started again, as by systemd."""
+    """A three-node cluster. A node that is killed is restarted automatically."""
 
     def __init__(self, command: list[str]) -> None:
         self._pids: dict[str, int] = {}
-        # In a group of its own, so that Ctrl-C ends the tests first.
+        # A separate process group ensures that Ctrl-C stops the tests before the cluster.
         self._process = subprocess.Popen(
             [*command, "dev", "--memory", "--port", "0", "--json"],
             stdout=subprocess.PIPE,
@@ -96,11 +96,11 @@ class Cluster:
         told: dict[str, Any] = json.loads(line)
         self._nodes: dict[str, str] = {f"n{i + 1}": url for i, url in enumerate(told["endpoints"])}
         self._pids.update(zip(self._nodes, told["pids"]))
-        #: For `connect`, and for ``HOLDFAST_ENDPOINTS`` of other programs.
+        #: The value to pass to `connect`, or to other programs in ``HOLDFAST_ENDPOINTS``.
         self.endpoints: str = ",".join(told["endpoints"])
 
     def kill_leader(self, client: Client) -> str:
-        """Kills the process that leads, and returns the endpoint that it had."""
+        """Kills the leader's process and returns its endpoint."""
         from holdfast_client import connect
 
         leader = client.call("cluster.status").get("leader")
@@ -112,7 +112,7 @@ class Cluster:
         raise RuntimeError("no node leads at the moment")
 
     def _listen(self) -> None:
-        """Nodes that were started again have other numbers."""
+        """Forwards the cluster's stderr and records the new pids of restarted nodes."""
         for line in self._process.stderr or ():
             back = _BACK.match(line)
             if back is None:

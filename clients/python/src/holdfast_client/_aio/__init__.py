@@ -1,1 +1,1 @@
-"""What users call, for asyncio. The threaded client runs the same code in a thread of its own."""
+"""The asyncio API. The threaded client runs the same code in a background thread."""

@@ -46,13 +46,15 @@ def connect(
     labels: Mapping[str, str] | None = None,
     close_on_signal: bool = False,
 ) -> Client:
-    """A client of the cluster at `endpoints`, such as ``http://10.0.0.1:2379``. It connects at the
-    first call.
+    """Creates a client for the cluster at `endpoints`, such as ``http://10.0.0.1:2379``.
 
-    Default: ``HOLDFAST_ENDPOINTS``, else a node on this machine. Without a token or user, those of
+    The client connects on the first call. `endpoints` defaults to ``HOLDFAST_ENDPOINTS``, or else
+    to a node on this machine. If neither `token` nor `user` is given, credentials are read from
     ``HOLDFAST_AUTH_TOKEN``, ``HOLDFAST_AUTH_TOKEN_FILE``, or ``HOLDFAST_USER`` and
-    ``HOLDFAST_PASSWORD``. `ttl`: when this process dies, its locks pass on after so long. `margin`
-    (a fifth of it): the time for work to stop when its lock is lost.
+    ``HOLDFAST_PASSWORD``.
+
+    If this process crashes, its locks expire after `ttl`. `margin` is the time that work gets to
+    stop between the report of a lost lock and its expiry. It defaults to a fifth of `ttl`.
 
     With `close_on_signal`, SIGTERM and SIGHUP close the client before they terminate the process,
     unless the program handles these signals itself.
@@ -77,7 +79,7 @@ def connect(
 
 
 class Client:
-    """Made by :func:`connect`. It belongs to the event loop in which it is used first."""
+    """Created by :func:`connect`. A client is bound to the event loop that first uses it."""
 
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
@@ -125,7 +127,8 @@ class Client:
                     await _close(context, session)
 
         if not context.is_closing:
-            # The context keeps it, or garbage collection would release locks that are in use.
+            # The context keeps a reference; otherwise garbage collection would release locks that
+            # are in use.
             context.guard = guard()
             context.spawn(_advance(context.guard))
 
@@ -139,7 +142,7 @@ class Client:
 
     @property
     def is_idle(self) -> bool:
-        """It holds, watches and waits for nothing."""
+        """True if the client has no locks, watches or pending requests."""
         if self._made is None or not self._made[0].platform.is_bound:
             return True
         engine = self._made[0].engine
@@ -148,21 +151,21 @@ class Client:
         return is_vacant and not engine.streams and not engine.requests.is_busy
 
     def forget(self) -> None:
-        """In a forked process: lets go of the parent's connections."""
+        """Drops the parent's connections in a forked process."""
         if self._made is not None:
             self._made[0].platform.forget_sockets()
 
     def _lost(self, error: LockLost) -> None:
-        if self._made is not None:  # else it is being closed
+        if self._made is not None:  # Otherwise the client is closing.
             for callback in self._on_lost:
                 self._made[0].notify(callback, error)
 
     def on_lost(self, callback: Callable[[LockLost], None]) -> None:
-        """Calls back whenever all locks of this client are lost at once, with their lease."""
+        """Calls `callback` whenever the client's lease is lost, and all its locks with it."""
         self._on_lost.append(callback)
 
     def on_state(self, callback: Callable[[str], None]) -> Callable[[], None]:
-        """Calls back whenever :attr:`state` changes.
+        """Calls `callback` whenever :attr:`state` changes.
 
         Returns a function that removes the callback.
         """
@@ -184,19 +187,23 @@ class Client:
         on_lost: Callable[[LockLost], None] | None = None,
         on_waiting: Callable[[Mapping[str, Any]], None] | None = None,
     ) -> Lock:
-        """The lock of this name, or of several: all at once or none, with one token.
+        """Returns the lock with this name.
 
-        ``async with`` waits for at most `wait`; without it, as long as it takes. `shared`: together
-        with other readers. `actor` names the task, so that a deadlock is refused.
+        A list of names is acquired atomically, with one fencing token. ``async with`` waits for at
+        most `wait`, or indefinitely by default. `shared` requests a read lock. `actor` identifies
+        the task, so that the cluster can reject a request that would deadlock.
         """
         return lock_on(self._open()[1], name, wait, shared, actor, on_lost, on_waiting)
 
     def semaphore(self, name: str, permits: int, *, wait: Duration | None = None) -> Lock:
-        """Up to `permits` hold it at once. Its tokens do not fence: guard writes by `held_by`."""
+        """Returns a semaphore that allows up to `permits` holders at a time.
+
+        Its tokens cannot be used for fencing. Guard writes with `held_by` instead.
+        """
         return semaphore_on(self._open()[1], name, permits, wait)
 
     def election(self, name: str) -> Election:
-        """An election and a lock of one name are the same."""
+        """Returns the election with this name. It is the same object in the cluster as the lock."""
         return Election(self._open()[1], name)
 
     def schedule(
@@ -209,17 +216,21 @@ class Client:
         late: Duration | None = None,
         retry: bool = False,
     ) -> Schedule:
-        """The runs of a job. As a decorator it has the function run at each tick of `every`.
+        """Returns the schedule of a job.
 
-        One of all processes does it. Ticks are counted in UTC or in the zone `tz`, so a daily one
-        begins at midnight there. `late`: a run that is later than this is left out. `retry`: failed
-        runs are tried again. `on_abandon` ``close``: a run whose process died is not repeated.
+        Used as a decorator, it runs the function once per `every`.
+
+        Only one process performs each run. Ticks are counted in UTC or in the time zone `tz`, so a
+        daily tick begins at midnight in that zone. A run that is more than `late` overdue is
+        skipped. With `retry`, failed runs are retried. With ``on_abandon="close"``, a run whose
+        process crashed is not retried.
         """
         how: dict[str, Any] = {"on_abandon": on_abandon, "late": late, "retry": retry}
         return Schedule(self._open()[1], job, every=every, tz=tz, **how)
 
     def queue(self, name: str, codec: Codec[V] = JSON) -> Queue[V]:
-        """The work queue of this name. Values are JSON unless `codec` says otherwise."""
+        """Returns the work queue with this name. Values are encoded with `codec`, JSON by default.
+        """
         return Queue(*self._open(), name, codec)
 
     def sequence(self, name: str) -> NumberSequence:
@@ -242,7 +253,7 @@ class Client:
         return Counter(self.context, name)
 
     def registry(self, name: str) -> Registry:
-        """The instances of the service of this name."""
+        """Returns the registry of the instances of the named service."""
         return Registry(self._open()[0], self.kv, name)
 
     @property
@@ -250,7 +261,7 @@ class Client:
         return Kv(self._open()[0])
 
     def session(self, *, ttl: Duration | None = None, margin: Duration | None = None) -> SessionOf:
-        """A lease of its own, for locks and keys that should end together."""
+        """Creates a session with its own lease, for locks and keys that should expire together."""
         ttl_ms = self._settings.ttl if ttl is None else ms_of("ttl", ttl)
         margin_ms = None if margin is None else ms_of("margin", margin)
         return SessionOf(self._open()[0], ttl_ms, margin_ms, renews=False)
@@ -258,16 +269,17 @@ class Client:
     async def call(
         self, op: str, params: Mapping[str, Any] | None = None, timeout: Duration | None = None
     ) -> dict[str, Any]:
-        """Any operation of docs/reference/protocol.md, applied at most once.
+        """Calls any operation in docs/reference/protocol.md. It is applied at most once.
 
-        Bytes may stand for text. A node's text that is no UTF-8 has the suffix ``Base64``.
+        Text parameters also accept bytes. In the response, a field that is not valid UTF-8 is
+        base64-encoded and its name has the suffix ``Base64``.
         """
         return await self._open()[0].request(op, params or {}, timeout)
 
     async def locks(
         self, prefix: str = "", owner: str | None = None
     ) -> AsyncIterator[dict[str, Any]]:
-        """The locks that are held or waited for, in the order of their names."""
+        """Yields the locks that have holders or waiters, sorted by name."""
         params: dict[str, Any] = {"prefix": prefix or None, "owner": owner, "limit": 1000}
         while True:
             ok = await self.call("lock.list", params)
@@ -280,7 +292,7 @@ class Client:
 
     @property
     def state(self) -> str:
-        """connecting, ready, no-quorum or closed."""
+        """The connection state: ``connecting``, ``ready``, ``no-quorum`` or ``closed``."""
         if self._is_closed:
             return "closed"
         if self._made is None or not self._made[0].platform.is_bound:
@@ -288,16 +300,16 @@ class Client:
         return self._made[0].engine.service.state
 
     async def ready(self, timeout: Duration | None = None) -> None:
-        """Waits until the cluster serves. Raises :class:`Unavailable`."""
+        """Waits until the cluster can serve requests. Raises :class:`Unavailable` on timeout."""
         try:
             await self.call("election.leader", {"name": "holdfast/ready"}, timeout)
         except HoldfastError as error:
-            # A node refuses a caller only when it has a quorum.
+            # A node rejects a caller only when it has a quorum.
             if error.code not in ("PERMISSION_DENIED", "NOT_AUTHENTICATED"):
                 raise
 
     async def close(self) -> None:
-        """Gives back all that is held. Limited in time; never fails."""
+        """Releases everything that the client holds. Returns within seconds and never raises."""
         made, self._made = self._made, None
         self._is_closed = True
         if made is not None and made[0].platform.is_bound and not made[0].loop.is_closed():
@@ -307,7 +319,8 @@ class Client:
             await asyncio.shield(self._closing)
 
     def close_then(self, done: Callable[[], None]) -> None:
-        """For a signal handler, which cannot wait for the loop."""
+        """Closes the client and calls `done`. Signal handlers use this because they cannot await.
+        """
         context = None if self._made is None else self._made[0]
         if context is None or not context.platform.is_bound or not context.loop.is_running():
             done()

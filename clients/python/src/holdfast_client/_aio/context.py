@@ -1,4 +1,4 @@
-"""Shared by all parts of one client, while its event loop lives."""
+"""The state that all parts of one client share for the lifetime of its event loop."""
 
 from __future__ import annotations
 
@@ -46,9 +46,9 @@ class Context:
         self.is_closing = False
         #: Closes the client when the event loop shuts down.
         self.guard: AsyncGenerator[None, None] | None = None
-        #: Ends what works in the background, before the leases are given back.
+        #: Callbacks that stop background work before the leases are revoked.
         self.closing: set[Callable[[], Awaitable[None]]] = set()
-        #: All that may have a lease.
+        #: All sessions that may have a lease.
         self.sessions: weakref.WeakSet[Closable] = weakref.WeakSet()
         self._background: set[asyncio.Task[Any]] = set()
 
@@ -70,7 +70,7 @@ class Context:
         return engine
 
     def when_running(self, callback: Callable[[], None]) -> None:
-        """Calls back now or, before the client has an event loop, as soon as it has one."""
+        """Calls `callback` now, or as soon as the client is bound to an event loop."""
         if self.platform.is_bound:
             callback()
         else:
@@ -110,12 +110,12 @@ class Context:
         return await self.run(call, self.timeout_ms(timeout), decode)
 
     async def run(self, call: Call, timeout_ms: float, decode: Callable[[Fields], T]) -> T:
-        """The same for a call that was made already."""
+        """Like `request`, but for an existing `Call` object."""
         future: asyncio.Future[T] = self.loop.create_future()
 
         def done(ok: Fields | None, error: HoldfastError | None) -> None:
             if future.done():
-                # The caller was cancelled, but its task has not yet run to give the call up.
+                # The caller was cancelled, but its task has not yet run to abandon the call.
                 if ok is not None and call.undo is not None:
                     call.undo(ok)
                 return
@@ -135,7 +135,7 @@ class Context:
             return await future
         except asyncio.CancelledError:
             if future.done() and not future.cancelled() and future.exception() is None:
-                # It was answered in the very moment in which its caller has gone.
+                # The response arrived just as the caller was cancelled.
                 give_back = getattr(future.result(), "give_back_unused", None)
                 if give_back is not None:
                     give_back()
@@ -145,7 +145,7 @@ class Context:
             raise
 
     def send(self, call: Call) -> None:
-        """In the background, for as long as it takes."""
+        """Sends `call` in the background, without a timeout."""
         self.engine.requests.run(call, FOREVER)
 
     def spawn(self, work: Any) -> asyncio.Task[Any]:
@@ -155,7 +155,7 @@ class Context:
         return task
 
     def notify(self, callback: Callable[..., Any], *args: Any) -> None:
-        """Calls back soon, and not amid what is happening."""
+        """Schedules `callback`, so that it never runs in the middle of a state change."""
         self.loop.call_soon(call_safely, callback, *args)
 
 
@@ -164,7 +164,7 @@ _async_callbacks: set[asyncio.Task[Any]] = set()
 
 
 def call_safely(callback: Callable[..., Any], *args: Any) -> None:
-    """An exception of a callback concerns nobody else."""
+    """Calls `callback` and logs any exception instead of propagating it."""
     try:
         result = callback(*args)
         if inspect.iscoroutine(result):

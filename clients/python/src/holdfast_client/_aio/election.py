@@ -23,7 +23,7 @@ class Leader:
     name: str
     key: str
     token: int
-    #: What it published, as text and as bytes.
+    #: The value that the leader published, as text and as bytes.
     value: str
     bytes: bytes
     owner: str | None
@@ -54,7 +54,7 @@ class Election:
         wait: Duration | None = None,
         timeout: Duration | None = None,
     ) -> Leadership:
-        """Waits until this client leads, for at most `wait`."""
+        """Waits up to `wait` for this client to become the leader."""
         wait_ms = FOREVER if wait is None else ms_of("wait", wait)
         return await self._campaign(value, wait_ms, self._session.context.timeout_ms(timeout))
 
@@ -67,15 +67,15 @@ class Election:
     async def run_while_leading(
         self, value: Text, work: Callable[[Leadership], Awaitable[T]]
     ) -> T | None:
-        """Has `work` done while this client leads; after a loss it campaigns again.
+        """Runs `work` while this client is the leader, and campaigns again if leadership is lost.
 
-        Returns what `work` does, or None when the client is closed.
+        Returns the result of `work`, or None if the client is closed.
         """
         timeout = self._session.context.settings.timeout
         while True:
             try:
                 leadership = await self._campaign(value, FOREVER, timeout)
-                # After the first term no outage ends it, however long.
+                # After the first term, keep campaigning through outages of any length.
                 timeout = FOREVER
             except HoldfastError:
                 if self._session.context.is_closing:
@@ -86,7 +86,7 @@ class Election:
             except HoldfastError:
                 if self._session.context.is_closing:
                     return None
-                # Also a write that was refused since this client leads no more.
+                # This includes a write that was rejected because leadership was lost.
                 if leadership.loss is None:
                     raise
 
@@ -95,7 +95,7 @@ class Election:
         return await self._session.context.request("election.leader", params, timeout, _leader)
 
     def observe(self, *, start: int = 0) -> Reader[Leader | None]:
-        """Yields each new leader or value, and None when nobody leads. Use `async for`.
+        """Yields each new leader or value, and None when there is no leader. Use `async for`.
 
         By default it begins with the current leader. With `start`, it yields every change from that
         revision on, and raises ``HISTORY_GONE`` if the cluster no longer has those changes.

@@ -1,4 +1,4 @@
-"""One grant as its holder sees it."""
+"""Handles for a granted lock, leadership or scheduled run."""
 
 from __future__ import annotations
 
@@ -15,18 +15,19 @@ from ..errors import HoldfastError, LockLost, blame, loss_reason
 from .context import Context, log, nothing
 from .tenancy import Tenancy
 
-#: How long the end of a block waits for the response to its release. The release goes on.
+#: How long leaving a block waits for the release. After that the release continues in the
+#: background.
 RELEASE_WITHIN_MS = 2000
 
 
 @dataclass(frozen=True)
 class YieldAsked:
-    """Somebody asks for the lock. It is still held."""
+    """A request from another client to release the lock. The lock is still held."""
 
     name: str
     by: str | None
     why: str | None
-    #: Seconds that they intend to wait.
+    #: How many seconds the requester intends to wait.
     grace: float
 
 
@@ -39,7 +40,8 @@ class Held(Tenancy):
         super().__init__(context, lease)
         self.name = text_of(granted, "name")
         self.key = text_of(granted, "key")
-        #: Greater than that of every earlier holder: the resource should refuse lower ones.
+        #: The fencing token, which is higher than that of every earlier holder. The protected
+        #: resource should reject lower tokens.
         self.token = int(granted["token"])
         self._keys = [self.key, *(str(key) for key in granted.get("keys") or [])]
         #: The newest request to release the lock, if there was one.
@@ -59,7 +61,7 @@ class Held(Tenancy):
 
     @property
     def guard(self) -> dict[str, Any]:
-        """Names it in the conditions of writes."""
+        """The condition that makes a write depend on this grant, as used by `held_by`."""
         return {"key": self.key}
 
     @property
@@ -77,7 +79,7 @@ class Held(Tenancy):
         return LockLost(f"{self.name} was released; acquire it again", reason="revoked")
 
     def on_yield_asked(self, callback: Callable[[YieldAsked], None]) -> None:
-        """Calls back whenever somebody asks for the lock."""
+        """Calls `callback` whenever another client asks the holder to release the lock."""
         self._on_asked.append(callback)
         if self.asked is not None:
             self._context.notify(callback, self.asked)
@@ -94,7 +96,7 @@ class Held(Tenancy):
             self._context.notify(callback, asked)
 
     def annotate(self, progress: str) -> None:
-        """Shows `progress` to people beside the lock. Of several, the last one counts."""
+        """Attaches a progress note to the lock for operators to see. It replaces the last note."""
         self._progress = clipped(progress)
         if self._reports is None or self._reports.done():
             self._reports = self._context.spawn(self._report())
@@ -109,7 +111,10 @@ class Held(Tenancy):
                 log.debug("annotate: %s", error)
 
     async def confirm(self, timeout: Duration | None = None) -> None:
-        """Asks the cluster, too. Raises :class:`LockLost`. It does not fence: tokens do."""
+        """Asks the cluster whether the lock is still held, and raises :class:`LockLost` if not.
+
+        This check does not replace a fencing token.
+        """
         self.check()
         try:
             await self._context.request("lock.check", {"key": self.key}, timeout, nothing)
@@ -120,7 +125,10 @@ class Held(Tenancy):
         self.check()
 
     async def release(self, timeout: Duration | None = None) -> bool:
-        """Whether it was held until now. Without an answer in time it goes on by itself."""
+        """Releases the lock. Returns True if it was held until now.
+
+        If no response arrives in time, the release continues in the background.
+        """
         self.was_let_go = True
         if self._releasing_now is None:
             self._releasing_now = self._send_release()
@@ -132,7 +140,7 @@ class Held(Tenancy):
             raise HoldfastError(message, code="OUTCOME_UNKNOWN", outcome="unknown") from None
 
     def abandon(self) -> None:
-        """Gives it back in the background."""
+        """Releases the lock in the background."""
         if self._releasing_now is None:
             self._releasing_now = self._send_release()
 
@@ -145,11 +153,12 @@ class Held(Tenancy):
             pass  # The loop is closed, so the lease is no longer renewed.
 
     def give_back_unused(self) -> None:
-        """Its caller never received it."""
+        """Releases a grant that the caller never received."""
         self.abandon()
 
     def _send_release(self) -> asyncio.Future[bool]:
-        """Resolves with whether it was held to the end. Never fails."""
+        """Returns a future that says whether the lock was held until the release. It never fails.
+        """
         future: asyncio.Future[bool] = self._context.loop.create_future()
         was_lost = self.lost
         self._is_given_back = True
@@ -187,7 +196,7 @@ class Held(Tenancy):
         self._context.engine.keepalive.tidy(self._lease)
 
     def _ended_well(self) -> None:
-        """It was ended in another way than by a release."""
+        """Records that the grant finished normally, through an operation other than a release."""
         if self._releasing_now is None:
             self._releasing_now = self._context.loop.create_future()
             self._releasing_now.set_result(True)
@@ -201,14 +210,15 @@ class Held(Tenancy):
         return LockLost(message, reason=loss_reason(reason), details={"key": self.key, **ended})
 
     async def finish(self) -> None:
-        """The end of the work. Raises :class:`LockLost` if it was lost before.
+        """Releases the lock after the work. Raises :class:`LockLost` if it was lost earlier.
 
-        The clock decides at the end of the work, and not after the release. That goes on by itself
-        when the cluster is away: finished work must not fail for it.
+        The deadline is checked when the work finishes, not after the release. If the cluster is
+        unreachable, the release continues in the background, because finished work must not fail
+        for that reason.
         """
         self.was_let_go = True
         if self._releasing_now is not None and self._releasing_now.done() and self.loss is None:
-            return  # released by its holder
+            return  # The holder has already released it.
         if self.lost:
             self._lease.check()
             loss = self.loss or self.unproven()
@@ -226,19 +236,19 @@ class Held(Tenancy):
 
 
 class Leadership(Held):
-    """A won election, as long as it lasts."""
+    """The leadership of an election, valid until it is released or lost."""
 
     _releasing = "election.resign"
 
     async def proclaim(self, value: Any, timeout: Duration | None = None) -> None:
-        """Changes the value that others see."""
+        """Changes the value that the leader publishes."""
         params = {"key": self.key, "value": value}
         await self._context.request("election.proclaim", params, timeout, nothing)
 
     async def hand_over(self, to: str | None = None, timeout: Duration | None = None) -> None:
         """Resigns. `to` is the key of the waiting candidate that should lead next.
 
-        After the errors ``NOT_IN_LINE`` and ``NOT_MOVABLE``, this client still leads.
+        After the errors ``NOT_IN_LINE`` and ``NOT_MOVABLE``, this client is still the leader.
         """
         self.check()
         if to is None:
@@ -260,19 +270,19 @@ class Run(Held):
 
     def __init__(self, context: Context, lease: Lease, granted: Fields) -> None:
         super().__init__(context, lease, granted)
-        #: The time for which it was scheduled, in milliseconds since 1970.
+        #: The scheduled time of the run, in milliseconds since 1970.
         self.slot = int(self.name.rpartition("/")[2])
 
     async def done(self, note: str | None = None, timeout: Duration | None = None) -> None:
-        """The run is over, and happens never again."""
+        """Marks the run as done, so that it is never run again."""
         await self._finish("done", note, timeout)
 
     async def fail(self, note: str | None = None, timeout: Duration | None = None) -> None:
-        """The run has failed. It happens again only if a claim asks for that."""
+        """Marks the run as failed. It runs again only if a later claim sets `retry`."""
         await self._finish("failed", note, timeout)
 
     def give_back_unused(self) -> None:
-        """A release would count as an abandoned run."""
+        """Marks the run as unused, because a plain release would count as an abandoned run."""
         self._context.spawn(self._give_back())
 
     async def _give_back(self) -> None:
@@ -283,7 +293,7 @@ class Run(Held):
 
     async def _finish(self, outcome: str, note: str | None, timeout: Duration | None) -> None:
         params = {"key": self.key, "outcome": outcome, "note": note and clipped(note)}
-        # The work is done: that is worth as much patience as the lease allows.
+        # The work is done, so wait at least a whole TTL for the result to be recorded.
         patience = timeout if timeout is not None else max(self._lease.ttl / 1000, 30)
         await self._context.request("slot.finish", params, patience, nothing)
         self._ended_well()

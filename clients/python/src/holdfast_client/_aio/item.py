@@ -24,15 +24,16 @@ class Item(Tenancy, Generic[V]):
         super().__init__(context, lease)
         self.queue = queue
         self.id = int(wire["id"])
-        #: Greater than that of every earlier claim: store it with results, and refuse lower ones.
+        #: The fencing token, which is higher than that of every earlier claim. Store it with
+        #: results, and reject lower tokens.
         self.token = int(wire["token"])
-        #: 1 the first time.
+        #: The attempt number, starting at 1.
         self.attempt = int(wire.get("attempt") or 1)
         self.value = value
         self.group: str | None = text_of(wire, "group") or None
         #: Seconds since the push.
         self.age = float(wire.get("ageMs") or 0) / 1000
-        #: What the last worker said about its failure.
+        #: The error that the previous attempt reported.
         self.last_error: str | None = text_of(wire, "error") or None
         self.is_stopped = False
         if not lease.has_ended:
@@ -42,7 +43,7 @@ class Item(Tenancy, Generic[V]):
         return f"<Item {self.id} of {self.queue} token={self.token}>"
 
     def stop(self) -> None:
-        """Asks its handler to stop, as if it was lost. It is still claimed."""
+        """Asks the handler to stop, as if the item were lost. The item stays claimed."""
         self.is_stopped = True
         self.lose(LockLost(f"{self.queue}: the worker ends, stop the work", reason="revoked"))
 
@@ -52,7 +53,7 @@ class Item(Tenancy, Generic[V]):
 
     @property
     def guard(self) -> dict[str, Any]:
-        """Names it in the conditions of writes."""
+        """The condition that makes a write depend on this claim, as used by `held_by`."""
         return {"queue": self.queue, "token": self.token}
 
     async def ack(
@@ -62,10 +63,10 @@ class Item(Tenancy, Generic[V]):
         also: Sequence[Mapping[str, Any]] = (),
         timeout: Duration | None = None,
     ) -> None:
-        """The item is done. `put` and the steps in `also` happen with it, or nothing does.
+        """Acknowledges the item, atomically with the writes in `put` and the steps in `also`.
 
-        Steps are those of ``kv.txn``. Without an answer in time the outcome is unknown, and it goes
-        on in the background: do not give the work to somebody else then.
+        The steps have the same form as in ``kv.txn``. If no response arrives in time, the outcome
+        is unknown and the request continues in the background, so do not reassign the work.
         """
         claim = {"name": self.queue, "token": self.token}
         steps = [{"put": {"key": key, "value": value}} for key, value in (put or {}).items()]
@@ -82,9 +83,10 @@ class Item(Tenancy, Generic[V]):
         delay: Duration | None = None,
         timeout: Duration | None = None,
     ) -> None:
-        """The attempt has failed: the item is tried again after a pause.
+        """Reports that the attempt failed. By default the item is retried after a delay.
 
-        `outcome` ``dead``: it is not; ``return``: it was no attempt, and others get it at once.
+        With ``outcome="dead"``, it is not retried. With ``outcome="return"``, the attempt is not
+        counted and other workers can claim the item immediately.
         """
         params = {
             "name": self.queue,
@@ -96,12 +98,12 @@ class Item(Tenancy, Generic[V]):
         await self._settle("queue.nack", params, timeout)
 
     async def extend(self, timeout: Duration | None = None) -> None:
-        """Only for queues with ``maxRunMs``: gives the claim that time again."""
+        """Restarts the claim's ``maxRunMs`` timer. Applies only to queues with that setting."""
         params = {"name": self.queue, "token": self.token}
         await self._context.request("queue.extend", params, timeout, nothing)
 
     def abandon(self) -> None:
-        """Others get it at once."""
+        """Returns the item to the queue, so that other workers can claim it immediately."""
         if not self._is_given_back:
             self._context.spawn(self.give_back())
 
@@ -112,10 +114,10 @@ class Item(Tenancy, Generic[V]):
         try:
             await self.nack(outcome="return")
         except HoldfastError:
-            pass  # others have it, or will get it when the claim ends
+            pass  # Other workers have the item, or will get it when the claim expires.
 
     def _leave_soon(self) -> None:
-        """In the turn after the next: what was refused is on its lease again by then."""
+        """Waits two loop iterations, so that a rejected item is back on its lease by then."""
         self._context.loop.call_soon(self._context.loop.call_soon, self._leave)
 
     def _leave(self) -> None:
@@ -123,7 +125,7 @@ class Item(Tenancy, Generic[V]):
         self._context.engine.keepalive.tidy(self._lease)
 
     async def _settle(self, op: str, params: Fields, timeout: Duration | None) -> None:
-        """It goes on until it is answered: the lease stays alive, and nobody else gets the item."""
+        """Retries until a response arrives. Meanwhile the lease stays alive and keeps the item."""
         self._is_given_back = True
         self._lease.items.pop(self.token, None)
         call = Call(op, params, lambda _ok, _error: None, SETTLE)
@@ -133,7 +135,7 @@ class Item(Tenancy, Generic[V]):
         try:
             await self._context.run(call, self._context.timeout_ms(timeout), nothing)
         except HoldfastError as error:
-            # Refused for another reason, such as a result that is too large: it is still claimed.
+            # After any other rejection, such as an oversized result, the item is still claimed.
             if error.outcome == "not-applied" and error.code != "NOT_CLAIMED" and not self.loss:
                 self._is_given_back = False
                 self._lease.items[self.token] = (self.queue, self)

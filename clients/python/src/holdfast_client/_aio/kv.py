@@ -27,7 +27,7 @@ class Guard(Protocol):
 
 
 HeldBy = Union[Guard, Mapping[str, Any]]
-#: The revision that the key must have; or whether it must exist.
+#: The revision that the key must have, or whether the key must exist.
 Condition = Union[int, Literal["absent", "exists"]]
 
 
@@ -35,7 +35,7 @@ Condition = Union[int, Literal["absent", "exists"]]
 class Written:
     revision: int
     created: bool = False
-    #: Of an appended entry.
+    #: The generated key, after an append.
     key: str = ""
 
 
@@ -86,7 +86,10 @@ class Kv:
     async def get(
         self, key: Text, *, local: bool = False, timeout: Duration | None = None
     ) -> Entry | None:
-        """The key's record, or None. `local`: as the connected node knows it, perhaps old."""
+        """Returns the entry, or None if the key does not exist.
+
+        With `local`, the connected node answers from its own state, which may be stale.
+        """
         params = {"key": key, "consistency": "serializable" if local else None}
         try:
             return await self._context.request("kv.get", params, timeout, Entry)
@@ -106,9 +109,10 @@ class Kv:
         session: Session | None = None,
         timeout: Duration | None = None,
     ) -> Written:
-        """Writes a key, if all conditions hold when the cluster writes it.
+        """Writes a key if all conditions hold when the cluster applies the write.
 
-        With `ttl` it is deleted after that time, with `session` when that ends.
+        With `ttl`, the key expires after that time. With `session`, it is deleted when the session
+        closes or expires.
         """
         params = {"key": key, "value": value, **conditions(if_revision, held_by)}
         if ttl is not None:
@@ -125,7 +129,7 @@ class Kv:
         held_by: HeldBy | None = None,
         timeout: Duration | None = None,
     ) -> bool:
-        """Whether the key existed."""
+        """Deletes a key. Returns True if it existed."""
         params = {"key": key, **conditions(if_revision, held_by)}
         ok = await self._context.request("kv.delete", params, timeout)
         return int(ok["deleted"]) > 0
@@ -139,9 +143,9 @@ class Kv:
         session: Session | None = None,
         timeout: Duration | None = None,
     ) -> Written:
-        """Creates ``<prefix>/<20 digits>``; the numbers grow in the order of the writes.
+        """Creates the key ``<prefix>/<20 digits>``. The numbers increase in write order.
 
-        With `session`, the key is deleted when that session ends.
+        With `session`, the key is deleted when the session closes or expires.
         """
         params = {"prefix": prefix, "value": value, **conditions(None, held_by)}
         if session is not None:
@@ -151,13 +155,13 @@ class Kv:
     def list(
         self, prefix: Text = "", *, keys_only: bool = False, timeout: Duration | None = None
     ) -> Listing:
-        """All keys with a prefix, in order, as of one revision."""
+        """Lists all keys with a prefix, in order, as of a single revision."""
         return Listing(self.pages(prefix, keys_only=keys_only, timeout=timeout))
 
     async def pages(
         self, prefix: Text, *, keys_only: bool = False, timeout: Duration | None = None
     ) -> AsyncGenerator[tuple[Sequence[Entry], int], None]:
-        """The same in pages, each with the revision of all."""
+        """Like `list`, but yields pages, each with the revision of the whole listing."""
         params: dict[str, Any] = {"prefix": prefix, "limit": PAGE, "keysOnly": keys_only or None}
         while True:
             ok = await self._context.request("kv.range", params, timeout)
@@ -171,14 +175,17 @@ class Kv:
     def watch(
         self, key: Text | None = None, *, prefix: Text | None = None, start: int = 0
     ) -> Reader[Change]:
-        """Each change from `start` on (0: from now on), once and in order: `async for` over it."""
+        """Yields each change from revision `start` on, once and in order. Use `async for`.
+
+        By default the watch starts at the current revision.
+        """
         if (key is None) == (prefix is None):
             raise invalid("watch", "given a key or a prefix, and not both")
         params = {"key": key, "prefix": prefix}
         return Reader(self._context, "watch.start", params, changes_of, start=start)
 
     async def live(self, prefix: str, timeout: Duration | None = None) -> LiveMap:
-        """All keys with a prefix as a map that follows the cluster: for configuration, say."""
+        """Returns a map of all keys with a prefix that stays up to date, such as configuration."""
         live = LiveMap(self._context, self, prefix)
         await live.open(timeout)
         return live
@@ -192,9 +199,9 @@ class Kv:
         held_by: HeldBy | None = None,
         timeout: Duration | None = None,
     ) -> dict[str, Any]:
-        """Compares, then executes one of two lists of steps, all at one revision.
+        """Evaluates `compare`, then executes `success` or `failure`, atomically.
 
-        Comparisons and steps are those of ``kv.txn`` in docs/reference/protocol.md.
+        Comparisons and steps are described under ``kv.txn`` in docs/reference/protocol.md.
         """
         parts = {"compare": compare, "success": success, "failure": failure}
         params = {name: list(part) for name, part in parts.items() if part}

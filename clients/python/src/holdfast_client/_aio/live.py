@@ -1,7 +1,7 @@
-"""All keys with a prefix, as a map that follows the cluster.
+"""A map of all keys with a prefix that is kept up to date.
 
-It begins with a list as of one revision. From there on the changes of each revision are put into it
-in one step, so that nobody sees half of a transaction.
+The map starts from a listing at one revision. The changes of each later revision are applied in one
+step, so readers never see a partial transaction.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from .records import Change, Entry, changes_of
 
 T = TypeVar("T")
 _AGAIN = 1.0
-#: After so many revisions others get a turn: a burst must not delay the renewal of leases.
+#: Yield to the event loop after this many revisions, so that a burst cannot delay keep-alives.
 _AT_ONCE = 100
 
 
@@ -32,21 +32,21 @@ class Pages(Protocol):
 
 
 class LiveMap(Mapping[str, str]):
-    """By what follows the prefix. While the cluster cannot be reached it stays as it is."""
+    """Maps keys, without the prefix, to values. During an outage it keeps its last contents."""
 
     def __init__(self, context: Context, kv: Pages, prefix: str) -> None:
         self.prefix = prefix
-        #: The revision that it shows.
+        #: The revision that the map reflects.
         self.revision = 0
-        #: Why it moves no more.
+        #: The error that stopped the updates, if any.
         self.error: HoldfastError | None = None
         self._context = context
         self._kv = kv
         self._entries: dict[str, Entry] = {}
-        #: Other threads may read it.
+        #: Other threads may read the map.
         self._lock = Mutex()
         self._listeners: list[Callable[[list[str]], None]] = []
-        #: Those who wait for a condition. They are also told of the end.
+        #: Callers of `until`. They are also woken when updates stop.
         self._waiting: list[Callable[[], None]] = []
         self._on_end: list[Callable[[], None]] = []
         self._reader: Reader[tuple[int, list[Change]]] | None = None
@@ -55,7 +55,7 @@ class LiveMap(Mapping[str, str]):
     async def open(self, timeout: Duration | None) -> None:
         await self._read(timeout)
         self._following = self._context.spawn(self._follow())
-        # The event loop may end first.
+        # The event loop may shut down before the map is closed.
         self._following.add_done_callback(lambda _: self._end(closed("map")))
 
     def __getitem__(self, name: str) -> str:
@@ -68,7 +68,7 @@ class LiveMap(Mapping[str, str]):
         return iter(self.snapshot())
 
     def items(self) -> ItemsView[str, str]:
-        """As of one revision. Those of `Mapping` fail if a key is deleted meanwhile."""
+        """Uses a snapshot, because `Mapping.items` fails if a key is deleted during iteration."""
         return {name: entry.value for name, entry in self.snapshot().items()}.items()
 
     def values(self) -> ValuesView[str]:
@@ -78,7 +78,7 @@ class LiveMap(Mapping[str, str]):
         return self._entries.get(name)
 
     def snapshot(self) -> dict[str, Entry]:
-        """All entries as of one revision."""
+        """Returns a copy of all entries as of a single revision."""
         with self._lock:
             return dict(self._entries)
 
@@ -87,7 +87,10 @@ class LiveMap(Mapping[str, str]):
         return _differences(self._entries, other._entries)
 
     def on_change(self, listener: Callable[[list[str]], None]) -> Callable[[], None]:
-        """Calls back after each step with the names that changed. Returns what ends that."""
+        """Calls `listener` with the changed names after each update.
+
+        Returns a function that removes the listener.
+        """
         self._listeners.append(listener)
 
         def remove() -> None:
@@ -97,11 +100,11 @@ class LiveMap(Mapping[str, str]):
         return remove
 
     def on_end(self, callback: Callable[[], None]) -> None:
-        """Calls back when it moves no more."""
+        """Calls `callback` when the map stops updating."""
         self._on_end.append(callback)
 
     async def until(self, condition: Callable[[LiveMap], T], timeout: Duration | None = None) -> T:
-        """The first true result of `condition`, which is asked now and after each step."""
+        """Evaluates `condition` now and after each update, and returns its first true result."""
         found: asyncio.Future[T] = self._context.loop.create_future()
 
         def ask() -> None:
@@ -125,7 +128,7 @@ class LiveMap(Mapping[str, str]):
             self._waiting.remove(ask)
 
     def close(self) -> None:
-        """It stays as it is, and calls nobody back any more."""
+        """Stops the updates. The map keeps its contents and calls no more listeners."""
         self._end(closed("map"))
         self._listeners.clear()
 
@@ -182,7 +185,7 @@ class LiveMap(Mapping[str, str]):
         return error.retryable or error.code in ("HISTORY_GONE", "UNAVAILABLE")
 
     async def _read_again(self) -> None:
-        """It was away for so long that the cluster does not know all changes any more."""
+        """Reloads the map, because the cluster no longer has the changes that the watch missed."""
         while self.error is None:
             try:
                 await self._read(None)
@@ -207,7 +210,7 @@ class LiveMap(Mapping[str, str]):
 
     def _tell(self, names: list[str]) -> None:
         for listener in list(self._listeners):
-            # One of them may close the map.
+            # A listener may close the map.
             if listener in self._listeners:
                 call_safely(listener, names)
         for ask in list(self._waiting):

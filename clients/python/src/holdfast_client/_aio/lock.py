@@ -39,10 +39,10 @@ def _current() -> object:
 
 
 class Lock:
-    """A lock, or several at once. It sends nothing until it is acquired.
+    """One or more named locks. Nothing is sent to the cluster until the lock is acquired.
 
-    ``async with lock as held`` waits for the lock and releases it at the end. When the lock is lost
-    the task is cancelled, and the block raises :class:`LockLost`.
+    ``async with lock as held`` waits for the lock and releases it when the block exits. If the lock
+    is lost, the task is cancelled and the block raises :class:`LockLost`.
     """
 
     def __init__(
@@ -74,7 +74,7 @@ class Lock:
 
     @property
     def held(self) -> Held | None:
-        """The grant that :meth:`release` would end if this task called it. It may be lost."""
+        """The grant that :meth:`release` would release in this task. It may already be lost."""
         hold = self._holds.find(_current())
         return None if hold is None else hold.held
 
@@ -90,10 +90,10 @@ class Lock:
     @overload
     async def acquire(self, blocking: bool, timeout: Duration | None = None) -> Held | None: ...
     async def acquire(self, blocking: bool = True, timeout: Duration | None = None) -> Held | None:
-        """Returns the grant. It is renewed until :meth:`release`.
+        """Acquires the lock and returns the grant, which is renewed until :meth:`release`.
 
-        `timeout` limits the waiting (:class:`WaitTimeout`). With ``blocking=False`` it returns None
-        if somebody else has the lock.
+        Raises :class:`WaitTimeout` after `timeout`. With ``blocking=False``, it returns None if the
+        lock is already held.
         """
         task = asyncio.current_task()
         try:
@@ -139,7 +139,7 @@ class Lock:
         await end_of(hold.held, hold.scope, error)
 
     def patience(self, timeout: Duration | None) -> float:
-        if timeout is None or timeout == -1:  # as threading.Lock has it
+        if timeout is None or timeout == -1:  # -1 is the default in threading.Lock.
             return self._wait_ms
         return ms_of("timeout", timeout)
 
@@ -161,18 +161,18 @@ class Lock:
         return held
 
     async def inspect(self, timeout: Duration | None = None) -> dict[str, Any]:
-        """Its settings, who holds it, who waits, and who held it lately."""
+        """Returns the lock's settings, holders, waiters and recent holders."""
         context = self._session.context
         return await context.request("lock.inspect", {"name": self.name}, timeout)
 
     async def locked(self) -> bool:
-        """Whether anybody holds it."""
+        """Returns True if any client holds the lock."""
         return int((await self.inspect())["holderCount"]) > 0
 
     async def ask_to_yield(
         self, why: str | None = None, grace: Duration = 0, timeout: Duration | None = None
     ) -> None:
-        """Asks its holders to release it. They decide."""
+        """Asks the holders to release the lock. They are free to ignore the request."""
         grace_ms = int(ms_of("grace", grace))
         for name in self.names:
             params = {"name": name, "graceMs": grace_ms, "why": why, "by": self._by()}
@@ -187,9 +187,11 @@ class Lock:
         force: bool = False,
         timeout: Duration | None = None,
     ) -> bool:
-        """Takes the lock from a holder. Without `force`, it has the rest of its TTL to stop.
+        """Takes the lock from a holder.
 
-        Name the grant by `token` or by `key`. Readers share a token, so a reader needs its key.
+        Without `force`, the holder has the rest of its TTL to stop.
+
+        Identify the grant by `token` or by `key`. Readers share a token, so use `key` for a reader.
         """
         if (token is None) == (key is None):
             raise invalid("break_", "given either the token of a grant or its key")
@@ -209,7 +211,7 @@ class Lock:
 
 
 async def end_of(held: Held, scope: Scope | None, error: BaseException | None) -> None:
-    """Ends a block that held something. Raises :class:`LockLost` if that was lost meanwhile."""
+    """Releases the grant of a block. Raises :class:`LockLost` if it was lost in the meantime."""
     is_own = scope is not None and scope.leave(error)
     if error is None or is_own:
         try:
@@ -220,7 +222,7 @@ async def end_of(held: Held, scope: Scope | None, error: BaseException | None) -
     held.was_let_go = True
     held.abandon()
     if isinstance(error, Exception):
-        # The next one gets it before the error is handled, if the cluster is there.
+        # If the cluster is reachable, the next waiter gets the lock before the error is handled.
         try:
             await held.finish()
         except HoldfastError:

@@ -1,4 +1,4 @@
-"""A lease of one's own, and the locks on any lease."""
+"""Sessions that the application creates, and the construction of locks on any session."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from .session import Session
 
 
 class SessionOf(Session):
-    """A session of one's own: see :meth:`Client.session`."""
+    """A session with its own lease. See :meth:`Client.session`."""
 
     def lock(
         self,
@@ -36,7 +36,7 @@ class SessionOf(Session):
 
     @property
     def lost(self) -> bool:
-        """Whether it has ended, with all that was on it."""
+        """True if the session is closed or lost, along with its locks and keys."""
         return self.is_closed or self.loss is not None
 
     async def __aenter__(self) -> SessionOf:

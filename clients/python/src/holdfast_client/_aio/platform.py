@@ -1,4 +1,4 @@
-"""The clock, timers and connections of asyncio, for the core."""
+"""Implements the core's clock, timers and connections with asyncio."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ from .socket import Socket
 
 
 def _clock() -> Callable[[], float]:
-    """Seconds, on a clock that goes on while the machine is suspended: leases do, too."""
+    """Returns a clock, in seconds, that keeps running during system suspend, as leases do."""
     if sys.platform == "linux":
         return lambda: time.clock_gettime(time.CLOCK_BOOTTIME)
     if sys.platform == "darwin":
-        # time.monotonic stands still there.
+        # On macOS, time.monotonic stops during suspend.
         return lambda: time.clock_gettime(time.CLOCK_MONOTONIC)
     return time.monotonic
 
@@ -66,7 +66,8 @@ class AsyncioPlatform:
             is_cancelled = True
             timer.cancel()
 
-        # One round later: what arrived while the loop was blocked is read before it counts as late.
+        # Run one iteration later, so that responses that arrived while the loop was blocked are
+        # read before they count as late.
         timer = self.loop.call_later(min(delay_ms / 1000, 86_400), self.loop.call_soon, run)
         return cancel
 
@@ -109,15 +110,16 @@ class AsyncioPlatform:
         task.add_done_callback(self._tasks.discard)
 
     async def sockets_closed(self) -> None:
-        """So that the last releases leave before the loop ends."""
+        """Waits for the sockets to close, so the last releases are sent before the loop stops."""
         ended = [socket.ended for socket in self._sockets]
         if ended:
             await asyncio.wait(ended, timeout=1)
 
     def forget_sockets(self) -> None:
-        """In a forked process: lets go of its copies, and says nothing to the nodes.
+        """Drops a forked process's copies of the sockets without sending anything to the nodes.
 
-        The numbers stay taken, since the old loop's objects will close them some day.
+        The descriptor numbers stay in use, because the old loop's objects will close them
+        eventually.
         """
         nothing = os.open(os.devnull, os.O_RDWR)
         for socket in self._sockets:

@@ -25,13 +25,13 @@ WORKER_TTL = 30
 
 @dataclass(frozen=True)
 class Pushed:
-    #: Of a duplicate, that of the first item.
+    #: The item's id. For a duplicate, this is the id of the original item.
     id: int
     duplicate: bool
 
 
 class Queue(Generic[V]):
-    """A work queue by its name. It has no state."""
+    """A handle for a named work queue. It has no local state."""
 
     def __init__(
         self, context: Context, session: Session, name: str, codec: Codec[V] = JSON
@@ -53,10 +53,10 @@ class Queue(Generic[V]):
         dedupe: Duration | None = None,
         timeout: Duration | None = None,
     ) -> Pushed:
-        """Items of one `group` are worked on one after another, in the order of their pushes.
+        """Adds an item. Items in the same `group` are processed one at a time, in push order.
 
-        While `dedupe_key` is taken (for `dedupe`, 10 minutes, and until the item is claimed), a
-        push under the same key adds nothing.
+        A push adds nothing while its `dedupe_key` is in use. The key is in use until `dedupe` has
+        passed (10 minutes by default) and the original item has been claimed.
         """
         item = self._item(value, group, delay, dedupe_key, dedupe)
         return await self._context.request(
@@ -73,7 +73,7 @@ class Queue(Generic[V]):
         dedupe: Union[Duration, Callable[[V], Duration | None], None] = None,
         timeout: Duration | None = None,
     ) -> list[Pushed]:
-        """Pushes up to 1,000 items, all or none. Each option may be a function of the value."""
+        """Pushes up to 1,000 items atomically. Each option may be a function of the value."""
         if dedupe_key is not None and not callable(dedupe_key):
             raise invalid("dedupe_key", "a function of the value, since each item has its own key")
         options: list[Any] = [group, delay, dedupe_key, dedupe]
@@ -110,11 +110,10 @@ class Queue(Generic[V]):
         wait: Duration | None = None,
         timeout: Duration | None = None,
     ) -> list[Item[V]]:
-        """Claims items. Acknowledge each, or give it back.
+        """Claims up to `limit` items. Call `ack` or `nack` on each of them.
 
-        They stay claimed while this client lives.
-
-        `wait` 0 does not wait; without it, it waits for as long as it takes.
+        Items stay claimed for as long as this client's lease is valid. By default the call waits
+        indefinitely for an item. With ``wait=0``, it returns immediately.
         """
         wait_ms = FOREVER if wait is None else ms_of("wait", wait)
         return await self.take(self._session, limit, wait_ms, self._context.timeout_ms(timeout))
@@ -130,12 +129,14 @@ class Queue(Generic[V]):
         ttl: Duration = WORKER_TTL,
         on_error: Callable[[Exception, Item[V]], Any] | None = None,
     ) -> None:
-        """Has `handle` work on items, `concurrency` at once, until `stop` is set.
+        """Calls `handle` for each item, up to `concurrency` at a time, until `stop` is set.
 
-        When it returns, the item is acknowledged, unless it has done that itself. After an
-        exception the item is tried again, by any worker. When the item is lost, the task of
-        `handle` is cancelled. After `stop`, what runs has the time `drain` to finish.
-        `on_error` receives the failures of handlers and acknowledgements instead of the log.
+        When `handle` returns, the item is acknowledged, unless `handle` has already settled it. If
+        `handle` raises, the item is retried, possibly by another worker. If the item is lost, the
+        handler's task is cancelled. After `stop` is set, running handlers get `drain` to finish.
+
+        If `on_error` is given, it receives the failures of handlers and acknowledgements, which are
+        otherwise logged.
         """
         worker = self.worker(handle, concurrency, stop or asyncio.Event(), drain, ttl)
         worker.until_empty = until_empty
@@ -162,7 +163,7 @@ class Queue(Generic[V]):
     async def take(
         self, session: Session, limit: int, wait_ms: float, timeout_ms: float
     ) -> list[Item]:
-        """A wait that ends with its lease continues on the next one of the session."""
+        """If the lease expires during the wait, the wait continues on the session's next lease."""
         end = self._context.now() + wait_ms
         while True:
             lease = await session.obtain(timeout_ms)
@@ -201,7 +202,7 @@ class Queue(Generic[V]):
             try:
                 value = self._codec.decode(bytes_of(wire, "value"))
             except Exception as error:
-                # No other attempt could read it either.
+                # A retry could not decode the value either.
                 item = Item(self._context, lease, self.name, wire, None)
                 why = f"the value cannot be read: {error}"
                 items.burials.append(self._context.spawn(_bury(item, why)))
@@ -217,11 +218,11 @@ class Queue(Generic[V]):
             self._context.engine.requests.run(call, 60_000)
 
     async def inspect(self, timeout: Duration | None = None) -> dict[str, Any]:
-        """Its settings, and how many items are in which state."""
+        """Returns the queue's settings and the number of items in each state."""
         return await self._context.request("queue.inspect", {"name": self.name}, timeout)
 
     async def items(self, state: Literal["dead"] | None = None) -> AsyncIterator[dict[str, Any]]:
-        """The items, the oldest first, without claiming them."""
+        """Yields the items, oldest first, without claiming them."""
         after = 0
         while True:
             params = {"name": self.name, "state": state, "afterId": after}
@@ -233,7 +234,7 @@ class Queue(Generic[V]):
             after = ok["items"][-1]["id"]
 
     async def configure(self, timeout: Duration | None = None, **settings: Any) -> dict[str, Any]:
-        """Changes settings by their names in docs/reference/protocol.md (``maxAttempts=5``)."""
+        """Changes settings, named as in docs/reference/protocol.md (``maxAttempts=5``)."""
         params = {"name": self.name, **settings}
         ok = await self._context.request("queue.configure", params, timeout)
         return dict(ok["settings"])
@@ -241,7 +242,7 @@ class Queue(Generic[V]):
     async def requeue(
         self, ids: Sequence[int] | None = None, timeout: Duration | None = None
     ) -> int:
-        """Has all dead items tried again, or these. Returns their number."""
+        """Requeues the given dead items, or all of them by default. Returns the count."""
         chosen = None if ids is None else _ids("ids", ids, "a list of item ids")
         return await self._change("queue.requeue", "requeued", {"ids": chosen}, timeout)
 
@@ -252,9 +253,9 @@ class Queue(Generic[V]):
         *,
         why: str | None = None,
     ) -> int:
-        """Deletes these items, all dead ones, or all. Returns their number.
+        """Deletes the given items, all dead items, or all items. Returns the count.
 
-        `why` is for the audit log.
+        `why` is recorded in the audit log.
         """
         params: dict[str, Any] = {}
         if which == "dead":
@@ -268,7 +269,7 @@ class Queue(Generic[V]):
     async def _change(
         self, op: str, counted: str, how: Mapping[str, Any], timeout: Duration | None
     ) -> int:
-        """One call changes at most a thousand items."""
+        """Repeats the request as needed, because each one changes at most 1,000 items."""
         if how.get("ids") == []:
             return 0
         changed = 0
@@ -280,7 +281,7 @@ class Queue(Generic[V]):
 
 
 def _ids(parameter: str, ids: object, expected: str) -> list[int]:
-    """A request without ids applies to every item, so nothing unclear may get through."""
+    """Validates strictly, because a request without ids applies to every item."""
     if isinstance(ids, Iterable) and not isinstance(ids, (str, bytes, bytearray)):
         found = list(ids)
         if all(isinstance(one, int) and not isinstance(one, bool) for one in found):

@@ -16,7 +16,7 @@ T = TypeVar("T")
 
 
 class Reader(Generic[T]):
-    """It starts when it is made. `close` it, or use it in `async with`, if you leave it early."""
+    """The stream starts on creation. To stop early, call `close` or use `async with`."""
 
     def __init__(
         self,
@@ -40,7 +40,7 @@ class Reader(Generic[T]):
         context.engine.streams.add(self._stream)
 
     async def started(self) -> int:
-        """The revision after which changes are told, when a node has confirmed it."""
+        """Waits for a node to confirm the stream, and returns the revision that it starts after."""
         return await asyncio.shield(self._started)
 
     def __aiter__(self) -> Reader[T]:
@@ -63,7 +63,7 @@ class Reader(Generic[T]):
         return self._ready.popleft()
 
     def close(self) -> None:
-        """Nothing follows, also not what has arrived already."""
+        """Stops the stream and discards unread events."""
         self._stream.close()
         self._events.clear()
         self._ready.clear()

@@ -66,7 +66,11 @@ class Barrier(_Recipe):
     async def close(
         self, *, session: Session | None = None, timeout: Duration | None = None
     ) -> None:
-        """With `session`, it opens when that session ends, unless it was closed without one."""
+        """Closes the barrier.
+
+        With `session`, the barrier reopens when that session closes or expires, unless it was also
+        closed without a session.
+        """
         if session is None:
             await self._kv.put(self.name, "closed", timeout=timeout)
             return
@@ -124,7 +128,7 @@ class Latch(_Recipe):
         self._count = _checked(count)
 
     async def count_down(self, by: str | None = None, timeout: Duration | None = None) -> None:
-        """Calls with the same `by` count once, so a caller can repeat its call after a crash."""
+        """Calls with the same `by` count once, so a caller can safely retry after a crash."""
         if by is None:
             await self._kv.append(self.name, "", timeout=timeout)
         else:
@@ -142,7 +146,7 @@ class Latch(_Recipe):
             counted.close()
 
     async def reset(self, timeout: Duration | None = None) -> None:
-        """Forgets all counts."""
+        """Resets the latch to its full count."""
         await self._context.request("kv.delete", {"prefix": f"{self.name}/"}, timeout)
 
 
@@ -189,7 +193,7 @@ class DoubleBarrier(_Recipe):
         self._count = _checked(count)
 
     async def enter(self, timeout: Duration | None = None) -> Round:
-        """Returns when `count` members have entered. Raises :class:`LockLost` if the lease ends."""
+        """Waits for `count` members to enter. Raises :class:`LockLost` if the lease is lost."""
         return await self._within(timeout, self._enter())
 
     async def _enter(self) -> Round:
@@ -230,7 +234,7 @@ class Round(_Recipe):
         self._began_at = current
 
     async def leave(self, timeout: Duration | None = None) -> None:
-        """Returns when all members of the round have left or died."""
+        """Returns when all members of the round have left or crashed."""
         self._context.spawn(self._remove())
         try:
             await self._within(timeout, self._all_left())

@@ -1,4 +1,4 @@
-"""Keys and their changes as callers see them."""
+"""The entries and changes that reads and watches return."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from .._core.wire import bytes_of, text_of
 
 
 class Entry:
-    """A key with its value. Bytes that are no UTF-8 are U+FFFD in the texts."""
+    """A key and its value. In the text fields, invalid UTF-8 is replaced by U+FFFD."""
 
     __slots__ = ("_wire", "create_revision", "key", "lease", "mod_revision", "value", "version")
 
@@ -19,7 +19,7 @@ class Entry:
         self.value = text_of(wire, "value")
         self.create_revision = int(wire.get("createRevision") or 0)
         self.mod_revision = int(wire.get("modRevision") or 0)
-        #: How often it was written since it was created.
+        #: The number of writes since the key was created.
         self.version = int(wire.get("version") or 0)
         self.lease: str | None = wire.get("lease")
 
@@ -42,7 +42,7 @@ class Entry:
 
 
 class Change(Entry):
-    """One change of one key. Several may have one revision."""
+    """A change to one key. Several changes may share a revision."""
 
     __slots__ = ("cause", "kind", "revision")
 
@@ -50,7 +50,7 @@ class Change(Entry):
         super().__init__(wire)
         self.kind: str = wire["kind"]  # put or delete
         self.revision = revision
-        #: Why it was deleted: deleted, released, expired, revoked, broken, …
+        #: Why the key was deleted: deleted, released, expired, revoked, broken, …
         self.cause: str | None = wire.get("cause")
 
 

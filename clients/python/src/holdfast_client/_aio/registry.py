@@ -1,4 +1,4 @@
-"""Services and their instances: one key for each, which lives as long as the instance's lease."""
+"""Service registry. Each instance has one key, which is attached to the instance's lease."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ _AGAIN = 1.0
 
 @dataclass(frozen=True)
 class Member:
-    """An instance of a service. Later ones have greater revisions."""
+    """An instance of a service. Instances that registered later have higher revisions."""
 
     id: str
     value: Any
@@ -48,10 +48,11 @@ class Registry:
         ttl: Duration | None = None,
         timeout: Duration | None = None,
     ) -> Registration:
-        """Registers an instance while this process lives: its address, say, as JSON.
+        """Registers an instance for as long as this process runs.
 
-        A fixed `id` is taken over from another process that has it. That one learns that it was
-        replaced, and writes it no more.
+        `value`, such as the instance's address, is stored as JSON. If another process is registered
+        under the same `id`, it is replaced: its `is_replaced` becomes true and it stops writing the
+        key.
         """
         name = secrets.token_hex(8) if id is None else id
         if not name or "/" in name:
@@ -69,7 +70,7 @@ class Registry:
         return registration
 
     async def members(self, timeout: Duration | None = None) -> Members:
-        """The live instances, kept up to date."""
+        """Returns a view of the live instances that is kept up to date."""
         return Members(await self._kv.live(f"{self.name}/", timeout))
 
 
@@ -78,16 +79,17 @@ class Registration:
         self, context: Context, kv: Kv, session: Session, key: str, name: str, value: Any
     ) -> None:
         self.id = name
-        #: Another process has registered under the same id.
+        #: True if another process has registered under the same id.
         self.is_replaced = False
         self._context = context
         self._kv = kv
         self._session = session
         self._key = key
         self._value = to_json(value)
-        #: Those with which this instance has written its key. With another one it is not its own.
+        #: The leases that this instance has written its key with. A key on any other lease belongs
+        #: to another process.
         self._leases: list[str] = []
-        #: Of its last write.
+        #: The revision of this instance's last write.
         self._revision = 0
         self._is_over = False
         self._again = asyncio.Event()
@@ -104,11 +106,11 @@ class Registration:
         self._keeping = self._context.spawn(self._keep())
 
     async def update(self, value: Any, timeout: Duration | None = None) -> None:
-        """Changes what others see."""
+        """Changes the value that this instance publishes."""
         async with self._writing:
             before, self._value = self._value, to_json(value)
             try:
-                # Once replaced, it writes no more: also not when the other one has gone.
+                # A replaced instance never writes again, even after its replacement is gone.
                 if self.is_replaced or not await self._write(timeout):
                     message = f"{self._key}: another process has registered under this id"
                     raise HoldfastError(message, code="CONDITION_FAILED")
@@ -118,7 +120,7 @@ class Registration:
                 raise
 
     async def end(self) -> None:
-        """Others see at once that it is gone. Never fails."""
+        """Removes the registration immediately. Never raises."""
         self._is_over = True
         self._again.set()
         await self._session.close()
@@ -140,12 +142,12 @@ class Registration:
     async def _lease(self, timeout: Duration | None) -> str:
         lease = (await self._session.obtain(self._context.timeout_ms(timeout))).id
         if lease not in self._leases:
-            # The one before may still live at the cluster.
+            # The previous lease may still be alive in the cluster.
             self._leases = [*self._leases[-1:], lease]
         return lease
 
     async def _write(self, timeout: Duration | None) -> bool:
-        """Writes the own key, or creates it again. False: it is somebody else's."""
+        """Writes or recreates this instance's key. Returns False if another process owns it."""
         lease = await self._lease(timeout)
         put = {"key": self._key, "value": self._value, "lease": lease}
         for condition in [*({"lease": own} for own in self._leases), None]:
@@ -165,11 +167,11 @@ class Registration:
             self.is_replaced = True
             self._again.set()
             log.warning("%s: another process has registered under this id", self._key)
-            # Its lease would be renewed for nothing.
+            # There is no reason to keep renewing the lease.
             self._context.spawn(self._session.close())
 
     async def _keep(self) -> None:
-        """Each time that the key is gone, with its lease or by hand, it is written again."""
+        """Recreates the key whenever it expires with its lease or is deleted manually."""
         following = self._context.spawn(self._follow())
         try:
             while not self.is_replaced:
@@ -188,7 +190,7 @@ class Registration:
             following.cancel()
 
     async def _follow(self) -> None:
-        """Sees that the key was taken by another process, or deleted by hand."""
+        """Watches for the key being taken over by another process or deleted manually."""
         while True:
             try:
                 async with self._kv.watch(self._key, start=self._revision + 1) as changes:
@@ -196,16 +198,16 @@ class Registration:
                         self._notice(change)
             except HoldfastError as error:
                 log.info("%s is not watched at the moment: %s", self._key, error)
-                # Who may not read the key learns only from a write who has it.
+                # Without read permission, only a write reveals who owns the key.
                 if self._context.is_closing or error.code == "PERMISSION_DENIED":
                     return
                 if error.code == "HISTORY_GONE":
-                    self._again.set()  # after that write it is known again where to go on
+                    self._again.set()  # The write provides a new revision to watch from.
                 await asyncio.sleep(_AGAIN)
 
     def _notice(self, change: Change) -> None:
         if change.revision <= self._revision:
-            return  # written by this instance since
+            return  # This instance has written the key since then.
         if change.kind == "delete":
             self._again.set()
         elif change.lease not in self._leases:
@@ -213,23 +215,23 @@ class Registration:
 
 
 class Members:
-    """The live instances of a service. Use :attr:`list`; it is another one after each change."""
+    """The live instances of a service. :attr:`list` returns a new list after each change."""
 
     def __init__(self, live: LiveMap) -> None:
         self.live = self._map = live
         self._parsed: dict[str, Member] = {}
-        #: How often they have changed, and the list that was made after so many changes.
+        #: The number of changes so far, and the cached list with the count it was built at.
         self._changes = 0
         self._made: tuple[int, Sequence[Member]] = (-1, ())
         live.on_change(self._changed)
         self._changed(list(live))
 
     def _changed(self, names: list[str]) -> None:
-        """Parses only what has changed: there may be thousands, which change all the time."""
+        """Parses only the changed entries, because there may be thousands that change often."""
         for name in names:
             entry = self._map.entry(name)
             self._parsed.pop(name, None)
-            if entry is None or "/" in name:  # keys further below belong to other services
+            if entry is None or "/" in name:  # Deeper keys belong to other services.
                 continue
             try:
                 value = json.loads(entry.value)
@@ -240,8 +242,9 @@ class Members:
 
     @property
     def list(self) -> Sequence[Member]:
-        """The longest registered first, alike for all who look."""
-        # Other threads ask, too: a change during this must not be missed by the next who asks.
+        """The instances, oldest registration first. All clients see the same order."""
+        # Other threads call this too. Read the count first, so that the next call notices a change
+        # that happens during this one.
         before, (changes, made) = self._changes, self._made
         if changes != before:
             members = list(self._parsed.values())

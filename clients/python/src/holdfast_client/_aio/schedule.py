@@ -1,4 +1,4 @@
-"""Runs of a job: each is claimed by one client at a time, and never again once it is over."""
+"""Scheduled jobs. One client at a time can claim a run, and a finished run is never repeated."""
 
 from __future__ import annotations
 
@@ -20,7 +20,8 @@ from .waiting import wait_for
 T = TypeVar("T")
 R = TypeVar("R", bound=Callable[[Run], Awaitable[Any]])
 Slot = Union[datetime, int]
-#: Somebody else works on it, it is over, or it is too late for it.
+#: These codes mean that another client has the run, the run is finished, or it is too late to start
+#: it.
 _NOT_OURS = ("SLOT_TAKEN", "SLOT_CLOSED", "SLOT_LATE")
 _AGAIN = 5.0
 
@@ -49,9 +50,9 @@ class Schedule:
         }
 
     async def claim(self, slot: Slot | None = None, timeout: Duration | None = None) -> Run | None:
-        """The claim of a run; None if somebody else has it, or it is over.
+        """Claims a run. Returns None if the run is taken, finished or too late to start.
 
-        `slot` is the time for which it was scheduled, by default the present tick of `every`.
+        `slot` is the scheduled time of the run. It defaults to the current tick of `every`.
         """
         params = {"job": self.job, "slot": self._number(slot), **self._how}
         limit = self._session.context.timeout_ms(timeout)
@@ -63,12 +64,12 @@ class Schedule:
             raise
 
     async def run(self, work: Callable[[Run], Awaitable[T]], slot: Slot | None = None) -> T | None:
-        """Has `work` done, unless this run is somebody else's, or over: then it returns None."""
+        """Claims a run and calls `work`. Returns None if the run cannot be claimed."""
         claim = await self.claim(slot)
         return None if claim is None else await perform(claim, work, cancels=True)
 
     def __call__(self, work: R) -> R:
-        """As a decorator: `work` is called at each tick, as long as the client is open."""
+        """Decorates `work`, so that it is called at each tick while the client is open."""
         self.regular()
         context = self._session.context
 
@@ -94,7 +95,7 @@ class Schedule:
             return self.ticks.at(time.time() * 1000)
         number = round(slot.timestamp() * 1000) if isinstance(slot, datetime) else slot
         if isinstance(slot, datetime) and number % 1000:
-            # datetime.now() differs on each host: each would run the job.
+            # datetime.now() differs between hosts, so every host would run the job.
             raise invalid("slot", "the scheduled time in whole seconds, and not the present one")
         return number
 
@@ -104,9 +105,9 @@ class Schedule:
         return self.ticks
 
     async def keep(self, perform_one: Callable[[Run], Awaitable[Any]], stop: asyncio.Event) -> None:
-        """Has the run of each tick performed, until `stop` is set.
+        """Performs the run of each tick until `stop` is set.
 
-        A tick that was missed everywhere is made up for, unless the job has never run.
+        If every process missed the current tick, its run starts late, unless the job has never run.
         """
         ticks = self.regular()
         last = 0
@@ -131,7 +132,7 @@ class Schedule:
                     return
                 log.warning("the schedule %s: %s", self.job, error)
                 pause = _AGAIN
-            # Not for long at once: the wall clock may be corrected.
+            # Sleep in short steps, because the wall clock may be adjusted.
             await wait_for(stop, min(pause, 30))
 
     async def _has_run(self) -> bool:
@@ -140,7 +141,7 @@ class Schedule:
 
 
 async def perform(claim: Run, work: Callable[[Run], Awaitable[T]], *, cancels: bool) -> T:
-    """Does the work of a claimed run, and records how it ended."""
+    """Performs a claimed run and records its outcome."""
     scope = Scope(claim) if cancels else None
     try:
         result = await work(claim)
@@ -155,7 +156,7 @@ async def perform(claim: Run, work: Callable[[Run], Awaitable[T]], *, cancels: b
         raise
     if scope is not None:
         scope.leave(None)
-    if claim.is_released:  # the work has settled it itself, with a note
+    if claim.is_released:  # The job has already called `done` or `fail` itself.
         return result
     claim.check()
     await claim.done()
@@ -165,7 +166,7 @@ async def perform(claim: Run, work: Callable[[Run], Awaitable[T]], *, cancels: b
 async def perform_logged(
     claim: Run, work: Callable[[Run], Awaitable[Any]], *, cancels: bool
 ) -> None:
-    """The same where nobody waits for the outcome."""
+    """Like `perform`, but logs failures because no caller waits for the outcome."""
     try:
         await perform(claim, work, cancels=cancels)
     except Exception:
@@ -174,7 +175,7 @@ async def perform_logged(
 
 async def _fail(claim: Run, error: BaseException) -> None:
     if not isinstance(error, Exception):
-        claim.abandon()  # it was asked to stop: that is no failure
+        claim.abandon()  # Being asked to stop is not a failure.
         return
     try:
         await claim.fail(f"{type(error).__name__}: {error}")

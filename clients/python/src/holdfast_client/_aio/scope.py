@@ -1,4 +1,4 @@
-"""Cancels the task of a block when its lock is lost: before the lock can pass on."""
+"""Cancels the task of a block when its lock is lost, before another client can acquire the lock."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from .tenancy import Tenancy
 
 
 class Scope:
-    """As `asyncio.timeout` does it: other cancellations of the task pass through."""
+    """Works like `asyncio.timeout`: other cancellations of the task propagate."""
 
     def __init__(self, tenancy: Tenancy) -> None:
         self._task: asyncio.Task[Any] | None = asyncio.current_task()
@@ -29,7 +29,7 @@ class Scope:
             self._task.cancel()
 
     def leave(self, error: BaseException | None) -> bool:
-        """Whether `error` is the cancellation by this scope, and nobody else's."""
+        """Returns True if `error` is a cancellation that only this scope requested."""
         self._task, task = None, self._task
         if not self._has_cancelled:
             return False

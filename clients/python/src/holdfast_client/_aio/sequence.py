@@ -8,7 +8,7 @@ from .kv import Guard
 
 
 class Sequence:
-    """A sequence of numbers from 1 on, each given out once."""
+    """A sequence of numbers that starts at 1 and never issues a number twice."""
 
     def __init__(self, context: Context, name: str) -> None:
         self.name = name
@@ -21,25 +21,26 @@ class Sequence:
         item: Guard | None = None,
         timeout: Duration | None = None,
     ) -> int:
-        """The next number, or the first of `count`.
+        """Allocates `count` consecutive numbers and returns the first.
 
-        With `item` it belongs to that item of a queue: each attempt gets the same.
+        With `item`, the numbers are tied to that queue item, so every attempt gets the same
+        numbers.
         """
         owner = None if item is None else item.guard
         params = {"name": self.name, "count": count if count != 1 else None, "item": owner}
         return int((await self._context.request("sequence.next", params, timeout))["first"])
 
     async def get(self, timeout: Duration | None = None) -> int:
-        """The number that would come next."""
+        """Returns the next number without allocating it."""
         ok = await self._context.request("sequence.get", {"name": self.name}, timeout)
         return int(ok["nextNumber"])
 
     async def set(self, number: int, timeout: Duration | None = None) -> None:
-        """Has `number` come next. Never back."""
+        """Sets the next number. A sequence cannot be moved backwards."""
         params = {"name": self.name, "nextNumber": number}
         await self._context.request("sequence.set", params, timeout, nothing)
 
     async def drop(self, number: int, timeout: Duration | None = None) -> None:
-        """Deletes the sequence, if `number` would come next."""
+        """Deletes the sequence if its next number is `number`."""
         params = {"name": self.name, "nextNumber": number}
         await self._context.request("sequence.drop", params, timeout, nothing)

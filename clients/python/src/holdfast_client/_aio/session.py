@@ -1,4 +1,4 @@
-"""A session: one lease, granted when it is first needed, and what is acquired on it."""
+"""A session manages one lease, which is granted on first use, and the locks acquired on it."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ LONGEST_WAIT_MS = 2_147_483_647
 
 
 class Session:
-    """`renews`: a lost lease is replaced by a new one. Otherwise the session ends with it."""
+    """With `renews`, a lost lease is replaced. Otherwise the session is lost with its lease."""
 
     def __init__(self, context: Context, ttl: float, margin: float | None, *, renews: bool) -> None:
         if not 1000 <= ttl <= 86_400_000:
@@ -39,7 +39,7 @@ class Session:
         self._lease: Lease | None = None
         self._leases: set[Lease] = set()
         self._granting: asyncio.Task[Lease] | None = None
-        #: The request for a lease, the longest patience of those who wait for it, and its end.
+        #: The pending lease request, and the longest timeout and latest deadline of its callers.
         self._request: Call | None = None
         self._patience = self._patience_end = 0.0
         self.on_lost: Callable[[LockLost], None] = lambda _error: None
@@ -50,7 +50,7 @@ class Session:
         return self._lease if self._lease is not None and self._lease.is_proven else None
 
     async def obtain(self, within_ms: float) -> Lease:
-        """The lease. Callers share the request for it; each has its own patience."""
+        """Returns the lease. Concurrent callers share one request, each with its own timeout."""
         if self.is_closed or self.context.is_closing:
             raise closed("session")
         if self.lease is not None:
@@ -66,7 +66,8 @@ class Session:
         try:
             return await asyncio.wait_for(asyncio.shield(granting), timeout)
         except asyncio.CancelledError:
-            if granting.cancelled():  # by `close`, and not the caller's task
+            # `close` cancelled the request; the caller's task was not cancelled.
+            if granting.cancelled():
                 raise closed("session") from None
             raise
         except asyncio.TimeoutError:
@@ -78,7 +79,8 @@ class Session:
             raise Unavailable(message, code="UNAVAILABLE", retryable=True) from None
 
     def _wait_longer(self, within_ms: float) -> None:
-        """The request lasts a little longer than the most patient caller, who says why it ends."""
+        """Makes the request outlast its last caller, so that each caller reports its own timeout.
+        """
         self._patience = max(self._patience, within_ms)
         end = self.context.now() + within_ms + 1000
         self._patience_end = max(self._patience_end, end)
@@ -90,7 +92,7 @@ class Session:
         self._granting = self._request = None
         self._patience = self._patience_end = 0.0
         if not task.cancelled():
-            task.exception()  # each caller has its own copy
+            task.exception()  # Marks the exception as retrieved. Each caller gets it separately.
 
     async def _grant(self) -> Lease:
         context = self.context
@@ -113,7 +115,7 @@ class Session:
             if lease.is_proven:
                 self._adopt(lease)
                 return lease
-            self._revoke(lease.id)  # it came too late
+            self._revoke(lease.id)  # The response arrived too late to trust the lease.
 
     def _adopt(self, lease: Lease) -> None:
         self._leases = {old for old in self._leases if not old.has_ended}
@@ -131,7 +133,10 @@ class Session:
         self.on_lost(error)
 
     def forsake(self, lease: Lease) -> None:
-        """An unknown request may be queued on it, or hold something: it must end with the rest."""
+        """Stops using `lease`, because a request with an unknown outcome may hold a lock on it.
+
+        The lease is revoked when its known grants and waits are gone, which undoes that request.
+        """
         lease.is_orphan = True
         if self._lease is lease:
             self._lease = None
@@ -143,7 +148,7 @@ class Session:
         self.context.engine.requests.run(call, self.ttl)
 
     async def close(self) -> None:
-        """Gives back all that is held. What waits ends. Limited in time; never fails."""
+        """Releases all locks and cancels all waits. Returns within seconds and never raises."""
         if self.is_closed:
             return
         self.is_closed = True
@@ -157,8 +162,8 @@ class Session:
             await asyncio.wait(ended, timeout=CLOSE_WITHIN)
 
     async def _end(self, lease: Lease) -> None:
-        # A cancelled claim may have taken items all the same. They are given back first: items that
-        # end with their lease count as failed attempts.
+        # A cancelled claim may still have received items. Return them first, because items that are
+        # released by a revoked lease count as failed attempts.
         if lease.waits > 0:
             idle = asyncio.Event()
             lease.on_idle = idle.set
@@ -183,11 +188,11 @@ class Session:
         make: Callable[[Context, Lease, Fields], H],
         on_waiting: Callable[[Fields], None] | None = None,
     ) -> H:
-        """`wait_ms` may be infinite. A wait that ends with its lease begins again on a new one."""
+        """`wait_ms` may be infinite. If the lease expires, the wait restarts on a new lease."""
         if wait_ms < 0 or (wait_ms < FOREVER and wait_ms > LONGEST_WAIT_MS):
             raise invalid("wait", "from 0 to 24 days, or None for no limit")
         end = self.context.now() + wait_ms
-        # Who waits this long for a lock also waits this long for the cluster.
+        # A caller that waits this long for a lock also waits this long for the cluster.
         patience = max(timeout_ms, wait_ms if wait_ms < FOREVER else 0)
         while True:
             lease = await self.obtain(patience)
@@ -216,19 +221,19 @@ class Session:
             return held
 
     def attach(self, call: Call, lease: Lease) -> None:
-        """`call` waits on `lease`."""
+        """Registers `call` as waiting on `lease`."""
         call.lease = lease.id
         lease.waits += 1
 
         def removed() -> None:
             lease.leave()
-            # Not before a new grant is attached to the lease.
+            # Deferred, so that a new grant is attached to the lease first.
             self.context.loop.call_soon(self.context.engine.keepalive.tidy, lease)
 
         call.on_removed = removed
 
     def has_ended(self, lease: Lease, error: HoldfastError) -> bool:
-        """Whether `error` means the end of the lease, and a new one may do."""
+        """Returns True if `error` means that the lease is gone and a retry can use a new lease."""
         reason = error.details.get("reason")
         is_lost = error.code == "NOT_HELD" and reason in ("expired", "revoked")
         if is_lost or error.code in ("LEASE_ENDED", "NO_SUCH_LEASE"):
@@ -240,7 +245,7 @@ class Session:
         return False
 
     async def _proven(self, held: Held, lease: Lease, within_ms: float) -> None:
-        """Granted while the lease could not be proven: its caller gets it after a fresh proof."""
+        """If the lease is past its deadline, holds the grant back until a keep-alive succeeds."""
         if not held.lost:
             return
         proven: asyncio.Future[None] = self.context.loop.create_future()
@@ -265,7 +270,7 @@ class Session:
             raise
 
     def _give_back(self, op: str, ok: Fields) -> None:
-        """Granted, but its caller has gone."""
+        """Releases a grant whose caller is no longer waiting."""
         if "key" not in ok:
             return
         params: dict[str, Any] = {"key": ok["key"]}
@@ -286,7 +291,7 @@ def _params(
     op: str, base: Mapping[str, Any], lease: Lease, wait_ms: float, on_waiting: object
 ) -> dict[str, Any]:
     params = {"lease": lease.id, **base}
-    if op != "slot.claim":  # that never waits
+    if op != "slot.claim":  # A slot claim never waits.
         params["waitMs"] = -1 if wait_ms == FOREVER else math.ceil(wait_ms)
     if on_waiting is not None:
         params["position"] = True

@@ -1,4 +1,4 @@
-"""One WebSocket over asyncio, with the protocol of the package `websockets`."""
+"""One WebSocket connection over asyncio, built on the `websockets` package's sans-I/O protocol."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from .._settings import Tls
 
 MOST_BYTES = 64 * 1024 * 1024
 CLOSE_WITHIN = 1.0
-#: Timeouts and limits of rates pass; other refusals of a request do not.
+#: Timeouts and rate limits are temporary. Other 4xx responses are permanent.
 _PASSING = (408, 425, 429)
 _quiet = logging.getLogger("holdfast.websocket")
 _quiet.setLevel(logging.ERROR)
@@ -74,11 +74,11 @@ class Socket(asyncio.Protocol):
             self._end(reason, {"code": "UNAVAILABLE", "message": reason} if is_final else None)
 
     def _dialled(self, task: asyncio.Task[None]) -> None:
-        """Not within the task: it may be cancelled before it has begun."""
+        """Runs outside the task, because the task may be cancelled before it starts."""
         if task.cancelled():
             self._end("cancelled", None)
 
-    # For the core.
+    # Called by the core.
 
     def send(self, frame: bytes) -> None:
         if not self._is_closed and self._protocol.state is State.OPEN:
@@ -86,14 +86,14 @@ class Socket(asyncio.Protocol):
             self._flush()
 
     def close(self) -> None:
-        """What was sent before still arrives."""
+        """Closes the connection after flushing the frames that were already sent."""
         if self._is_closed:
             return
         self._is_closed = True
         if self._transport is None:
             self._dialling.cancel()
             return
-        # A node that stops has begun to close it already.
+        # A node that is shutting down has already started the closing handshake.
         if self._protocol.state is State.OPEN:
             self._protocol.send_close(1000)
             self._flush()
@@ -101,10 +101,10 @@ class Socket(asyncio.Protocol):
         self._loop.call_later(CLOSE_WITHIN, self._transport.abort)
 
     def raw(self) -> Any:
-        """The socket itself, for a forked process that must let go of it."""
+        """Returns the underlying socket, which a forked process must drop."""
         return None if self._transport is None else self._transport.get_extra_info("socket")
 
-    # For asyncio.
+    # Called by asyncio.
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         # The transports of uvloop have the same methods but do not inherit from this class.
@@ -172,7 +172,7 @@ def _context(tls: Union[Tls, ssl.SSLContext, None]) -> ssl.SSLContext:
 
 
 def _explained(error: Exception) -> tuple[str, bool]:
-    """Why there is no connection, and whether it will always be so."""
+    """Returns the reason for a connection failure, and whether the failure is permanent."""
     if isinstance(error, ssl.SSLCertVerificationError):
         if "self-signed" in str(error) or "self signed" in str(error) or "issuer" in str(error):
             return _UNTRUSTED, True
@@ -189,7 +189,7 @@ def _explained(error: Exception) -> tuple[str, bool]:
 
 
 def _refused(error: Exception) -> tuple[str, Fields | None]:
-    """The response of a server that did not accept the upgrade."""
+    """Interprets the response of a server that did not accept the WebSocket upgrade."""
     if not isinstance(error, InvalidStatus):
         return f"it is no Holdfast node, or a proxy before it fails: {error}", None
     status = error.response.status_code

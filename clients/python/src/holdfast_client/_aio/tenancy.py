@@ -1,4 +1,4 @@
-"""What locks and items of queues have in common: they are lost with their lease."""
+"""The base class of held locks and claimed items, both of which are lost with their lease."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from .context import Context, log
 
 
 class Tenancy:
-    """Something that this process has for as long as its lease is certain."""
+    """Something that this process holds for as long as its lease is known to be valid."""
 
     def __init__(self, context: Context, lease: Lease) -> None:
         self._context = context
@@ -30,22 +30,25 @@ class Tenancy:
 
     @property
     def lost(self) -> bool:
-        """True before another client can have it. Reads the clock: ask as often as you like."""
+        """Becomes true before another client can take over.
+
+        It only reads the clock, so it is cheap.
+        """
         return self.loss is not None or (not self._is_given_back and not self._lease.is_proven)
 
     @property
     def remaining(self) -> float:
-        """For how many seconds it is certain, if the cluster cannot be reached."""
+        """The number of seconds for which ownership is guaranteed without another keep-alive."""
         return 0 if self.is_over else self._lease.remaining / 1000
 
     def check(self) -> None:
-        """Raises :class:`LockLost` if it is lost."""
+        """Raises :class:`LockLost` if the lock or item is lost."""
         if self.lost:
             self._lease.check()
             raise self.loss or self.unproven()
 
     def on_lost(self, callback: Callable[[LockLost], None]) -> None:
-        """Calls back, once, when it is lost."""
+        """Calls `callback` once if the lock or item is lost."""
         if self.loss is not None:
             self._context.notify(callback, self.loss)
         else:

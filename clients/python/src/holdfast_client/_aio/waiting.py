@@ -1,4 +1,4 @@
-"""Waiting for an event, for a while."""
+"""Waits for an event with a timeout."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from .._core.platform import FOREVER
 
 
 async def wait_for(event: asyncio.Event, seconds: float) -> bool:
-    """Whether `event` was set within this time."""
+    """Returns True if `event` was set before the timeout."""
     waiting = asyncio.ensure_future(event.wait())
     try:
         done, _ = await asyncio.wait([waiting], timeout=None if seconds == FOREVER else seconds)

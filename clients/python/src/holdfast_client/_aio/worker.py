@@ -1,4 +1,4 @@
-"""A worker of a queue: claims as many items as it can work on at once, and never more."""
+"""A queue worker. It never claims more items than it can process concurrently."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ from .session import Session
 
 MOST_ITEMS = 100
 PAUSE = 1.0
-#: For handlers, after they were asked to stop.
+#: How long handlers get to return after they are asked to stop.
 STOP_WITHIN = 5.0
-#: They pass: the lease is being replaced, or the cluster will have space again.
+#: These errors are temporary: the lease is being replaced, or the cluster will have space again.
 _PASSING = frozenset(
     [
         "STATE_FULL",
@@ -40,7 +40,7 @@ class Source(Protocol):
 
 
 class Worker:
-    """It has a session of its own, so that all remaining claims end with it."""
+    """A worker has its own session, so closing that session releases all remaining claims."""
 
     def __init__(
         self,
@@ -63,12 +63,12 @@ class Worker:
         #: Handlers are tasks, which are cancelled when their item is lost. Threads cannot be.
         self.cancels = True
         self._running: dict[asyncio.Task[None], Item] = {}
-        #: How many have ended.
+        #: The number of handlers that have finished.
         self._ended = 0
         self._is_over = asyncio.Event()
 
     async def close(self) -> None:
-        """The client is being closed: what runs is given back."""
+        """Stops without draining and returns the items in progress, when the client closes."""
         self._drain = 0
         self._stop.set()
         await self._is_over.wait()
@@ -92,7 +92,7 @@ class Worker:
             self._is_over.set()
 
     async def _round(self, session: Session, stopping: asyncio.Future[Any]) -> Any:
-        """Claims once. Returns the session for the next round; None: there is none."""
+        """Makes one claim. Returns the session for the next round, or None to stop."""
         free = self._concurrency - len(self._running)
         if free == 0:
             await self._changed(stopping)
@@ -106,7 +106,7 @@ class Worker:
         try:
             await asyncio.wait([claiming, stopping], return_when=asyncio.FIRST_COMPLETED)
             if not claiming.done():
-                claiming.cancel()  # what it brings is given back
+                claiming.cancel()  # Any items that the claim still receives are returned.
                 return session
             items = claiming.result()
         except asyncio.CancelledError:
@@ -123,7 +123,7 @@ class Worker:
         if running == 0:
             await session.close()
             return None
-        # An item that ends here may make the next one of its group claimable, perhaps just now.
+        # A finished item may make the next item of its group claimable, even during this claim.
         if ended == self._ended:
             await self._changed(stopping)
         return session
@@ -135,7 +135,7 @@ class Worker:
     async def _after(
         self, error: HoldfastError, session: Session, stopping: asyncio.Future[Any]
     ) -> Any:
-        """A claim has failed."""
+        """Handles a failed claim."""
         if session.context.is_closing:
             return None
         if not (error.retryable or error.code in _PASSING or isinstance(error, LockLost)):
@@ -145,13 +145,13 @@ class Worker:
         return session
 
     async def _changed(self, stopping: asyncio.Future[Any]) -> None:
-        """Waits until an item is done, or the work is to stop."""
+        """Waits until a handler finishes or the worker is asked to stop."""
         await asyncio.wait([*self._running, stopping], return_when=asyncio.FIRST_COMPLETED)
 
     async def _work(self, item: Item) -> None:
         scope = Scope(item) if self.cancels else None
         try:
-            # The response may have come so late that others have the item.
+            # The response may have arrived so late that another worker already has the item.
             item.check()
             await self._handle(item)
         except BaseException as error:
@@ -170,7 +170,7 @@ class Worker:
             if isinstance(error, Exception):
                 self._report(error, item, "the handler failed after settling the item")
         elif item.is_stopped:
-            await item.give_back()  # it was asked to stop, so it did not fail
+            await item.give_back()  # Being asked to stop is not a failure.
         elif item.lost:
             log.warning("%r was lost: %s", item, error)
         elif isinstance(error, Exception):
@@ -182,7 +182,7 @@ class Worker:
 
     @property
     def _patience(self) -> float:
-        """An outage must not make others do the work again."""
+        """The timeout for settling. It is long so that an outage does not cause duplicate work."""
         return 3600.0
 
     async def _settle(self, item: Item, settling: Awaitable[None]) -> None:
@@ -198,7 +198,7 @@ class Worker:
             call_safely(self.on_error, error, item)
 
     async def _end(self) -> None:
-        """What runs may finish. After `drain` it is asked to stop, and then it is given back."""
+        """Lets running handlers finish. After `drain`, stops them and returns their items."""
         if self._running:
             await asyncio.wait(list(self._running), timeout=self._drain)
         for task, item in list(self._running.items()):

@@ -1,5 +1,5 @@
-"""The protocol without I/O: numbers, repetitions, leases and streams.
+"""The protocol logic without I/O: request ids, retries, leases and streams.
 
-Nothing here reads a clock, sets a timer or opens a connection but through :class:`Platform`, and
-nothing waits: outcomes are told by callbacks. All of it runs in one thread.
+Clocks, timers and connections are accessed only through :class:`Platform`. Nothing blocks, and
+outcomes are reported through callbacks. All of this code runs in one thread.
 """

@@ -23,7 +23,7 @@ class Attempt:
         self._platform = platform
         self.owner = owner
         self.started_at = platform.now()
-        #: Its index in the list of endpoints.
+        #: The index in the list of endpoints.
         self.at = at
         self.url = url
         self.wire: Wire | None = None
@@ -41,7 +41,7 @@ class Attempt:
         self._platform.token(self._dial)
 
     def drop(self) -> None:
-        """Closes it; no event follows."""
+        """Closes the connection. No further events are delivered."""
         self._is_over = True
         if self._timer is not None:
             self._timer()

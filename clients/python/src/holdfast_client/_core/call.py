@@ -1,4 +1,4 @@
-"""One request, from the call to its final outcome. It sends nothing itself."""
+"""The state of one request, from the call to its final outcome. This module sends nothing."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ _READS = frozenset(
         "election.observe",
     ]
 )
-#: A node stores no response to these, so they are never sent twice.
+#: Nodes do not store the responses to these operations, so they are never sent twice.
 _ONCE = frozenset(
     [
         "cluster.add",
@@ -88,29 +88,29 @@ _LOCAL = frozenset(
 class Policy:
     """How a request is sent."""
 
-    #: It waits while too many others are in flight.
+    #: The request is held back while too many others are in flight.
     is_limited: bool = False
-    #: It waits at the cluster: its response may take any time.
+    #: The request waits in the cluster, so its response may take arbitrarily long.
     is_queued: bool = False
-    #: It goes on after its caller has given up.
+    #: The request continues after its caller has given up.
     until_answered: bool = False
-    #: It does not wait behind large requests.
+    #: The request does not wait behind large requests.
     overtakes: bool = False
-    #: It ends with its connection, since each connection makes its own.
+    #: The request fails when its connection closes, because each connection sends its own.
     per_connection: bool = False
 
 
 ORDINARY = Policy(is_limited=True)
-#: Waits for a lock, an item, or the end of a grant.
+#: Waits for a lock, an item, or the release of a grant.
 QUEUED = Policy(is_queued=True)
-#: Gives something back, for which others may wait.
+#: Releases something that other clients may be waiting for.
 RELEASE = Policy(until_answered=True, overtakes=True)
-#: Ends the claim of an item. Limited, so that a node still has its response when it is repeated.
+#: Settles an item. It is limited so that a node still has the stored response when it is retried.
 SETTLE = Policy(is_limited=True, until_answered=True)
-#: A session's lease, for which all its other requests wait.
+#: Requests a session's lease, which all other requests of the session wait for.
 GRANT = Policy(overtakes=True)
 KEEPALIVE = Policy(overtakes=True, per_connection=True)
-#: Starts a stream, or checks what is held, on this connection.
+#: Starts a stream or verifies a grant on the current connection.
 STREAM = Policy(per_connection=True)
 
 
@@ -159,34 +159,35 @@ class Call:
         #: Called once, with the result or the error.
         self.done = done
         self.policy = policy
-        #: 0 until it is first sent. Kept when it is sent again.
+        #: The id is 0 until the request is admitted. A retry keeps the same id.
         self.id = 0
         self.state = State.IDLE
-        #: It may have taken effect: a connection was lost, or a node said so.
+        #: True if the request may have taken effect, because a connection was lost or a node
+        #: reported an unknown outcome.
         self.doubt = False
         self.was_renumbered = False
         self.attempts = 0
         self.denied_at = FOREVER
         self.retry_at = 0.0
-        #: From then on a temporary error fails it, and it is not retried.
+        #: After this time, a temporary error fails the request instead of causing a retry.
         self.retry_until = FOREVER
-        #: When the caller's patience ends, and how long it was at most.
+        #: The caller's deadline, and the timeout that it was computed from.
         self.deadline = FOREVER
         self.limit = FOREVER
-        #: When the wait at the cluster ends.
+        #: The time at which the wait in the cluster times out.
         self.wait_end = FOREVER
-        #: Without a response after this time the connection is in doubt.
+        #: If no response arrives within this time, the connection is suspect.
         self.answer_within = 4000.0
-        #: The same when large requests are sent before it.
+        #: The upper limit of that time when large requests are ahead of this request.
         self.longest_answer = FOREVER
         self.answer_by = FOREVER
-        #: Its size while it is in flight.
+        #: The size of the request while it is in flight.
         self.bytes = 0
         self.settled = False
         self.lease = ""
-        #: From then on it is of no use, even to others.
+        #: After this time the request is useless, even to other clients.
         self.pointless_at = FOREVER
-        #: Gives back what came too late for the caller.
+        #: Releases a result that arrived after the caller gave up.
         self.undo: Callable[[Fields], None] | None = None
         self.on_removed: Callable[[], None] | None = None
         self.on_position: Callable[[Fields], None] | None = None
@@ -216,9 +217,10 @@ class Call:
         self.done(ok, error)
 
     def shorten_wait(self, now: float) -> None:
-        """A wait that is sent later than it was made gets the rest of its time, above 0.
+        """Reduces the wait of a delayed request to the remaining time, but not to 0.
 
-        Not a lock request that may be queued: its place there remembers the time.
+        A lock request that may already be queued is left alone, because the queue remembers its
+        wait.
         """
         if self.wait_end < FOREVER and (not self.doubt or self.op == "queue.claim"):
             self.params = {**self.params, "waitMs": max(int(self.wait_end - now), 1)}

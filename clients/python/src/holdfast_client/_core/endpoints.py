@@ -1,4 +1,4 @@
-"""Endpoints as users write them, and as URLs."""
+"""Converts between endpoints as users write them and WebSocket URLs."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from typing import Union
 from ..errors import invalid
 from .platform import Fields
 
-#: Those of `holdfast dev` on this machine.
+#: The endpoints of `holdfast dev` on this machine.
 LOCAL = ["http://127.0.0.1:2379", "http://127.0.0.1:22379", "http://127.0.0.1:32379"]
 _PORT = 2379
 _FORM = re.compile(r"(?:(https?|wss?)://)?(\[[0-9a-fA-F:.]+\]|[^/:\s?#@]+)(?::(\d{1,5}))?/?")
 
 
 def urls_of(endpoints: Union[str, Sequence[str]]) -> list[str]:
-    """Accepts ``http://host:port``, ``https://…`` and ``host:port``, also several with commas."""
+    """Accepts ``http://host:port``, ``https://…``, ``host:port`` and comma-separated lists."""
     texts = [endpoints] if isinstance(endpoints, str) else list(endpoints)
     urls = [_url(one.strip()) for text in texts for one in text.split(",") if one.strip()]
     if not urls:
@@ -33,15 +33,15 @@ def _url(endpoint: str) -> str:
 
 
 def shown(url: str) -> str:
-    """As the user gave it."""
+    """Converts a WebSocket URL back to an endpoint for use in messages."""
     return re.sub(r"^ws", "http", url).replace("/v1/ws", "")
 
 
 def leader_among(urls: list[str], welcome: Fields) -> int:
-    """The index of the leader's URL, if another node leads; -1 otherwise.
+    """Returns the index of the leader's URL if another node is the leader, and -1 otherwise.
 
-    Only the caller's endpoints are used: what a node advertises may be unreachable for a client,
-    or be somebody who should not see its token.
+    Only the configured endpoints are used. An advertised URL may be unreachable from the client, or
+    may belong to a host that should not see the client's token.
     """
     leader = welcome.get("leader")
     if leader is None or leader == welcome.get("nodeId"):

@@ -1,4 +1,4 @@
-"""The parts of a client, connected with each other."""
+"""Wires the components of a client together."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ from .streams import Streams
 
 log = logging.getLogger("holdfast")
 
-#: A node that is started together with its client may take this long.
+#: A node that is started together with its client may need this long to start listening.
 STARTING_MS = 1000
-#: Who waits longer than this knows that nodes are coming.
+#: A caller with a longer timeout is assumed to be waiting for nodes to start.
 USUAL_TIMEOUT_MS = 10_000
 
 
 class Engine:
-    """`is_guess`: no endpoints were named, so there may be no cluster at all."""
+    """`is_guess` means that no endpoints were configured, so there may be no cluster at all."""
 
     def __init__(
         self,
@@ -63,7 +63,7 @@ class Engine:
         """No endpoints were configured, and no node on this machine has ever answered."""
         return self._is_guess and self._cluster is None and bool(self.link.last_failure)
 
-    # For Link.
+    # Called by Link.
 
     def is_needed(self) -> bool:
         return self.requests.is_busy or len(self.streams) > 0 or len(self.keepalive) > 0
@@ -89,7 +89,7 @@ class Engine:
             self._told_unreachable = False
         self.service.connected(welcome.get("leader"))
         self.requests.connected()
-        # Behind them in the same frame: a watch must see the writes that were called before it.
+        # Streams follow the requests in the same frame, so that a watch sees earlier writes.
         self.streams.connected()
         self.keepalive.connected(welcome)
         self.requests.flush()

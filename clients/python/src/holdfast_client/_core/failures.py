@@ -14,7 +14,7 @@ def _why(call: Call, link_failure: str) -> str:
 
 
 def out_of_time(call: Call, link_failure: str) -> HoldfastError:
-    """The caller's time is over."""
+    """Returns the error for a call whose timeout has expired."""
     why = _why(call, link_failure)
     if call.policy.until_answered:
         return OutcomeUnknown(

@@ -1,7 +1,7 @@
-"""Renews all leases of a client, with one request for those that are due, at a third of their TTL.
+"""Renews all leases of a client at a third of their TTL, batching those that are due.
 
-Tells the losses of leases at their deadlines, and those that the cluster reports. A lease that
-could not be proven in time is renewed only for requests that still wait on it.
+It reports a lease as lost at its deadline, or when the cluster says so. A lease that missed its
+deadline is renewed only for the requests that still wait on it.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from .replacement import Probe
 from .requests import Requests
 
 LONGEST_SILENCE_MS = 4000
-#: The share of the TTL after which a failed keep-alive is repeated.
+#: The fraction of the TTL after which a failed keep-alive is retried.
 SOON = 1 / 12
-#: Timers may stand still while the machine is suspended: so the clock is read this often.
+#: Timers may stop during system suspend, so the clock is also polled at this interval.
 READ_CLOCK_MS = 1000
 MOST_LEASES = 10_000
 _DENIED = ("NOT_AUTHENTICATED", "PERMISSION_DENIED")
@@ -54,26 +54,26 @@ class KeepAlive:
     def end(
         self, lease: Lease, ended: object, cause: str, for_waiting: HoldfastError | None = None
     ) -> None:
-        """Ends it in this client."""
+        """Marks the lease as ended in this client only."""
         if self._leases.pop(lease.id, None) is not None:
             self._requests.forget_lease(lease.id)
         lease.end(loss_reason(ended), cause, for_waiting)
 
     def revoke(self, lease: Lease, cause: str, done: Callable[[], None] = lambda: None) -> None:
-        """Ends it in this client and at the cluster, in the background."""
+        """Marks the lease as ended, and revokes it in the cluster in the background."""
         if lease.has_ended:
             done()
             return
         self.end(lease, "revoked", cause)
         call = Call("lease.revoke", {"lease": lease.id}, lambda _ok, _error: done(), RELEASE)
-        call.pointless_at = self._platform.now() + lease.ttl  # it has expired by itself
+        call.pointless_at = self._platform.now() + lease.ttl  # By then it has expired anyway.
         self._requests.run(call, lease.ttl)
 
     def tidy(self, lease: Lease) -> None:
-        """A wait or a tenant of `lease` has ended."""
+        """Revokes an orphaned lease once its last wait or tenant is gone."""
         if not lease.is_orphan or lease.has_ended or not lease.is_vacant:
             return
-        # Who held what was lost has the margin to stop.
+        # The holders of lost locks get the margin to stop first.
         if lease.passes_on_at == FOREVER:
             self.revoke(lease, "its session does not use it any more")
 
@@ -81,12 +81,12 @@ class KeepAlive:
         self._timer.stop()
 
     def probe(self) -> Probe | None:
-        """A keep-alive for the most urgent leases, to test a new connection; None without any."""
+        """Builds a keep-alive for the most urgent leases to test a new connection, if any exist."""
         valid = [lease for lease in self.leases() if lease.remaining > 0]
         valid.sort(key=lambda lease: lease.deadline)
         return self._request(valid[:MOST_LEASES], int(self._platform.now())) if valid else None
 
-    # What the cluster says.
+    # Messages from the cluster.
 
     def connected(self, welcome: Fields) -> None:
         for status in welcome.get("leases") or []:
@@ -100,7 +100,7 @@ class KeepAlive:
                 self._confirm_item(queue, token, item)
 
     def on_event(self, event: Fields) -> None:
-        """`lost`, `leaseEnded`, `itemLost` and `yield`."""
+        """Handles the events `lost`, `leaseEnded`, `itemLost` and `yield`."""
         lease = self._leases.get(str(event.get("lease")))
         if lease is None:
             return
@@ -119,7 +119,7 @@ class KeepAlive:
                 _lose_grant(grant, event)
 
     def _confirm(self, lease: Lease, key: str, grant: Tenant) -> None:
-        """Events may have been missed while there was no connection."""
+        """Verifies a grant, because events may have been missed while disconnected."""
 
         def done(ok: Fields | None, error: HoldfastError | None) -> None:
             if ok is not None and ok.get("asked"):
@@ -130,7 +130,8 @@ class KeepAlive:
         self._requests.run(Call("lock.check", {"key": key}, done, STREAM), FOREVER)
 
     def _confirm_item(self, queue: str, token: int, item: Tenant) -> None:
-        """A transaction that does nothing, and only while the claim stands."""
+        """Verifies a claim with an empty transaction that succeeds only while the claim is valid.
+        """
 
         def done(_ok: Fields | None, error: HoldfastError | None) -> None:
             if error is not None and error.code == "NOT_CLAIMED":
@@ -139,7 +140,7 @@ class KeepAlive:
         params = {"heldBy": {"queue": queue, "token": token}}
         self._requests.run(Call("kv.txn", params, done, STREAM), FOREVER)
 
-    # Time.
+    # Timers.
 
     def _due(self, lease: Lease) -> float:
         return min(lease.kept_alive_at + lease.ttl / 3, lease.deadline, lease.passes_on_at)
@@ -151,7 +152,7 @@ class KeepAlive:
             if now >= lease.passes_on_at:
                 lease.passes_on_at = FOREVER
                 self._past_its_time(lease)
-            # Those that have reached a sixth of their TTL go with the first that is due.
+            # Leases past a sixth of their TTL are batched with the first lease that is due.
             if lease.is_kept and now >= lease.kept_alive_at + lease.ttl / 6:
                 due.append(lease)
         if any(now >= lease.kept_alive_at + lease.ttl / 3 for lease in due):
@@ -163,7 +164,7 @@ class KeepAlive:
         return min(following, default=FOREVER)
 
     def _past_its_time(self, lease: Lease) -> None:
-        """Others may have what was lost with it: so does the cluster give it to them."""
+        """Releases the lost grants in the cluster, now that their holders had time to stop."""
         if lease.is_vacant:
             self.revoke(lease, "it could not be proven in time")
             return
@@ -193,11 +194,12 @@ class KeepAlive:
         call = Call("lease.keepalive", params, done, KEEPALIVE)
         shortest = min(lease.ttl for lease in leases)
         left = min((lease.remaining for lease in leases if lease.remaining > 0), default=0)
-        # When it is overdue, there must be time left to renew the leases over another connection.
+        # If the response is overdue, enough time must remain to renew the leases over another
+        # connection.
         patience = max(left / 2, shortest / 20)
         call.answer_within = min(LONGEST_SILENCE_MS, shortest / 4, patience)
         call.longest_answer = max(left * 0.7, call.answer_within)
-        # A node that has rejected it gets the next one instead, which renews the leases for longer.
+        # If a node keeps rejecting this keep-alive, the next one replaces it and renews for longer.
         call.retry_until = stamp + shortest / 3
         # A response counts for as long as it can renew a lease, even if the next keep-alive was
         # sent meanwhile. Without a connection, the next one replaces this one.
@@ -232,7 +234,7 @@ class KeepAlive:
         return True
 
     def _again(self, leases: list[Lease], stamp: float, error: HoldfastError) -> None:
-        """Refused or not answered in time. A new connection sends another; on this one, soon."""
+        """Retries a failed keep-alive soon. A new connection sends its own keep-alive anyway."""
         for lease in leases:
             if lease.id not in self._leases:
                 continue

@@ -1,7 +1,8 @@
-"""One lease as the client knows it, and the rule for trusting it.
+"""The client's view of a lease, and the rule for trusting it.
 
-What is held on it is held until ``newest echoed stamp + 0.99 * ttl - margin``, by a clock that goes
-on while the machine is suspended. Only responses to the lease's grant and to keep-alives move that.
+Locks on the lease count as held until ``newest echoed stamp + 0.99 * ttl - margin``, measured by a
+clock that keeps running during system suspend. Only the responses to the grant and to keep-alives
+extend that deadline. A lease is called proven until the deadline passes.
 """
 
 from __future__ import annotations
@@ -13,21 +14,21 @@ from .platform import FOREVER, Fields, Platform
 
 #: The clocks of two machines may differ in rate by 1 %.
 CLOCK_RATE = 0.99
-#: A keep-alive is due every third of the TTL. A gap above this share means that no timer ran.
+#: A keep-alive is due every third of the TTL. A gap above this fraction means that no timer ran.
 STALLED = 0.45
 
 
 class Tenant(Protocol):
-    """A grant or a claimed item, which ends with its lease."""
+    """A grant or a claimed item, which is lost with its lease."""
 
     @property
     def is_over(self) -> bool:
-        """It is lost, or was given back."""
+        """True if the tenant is lost or released."""
 
     def lose(self, error: LockLost) -> None: ...
     def on_yield(self, request: Fields) -> None: ...
     def abandon(self) -> None:
-        """Gives it back, without its holder."""
+        """Releases the tenant on behalf of its holder."""
 
 
 class Lease:
@@ -38,24 +39,25 @@ class Lease:
         self.id = number
         self.ttl = ttl
         self.margin = margin
-        #: When the newest keep-alive that was answered was first sent.
+        #: The time at which the newest acknowledged keep-alive was first sent.
         self.stamp = stamp
         self.kept_alive_at = stamp
-        #: Grants by key. One of several names is there under each of its keys.
+        #: Grants by key. A grant of several names appears under each of its keys.
         self.grants: dict[str, Tenant] = {}
-        #: Claimed items by the tokens of their claims, with their queues.
+        #: Claimed items and their queue names, by claim token.
         self.items: dict[int, tuple[str, Any]] = {}
-        #: Requests that need it: they wait at the cluster, or settle an item.
+        #: The number of requests that need the lease, because they wait or settle an item.
         self.waits = 0
         self.on_idle: Callable[[], None] = lambda: None
-        #: Its session does not use it any more: it ends with its last tenant or wait.
+        #: True if the session no longer uses the lease. It is revoked after its last tenant or
+        #: wait.
         self.is_orphan = False
         self.refusal = ""
         self.loss: LockLost | None = None
         self.has_ended = False
-        #: Called once, when what is on it may be others' soon.
+        #: Called once, when other clients may soon acquire the locks on this lease.
         self.on_lost: Callable[[LockLost], None] = lambda _error: None
-        #: From then on others may have what was lost with it: its holders had time to stop.
+        #: The time at which holders have had their margin to stop, and lost grants can be released.
         self.passes_on_at = FOREVER
         self._is_proven = True
         self._waiting: list[Callable[[HoldfastError | None], None]] = []
@@ -66,7 +68,7 @@ class Lease:
 
     @property
     def is_proven(self) -> bool:
-        """Reads the clock only, so that any thread may ask."""
+        """Only reads the clock, so it is safe to call from any thread."""
         return self._is_proven and not self.has_ended and self._platform.now() < self.deadline
 
     @property
@@ -75,7 +77,7 @@ class Lease:
 
     @property
     def is_kept(self) -> bool:
-        """Whether it is worth renewing."""
+        """True if the lease should still be renewed."""
         return not self.has_ended and (self._is_proven or self.waits > 0)
 
     def tenants(self) -> list[Any]:
@@ -86,13 +88,13 @@ class Lease:
         return self.waits == 0 and all(tenant.is_over for tenant in self.tenants())
 
     def leave(self) -> None:
-        """One of `waits` is over."""
+        """Records that one of the requests counted in `waits` has finished."""
         self.waits -= 1
         if self.waits == 0:
             self.on_idle()
 
     def check(self) -> None:
-        """Reads the clock: if it cannot be proven any more, what is on it is lost now."""
+        """Reports the lease and its tenants as lost if the deadline has passed."""
         if not self._is_proven or self.has_ended or self._platform.now() < self.deadline:
             return
         self._is_proven = False
@@ -113,10 +115,10 @@ class Lease:
         return f"no keep-alive was answered for {silence:.0f} ms, so its time may be over"
 
     def prove(self, stamp: float, ttl: float) -> None:
-        """A keep-alive first sent at `stamp` was answered."""
+        """Records the response to a keep-alive that was first sent at `stamp`."""
         if self.has_ended:
             return
-        # A loss that is due must not be hidden by a late answer: some thread may have seen it.
+        # A late response must not hide a missed deadline, which a thread may already have seen.
         self.check()
         self.refusal = ""
         if stamp > self.stamp:
@@ -127,7 +129,7 @@ class Lease:
             self._tell(None)
 
     def end(self, reason: str, cause: str, for_waiting: HoldfastError | None = None) -> None:
-        """The cluster says that it has ended, or the client has given it up."""
+        """Marks the lease as ended, because the cluster says so or the client has given it up."""
         if self.has_ended:
             return
         self.has_ended = True
@@ -135,7 +137,7 @@ class Lease:
         self._tell(for_waiting or self.loss)
 
     def when_proven(self, callback: Callable[[HoldfastError | None], None]) -> None:
-        """Calls back when it is proven (again), or with what ended it."""
+        """Calls `callback` with None once the lease is proven, or with the error that ended it."""
         if self.has_ended:
             callback(self.loss)
         elif self.is_proven:

@@ -1,9 +1,10 @@
-"""The one connection of a client, and the search for a node.
+"""Manages the client's single connection and the search for a node.
 
-Endpoints are dialled one after the other, the next one also beside a slow one; the first node that
-sends a welcome is used. If that names one of the endpoints as the leader's, the client goes there
-before it sends anything. It dials only when a request needs a connection. While a lease is
-valid, a slow connection stays in use until replacement.py has found a better one.
+Endpoints are dialled in turn, and the next endpoint is dialled in parallel if one is slow. The
+first node to send a welcome is used. If the welcome identifies another endpoint as the leader, the
+client switches to it before sending anything. The client dials only when a request needs a
+connection. While a lease is valid, a slow connection stays in use until replacement.py has found a
+better one.
 """
 
 from __future__ import annotations
@@ -17,22 +18,23 @@ from .platform import Cancel, Fields, Platform
 from .replacement import Probe, Replacement
 from .wire import messages_of
 
-#: Nodes up to 0.3.0 delay a welcome for up to a second, to tell the state of leases.
+#: Nodes up to 0.3.0 delay a welcome for up to a second to report the state of leases.
 WELCOME_WITHIN_MS = 3000
 #: After a restart of a node, the handshakes and logins of all its clients are queued.
 SLOW_WELCOME_WITHIN_MS = 10_000
-#: The present node can serve as well.
+#: The timeout for switching to the leader. It is short because any node can serve requests.
 LEADER_WITHIN_MS = 500
-#: A host without power does not respond: after this time the next one is dialled beside it.
+#: A host that is powered off never responds, so after this time the next host is dialled in
+#: parallel.
 NEXT_BESIDE_MS = 300
 NEXT_BESIDE_OPEN_MS = 1200
 #: A connection that breaks sooner counts as a failed attempt.
 LASTING_MS = 1000
-#: Refusals that come so soon after a new token still mean the former one.
+#: Rejections within this time of a token refresh are assumed to refer to the old token.
 RENEWED_MS = 400
 FIRST_PAUSE_MS = 50
 LONGEST_PAUSE_MS = 2000
-#: An incomplete frame without progress for so long will not be completed.
+#: An incomplete frame that makes no progress for this long is considered stalled.
 STALLED_MS = 2000
 SMALL_BYTES = 1024
 
@@ -58,9 +60,9 @@ class Link:
         self._has_password = has_password
         self.owner: LinkOwner
         self._state = "idle"
-        # So that clients with the same list are spread over the nodes.
+        # A random start spreads clients with the same list over the nodes.
         self._next = int(platform.random() * len(urls))
-        #: How many endpoints of this round are left.
+        #: The number of endpoints left to try in this round.
         self._left = 0
         self._failed_rounds = 0
         self._since = 0.0
@@ -86,14 +88,14 @@ class Link:
 
     @property
     def last_failure(self) -> str:
-        """Why there is no connection, for people; "" if nothing went wrong yet."""
+        """A readable explanation of why there is no connection, or "" if nothing has failed."""
         reasons: dict[str, list[str]] = {}
         for url, reason in self._failures.items():
             reasons.setdefault(reason, []).append(url)
         return "; ".join(f"{', '.join(urls)}: {reason}" for reason, urls in reasons.items())
 
     def is_receiving(self, now: float) -> bool:
-        """An incomplete frame makes progress."""
+        """Returns True if an incomplete frame is still making progress."""
         wire = self._current.wire if self._current is not None else None
         size = wire.partial_bytes if wire is not None else 0
         if size != self._partial[0]:
@@ -101,7 +103,7 @@ class Link:
         return size > SMALL_BYTES and now - self._partial[1] < STALLED_MS
 
     def want(self) -> None:
-        """A request needs a connection."""
+        """Starts connecting, because a request needs a connection."""
         if self._state == "idle":
             self._begin_round()
 
@@ -110,28 +112,28 @@ class Link:
             self._current.wire.send(frame)
 
     def renew_token(self, reason: str) -> None:
-        """The node accepts the token no more: connects again, with a new one."""
+        """Reconnects with a new token after the node has rejected the current token."""
         now = self._platform.now()
         if self.has_new_tokens and now - self._renewed_at >= RENEWED_MS:
             self._renewed_at = now
             self.rotate(reason)
 
     def rotate(self, reason: str) -> None:
-        """Gives up the present connection, and dials the next endpoint."""
+        """Closes the current connection and dials the next endpoint."""
         if self.is_open:
             self._down(reason)
 
     @property
     def is_in_doubt(self) -> bool:
-        """Whether a replacement for the open connection is being searched."""
+        """True while a replacement for the open connection is being sought."""
         return self._replacement is not None
 
     def doubt(self, reason: str) -> None:
-        """The open connection is dead or slow, or its node cannot serve.
+        """Reports that the open connection is dead or slow, or that its node cannot serve requests.
 
         If a lease is valid, a late response may still save it, so the connection is kept until
-        another one has renewed the lease. Otherwise it is given up at once. Call this again for as
-        long as the doubt lasts.
+        another connection has renewed the lease. Otherwise it is closed immediately. Call this
+        repeatedly for as long as the problem lasts.
         """
         if self._current is None:
             return
@@ -203,7 +205,7 @@ class Link:
         self._plan(self._dial_next if self._left > 0 else None, after_ms)
 
     def on_connected(self) -> None:
-        """The node may need a while for its welcome: to tell leases, or to check a password."""
+        """Allows extra time for the welcome, since the node may check leases or a password."""
         self._plan_next(NEXT_BESIDE_OPEN_MS * (3 if self._has_password else 1))
 
     def on_failed(self, attempt: Attempt, reason: str, refusal: HoldfastError | None) -> None:
@@ -258,7 +260,7 @@ class Link:
     def _use(self, attempt: Attempt, welcome: Fields, rest: list[dict[str, Any]]) -> None:
         attempt.owner = self
         self._current = attempt
-        # The search after a loss begins behind this endpoint.
+        # If this connection is lost, the search resumes at the following endpoint.
         self._next = (attempt.at + 1) % len(self._urls)
         self._state = "open"
         self._opened_at = self.heard_at = self._platform.now()
@@ -267,7 +269,7 @@ class Link:
         if self.is_open and rest:
             self.owner.on_messages(rest)
 
-    # For Replacement.
+    # Called by Replacement.
 
     def dial(self, at: int, owner: AttemptOwner) -> Attempt:
         attempt = Attempt(self._platform, owner, at, self._urls[at])

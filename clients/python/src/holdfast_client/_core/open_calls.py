@@ -1,4 +1,4 @@
-"""The calls without a response. A call gets its number when it may be sent."""
+"""Tracks the calls that have no response yet. A call gets its id when it is allowed to be sent."""
 
 from __future__ import annotations
 
@@ -6,10 +6,10 @@ from collections import deque
 
 from .call import Call, State
 
-#: A node keeps at least the last 768 responses to a client's writes. A request that is repeated
-#: after a lost connection must be among those.
+#: A node keeps at least the last 768 responses to a client's writes. The response to a request that
+#: is retried after a lost connection must still be among them.
 MOST_IN_FLIGHT = 700
-#: A connection has at most 10,000 requests in flight; the rest is for those that are not counted.
+#: A connection allows 10,000 requests in flight. The remainder is reserved for uncounted requests.
 MOST_WAITS = 8_600
 
 
@@ -30,13 +30,13 @@ class OpenCalls:
 
     @property
     def lowest(self) -> int:
-        """The lowest number without a response."""
+        """The lowest id without a response."""
         while self._low < self._next_id and self._low not in self._numbered:
             self._low += 1
         return self._low
 
     def numbered(self) -> list[Call]:
-        """In the order of their numbers."""
+        """Returns the calls that have an id, sorted by id."""
         return sorted(self._numbered.values(), key=lambda call: call.id)
 
     def all(self) -> list[Call]:
@@ -46,7 +46,7 @@ class OpenCalls:
         return self._waits < MOST_WAITS
 
     def admit(self, call: Call) -> bool:
-        """Gives `call` a number. False: it is held back behind others."""
+        """Assigns `call` an id. Returns False if the call is held back behind others instead."""
         if call.policy.is_limited:
             if self._counted >= MOST_IN_FLIGHT or self._held_back:
                 call.state = State.HELD_BACK
@@ -68,7 +68,7 @@ class OpenCalls:
         self._numbered[call.id] = call
 
     def remove(self, call: Call) -> Call | None:
-        """Returns the call that gets its number now."""
+        """Removes `call`, and returns the held-back call that is admitted in its place, if any."""
         if call.state is State.HELD_BACK:
             self._held_back.remove(call)
             return None

@@ -1,4 +1,4 @@
-"""Sends requests: those that are made together in one frame, and large ones one after the other."""
+"""Sends requests. Concurrent requests share a frame, and large requests are sent one at a time."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ from .wire import FRAME_BYTES, frame_of, size_of
 #: The size of the largest value. One request may always be sent, whatever its size.
 MOST_BYTES = 1_572_864
 MOST_MESSAGES = 10_000
-#: Smaller requests delay nobody.
+#: Requests below this size do not noticeably delay others.
 LARGE_BYTES = 65_536
-#: A connection is taken for this fast until it turns out to be slower: 2 Mbit/s.
+#: The assumed bandwidth, 2 Mbit/s, until a connection proves to be slower.
 BYTES_PER_MS = 256.0
 LEAST_BYTES_PER_MS = 8.0
 
@@ -48,18 +48,18 @@ class Outbox:
         self._plan()
 
     def clear(self) -> None:
-        """The connection is gone, and what it had not sent yet."""
+        """Discards everything unsent after the connection has closed."""
         self._queue.clear()
         self._cancels.clear()
         self._bytes = 0
 
     def on_silence(self) -> None:
-        """Nothing was answered in time. With much in flight the connection may only be slow."""
+        """Lowers the bandwidth estimate after a timeout, if much data is in flight."""
         if self._bytes >= LARGE_BYTES:
             self._bytes_per_ms = max(self._bytes_per_ms / 2, LEAST_BYTES_PER_MS)
 
     def settled(self, call: Call) -> None:
-        """Nobody waits for a response to `call` on this connection any more."""
+        """Stops counting `call` as in flight on this connection."""
         if call.bytes:
             self._bytes = max(self._bytes - call.bytes, 0)
             call.bytes = 0
@@ -78,16 +78,16 @@ class Outbox:
         before = self._bytes
         ready = self._ready()
         cancels, self._cancels = self._cancels, []
-        # Whoever asked for it has gone: only its outcome is of interest.
+        # The caller has given up, so cancel the request. Only its outcome still matters.
         cancels += [one.id for one in ready if one.settled and one.undo is not None]
         if self._bytes - before >= LARGE_BYTES:
-            # A frame is read as a whole: a lease must not wait for a large value.
+            # A node reads whole frames, and a keep-alive must not wait for a large value.
             self._send([one for one in ready if one.policy is KEEPALIVE], [])
             ready = [one for one in ready if one.policy is not KEEPALIVE]
         self._send(ready, cancels)
 
     def _ready(self) -> list[Call]:
-        """What may be sent now, in order. The rest stays."""
+        """Removes and returns the calls that may be sent now, in order."""
         now = self._platform.now()
         ready: list[Call] = []
         rest: list[Call] = []
@@ -119,7 +119,7 @@ class Outbox:
         self._send_all(calls, messages)
 
     def _send_all(self, calls: list[Call], messages: list[dict[str, Any]]) -> None:
-        """In as few frames as a node accepts."""
+        """Sends the messages, splitting them over several frames if a node's limits require it."""
         if not messages:
             return
         if len(messages) <= MOST_MESSAGES:

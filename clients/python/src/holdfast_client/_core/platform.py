@@ -1,4 +1,4 @@
-"""What the core needs of its surroundings. Times are milliseconds."""
+"""The interfaces through which the core uses its environment. Times are in milliseconds."""
 
 from __future__ import annotations
 
@@ -18,35 +18,35 @@ class Wire(Protocol):
     def close(self) -> None: ...
     @property
     def partial_bytes(self) -> int:
-        """How much of an incomplete frame has arrived."""
+        """The number of bytes received of an incomplete frame."""
 
 
 class WireEvents(Protocol):
     def on_open(self) -> None: ...
     def on_frame(self, frame: bytes) -> None: ...
     def on_close(self, reason: str, refusal: Fields | None) -> None:
-        """`refusal`: the node refuses this client, and would do so again."""
+        """`refusal` is set if the node rejected this client and would do so again."""
 
 
 class Platform(Protocol):
     def now(self) -> float:
-        """A clock that never goes back, and goes on while the machine is suspended."""
+        """Reads a monotonic clock that keeps running during system suspend."""
 
     def after(self, delay_ms: float, callback: Callable[[], None]) -> Cancel: ...
     def soon(self, callback: Callable[[], None]) -> None:
-        """After what is happening now, so that what belongs together is sent together."""
+        """Runs `callback` after the current callback, so that requests can be batched."""
 
     def random(self) -> float: ...
     def dial(self, url: str, events: WireEvents) -> Wire: ...
     def token(self, callback: Callable[[str | None, str | None], None]) -> None:
-        """Calls back with the token to show (None: none), or with why there is none."""
+        """Calls `callback` with the token (None if there is none) and an error message, if any."""
 
     has_new_tokens: bool
-    """Whether another call of `token` may give another one."""
+    """True if another call of `token` may produce a different token."""
 
 
 class DeadlineTimer:
-    """One timer for many deadlines. `look` handles what is due, and says when to look again."""
+    """One timer for many deadlines. `look` handles expired deadlines and returns the next one."""
 
     def __init__(self, platform: Platform, look: Callable[[float], float]) -> None:
         self._platform = platform

@@ -1,7 +1,7 @@
-"""The search for a connection that can replace a slow or silent one, while that one stays in use.
+"""Searches for a replacement for a slow or silent connection, which stays in use meanwhile.
 
-A welcome is not enough: the new node may be just as slow, or have no quorum. So each candidate
-sends a keep-alive, and nothing else, and the first one that gets a response wins.
+A welcome is not enough, because the new node may be just as slow or have no quorum. Each candidate
+therefore sends a keep-alive and nothing else, and the first candidate to get a response wins.
 """
 
 from __future__ import annotations

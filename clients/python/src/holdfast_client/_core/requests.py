@@ -1,5 +1,7 @@
-"""All requests of a client: numbers them, repeats them after a lost connection or a temporary
-failure, and ends those that take too long. Knows no locks."""
+"""Manages all requests of a client. It knows nothing about locks.
+
+It assigns ids, retries after a lost connection or a temporary failure, and enforces timeouts.
+"""
 
 from __future__ import annotations
 
@@ -15,14 +17,15 @@ from .platform import FOREVER, DeadlineTimer, Fields, Platform
 from .wire import packed
 
 FIRST_RETRY_MS = 20
-#: An election takes about that long.
+#: A leader election takes about this long.
 LONGEST_RETRY_MS = 200
-#: While a late response may be arriving.
+#: The polling interval while a late response may be arriving.
 LOOK_AGAIN_MS = 250
-#: While a token is exchanged, the old one may be refused before the new one is there.
+#: During token rotation, the old token may be rejected for this long before the new one is
+#: available.
 EXCHANGE_MS = 30_000
 DENIED_RETRY_MS = 500
-#: No node can serve writes at the moment, whatever they are.
+#: These codes mean that no node can currently serve any write.
 _CLUSTER_WIDE = frozenset({"UNAVAILABLE", "NO_QUORUM", "SHUTTING_DOWN"})
 _EVENTS = frozenset({"lost", "leaseEnded", "yield", "itemLost"})
 
@@ -31,16 +34,16 @@ class Requests:
     def __init__(self, platform: Platform, link: Link, on_service: Callable[[bool], None]) -> None:
         self._platform = platform
         self._link = link
-        #: Told when a node can, or cannot, serve.
+        #: Called with whether the node can serve requests.
         self._on_service = on_service
         self._calls = OpenCalls()
         self._outbox = Outbox(platform, link, lambda: self._calls.lowest, self.fail)
         self._deadlines = DeadlineTimer(platform, self._look)
         self._closed: HoldfastError | None = None
-        #: A write waits for the cluster until then, and later ones wait behind it.
+        #: Set while a write waits to be retried. Later writes queue behind it.
         self._stalled = False
         self._stalled_until = 0.0
-        #: The one that is sent ahead, to learn whether the cluster serves again.
+        #: The write that is sent first to test whether the cluster has recovered.
         self._probe: Call | None = None
         #: Receives the events that concern leases and grants.
         self.on_event: Callable[[Fields], None] = lambda _event: None
@@ -58,19 +61,20 @@ class Requests:
     def is_connected(self) -> bool:
         return self._link.is_open
 
-    # From callers.
+    # The interface for callers.
 
     def next_id(self) -> int:
         """Allocates an id for a request that is sent on another connection."""
         return self._calls.next_id()
 
     def run(self, call: Call, timeout_ms: float) -> None:
-        """Starts `call`. Its outcome is told by `call.done`, perhaps at once."""
+        """Starts `call`. The outcome is reported through `call.done`, possibly synchronously."""
         if self._closed is not None:
             self.fail(call, self._closed)
             return
         try:
-            # Now: parameters count as they are at the call, and fail only this one.
+            # Copy the parameters now, so that later changes have no effect and an invalid parameter
+            # fails only this call.
             call.params = packed(call.params)
         except HoldfastError as error:
             self.fail(call, error)
@@ -88,7 +92,7 @@ class Requests:
             self._link.want()
 
     def give_up(self, call: Call, error: HoldfastError) -> None:
-        """Tells the caller `error`. What may have been sent is followed to its end."""
+        """Fails the caller with `error`. A request that may have been sent is still tracked."""
         if call.settled:
             return
         may_stand = call.doubt or call.state is State.IN_FLIGHT
@@ -98,7 +102,7 @@ class Requests:
         if not call.policy.until_answered and (call.undo is None or not may_stand):
             self._remove(call)
         elif call.undo is not None and call.state is State.IN_FLIGHT:
-            # What was granted meanwhile is given back when the outcome arrives.
+            # Anything granted in the meantime is released when the outcome arrives.
             self._outbox.cancel(call.id)
 
     def fail(self, call: Call, error: HoldfastError) -> None:
@@ -106,7 +110,7 @@ class Requests:
         call.settle(None, error)
 
     def cancel_stream(self, call: Call) -> None:
-        """No more events of it."""
+        """Stops the events of the stream that `call` started."""
         if call.state is State.DONE:
             if self._link.is_open and call.id:
                 self._outbox.cancel(call.id)
@@ -117,7 +121,7 @@ class Requests:
         self._remove(call)
 
     def forget_lease(self, lease: str) -> None:
-        """It has ended: what would only release something on it is of no use."""
+        """Drops background releases on a lease that has ended, because they are now pointless."""
         for call in self._calls.all():
             if call.settled and call.lease == lease and call.undo is None:
                 self._remove(call)
@@ -128,13 +132,13 @@ class Requests:
                 self.give_up(call, error)
 
     def unreachable(self, error: HoldfastError, limit_ms: float) -> None:
-        """No endpoint serves this client. Ends what has no more patience than `limit_ms`."""
+        """Fails the calls with a timeout of up to `limit_ms`, since no endpoint is usable."""
         for call in self._calls.all():
             if call.limit <= limit_ms and not call.may_have_effect:
                 self.give_up(call, error)
 
     def doubt_all(self) -> None:
-        """The endpoints belong to another cluster now, which knows none of these requests."""
+        """Fails the writes in flight, because the endpoints now belong to a different cluster."""
         why = "the cluster behind the endpoints is another one now"
         for call in self._calls.all():
             if call.may_have_effect:
@@ -200,7 +204,7 @@ class Requests:
 
     def _enqueue(self, call: Call) -> None:
         if self._stalled and call.is_write and not call.policy.overtakes:
-            # Behind earlier writes that wait for the cluster: so they keep their order.
+            # Queue behind earlier writes that wait for the cluster, to preserve their order.
             call.state = State.PARKED
             call.retry_at = self._stalled_until
             self._deadlines.add(call.retry_at)
@@ -256,14 +260,14 @@ class Requests:
         ):
             self._park(call, error)
         elif code == "REQUEST_EXPIRED" and (not call.doubt or call.policy.until_answered):
-            # Its number is too old by now. What only gives back may be done twice.
+            # The request id is too old. Releases are safe to apply twice.
             self._renumber(call)
             self._enqueue(call)
         elif code == "NOT_AUTHENTICATED" and self._waits_for_token(call):
             self._park(call, error, DENIED_RETRY_MS if call.attempts else 0)
             self._link.renew_token(error.message)
         elif code == "NOT_CLAIMED" and call.was_renumbered and call.doubt:
-            # Perhaps its first copy has ended the claim itself.
+            # The first copy of this request may have settled the item.
             self.fail(call, outcome_unknown(call, error.message))
         else:
             self._remove(call)
@@ -272,7 +276,11 @@ class Requests:
             call.settle(None, error)
 
     def _waits_for_token(self, call: Call) -> bool:
-        """The refusal is stored under its old number, unless its first copy had an effect."""
+        """Decides whether to retry with a new token.
+
+        The node stores the rejection under the old id, so the call needs a new id, unless its first
+        copy may have taken effect.
+        """
         now = self._platform.now()
         call.denied_at = min(call.denied_at, now)
         is_release = call.policy is RELEASE
@@ -322,7 +330,7 @@ class Requests:
         if following is not None:
             self._enqueue(following)
 
-    # Time.
+    # Timers.
 
     def _look(self, now: float) -> float:
         """Checks all calls; returns when to check again."""
@@ -342,7 +350,8 @@ class Requests:
                 if call.retry_at > now:
                     following = min(following, call.retry_at)
             elif call.state is State.IN_FLIGHT and not call.policy.is_queued:
-                # Late, but a frame is arriving, which may have it or delay it.
+                # The response is not overdue while a frame is arriving that may contain or delay
+                # it.
                 if call.answer_by <= now and not self._link.is_receiving(now):
                     is_silent = True
                 following = min(following, max(call.answer_by, now + LOOK_AGAIN_MS))
@@ -360,9 +369,9 @@ class Requests:
         return out_of_time(call, self._link.last_failure)
 
     def _retry(self) -> None:
-        """Sends what waits again, in the order of its numbers.
+        """Resends the parked calls in id order.
 
-        While the cluster takes no writes, only the first of them: so they keep their order.
+        While the cluster accepts no writes, only the first write is sent, to preserve their order.
         """
         now = self._platform.now()
         for call in self._calls.numbered():
@@ -372,7 +381,8 @@ class Requests:
             if self._stalled and call.is_write and not call.policy.overtakes:
                 if self._probe is not None:
                     continue
-                # A lock request may be answered in a day, so the one behind it goes ahead as well.
+                # A lock request may wait for a day, so it cannot act as the probe and the next
+                # write is sent too.
                 if not call.policy.is_queued:
                     self._probe = call
             if call.policy.is_queued:
@@ -380,7 +390,7 @@ class Requests:
             self._dispatch(call)
 
     def _served(self) -> None:
-        """The cluster has taken a write: those that wait for it follow."""
+        """Resends the parked writes after the cluster has accepted a write."""
         if self._stalled:
             self._stalled = False
             self._probe = None

@@ -1,7 +1,7 @@
-"""Whether the cluster serves this client, and whether the connection is alive.
+"""Tracks whether the cluster can serve this client and whether the connection is alive.
 
-While calls wait for a quorum, the node is asked for its state from time to time; one that stays
-without a quorum is left. On a silent connection a small request shows whether it is dead.
+While the node has no quorum, the client polls its status, and switches nodes if that lasts too
+long. On an idle connection, a small request detects whether the connection is dead.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from .platform import FOREVER, Cancel, Fields, Platform
 from .requests import Requests
 
 ASK_EVERY_MS = 250
-#: An election takes less time. If a lease expires before that, the node is left sooner.
+#: An election takes less time than this. The client switches sooner if a lease would expire.
 LEAVE_AFTER_MS = 1500
 STAY_MS = 400
 QUIET_MS = 10_000

@@ -1,7 +1,7 @@
-"""Streams of events, which outlive connections: watches and observers.
+"""Event streams for watches and observers, which survive reconnects.
 
-Each connection starts them anew behind the last event, so that none is lost or told twice. A slow
-reader pauses its stream at the node.
+Each new connection resumes a stream after its last event, so no event is lost or delivered twice.
+If the reader is slow, the stream is paused at the node.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from .platform import FOREVER, Cancel, Fields, Platform
 from .requests import Requests
 from .wire import size_of
 
-#: Events that were not read yet, and about their bytes: beyond this the stream is paused.
+#: A stream is paused when its unread events exceed this count or this approximate size.
 MOST_UNREAD = 4096
 MOST_UNREAD_BYTES = 64 * 1024 * 1024
 RESTART_MS = 200
@@ -82,7 +82,7 @@ class Streams:
 
 
 class Stream:
-    """`begins_anew`: only the newest event counts, so a gap in the history does not matter."""
+    """With `begins_anew`, only the newest event matters, so a gap in the history is harmless."""
 
     def __init__(
         self,
@@ -97,10 +97,10 @@ class Stream:
         self._streams = streams
         self._op = op
         self._params = params
-        #: The first revision that was not told yet; 0: from now on.
+        #: The first revision that has not been delivered, or 0 to start at the current revision.
         self.next = start
         self._begins_anew = begins_anew
-        #: For how long a refused token may be exchanged.
+        #: How long to keep retrying with new tokens after a token is rejected.
         self._denied_ms = denied_ms
         self._denied_at = FOREVER
         self.call: Call | None = None
@@ -110,7 +110,7 @@ class Stream:
         self.is_over = False
         self.on_item: Callable[[Fields], None] = lambda _event: None
         self.on_end: Callable[[HoldfastError], None] = lambda _error: None
-        #: Told once, with the revision after which events are told.
+        #: Called with the revision after which events are delivered.
         self.on_start: Callable[[int], None] = lambda _revision: None
 
     def start(self) -> None:
@@ -137,7 +137,7 @@ class Stream:
             self.on_end(error)
 
     def read(self, event: Fields) -> None:
-        """The reader has taken `event`."""
+        """Records that the reader has consumed `event`."""
         self._unread -= 1
         self._unread_bytes -= size_of(event)
         if self._unread < MOST_UNREAD / 8 and self._unread_bytes < MOST_UNREAD_BYTES / 8:
@@ -153,7 +153,7 @@ class Stream:
             return
         revision = int(event.get("revision") or 0)
         if revision < self.next and not self._begins_anew:
-            return  # a node repeats it
+            return  # The event was already delivered.
         self.next = revision + 1
         self._unread += 1
         self._unread_bytes += size_of(event)
@@ -162,7 +162,7 @@ class Stream:
             self._pause()
 
     def on_other_cluster(self) -> None:
-        """It would wait until that cluster has reached the next revision, and miss the rest."""
+        """Fails the stream, which would miss events until the new cluster reached its revision."""
         if self.next > 0:
             self._broken(history_gone("the cluster behind the endpoints is another one now"))
 
@@ -176,13 +176,13 @@ class Stream:
         self._streams.started(call.id, self)
         self._denied_at = FOREVER
         revision = int((ok or {}).get("revision") or 0)
-        # The beginning is fixed now, even if the first event gets lost.
+        # Fix the starting revision now, in case the first event is lost.
         if self.next == 0 and not self._begins_anew:
             self.next = revision + 1
         self.on_start(revision)
 
     def _broken(self, error: HoldfastError | None) -> None:
-        """The node has ended the stream, or refused to start it."""
+        """Handles a stream that the node has closed or has failed to start."""
         self._pause()
         code = "" if error is None else error.code
         if code == "HISTORY_GONE" and self._begins_anew:

@@ -1,4 +1,4 @@
-"""Frames of the JSON subprotocol. Text travels as text, bytes as base64 under another name."""
+"""Frames of the JSON subprotocol. Bytes that are not UTF-8 are sent in a ``…Base64`` field."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ from typing import Any, Union
 from ..errors import invalid
 
 Text = Union[str, bytes]
-#: A frame from a client has at most 4 MiB; the rest is for the message around the parameters.
+#: A frame from a client is limited to 4 MiB, including the messages around the parameters.
 FRAME_BYTES = 4_194_304
 _SUFFIX = "Base64"
 _encode = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), allow_nan=False).encode
 
 
 def packed(params: Mapping[str, Any], path: str = "") -> dict[str, Any]:
-    """`params` as JSON takes them, copied. None stands for a parameter that is left out."""
+    """Returns a copy of `params` that is ready for JSON. Parameters set to None are omitted."""
     out: dict[str, Any] = {}
     for name, value in params.items():
         if value is None:
@@ -71,7 +71,7 @@ def frame_of(messages: list[dict[str, Any]]) -> bytes:
 
 
 def messages_of(frame: bytes) -> list[dict[str, Any]]:
-    """Raises ValueError for what is no frame."""
+    """Parses a frame. Raises ValueError if it is malformed."""
     messages = json.loads(frame)
     if not isinstance(messages, list) or not all(isinstance(one, dict) for one in messages):
         raise ValueError("a frame is an array of messages")
@@ -79,21 +79,21 @@ def messages_of(frame: bytes) -> list[dict[str, Any]]:
 
 
 def bytes_of(wire: Mapping[str, Any], name: str) -> bytes:
-    """The field's exact bytes; none if it is absent."""
+    """Returns the field's exact bytes, which are empty if the field is absent."""
     if name in wire:
         return str(wire[name]).encode("utf-8")
     return base64.b64decode(wire.get(name + _SUFFIX, ""))
 
 
 def text_of(wire: Mapping[str, Any], name: str) -> str:
-    """The field as text; bytes that are no UTF-8 become U+FFFD."""
+    """Returns the field as text, with invalid UTF-8 replaced by U+FFFD."""
     if name in wire:
         return str(wire[name])
     return base64.b64decode(wire.get(name + _SUFFIX, "")).decode("utf-8", "replace")
 
 
 def size_of(value: Any) -> int:
-    """How long `value` is when it is sent, roughly."""
+    """Estimates the encoded size of `value`."""
     if isinstance(value, str):
         return len(value)
     if isinstance(value, dict):
@@ -104,6 +104,6 @@ def size_of(value: Any) -> int:
 
 
 def clipped(text: str, most: int = 1024) -> str:
-    """A remark for people, within the protocol's limit in bytes."""
+    """Truncates a free-text note to the protocol's limit in bytes."""
     raw = text.encode("utf-8", "replace")
     return raw.decode("utf-8") if len(raw) <= most else raw[: most - 3].decode("utf-8", "ignore")

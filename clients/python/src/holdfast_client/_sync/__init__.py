@@ -1,1 +1,1 @@
-"""The client for threads: calls the asyncio client in a thread of its own."""
+"""The threaded client, which runs the asyncio client in a background thread."""

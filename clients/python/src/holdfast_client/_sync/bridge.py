@@ -1,7 +1,7 @@
-"""Where the objects of the threaded client meet those of the asyncio client.
+"""Connects the objects of the threaded client to their asyncio counterparts.
 
-They keep a recipe for the inner object, and not the object: so they work in a forked process, whose
-client is another one.
+Each object keeps a factory for its counterpart instead of the counterpart itself, so it still works
+in a forked process, which has a different asyncio client.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ class Bridge(Generic[A]):
         return self._client.run(run)
 
     def each(self, start: Callable[[A], Any]) -> Iterator[Any]:
-        """The items of an asynchronous iterator."""
+        """Iterates over an asynchronous iterator."""
 
         async def begin(hf: AioClient) -> Any:
             return start(self._make(hf)).__aiter__()

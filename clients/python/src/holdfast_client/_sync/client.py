@@ -42,13 +42,16 @@ def connect(
     labels: Mapping[str, str] | None = None,
     close_on_signal: bool = False,
 ) -> Client:
-    """A client of the cluster at `endpoints`, such as ``http://10.0.0.1:2379``.
+    """Creates a client for the cluster at `endpoints`, such as ``http://10.0.0.1:2379``.
 
-    It connects at the first call. Threads share it; a forked process gets a connection and locks of
-    its own. Default: ``HOLDFAST_ENDPOINTS``, else a node on this machine. Without a token or user,
-    those of ``HOLDFAST_AUTH_TOKEN``, ``HOLDFAST_AUTH_TOKEN_FILE``, or ``HOLDFAST_USER`` and
-    ``HOLDFAST_PASSWORD``. `ttl`: when this process dies, its locks pass on after so long. `margin`
-    (a fifth of it): the time for work to stop when its lock is lost.
+    The client connects on the first call. Threads can share it, and a forked process gets its own
+    connection and locks. `endpoints` defaults to ``HOLDFAST_ENDPOINTS``, or else to a node on this
+    machine. If neither `token` nor `user` is given, credentials are read from
+    ``HOLDFAST_AUTH_TOKEN``, ``HOLDFAST_AUTH_TOKEN_FILE``, or ``HOLDFAST_USER`` and
+    ``HOLDFAST_PASSWORD``.
+
+    If this process crashes, its locks expire after `ttl`. `margin` is the time that work gets to
+    stop between the report of a lost lock and its expiry. It defaults to a fifth of `ttl`.
 
     With `close_on_signal`, SIGTERM and SIGHUP close the client before they terminate the process,
     unless the program handles these signals itself.
@@ -76,12 +79,12 @@ class Client(Connection):
     """Created by :func:`connect`."""
 
     def on_lost(self, callback: Callable[[LockLost], None]) -> None:
-        """Calls back, in another thread, when all locks are lost at once, with their lease."""
+        """Calls `callback` in another thread when the lease is lost, and all locks with it."""
         require_blocking("callback", callback)
         self._on_lost.append(callback)
 
     def on_state(self, callback: Callable[[str], None]) -> Callable[[], None]:
-        """Calls back, in another thread, whenever :attr:`state` changes.
+        """Calls `callback` in another thread whenever :attr:`state` changes.
 
         Returns a function that removes the callback.
         """
@@ -104,20 +107,24 @@ class Client(Connection):
         on_lost: Callable[[LockLost], None] | None = None,
         on_waiting: Callable[[Mapping[str, Any]], None] | None = None,
     ) -> Lock:
-        """The lock of this name, or of several: all at once or none, with one token.
+        """Returns the lock with this name.
 
-        ``with`` waits for at most `wait`; without it, as long as it takes. `shared`: together with
-        other readers. `actor` names the thread, so that a deadlock is refused.
+        A list of names is acquired atomically, with one fencing token. ``with`` waits for at most
+        `wait`, or indefinitely by default. `shared` requests a read lock. `actor` identifies the
+        thread, so that the cluster can reject a request that would deadlock.
         """
         how = {"wait": wait, "shared": shared, "actor": actor}
         return lock_of(self, lambda hf: hf, name, on_lost, on_waiting, **how)
 
     def semaphore(self, name: str, permits: int, *, wait: Duration | None = None) -> Lock:
-        """Up to `permits` hold it at once. Its tokens do not fence: guard writes by `held_by`."""
+        """Returns a semaphore that allows up to `permits` holders at a time.
+
+        Its tokens cannot be used for fencing. Guard writes with `held_by` instead.
+        """
         return Lock(self, lambda hf: hf.semaphore(name, permits, wait=wait), name)
 
     def election(self, name: str) -> Election:
-        """An election and a lock of one name are the same."""
+        """A leader election. In the cluster, it is the same object as the lock of that name."""
         return Election(self, lambda hf: hf.election(name))
 
     def schedule(
@@ -130,18 +137,21 @@ class Client(Connection):
         late: Duration | None = None,
         retry: bool = False,
     ) -> Schedule:
-        """The runs of a job. As a decorator it has the function called at each tick of `every`.
+        """Returns the schedule of a job.
 
-        One of all processes does it, in a thread of its own. Ticks are counted in UTC or in the
-        zone `tz`, so a daily one begins at midnight there. `late`: a run that is later than this is
-        left out. `retry`: failed runs are tried again. `on_abandon` ``close``: a run whose process
-        died is not repeated.
+        Used as a decorator, it runs the function once per `every`.
+
+        Only one process performs each run, in a separate thread. Ticks are counted in UTC or in the
+        time zone `tz`, so a daily tick begins at midnight in that zone. A run that is more than
+        `late` overdue is skipped. With `retry`, failed runs are retried. With
+        ``on_abandon="close"``, a run whose process crashed is not retried.
         """
         how: dict[str, Any] = {"on_abandon": on_abandon, "late": late, "retry": retry}
         return Schedule(self, lambda hf: hf.schedule(job, every=every, tz=tz, **how))
 
     def queue(self, name: str, codec: Codec[V] = JSON) -> Queue[V]:
-        """The work queue of this name. Values are JSON unless `codec` says otherwise."""
+        """Returns the work queue with this name. Values are encoded with `codec`, JSON by default.
+        """
         return Queue(self, lambda hf: hf.queue(name, codec))
 
     def sequence(self, name: str) -> NumberSequence:
@@ -164,7 +174,7 @@ class Client(Connection):
         return Counter(self, lambda hf: hf.counter(name))
 
     def registry(self, name: str) -> Registry:
-        """The instances of the service of this name."""
+        """Returns the registry of the instances of the named service."""
         return Registry(self, lambda hf: hf.registry(name))
 
     @property
@@ -172,7 +182,7 @@ class Client(Connection):
         return Kv(self, lambda hf: hf.kv)
 
     def session(self, *, ttl: Duration | None = None, margin: Duration | None = None) -> Session:
-        """A lease of its own, for locks and keys that should end together."""
+        """Creates a session with its own lease, for locks and keys that should expire together."""
 
         async def make(hf: AioClient) -> Session:
             return Session(self, hf.session(ttl=ttl, margin=margin))
@@ -185,25 +195,26 @@ class Client(Connection):
         params: Mapping[str, Any] | None = None,
         timeout: Duration | None = None,
     ) -> dict[str, Any]:
-        """Any operation of docs/reference/protocol.md, applied at most once.
+        """Calls any operation in docs/reference/protocol.md. It is applied at most once.
 
-        Bytes may stand for text. A node's text that is no UTF-8 has the suffix ``Base64``.
+        Text parameters also accept bytes. In the response, a field that is not valid UTF-8 is
+        base64-encoded and its name has the suffix ``Base64``.
         """
         return self.run(lambda hf: hf.call(op, params, timeout))
 
     def locks(self, prefix: str = "", owner: str | None = None) -> Iterator[dict[str, Any]]:
-        """The locks that are held or waited for, in the order of their names."""
+        """Yields the locks that have holders or waiters, sorted by name."""
         return Bridge(self, lambda hf: hf).each(lambda hf: hf.locks(prefix, owner))
 
     @property
     def state(self) -> str:
-        """connecting, ready, no-quorum or closed."""
+        """The connection state: ``connecting``, ``ready``, ``no-quorum`` or ``closed``."""
         if self._is_closed:
             return "closed"
         return "connecting" if self._made is None else self._made[1].state
 
     def ready(self, timeout: Duration | None = None) -> None:
-        """Waits until the cluster serves. Raises :class:`Unavailable`."""
+        """Waits until the cluster can serve requests. Raises :class:`Unavailable` on timeout."""
         self.run(lambda hf: hf.ready(timeout))
 
     def run_forever(self, stop: Event | None = None) -> None:

@@ -64,7 +64,7 @@ class Connection:
                 for work in [*self._kept, *self.followers]:
                     runner.start(work(client))
                 dropped: Any = weakref.finalize(self, _dropped, runner, client, os.getpid())
-                dropped.atexit = False  # _close_all does it then.
+                dropped.atexit = False  # At exit, _close_all closes the client.
                 _close_with_child_process()
             return self._made
 
@@ -87,7 +87,7 @@ class Connection:
         runner.start(work(client))
 
     def after_fork(self) -> None:
-        """In the child: whatever is held belongs to the parent."""
+        """Resets the client in a forked child. Any held locks belong to the parent."""
         made, self._made = self._made, None
         self._mutex = Mutex()
         self.unattended.clear()
@@ -142,7 +142,7 @@ def _forward(
 
 
 def _dropped(runner: Runner, client: AioClient, pid: int) -> None:
-    """Nobody can use it any more. What it holds stays held, since the program may rely on it."""
+    """Closes a garbage-collected client, unless it holds locks that the program may rely on."""
     if pid != os.getpid() or runner.loop.is_closed():
         return
 
@@ -158,7 +158,7 @@ def _dropped(runner: Runner, client: AioClient, pid: int) -> None:
 
 @atexit.register
 def _close_all() -> None:
-    """Spares the next program the wait for this one's leases to expire."""
+    """Closes all clients, so that other programs need not wait for their leases to expire."""
     for connection in list(_connections):
         if connection._made is None:
             continue

@@ -1,4 +1,4 @@
-"""What a thread holds."""
+"""Handles for the locks, runs and items that a thread holds."""
 
 from __future__ import annotations
 
@@ -25,10 +25,10 @@ A = TypeVar("A", bound=Tenancy)
 
 
 class Holding(Generic[A]):
-    """It belongs to the process that acquired it. For a forked child it is lost."""
+    """A lock or item belongs to the process that acquired it. In a forked child it is lost."""
 
     def __init__(self, client: Connection, inner: A) -> None:
-        # Without the client nobody would renew it.
+        # Keeps the client alive, because the client renews the lease.
         self._client = client
         self._runner = client.runner
         self._inner = inner
@@ -47,38 +47,44 @@ class Holding(Generic[A]):
 
     @property
     def token(self) -> int:
-        """Greater than that of every earlier holder: the resource should refuse lower ones."""
+        """The fencing token, which is higher than that of every earlier holder.
+
+        The protected resource should reject lower tokens.
+        """
         return int(self._inner.token)  # type: ignore[attr-defined]
 
     @property
     def lost(self) -> bool:
-        """True before another client can have it. Reads the clock: ask as often as you like."""
+        """Becomes true before another client can take over.
+
+        It only reads the clock, so it is cheap.
+        """
         return not self.is_own or self._inner.lost
 
     @property
     def loss(self) -> LockLost | None:
-        """Why it was lost, as far as that was told."""
+        """The error that explains the loss, once the loss has been reported."""
         return self._inner.loss
 
     @property
     def remaining(self) -> float:
-        """For how many seconds it is certain, if the cluster cannot be reached."""
+        """The number of seconds for which ownership is guaranteed without another keep-alive."""
         return self._inner.remaining if self.is_own else 0
 
     @property
     def guard(self) -> dict[str, Any]:
-        """Names it in the conditions of writes."""
+        """The condition that makes a write depend on this lock or item, as used by `held_by`."""
         return self._inner.guard  # type: ignore[attr-defined, no-any-return]
 
     def check(self) -> None:
-        """Raises :class:`LockLost` if it is lost."""
+        """Raises :class:`LockLost` if the lock or item is lost."""
         if not self.is_own:
             raise LockLost(f"{self!r} belongs to the parent process", reason="unproven")
         if self.lost:
             raise self._inner.loss or self._inner.unproven()
 
     def on_lost(self, callback: Callable[[LockLost], None]) -> None:
-        """Calls back, once and in another thread, when it is lost."""
+        """Calls `callback` once, in another thread, if the lock or item is lost."""
         require_blocking("callback", callback)
 
         def told(error: LockLost) -> None:
@@ -106,7 +112,7 @@ class Held(Holding[AioHeld]):
 
     @property
     def asked(self) -> YieldAsked | None:
-        """The newest request to release it, if there was one."""
+        """The newest request to release the lock, if there was one."""
         return self._inner.asked
 
     @property
@@ -129,7 +135,7 @@ class Held(Holding[AioHeld]):
             raise self._inner.released_error()
 
     def on_yield_asked(self, callback: Callable[[YieldAsked], None]) -> None:
-        """Calls back, in another thread, whenever somebody asks for the lock."""
+        """Calls `callback` in another thread whenever another client asks for the lock."""
         require_blocking("callback", callback)
 
         def told(asked: YieldAsked) -> None:
@@ -138,15 +144,21 @@ class Held(Holding[AioHeld]):
         self._runner.soon(self._inner.on_yield_asked, told)
 
     def annotate(self, progress: str) -> None:
-        """Shows `progress` to people beside the lock. Does not wait."""
+        """Attaches a progress note to the lock for operators to see. Does not block."""
         self._runner.soon(self._inner.annotate, progress)
 
     def confirm(self, timeout: Duration | None = None) -> None:
-        """Asks the cluster, too. Raises :class:`LockLost`. It does not fence: tokens do."""
+        """Asks the cluster whether the lock is still held, and raises :class:`LockLost` if not.
+
+        This check does not replace a fencing token.
+        """
         self._run(self._inner.confirm(timeout))
 
     def release(self, timeout: Duration | None = None) -> bool:
-        """Whether it was held until now. Without an answer in time it goes on by itself."""
+        """Releases the lock. Returns True if it was held until now.
+
+        If no response arrives in time, the release continues in the background.
+        """
         try:
             return self.is_own and self._run(self._inner.release(timeout))
         except BaseException:
@@ -159,9 +171,9 @@ class Held(Holding[AioHeld]):
             self._inner.release_soon()
 
     def finish(self, error: BaseException | None = None) -> None:
-        """The end of a block: releases it. Raises :class:`LockLost` if it was lost meanwhile."""
+        """Releases the lock after a block. Raises :class:`LockLost` if it was lost meanwhile."""
         if not self.is_own:
-            return  # the parent still works
+            return  # The parent process is still using the lock.
         try:
             self._run(self._inner.finish())
         except LockLost:
@@ -173,18 +185,18 @@ class Held(Holding[AioHeld]):
 
 
 class Leadership(Held):
-    """A won election, as long as it lasts."""
+    """The leadership of an election, valid until it is released or lost."""
 
     _inner: AioLeadership
 
     def proclaim(self, value: Text, timeout: Duration | None = None) -> None:
-        """Changes the value that others see."""
+        """Changes the value that the leader publishes."""
         self._run(self._inner.proclaim(value, timeout))
 
     def hand_over(self, to: str | None = None, timeout: Duration | None = None) -> None:
         """Resigns. `to` is the key of the waiting candidate that should lead next.
 
-        After the errors ``NOT_IN_LINE`` and ``NOT_MOVABLE``, this client still leads.
+        After the errors ``NOT_IN_LINE`` and ``NOT_MOVABLE``, this client is still the leader.
         """
         self._run(self._inner.hand_over(to, timeout))
 
@@ -200,15 +212,15 @@ class Run(Held):
 
     @property
     def slot(self) -> int:
-        """The time for which it was scheduled, in milliseconds since 1970."""
+        """The scheduled time of the run, in milliseconds since 1970."""
         return self._inner.slot
 
     def done(self, note: str | None = None, timeout: Duration | None = None) -> None:
-        """The run is over, and happens never again."""
+        """Marks the run as done, so that it is never run again."""
         self._run(self._inner.done(note, timeout))
 
     def fail(self, note: str | None = None, timeout: Duration | None = None) -> None:
-        """The run has failed. It happens again only if a claim asks for that."""
+        """Marks the run as failed. It runs again only if a later claim sets `retry`."""
         self._run(self._inner.fail(note, timeout))
 
 
@@ -219,13 +231,13 @@ class Item(Holding[AioItem[V]]):
         super().__init__(client, inner)
         self.queue = inner.queue
         self.id = inner.id
-        #: 1 the first time.
+        #: The attempt number, starting at 1.
         self.attempt = inner.attempt
         self.value: V = inner.value
         self.group = inner.group
         #: Seconds since the push.
         self.age = inner.age
-        #: What the last worker said about its failure.
+        #: The error that the previous attempt reported.
         self.last_error = inner.last_error
 
     def ack(
@@ -235,10 +247,10 @@ class Item(Holding[AioItem[V]]):
         also: Sequence[Mapping[str, Any]] = (),
         timeout: Duration | None = None,
     ) -> None:
-        """The item is done. `put` and the steps in `also` happen with it, or nothing does.
+        """Acknowledges the item, atomically with the writes in `put` and the steps in `also`.
 
-        Steps are those of ``kv.txn``. Without an answer in time the outcome is unknown, and it goes
-        on in the background: do not give the work to somebody else then.
+        The steps have the same form as in ``kv.txn``. If no response arrives in time, the outcome
+        is unknown and the request continues in the background, so do not reassign the work.
         """
         self._run(self._inner.ack(put, also=also, timeout=timeout))
 
@@ -250,12 +262,13 @@ class Item(Holding[AioItem[V]]):
         delay: Duration | None = None,
         timeout: Duration | None = None,
     ) -> None:
-        """The attempt has failed: the item is tried again after a pause.
+        """Reports that the attempt failed. By default the item is retried after a delay.
 
-        `outcome` ``dead``: it is not; ``return``: it was no attempt, and others get it at once.
+        With ``outcome="dead"``, it is not retried. With ``outcome="return"``, the attempt is not
+        counted and other workers can claim the item immediately.
         """
         self._run(self._inner.nack(error, outcome=outcome, delay=delay, timeout=timeout))
 
     def extend(self, timeout: Duration | None = None) -> None:
-        """Only for queues with ``maxRunMs``: gives the claim that time again."""
+        """Restarts the claim's ``maxRunMs`` timer. Applies only to queues with that setting."""
         self._run(self._inner.extend(timeout))

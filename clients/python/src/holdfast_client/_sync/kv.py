@@ -41,7 +41,10 @@ class Kv(Bridge[AioKv]):
     def get(
         self, key: Text, *, local: bool = False, timeout: Duration | None = None
     ) -> Entry | None:
-        """The key's record, or None. `local`: as the connected node knows it, perhaps old."""
+        """Returns the entry, or None if the key does not exist.
+
+        With `local`, the connected node answers from its own state, which may be stale.
+        """
         return self._run(lambda kv: kv.get(key, local=local, timeout=timeout))
 
     def put(
@@ -55,9 +58,10 @@ class Kv(Bridge[AioKv]):
         session: Session | None = None,
         timeout: Duration | None = None,
     ) -> Written:
-        """Writes a key, if all conditions hold when the cluster writes it.
+        """Writes a key if all conditions hold when the cluster applies the write.
 
-        With `ttl` it is deleted after that time, with `session` when that ends.
+        With `ttl`, the key expires after that time. With `session`, it is deleted when the session
+        closes or expires.
         """
         return self._run(
             lambda kv: kv.put(
@@ -79,7 +83,7 @@ class Kv(Bridge[AioKv]):
         held_by: HeldBy | None = None,
         timeout: Duration | None = None,
     ) -> bool:
-        """Whether the key existed."""
+        """Deletes a key. Returns True if it existed."""
         return self._run(
             lambda kv: kv.delete(key, if_revision=if_revision, held_by=held_by, timeout=timeout)
         )
@@ -93,9 +97,9 @@ class Kv(Bridge[AioKv]):
         session: Session | None = None,
         timeout: Duration | None = None,
     ) -> Written:
-        """Creates ``<prefix>/<20 digits>``; the numbers grow in the order of the writes.
+        """Creates the key ``<prefix>/<20 digits>``. The numbers increase in write order.
 
-        With `session`, the key is deleted when that session ends.
+        With `session`, the key is deleted when the session closes or expires.
         """
         inner = None if session is None else session.own()
         return self._run(
@@ -105,7 +109,7 @@ class Kv(Bridge[AioKv]):
     def list(
         self, prefix: Text = "", *, keys_only: bool = False, timeout: Duration | None = None
     ) -> Listing:
-        """All keys with a prefix, in order, as of one revision."""
+        """Lists all keys with a prefix, in order, as of a single revision."""
         return Listing(
             lambda: self.each(lambda kv: kv.pages(prefix, keys_only=keys_only, timeout=timeout))
         )
@@ -113,11 +117,14 @@ class Kv(Bridge[AioKv]):
     def watch(
         self, key: Text | None = None, *, prefix: Text | None = None, start: int = 0
     ) -> Iterator[Change]:
-        """Each change from `start` on (0: from now on), once and in order."""
+        """Yields each change from revision `start` on, once and in order.
+
+        By default the watch starts at the current revision.
+        """
         return self.each(lambda kv: kv.watch(key, prefix=prefix, start=start))
 
     def live(self, prefix: str, timeout: Duration | None = None) -> LiveMap:
-        """All keys with a prefix as a map that follows the cluster: for configuration, say."""
+        """Returns a map of all keys with a prefix that stays up to date, such as configuration."""
         return LiveMap(self._client, prefix, timeout)
 
     def txn(
@@ -129,9 +136,9 @@ class Kv(Bridge[AioKv]):
         held_by: HeldBy | None = None,
         timeout: Duration | None = None,
     ) -> dict[str, Any]:
-        """Compares, then executes one of two lists of steps, all at one revision.
+        """Evaluates `compare`, then executes `success` or `failure`, atomically.
 
-        Comparisons and steps are those of ``kv.txn`` in docs/reference/protocol.md.
+        Comparisons and steps are described under ``kv.txn`` in docs/reference/protocol.md.
         """
         return self._run(
             lambda kv: kv.txn(

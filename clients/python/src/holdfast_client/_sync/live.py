@@ -1,4 +1,4 @@
-"""What follows the cluster, for threads."""
+"""Live maps and member lists for the threaded client."""
 
 from __future__ import annotations
 
@@ -82,7 +82,7 @@ class Following(Generic[A]):
         raise NotImplementedError
 
     def _tell(self, *what: Any) -> None:
-        """Called in the loop."""
+        """Notifies listeners and waiters. Must be called in the loop."""
         for listener in list(self._listeners) if self._client.is_open else ():
             self._client.runner.notify(self._call, listener, *what)
         self._wake()
@@ -141,7 +141,7 @@ class Following(Generic[A]):
 
 
 class LiveMap(Following[AioLiveMap], Mapping[str, str]):
-    """By what follows the prefix. While the cluster cannot be reached it stays as it is."""
+    """Maps keys, without the prefix, to values. During an outage it keeps its last contents."""
 
     def __init__(self, client: Connection, prefix: str, timeout: Duration | None) -> None:
         self.prefix = prefix
@@ -175,27 +175,30 @@ class LiveMap(Following[AioLiveMap], Mapping[str, str]):
 
     @property
     def revision(self) -> int:
-        """The revision that it shows."""
+        """The revision that the map reflects."""
         return self._view.revision
 
     def entry(self, name: str) -> Entry | None:
         return self._view.entry(name)
 
     def snapshot(self) -> dict[str, Entry]:
-        """All entries as of one revision."""
+        """Returns a copy of all entries as of a single revision."""
         return self._view.snapshot()
 
     def on_change(self, listener: Callable[[list[str]], None]) -> Callable[[], None]:
-        """Calls back, in another thread, with the names that changed. Returns what ends that."""
+        """Calls `listener` in another thread with the changed names after each update.
+
+        Returns a function that removes the listener.
+        """
         return self._listen(listener)
 
     def until(self, condition: Callable[[LiveMap], T], timeout: Duration | None = None) -> T:
-        """The first true result of `condition`, which is asked now and after each step."""
+        """Evaluates `condition` now and after each update, and returns its first true result."""
         return self._until(lambda: condition(self), timeout, lambda: self._view)
 
 
 class Members(Following[AioMembers]):
-    """The live instances of a service. Use :attr:`list`; it is another one after each change."""
+    """The live instances of a service. :attr:`list` returns a new list after each change."""
 
     def __init__(
         self, client: Connection, make: Callable[[AioClient], AioRegistry], timeout: Duration | None
@@ -214,20 +217,23 @@ class Members(Following[AioMembers]):
             self._tell_list(after)
 
     def _tell_list(self, members: AioMembers) -> None:
-        """It is sorted only for those who look."""
+        """Sorts the list only if there are listeners."""
         self._tell(*([members.list] if self._listeners else []))
 
     @property
     def list(self) -> Sequence[Member]:
-        """The longest registered first, alike for all who look."""
+        """The instances, oldest registration first. All clients see the same order."""
         return self._view.list
 
     def on_change(self, listener: Callable[[Sequence[Member]], None]) -> Callable[[], None]:
-        """Calls back, in another thread, with the new list. Returns what ends that."""
+        """Calls `listener` in another thread with the new list after each change.
+
+        Returns a function that removes the listener.
+        """
         return self._listen(listener)
 
     def until(
         self, condition: Callable[[Sequence[Member]], T], timeout: Duration | None = None
     ) -> T:
-        """The first true result of `condition`, which is asked now and after each change."""
+        """Evaluates `condition` now and after each change, and returns its first true result."""
         return self._until(lambda: condition(self.list), timeout, lambda: self._view.live)

@@ -26,10 +26,10 @@ T = TypeVar("T")
 
 
 class Lock(Bridge[AioLock]):
-    """A lock, or several at once. It sends nothing until it is acquired.
+    """One or more named locks. Nothing is sent to the cluster until the lock is acquired.
 
-    ``with lock as held`` waits for the lock and releases it at the end. If it was lost meanwhile,
-    the end of the block raises :class:`LockLost`.
+    ``with lock as held`` waits for the lock and releases it when the block exits. If the lock was
+    lost in the meantime, leaving the block raises :class:`LockLost`.
     """
 
     def __init__(self, client: Connection, make: Callable[[AioClient], AioLock], name: str) -> None:
@@ -42,7 +42,7 @@ class Lock(Bridge[AioLock]):
 
     @property
     def held(self) -> Held | None:
-        """The grant that :meth:`release` would end if this thread called it. It may be lost."""
+        """The grant that :meth:`release` would release in this thread. It may already be lost."""
         hold = self._holds.find(current())
         return None if hold is None else hold.held
 
@@ -56,10 +56,10 @@ class Lock(Bridge[AioLock]):
     @overload
     def acquire(self, blocking: bool, timeout: Duration | None = None) -> Held | None: ...
     def acquire(self, blocking: bool = True, timeout: Duration | None = None) -> Held | None:
-        """Returns the grant. It is renewed until :meth:`release`.
+        """Acquires the lock and returns the grant, which is renewed until :meth:`release`.
 
-        `timeout` limits the waiting (:class:`WaitTimeout`). With ``blocking=False`` it returns None
-        if somebody else has the lock.
+        Raises :class:`WaitTimeout` after `timeout`. With ``blocking=False``, it returns None if the
+        lock is already held.
         """
         try:
             return self._acquire(
@@ -125,17 +125,17 @@ class Lock(Bridge[AioLock]):
         self._holds.leave(current(), hold).held.finish(error)
 
     def inspect(self, timeout: Duration | None = None) -> dict[str, Any]:
-        """Its settings, who holds it, who waits, and who held it lately."""
+        """Returns the lock's settings, holders, waiters and recent holders."""
         return self._run(lambda lock: lock.inspect(timeout))
 
     def locked(self) -> bool:
-        """Whether anybody holds it."""
+        """Returns True if any client holds the lock."""
         return self._run(lambda lock: lock.locked())
 
     def ask_to_yield(
         self, why: str | None = None, grace: Duration = 0, timeout: Duration | None = None
     ) -> None:
-        """Asks its holders to release it. They decide."""
+        """Asks the holders to release the lock. They are free to ignore the request."""
         self._run(lambda lock: lock.ask_to_yield(why, grace, timeout))
 
     def break_(
@@ -147,9 +147,11 @@ class Lock(Bridge[AioLock]):
         force: bool = False,
         timeout: Duration | None = None,
     ) -> bool:
-        """Takes the lock from a holder. Without `force`, it has the rest of its TTL to stop.
+        """Takes the lock from a holder.
 
-        Name the grant by `token` or by `key`. Readers share a token, so a reader needs its key.
+        Without `force`, the holder has the rest of its TTL to stop.
+
+        Identify the grant by `token` or by `key`. Readers share a token, so use `key` for a reader.
         """
         return self._run(
             lambda lock: lock.break_(token, why, key=key, force=force, timeout=timeout)
@@ -157,7 +159,7 @@ class Lock(Bridge[AioLock]):
 
 
 class Election(Bridge[AioElection]):
-    """An election and a lock of one name are the same."""
+    """A leader election. In the cluster, it is the same object as the lock of that name."""
 
     def campaign(
         self,
@@ -165,15 +167,15 @@ class Election(Bridge[AioElection]):
         wait: Duration | None = None,
         timeout: Duration | None = None,
     ) -> Leadership:
-        """Waits until this client leads, for at most `wait`. Release it to resign."""
+        """Waits up to `wait` to become the leader. Release the result to resign."""
         won = self._run(lambda election: election.campaign(value, wait, timeout))
         return Leadership(self._client, won)
 
     def run_while_leading(self, value: Text, work: Callable[[Leadership], T]) -> T | None:
-        """Does `work` while this client leads; after a loss it campaigns again.
+        """Runs `work` while this client is the leader, and campaigns again if leadership is lost.
 
-        A thread cannot be cancelled: `work` must look at ``leadership.lost`` and return then. It
-        returns what `work` does, or None when the client is closed.
+        A thread cannot be cancelled, so `work` must check ``leadership.lost`` and return when it is
+        true. Returns the result of `work`, or None if the client is closed.
         """
         require_blocking("work", work)
         timeout: Duration | None = None
@@ -184,7 +186,7 @@ class Election(Bridge[AioElection]):
                 if not self._client.is_open:
                     return None
                 raise
-            # After the first term no outage ends it, however long.
+            # After the first term, keep campaigning through outages of any length.
             timeout = math.inf
             try:
                 result = call_blocking("work", work, leadership)
@@ -192,7 +194,7 @@ class Election(Bridge[AioElection]):
                 return result
             except HoldfastError as error:
                 leadership.finish(error)
-                # Also a write that was refused since this client leads no more.
+                # This includes a write that was rejected because leadership was lost.
                 if leadership.loss is None:
                     raise
             except BaseException as error:
@@ -203,7 +205,7 @@ class Election(Bridge[AioElection]):
         return self._run(lambda election: election.leader(timeout))
 
     def observe(self, *, start: int = 0) -> Iterator[Leader | None]:
-        """Yields each new leader or value, and None when nobody leads.
+        """Yields each new leader or value, and None when there is no leader.
 
         By default it begins with the current leader. With `start`, it yields every change from that
         revision on, and raises ``HISTORY_GONE`` if the cluster no longer has those changes.

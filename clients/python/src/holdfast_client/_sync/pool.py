@@ -13,7 +13,7 @@ T = TypeVar("T")
 
 
 class Exited(Exception):
-    """Carries `SystemExit` and its kin through the event loop, which they would otherwise stop."""
+    """Carries `SystemExit` and similar exceptions through the event loop without stopping it."""
 
     def __init__(self, error: BaseException) -> None:
         super().__init__(repr(error))
@@ -69,7 +69,7 @@ class Pool:
     def call(
         self, loop: asyncio.AbstractEventLoop, work: Callable[..., T], *args: Any
     ) -> asyncio.Future[T]:
-        """Runs `work`. The future fails with :class:`Exited` for what is not an `Exception`."""
+        """Runs `work`. A `BaseException` that is not an `Exception` becomes :class:`Exited`."""
         done: asyncio.Future[T] = loop.create_future()
 
         def settle(method: Callable[[Any], None], value: Any) -> None:
@@ -80,7 +80,7 @@ class Pool:
             outcome: tuple[Callable[[Any], None], Any]
             try:
                 outcome = done.set_result, work(*args)
-            except StopIteration as error:  # A future refuses to carry this one.
+            except StopIteration as error:  # A future cannot hold StopIteration.
                 outcome = done.set_exception, RuntimeError(repr(error))
             except BaseException as error:
                 carried = error if isinstance(error, Exception) else Exited(error)

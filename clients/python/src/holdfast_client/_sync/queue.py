@@ -22,13 +22,13 @@ from .pool import Exited, Pool
 
 
 class Event(Protocol):
-    """Of `threading` or `multiprocessing`."""
+    """An event from `threading` or `multiprocessing`."""
 
     def is_set(self) -> bool: ...
 
 
 class Queue(Bridge[AioQueue[V]]):
-    """A work queue by its name. It has no state."""
+    """A handle for a named work queue. It has no local state."""
 
     def push(
         self,
@@ -40,10 +40,10 @@ class Queue(Bridge[AioQueue[V]]):
         dedupe: Duration | None = None,
         timeout: Duration | None = None,
     ) -> Pushed:
-        """Items of one `group` are worked on one after another, in the order of their pushes.
+        """Adds an item. Items in the same `group` are processed one at a time, in push order.
 
-        While `dedupe_key` is taken (for `dedupe`, 10 minutes, and until the item is claimed), a
-        push under the same key adds nothing.
+        A push adds nothing while its `dedupe_key` is in use. The key is in use until `dedupe` has
+        passed (10 minutes by default) and the original item has been claimed.
         """
         return self._run(
             lambda queue: queue.push(
@@ -66,7 +66,7 @@ class Queue(Bridge[AioQueue[V]]):
         dedupe: Union[Duration, Callable[[V], Duration | None], None] = None,
         timeout: Duration | None = None,
     ) -> list[Pushed]:
-        """Pushes up to 1,000 items, all or none. Each option may be a function of the value."""
+        """Pushes up to 1,000 items atomically. Each option may be a function of the value."""
         items = list(values)
         return self._run(
             lambda queue: queue.push_all(
@@ -82,10 +82,10 @@ class Queue(Bridge[AioQueue[V]]):
     def claim(
         self, limit: int = 1, *, wait: Duration | None = None, timeout: Duration | None = None
     ) -> list[Item[V]]:
-        """Claims items. Acknowledge each, or give it back.
+        """Claims up to `limit` items. Call `ack` or `nack` on each of them.
 
-        They stay claimed while this client lives. `wait` 0 does not wait; without it, it waits for
-        as long as it takes.
+        Items stay claimed for as long as this client's lease is valid. By default the call waits
+        indefinitely for an item. With ``wait=0``, it returns immediately.
         """
         claimed = self._run(lambda queue: queue.claim(limit, wait=wait, timeout=timeout))
         return [Item(self._client, item) for item in claimed]
@@ -101,14 +101,16 @@ class Queue(Bridge[AioQueue[V]]):
         ttl: Duration = WORKER_TTL,
         on_error: Callable[[Exception, Item[V]], Any] | None = None,
     ) -> None:
-        """Has `handle` work on items in `concurrency` threads, until `stop` is set or Ctrl-C.
+        """Calls `handle` for each item in `concurrency` threads, until `stop` is set or Ctrl-C.
 
-        When it returns, the item is acknowledged, unless it has done that itself. After an
-        exception the item is tried again, by any worker. A thread cannot be cancelled: for work
-        that lasts, look at ``item.lost``. After `stop`, what runs has the time `drain` to finish.
+        When `handle` returns, the item is acknowledged, unless `handle` has already settled it. If
+        `handle` raises, the item is retried, possibly by another worker. A thread cannot be
+        cancelled, so long-running handlers should check ``item.lost``. After `stop` is set, running
+        handlers get `drain` to finish.
 
-        `on_error` receives the failures of handlers and acknowledgements instead of the log.
-        ``sys.exit()`` in `handle` fails the attempt, stops the worker, and is raised from here.
+        If `on_error` is given, it receives the failures of handlers and acknowledgements, which are
+        otherwise logged. ``sys.exit()`` in `handle` fails the attempt, stops the worker, and is
+        raised from here.
         """
         require_blocking("handle", handle)
         require_blocking("on_error", on_error)
@@ -118,7 +120,7 @@ class Queue(Bridge[AioQueue[V]]):
         fatal: list[BaseException] = []
 
         def tell() -> None:
-            stopping[0].set()  # made in the loop, before anything can stop it
+            stopping[0].set()  # The loop creates the event before anything can call this.
 
         async def in_thread(item: AioItem[V]) -> None:
             try:
@@ -159,19 +161,19 @@ class Queue(Bridge[AioQueue[V]]):
             raise fatal[0]
 
     def inspect(self, timeout: Duration | None = None) -> dict[str, Any]:
-        """Its settings, and how many items are in which state."""
+        """Returns the queue's settings and the number of items in each state."""
         return self._run(lambda queue: queue.inspect(timeout))
 
     def items(self, state: Literal["dead"] | None = None) -> Iterator[dict[str, Any]]:
-        """The items, the oldest first, without claiming them."""
+        """Yields the items, oldest first, without claiming them."""
         return self.each(lambda queue: queue.items(state))
 
     def configure(self, timeout: Duration | None = None, **settings: Any) -> dict[str, Any]:
-        """Changes settings by their names in docs/reference/protocol.md (``maxAttempts=5``)."""
+        """Changes settings, named as in docs/reference/protocol.md (``maxAttempts=5``)."""
         return self._run(lambda queue: queue.configure(timeout, **settings))
 
     def requeue(self, ids: Sequence[int] | None = None, timeout: Duration | None = None) -> int:
-        """Has all dead items tried again, or these. Returns their number."""
+        """Requeues the given dead items, or all of them by default. Returns the count."""
         return self._run(lambda queue: queue.requeue(ids, timeout))
 
     def purge(
@@ -181,33 +183,34 @@ class Queue(Bridge[AioQueue[V]]):
         *,
         why: str | None = None,
     ) -> int:
-        """Deletes these items, all dead ones, or all. Returns their number.
+        """Deletes the given items, all dead items, or all items. Returns the count.
 
-        `why` is for the audit log.
+        `why` is recorded in the audit log.
         """
         return self._run(lambda queue: queue.purge(which, timeout, why=why))
 
 
 class NumberSequence(Bridge[AioSequence]):
-    """A sequence of numbers from 1 on, each given out once."""
+    """A sequence of numbers that starts at 1 and never issues a number twice."""
 
     def next(
         self, count: int = 1, *, item: Guard | None = None, timeout: Duration | None = None
     ) -> int:
-        """The next number, or the first of `count`.
+        """Allocates `count` consecutive numbers and returns the first.
 
-        With `item` it belongs to that item of a queue: each attempt gets the same.
+        With `item`, the numbers are tied to that queue item, so every attempt gets the same
+        numbers.
         """
         return self._run(lambda sequence: sequence.next(count, item=item, timeout=timeout))
 
     def get(self, timeout: Duration | None = None) -> int:
-        """The number that would come next."""
+        """Returns the next number without allocating it."""
         return self._run(lambda sequence: sequence.get(timeout))
 
     def set(self, number: int, timeout: Duration | None = None) -> None:
-        """Has `number` come next. Never back."""
+        """Sets the next number. A sequence cannot be moved backwards."""
         self._run(lambda sequence: sequence.set(number, timeout))
 
     def drop(self, number: int, timeout: Duration | None = None) -> None:
-        """Deletes the sequence, if `number` would come next."""
+        """Deletes the sequence if its next number is `number`."""
         self._run(lambda sequence: sequence.drop(number, timeout))

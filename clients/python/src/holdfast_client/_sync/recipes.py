@@ -13,7 +13,11 @@ class Barrier(Bridge[recipes.Barrier]):
     """Clients wait while the barrier is closed. It is one key, which exists while it is closed."""
 
     def close(self, *, session: Session | None = None, timeout: Duration | None = None) -> None:
-        """With `session`, it opens when that session ends, unless it was closed without one."""
+        """Closes the barrier.
+
+        With `session`, the barrier reopens when that session closes or expires, unless it was also
+        closed without a session.
+        """
         inner = None if session is None else session.own()
         self._run(lambda barrier: barrier.close(session=inner, timeout=timeout))
 
@@ -29,7 +33,7 @@ class Latch(Bridge[recipes.Latch]):
     """Opens when `count` clients have counted down."""
 
     def count_down(self, by: str | None = None, timeout: Duration | None = None) -> None:
-        """Calls with the same `by` count once, so a caller can repeat its call after a crash."""
+        """Calls with the same `by` count once, so a caller can safely retry after a crash."""
         self._run(lambda latch: latch.count_down(by, timeout))
 
     def wait(self, timeout: Duration | None = None) -> None:
@@ -37,7 +41,7 @@ class Latch(Bridge[recipes.Latch]):
         self._run(lambda latch: latch.wait(timeout))
 
     def reset(self, timeout: Duration | None = None) -> None:
-        """Forgets all counts."""
+        """Resets the latch to its full count."""
         self._run(lambda latch: latch.reset(timeout))
 
 
@@ -57,7 +61,7 @@ class DoubleBarrier(Bridge[recipes.DoubleBarrier]):
     """Lets `count` clients start a round together and finish it together."""
 
     def enter(self, timeout: Duration | None = None) -> Round:
-        """Returns when `count` members have entered. Raises :class:`LockLost` if the lease ends."""
+        """Waits for `count` members to enter. Raises :class:`LockLost` if the lease is lost."""
         entered = self._run(lambda barrier: barrier.enter(timeout))
         return Round(self._client, lambda _hf: entered)
 
@@ -66,5 +70,5 @@ class Round(Bridge[recipes.Round]):
     """One member's part in a round of a :class:`DoubleBarrier`."""
 
     def leave(self, timeout: Duration | None = None) -> None:
-        """Returns when all members of the round have left or died."""
+        """Returns when all members of the round have left or crashed."""
         self._client.run(lambda hf: self._make(hf).leave(timeout), cancellable=False)

@@ -23,20 +23,21 @@ class Registry(Bridge[AioRegistry]):
         ttl: Duration | None = None,
         timeout: Duration | None = None,
     ) -> Registration:
-        """Registers an instance while this process lives: its address, say, as JSON.
+        """Registers an instance for as long as this process runs.
 
-        A fixed `id` is taken over from another process that has it.
+        `value`, such as the instance's address, is stored as JSON. If another process is registered
+        under the same `id`, it is replaced.
         """
         inner = self._run(lambda one: one.register(value, id=id, ttl=ttl, timeout=timeout))
         return Registration(self._client, inner)
 
     def members(self, timeout: Duration | None = None) -> Members:
-        """The live instances, kept up to date."""
+        """Returns a view of the live instances that is kept up to date."""
         return Members(self._client, self._make, timeout)
 
 
 class Registration:
-    """It belongs to the process that made it, and not to a forked one."""
+    """A registration belongs to the process that created it. A forked child cannot use it."""
 
     def __init__(self, client: Connection, inner: AioRegistration) -> None:
         self._client = client
@@ -46,17 +47,17 @@ class Registration:
 
     @property
     def is_replaced(self) -> bool:
-        """Another process has registered under the same id."""
+        """True if another process has registered under the same id."""
         return self._inner.is_replaced
 
     def update(self, value: Any, timeout: Duration | None = None) -> None:
-        """Changes what others see."""
+        """Changes the value that this instance publishes."""
         if self._pid != os.getpid():
             raise RuntimeError("this registration belongs to the parent process")
         self._client.run(lambda _hf: self._inner.update(value, timeout))
 
     def end(self) -> None:
-        """Others see at once that it is gone."""
+        """Removes the registration immediately."""
         if self._pid == os.getpid() and self._client.is_open:
             self._client.run(lambda _hf: self._inner.end(), cancellable=False)
 

@@ -1,4 +1,4 @@
-"""An event loop in a thread of its own, and the calls that other threads make into it."""
+"""Runs an event loop in a background thread and lets other threads call into it."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ T = TypeVar("T")
 #: How often a waiting thread checks whether it should stop.
 LOOK_EVERY = 0.1
 STOP_WITHIN = 2.0
-#: Loops of a parent process. Their objects must not be collected: that would close what is shared.
+#: Loops inherited from a parent process. Collecting them would close shared descriptors.
 _abandoned: list[object] = []
 
 
@@ -42,7 +42,7 @@ class LoopTask(Generic[T]):
             self._task.add_done_callback(self._done)
 
     def abandon(self) -> None:
-        """The caller was interrupted: cancels the work, or returns what it has just acquired."""
+        """Cancels the work of an interrupted caller, or releases what the work just acquired."""
         self._is_abandoned = True
         if self._task is None:
             self.end()
@@ -220,7 +220,7 @@ class Runner:
             stopped.wait(STOP_WITHIN)
 
     def forget(self) -> None:
-        """In a forked process: this thread does not run there, and what it had is the parent's."""
+        """Abandons the loop in a forked process, where its thread does not exist."""
         _abandoned.append(self)
         # Closes only this process's copy. Unregistering sockets would affect the parent as well.
         # The class is matched by name because gevent removes it from the module.

@@ -1,4 +1,4 @@
-"""Runs of a job, for threads."""
+"""Scheduled jobs for the threaded client."""
 
 from __future__ import annotations
 
@@ -23,20 +23,20 @@ F = TypeVar("F", bound=Callable[[Run], Any])
 
 class Schedule(Bridge[AioSchedule]):
     def claim(self, slot: Slot | None = None, timeout: Duration | None = None) -> Run | None:
-        """The claim of a run; None if somebody else has it, or it is over.
+        """Claims a run. Returns None if the run is taken, finished or too late to start.
 
-        `slot` is the time for which it was scheduled, by default the present tick of `every`.
+        `slot` is the scheduled time of the run. It defaults to the current tick of `every`.
         """
         claimed = self._run(lambda schedule: schedule.claim(slot, timeout))
         return None if claimed is None else Run(self._client, claimed)
 
     def run(self, work: Callable[[Run], T], slot: Slot | None = None) -> T | None:
-        """Does `work`, unless this run is somebody else's, or over: then it returns None."""
+        """Claims a run and calls `work`. Returns None if the run cannot be claimed."""
         require_blocking("work", work)
         claim = self.claim(slot)
         if claim is None:
             return None
-        # Here, and not in another thread: so it may use what belongs to this one.
+        # The work runs in the calling thread, so that it can use thread-local state.
         result: Any = None
         raised: BaseException | None = None
 
@@ -64,7 +64,7 @@ class Schedule(Bridge[AioSchedule]):
         return cast("T", result)
 
     def __call__(self, work: F) -> F:
-        """As a decorator: `work` is called at each tick, in a thread of its own."""
+        """Decorates `work`, so that it is called at each tick in a separate thread."""
         require_blocking("work", work)
         job = self._run(_checked)
         if getattr(work, "__module__", None) == "__main__":

@@ -1,4 +1,4 @@
-"""A lease of its own, for threads."""
+"""Sessions with their own lease, for the threaded client."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def lock_of(
 
 
 class Session:
-    """It belongs to the process that made it, and not to a forked one."""
+    """A session belongs to the process that created it. A forked child cannot use it."""
 
     def __init__(self, client: Connection, inner: SessionOf) -> None:
         self._client = client
@@ -59,12 +59,12 @@ class Session:
         on_lost: Callable[[LockLost], None] | None = None,
         on_waiting: Callable[[Mapping[str, Any]], None] | None = None,
     ) -> Lock:
-        """As :meth:`Client.lock`."""
+        """See :meth:`Client.lock`."""
         how = {"wait": wait, "shared": shared, "actor": actor}
         return lock_of(self._client, self.own, name, on_lost, on_waiting, **how)
 
     def semaphore(self, name: str, permits: int, *, wait: Duration | None = None) -> Lock:
-        """As :meth:`Client.semaphore`."""
+        """See :meth:`Client.semaphore`."""
         return Lock(self._client, lambda hf: self.own(hf).semaphore(name, permits, wait=wait), name)
 
     def election(self, name: str) -> Election:
@@ -72,11 +72,11 @@ class Session:
 
     @property
     def lost(self) -> bool:
-        """Whether it has ended, with all that was on it."""
+        """True if the session is closed or lost, along with its locks and keys."""
         return self._pid != os.getpid() or self.inner.lost
 
     def close(self) -> None:
-        """Gives back all that is held on it."""
+        """Revokes the lease, which releases the session's locks and deletes its keys."""
         if self._pid == os.getpid() and self._client.is_open:
             self._client.run(lambda _hf: self.inner.close(), cancellable=False)
 
