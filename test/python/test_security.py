@@ -94,7 +94,7 @@ def test_a_client_without_rights_learns_it_at_once(node):
 
 def test_what_is_wrong_with_the_certificates_is_said_at_once(node):
     url, _ = node
-    with connect(url) as hf, pytest.raises(Unavailable, match="signed by no CA"):
+    with connect(url) as hf, pytest.raises(Unavailable, match="not signed by a trusted CA"):
         hf.kv.get("a")
     with (
         connect(url.replace("https", "http"), timeout=2) as hf,

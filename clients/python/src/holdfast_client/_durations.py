@@ -30,7 +30,7 @@ def ms_of(name: str, value: Duration, least: float = 0) -> float:
     """Converts `value` to milliseconds. Raises an error if it is below `least`."""
     ms = _parse(value)
     if ms is None or math.isnan(ms) or ms < least:
-        raise invalid(name, f"a duration from {least / 1000:g} s on, such as 30, 0.5 or '1h30m'")
+        raise invalid(name, f"a duration of {least / 1000:g} s or more, such as 30, 0.5 or '1h30m'")
     return ms
 
 

@@ -80,7 +80,7 @@ def settings_from(
     if token is None and user is None:
         token, user, password = _credentials(password)
     if token is not None and user is not None:
-        raise invalid("token", "left out where there is a user")
+        raise invalid("token", "omitted if a user is given")
     if user is not None and (":" in user or password is None):
         raise invalid("user", "a name without a colon, given with a password")
     return Settings(

@@ -20,7 +20,7 @@ HALF_HOUR = 1_800_000
 class Ticks:
     def __init__(self, every: float, tz: str | tzinfo | None) -> None:
         if every < 1000 or every % 1000:
-            raise invalid("every", "whole seconds, one at least")
+            raise invalid("every", "a whole number of seconds, at least 1")
         self.every = int(every)
         self._is_local = isinstance(tz, str) and tz.lower() == "local"
         self._zone = tz if isinstance(tz, tzinfo) else None
@@ -28,7 +28,7 @@ class Ticks:
             if tz is not None and not isinstance(tz, tzinfo) and not self._is_local:
                 self._zone = ZoneInfo(tz)
         except (ZoneInfoNotFoundError, ValueError, OSError, TypeError):
-            raise invalid("tz", f"a time zone like Europe/London, and not {tz!r}") from None
+            raise invalid("tz", f"a time zone like Europe/London, not {tz!r}") from None
 
     def _offset(self, ms: int) -> int:
         """Returns the zone's offset from UTC at the given time, in milliseconds."""

@@ -92,7 +92,7 @@ class Cluster:
         line = self._process.stdout.readline()
         if not line:
             code = self._process.wait()
-            raise RuntimeError(f"{shlex.join(command)} dev has ended with {code}")
+            raise RuntimeError(f"{shlex.join(command)} dev exited with status {code}")
         told: dict[str, Any] = json.loads(line)
         self._nodes: dict[str, str] = {f"n{i + 1}": url for i, url in enumerate(told["endpoints"])}
         self._pids.update(zip(self._nodes, told["pids"]))
@@ -109,7 +109,7 @@ class Cluster:
                 if one.call("cluster.status")["nodeId"] == leader:
                     os.kill(self._pids[name], signal.SIGKILL)
                     return endpoint
-        raise RuntimeError("no node leads at the moment")
+        raise RuntimeError("the cluster currently has no leader")
 
     def _listen(self) -> None:
         """Forwards the cluster's stderr and records the new pids of restarted nodes."""

@@ -99,7 +99,7 @@ class Client:
             if own.is_closed():
                 self._made = None
             elif loop not in (None, own):
-                raise RuntimeError("this client belongs to another event loop; make one for each")
+                raise RuntimeError("this client belongs to another event loop; create one per loop")
         if self._made is None:
             context = Context(self._settings)
             session = Session(context, self._settings.ttl, self._settings.margin, renews=True)
@@ -203,7 +203,7 @@ class Client:
         return semaphore_on(self._open()[1], name, permits, wait)
 
     def election(self, name: str) -> Election:
-        """Returns the election with this name. It is the same object in the cluster as the lock."""
+        """Returns the named election. In the cluster, it is the same as the lock of that name."""
         return Election(self._open()[1], name)
 
     def schedule(
@@ -229,8 +229,7 @@ class Client:
         return Schedule(self._open()[1], job, every=every, tz=tz, **how)
 
     def queue(self, name: str, codec: Codec[V] = JSON) -> Queue[V]:
-        """Returns the work queue with this name. Values are encoded with `codec`, JSON by default.
-        """
+        """Returns the work queue with this name. Values are encoded with `codec`, JSON by default."""
         return Queue(*self._open(), name, codec)
 
     def sequence(self, name: str) -> NumberSequence:
@@ -319,8 +318,7 @@ class Client:
             await asyncio.shield(self._closing)
 
     def close_then(self, done: Callable[[], None]) -> None:
-        """Closes the client and calls `done`. Signal handlers use this because they cannot await.
-        """
+        """Closes the client and calls `done`. Used by signal handlers, which cannot await."""
         context = None if self._made is None else self._made[0]
         if context is None or not context.platform.is_bound or not context.loop.is_running():
             done()

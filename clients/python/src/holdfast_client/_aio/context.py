@@ -172,4 +172,4 @@ def call_safely(callback: Callable[..., Any], *args: Any) -> None:
             _async_callbacks.add(task)
             task.add_done_callback(_async_callbacks.discard)
     except Exception:
-        log.exception("a callback has failed")
+        log.exception("a callback raised an exception")

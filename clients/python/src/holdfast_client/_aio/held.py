@@ -136,7 +136,7 @@ class Held(Tenancy):
         try:
             return await asyncio.wait_for(waiting, self._context.timeout_ms(timeout) / 1000)
         except asyncio.TimeoutError:
-            message = f"{self.name}: no answer to the release in time; it goes on by itself"
+            message = f"{self.name}: the release timed out; it continues in the background"
             raise HoldfastError(message, code="OUTCOME_UNKNOWN", outcome="unknown") from None
 
     def abandon(self) -> None:
@@ -157,8 +157,7 @@ class Held(Tenancy):
         self.abandon()
 
     def _send_release(self) -> asyncio.Future[bool]:
-        """Returns a future that says whether the lock was held until the release. It never fails.
-        """
+        """Returns a future for whether the lock was held until the release. It never fails."""
         future: asyncio.Future[bool] = self._context.loop.create_future()
         was_lost = self.lost
         self._is_given_back = True
@@ -180,7 +179,7 @@ class Held(Tenancy):
 
     def _was_held(self, call: Call, ok: Fields | None, error: HoldfastError | None) -> bool:
         if ok is None:
-            log.warning("%s: the release: %s", self, error)
+            log.warning("%s: the release failed: %s", self, error)
             return error is not None and error.code != "NO_SUCH_GRANT"
         ended = ok.get("ended") or {}
         # Released by the first copy of this request, whose response was lost.
@@ -205,7 +204,7 @@ class Held(Tenancy):
 
     def _loss_of(self, ended: Fields) -> LockLost:
         reason = ended.get("reason")
-        cause = f"the cluster says: {reason}{blame(ended)}"
+        cause = f"the cluster reports: {reason}{blame(ended)}"
         message = f"{self.name} is no longer held: {cause}; stop the work and acquire again"
         return LockLost(message, reason=loss_reason(reason), details={"key": self.key, **ended})
 
@@ -230,7 +229,7 @@ class Held(Tenancy):
         within = RELEASE_WITHIN_MS / 1000 if self._context.engine.link.is_open else 0.05
         done, _ = await asyncio.wait([released], timeout=within)
         if not done:
-            log.warning("%s: no node answers to the release; it goes on by itself", self)
+            log.warning("%s: the release has no response yet; it continues in the background", self)
         elif not released.result() and self.loss is not None:
             raise self.loss
 

@@ -45,7 +45,9 @@ class Item(Tenancy, Generic[V]):
     def stop(self) -> None:
         """Asks the handler to stop, as if the item were lost. The item stays claimed."""
         self.is_stopped = True
-        self.lose(LockLost(f"{self.queue}: the worker ends, stop the work", reason="revoked"))
+        self.lose(
+            LockLost(f"{self.queue}: the worker is stopping; stop the work", reason="revoked")
+        )
 
     @property
     def is_settled(self) -> bool:

@@ -51,7 +51,7 @@ def conditions(if_revision: Condition | None, held_by: HeldBy | None) -> dict[st
         # A condition must never be ignored.
         guard = held_by if isinstance(held_by, Mapping) else getattr(held_by, "guard", None)
         if not guard:
-            raise invalid("held_by", "what acquiring gave, or an item that is claimed")
+            raise invalid("held_by", "a held lock, as returned by acquire(), or a claimed item")
         params["heldBy"] = guard
     return params
 
@@ -180,7 +180,7 @@ class Kv:
         By default the watch starts at the current revision.
         """
         if (key is None) == (prefix is None):
-            raise invalid("watch", "given a key or a prefix, and not both")
+            raise invalid("watch", "given either a key or a prefix, but not both")
         params = {"key": key, "prefix": prefix}
         return Reader(self._context, "watch.start", params, changes_of, start=start)
 

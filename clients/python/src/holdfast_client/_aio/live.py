@@ -150,7 +150,7 @@ class LiveMap(Mapping[str, str]):
             except HoldfastError as error:
                 if self._context.is_closing or not self._may_go_on(error):
                     if not self._context.is_closing:
-                        log.error("the map of %s moves no more: %s", self.prefix, error)
+                        log.error("the live map of %s has stopped updating: %s", self.prefix, error)
                     self._end(error)
                     return
                 await self._read_again()

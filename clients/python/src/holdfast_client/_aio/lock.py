@@ -27,7 +27,7 @@ def names_of(names: Any) -> list[str]:
         if not isinstance(name, str):
             raise invalid("name", f"a string or a list of strings, not {type(name).__name__}")
     if not found or not all(found):
-        raise invalid("name", "a string or a list of strings, and not empty")
+        raise invalid("name", "a string or a list of strings, and must not be empty")
     return found
 
 

@@ -99,7 +99,7 @@ class AsyncioPlatform:
                     found = await self.loop.run_in_executor(None, source)
                     text = await found if inspect.isawaitable(found) else found
                 if not isinstance(text, str):
-                    raise TypeError("it must be text")
+                    raise TypeError("the token or password function must return a string")
             except Exception as error:
                 callback(None, str(error) or type(error).__name__)
             else:

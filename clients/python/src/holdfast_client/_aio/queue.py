@@ -37,7 +37,7 @@ class Queue(Generic[V]):
         self, context: Context, session: Session, name: str, codec: Codec[V] = JSON
     ) -> None:
         if not name:
-            raise invalid("name", "text, and not empty")
+            raise invalid("name", "a non-empty string")
         self.name = name
         self._context = context
         self._session = session
@@ -204,7 +204,7 @@ class Queue(Generic[V]):
             except Exception as error:
                 # A retry could not decode the value either.
                 item = Item(self._context, lease, self.name, wire, None)
-                why = f"the value cannot be read: {error}"
+                why = f"the value cannot be decoded: {error}"
                 items.burials.append(self._context.spawn(_bury(item, why)))
             else:
                 items.append(Item(self._context, lease, self.name, wire, value))

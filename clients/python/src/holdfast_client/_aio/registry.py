@@ -35,7 +35,7 @@ class Member:
 class Registry:
     def __init__(self, context: Context, kv: Kv, name: str) -> None:
         if not name:
-            raise invalid("name", "text, and not empty")
+            raise invalid("name", "a non-empty string")
         self.name = name
         self._context = context
         self._kv = kv
@@ -56,7 +56,7 @@ class Registry:
         """
         name = secrets.token_hex(8) if id is None else id
         if not name or "/" in name:
-            raise invalid("id", "text without a slash")
+            raise invalid("id", "a non-empty string without a slash")
         settings = self._context.settings
         ttl_ms = settings.ttl if ttl is None else ms_of("ttl", ttl)
         session = Session(self._context, ttl_ms, None, renews=True)
@@ -183,7 +183,7 @@ class Registration:
                     async with self._writing:
                         await self._write(None)
                 except HoldfastError as error:
-                    log.warning("%s is not registered at the moment: %s", self._key, error)
+                    log.warning("%s is currently not registered: %s", self._key, error)
                     self._again.set()
                     await asyncio.sleep(_AGAIN)
         finally:
@@ -197,7 +197,7 @@ class Registration:
                     async for change in changes:
                         self._notice(change)
             except HoldfastError as error:
-                log.info("%s is not watched at the moment: %s", self._key, error)
+                log.info("the watch on %s failed: %s", self._key, error)
                 # Without read permission, only a write reveals who owns the key.
                 if self._context.is_closing or error.code == "PERMISSION_DENIED":
                     return

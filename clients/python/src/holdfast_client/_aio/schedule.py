@@ -91,17 +91,17 @@ class Schedule:
     def _number(self, slot: Slot | None) -> int:
         if slot is None:
             if self.ticks is None:
-                raise invalid("slot", "given where the schedule has no `every`")
+                raise invalid("slot", "given if the schedule has no `every`")
             return self.ticks.at(time.time() * 1000)
         number = round(slot.timestamp() * 1000) if isinstance(slot, datetime) else slot
         if isinstance(slot, datetime) and number % 1000:
             # datetime.now() differs between hosts, so every host would run the job.
-            raise invalid("slot", "the scheduled time in whole seconds, and not the present one")
+            raise invalid("slot", "the scheduled time in whole seconds, not the current time")
         return number
 
     def regular(self) -> Ticks:
         if self.ticks is None:
-            raise invalid("every", "given, to run a job regularly")
+            raise invalid("every", "given to run a job periodically")
         return self.ticks
 
     async def keep(self, perform_one: Callable[[Run], Awaitable[Any]], stop: asyncio.Event) -> None:
@@ -125,12 +125,12 @@ class Schedule:
                         continue
                 pause = max(ticks.after(now) - time.time() * 1000, 1) / 1000
             except LockLost as error:
-                log.warning("the run %s of %s is lost: %s", tick, self.job, error)
+                log.warning("lost the claim on run %s of %s: %s", tick, self.job, error)
                 pause = 0
             except HoldfastError as error:
                 if self._session.context.is_closing:
                     return
-                log.warning("the schedule %s: %s", self.job, error)
+                log.warning("could not start a run of %s: %s", self.job, error)
                 pause = _AGAIN
             # Sleep in short steps, because the wall clock may be adjusted.
             await wait_for(stop, min(pause, 30))

@@ -79,8 +79,7 @@ class Session:
             raise Unavailable(message, code="UNAVAILABLE", retryable=True) from None
 
     def _wait_longer(self, within_ms: float) -> None:
-        """Makes the request outlast its last caller, so that each caller reports its own timeout.
-        """
+        """Makes the request outlast its callers, so that each reports its own timeout."""
         self._patience = max(self._patience, within_ms)
         end = self.context.now() + within_ms + 1000
         self._patience_end = max(self._patience_end, end)
@@ -237,7 +236,7 @@ class Session:
         reason = error.details.get("reason")
         is_lost = error.code == "NOT_HELD" and reason in ("expired", "revoked")
         if is_lost or error.code in ("LEASE_ENDED", "NO_SUCH_LEASE"):
-            cause = f"the cluster says: {reason or error.code}"
+            cause = f"the cluster reports: {reason or error.code}"
             self.context.engine.keepalive.end(lease, reason, cause)
             return self.renews and not self.is_closed and not self.context.is_closing
         if isinstance(error, OutcomeUnknown):
@@ -263,7 +262,7 @@ class Session:
             held.check()
         except asyncio.TimeoutError:
             held.give_back_unused()
-            message = "granted, but no keep-alive was answered in time, so it is released again"
+            message = "the lock was granted, but released because no keep-alive succeeded in time"
             raise Unavailable(message, code="UNAVAILABLE", retryable=True) from None
         except BaseException:
             held.give_back_unused()

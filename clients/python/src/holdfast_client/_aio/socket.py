@@ -20,7 +20,7 @@ from .._core.platform import Fields, WireEvents
 from .._files import tls_context
 from .._settings import Tls
 
-MOST_BYTES = 64 * 1024 * 1024
+MAX_BYTES = 64 * 1024 * 1024
 CLOSE_WITHIN = 1.0
 #: Timeouts and rate limits are temporary. Other 4xx responses are permanent.
 _PASSING = (408, 425, 429)
@@ -28,7 +28,7 @@ _quiet = logging.getLogger("holdfast.websocket")
 _quiet.setLevel(logging.ERROR)
 
 _UNTRUSTED = (
-    "its certificate is signed by no CA that is trusted here: give the CA's certificate "
+    "its certificate is not signed by a trusted CA; provide the CA's certificate "
     "(HOLDFAST_CACERT, or tls=Tls(ca_file=…))"
 )
 
@@ -42,7 +42,7 @@ class Socket(asyncio.Protocol):
         self._protocol = ClientProtocol(
             self._uri,
             subprotocols=[Subprotocol("holdfast.v1.json")],
-            max_size=MOST_BYTES,
+            max_size=MAX_BYTES,
             logger=_quiet,
         )
         self._transport: asyncio.Transport | None = None
@@ -179,7 +179,7 @@ def _explained(error: Exception) -> tuple[str, bool]:
         return f"its certificate is not accepted: {error.verify_message}", True
     if isinstance(error, ssl.SSLError):
         if "WRONG_VERSION" in str(error) or "RECORD_LAYER" in str(error):
-            return "the node speaks no TLS there: use http:// in its URL", True
+            return "the node does not use TLS on this port; use http:// in its URL", True
         return f"TLS: {error.reason or error}", False
     if isinstance(error, ConnectionRefusedError) or "Connect call failed" in str(error):
         return "connection refused", False
@@ -191,7 +191,7 @@ def _explained(error: Exception) -> tuple[str, bool]:
 def _refused(error: Exception) -> tuple[str, Fields | None]:
     """Interprets the response of a server that did not accept the WebSocket upgrade."""
     if not isinstance(error, InvalidStatus):
-        return f"it is no Holdfast node, or a proxy before it fails: {error}", None
+        return f"it is not a Holdfast node, or a proxy in front of it failed: {error}", None
     status = error.response.status_code
     told: Any = None
     try:
@@ -201,7 +201,7 @@ def _refused(error: Exception) -> tuple[str, Fields | None]:
     if isinstance(told, dict) and "message" in told:
         reason = str(told["message"])
     else:
-        reason = f"HTTP {status} in place of a WebSocket: no Holdfast node, or a proxy before it"
+        reason = f"HTTP {status} instead of a WebSocket upgrade; check the endpoint and any proxy"
         told = {"code": "UNAVAILABLE"}
     is_final = 400 <= status < 500 and status not in _PASSING
     return reason, {**told, "message": reason} if is_final else None

@@ -13,7 +13,7 @@ from .item import Item
 from .scope import Scope
 from .session import Session
 
-MOST_ITEMS = 100
+MAX_ITEMS = 100
 PAUSE = 1.0
 #: How long handlers get to return after they are asked to stop.
 STOP_WITHIN = 5.0
@@ -100,7 +100,7 @@ class Worker:
         running, ended = len(self._running), self._ended
         claiming = asyncio.ensure_future(
             self._queue.take(
-                session, min(free, MOST_ITEMS), 0 if self.until_empty else FOREVER, 10_000
+                session, min(free, MAX_ITEMS), 0 if self.until_empty else FOREVER, 10_000
             )
         )
         try:
@@ -140,7 +140,7 @@ class Worker:
             return None
         if not (error.retryable or error.code in _PASSING or isinstance(error, LockLost)):
             raise error
-        log.warning("the queue %s: %s", self._queue.name, error)
+        log.warning("could not claim items from queue %s: %s", self._queue.name, error)
         await asyncio.wait([stopping], timeout=PAUSE)
         return session
 

@@ -54,7 +54,7 @@ class Attempt:
         if self._is_over:
             return
         if problem is not None:
-            self._failed(f"no token: {problem}", None)
+            self._failed(f"could not get a token: {problem}", None)
             return
         if token is not None:
             self._hello["token"] = token
@@ -77,13 +77,13 @@ class Attempt:
         try:
             messages = messages_of(frame)
         except ValueError as error:
-            self._failed(f"it sent a frame that cannot be read: {error}", None)
+            self._failed(f"the node sent a malformed frame: {error}", None)
             return
         first: Fields = messages[0] if messages else {}
         welcome = first.get("welcome")
         if not isinstance(welcome, dict):
             told = first.get("error")
-            reason = error_from(told).message if isinstance(told, dict) else "no Holdfast node"
+            reason = error_from(told).message if isinstance(told, dict) else "not a Holdfast node"
             self._failed(reason, None)
             return
         if self._timer is not None:

@@ -20,14 +20,14 @@ def urls_of(endpoints: Union[str, Sequence[str]]) -> list[str]:
     texts = [endpoints] if isinstance(endpoints, str) else list(endpoints)
     urls = [_url(one.strip()) for text in texts for one in text.split(",") if one.strip()]
     if not urls:
-        raise invalid("endpoints", "at least one, such as http://127.0.0.1:2379")
+        raise invalid("endpoints", "at least one URL, such as http://127.0.0.1:2379")
     return urls
 
 
 def _url(endpoint: str) -> str:
     found = _FORM.fullmatch(endpoint)
     if found is None or int(found[3] or _PORT) > 65_535:
-        raise invalid("endpoints", f'like http://127.0.0.1:2379, and "{endpoint}" is not')
+        raise invalid("endpoints", f'URLs like http://127.0.0.1:2379, not "{endpoint}"')
     scheme = "wss" if found[1] in ("https", "wss") else "ws"
     return f"{scheme}://{found[2]}:{found[3] or _PORT}/v1/ws"
 

@@ -80,7 +80,7 @@ class Engine:
     def on_open(self, welcome: Fields) -> None:
         cluster = str(welcome.get("clusterId"))
         if self._cluster not in (None, cluster):
-            log.warning("the endpoints belong to another cluster now: %s", cluster)
+            log.warning("the endpoints now belong to a different cluster: %s", cluster)
             self.requests.doubt_all()
             self.streams.other_cluster()
         self._cluster = cluster

@@ -5,7 +5,7 @@ from __future__ import annotations
 from ..errors import TRANSIENT, HoldfastError, OutcomeUnknown, Unavailable, WaitTimeout
 from .call import Call
 
-_SILENCE = "no node answered in time, perhaps since most members are down (see: holdfast status)"
+_SILENCE = "no node answered in time, possibly because most members are down (see: holdfast status)"
 
 
 def _why(call: Call, link_failure: str) -> str:
@@ -18,7 +18,7 @@ def out_of_time(call: Call, link_failure: str) -> HoldfastError:
     why = _why(call, link_failure)
     if call.policy.until_answered:
         return OutcomeUnknown(
-            f"{call.op}: {why}; it goes on in the background, so do not repeat it",
+            f"{call.op}: {why}; it continues in the background, so do not retry it",
             code="OUTCOME_UNKNOWN",
             outcome="unknown",
         )
@@ -34,7 +34,7 @@ def out_of_time(call: Call, link_failure: str) -> HoldfastError:
 
 def outcome_unknown(call: Call, why: str) -> OutcomeUnknown:
     return OutcomeUnknown(
-        f"{call.op}: {why}; it may have taken effect or not, so read before you repeat it",
+        f"{call.op}: {why}; it may have taken effect, so check the state before retrying",
         code="OUTCOME_UNKNOWN",
         outcome="unknown",
     )
@@ -48,7 +48,7 @@ def wait_over(call: Call) -> HoldfastError:
 def refused_by_all(refusal: HoldfastError, link_failure: str) -> HoldfastError:
     kind = Unavailable if refusal.code in TRANSIENT else HoldfastError
     return kind(
-        f"every endpoint refuses this client: {link_failure}",
+        f"every endpoint rejected this client: {link_failure}",
         code=refusal.code,
         details=refusal.details,
     )
@@ -64,7 +64,7 @@ def nobody_here(link_failure: str) -> Unavailable:
 
 
 def closed(what: str) -> Unavailable:
-    return Unavailable(f"this {what} is closed; make a new one", code="UNAVAILABLE")
+    return Unavailable(f"this {what} is closed; create a new one", code="UNAVAILABLE")
 
 
 def history_gone(why: str) -> HoldfastError:
@@ -74,7 +74,7 @@ def history_gone(why: str) -> HoldfastError:
 
 def too_large(size: int, most: int) -> HoldfastError:
     return HoldfastError(
-        f"the request has {size} bytes and a frame at most {most}: split it",
+        f"the request is {size} bytes, but the frame limit is {most}; split the request",
         code="FRAME_TOO_LARGE",
         details={"limitBytes": most},
     )

@@ -21,11 +21,11 @@ LONGEST_SILENCE_MS = 4000
 SOON = 1 / 12
 #: Timers may stop during system suspend, so the clock is also polled at this interval.
 READ_CLOCK_MS = 1000
-MOST_LEASES = 10_000
+MAX_LEASES = 10_000
 _DENIED = ("NOT_AUTHENTICATED", "PERMISSION_DENIED")
 _ITEM_LOSSES = {
     "deleted": "the item was purged",
-    "denied": "its user has no right to work on the queue any more",
+    "denied": "the user no longer has permission to work on the queue",
 }
 
 
@@ -75,7 +75,7 @@ class KeepAlive:
             return
         # The holders of lost locks get the margin to stop first.
         if lease.passes_on_at == FOREVER:
-            self.revoke(lease, "its session does not use it any more")
+            self.revoke(lease, "its session no longer uses it")
 
     def stop(self) -> None:
         self._timer.stop()
@@ -84,7 +84,7 @@ class KeepAlive:
         """Builds a keep-alive for the most urgent leases to test a new connection, if any exist."""
         valid = [lease for lease in self.leases() if lease.remaining > 0]
         valid.sort(key=lambda lease: lease.deadline)
-        return self._request(valid[:MOST_LEASES], int(self._platform.now())) if valid else None
+        return self._request(valid[:MAX_LEASES], int(self._platform.now())) if valid else None
 
     # Messages from the cluster.
 
@@ -106,7 +106,7 @@ class KeepAlive:
             return
         kind = event["event"]
         if kind == "leaseEnded":
-            self.end(lease, event.get("reason"), f"the cluster says: {event.get('reason')}")
+            self.end(lease, event.get("reason"), f"the cluster reports: {event.get('reason')}")
         elif kind == "itemLost":
             queue, item = lease.items.get(int(event.get("token") or 0), ("", None))
             if item is not None:
@@ -130,8 +130,7 @@ class KeepAlive:
         self._requests.run(Call("lock.check", {"key": key}, done, STREAM), FOREVER)
 
     def _confirm_item(self, queue: str, token: int, item: Tenant) -> None:
-        """Verifies a claim with an empty transaction that succeeds only while the claim is valid.
-        """
+        """Verifies a claim with an empty transaction that is conditional on it."""
 
         def done(_ok: Fields | None, error: HoldfastError | None) -> None:
             if error is not None and error.code == "NOT_CLAIMED":
@@ -166,7 +165,7 @@ class KeepAlive:
     def _past_its_time(self, lease: Lease) -> None:
         """Releases the lost grants in the cluster, now that their holders had time to stop."""
         if lease.is_vacant:
-            self.revoke(lease, "it could not be proven in time")
+            self.revoke(lease, "it could not be renewed in time")
             return
         for tenant in lease.tenants():
             if tenant.is_over:
@@ -174,8 +173,8 @@ class KeepAlive:
 
     def _renew(self, leases: Iterable[Lease]) -> None:
         kept = [lease for lease in leases if lease.is_kept]
-        for start in range(0, len(kept), MOST_LEASES):
-            self._send(kept[start : start + MOST_LEASES])
+        for start in range(0, len(kept), MAX_LEASES):
+            self._send(kept[start : start + MAX_LEASES])
 
     def _send(self, leases: list[Lease]) -> None:
         stamp = int(self._platform.now())
@@ -230,7 +229,7 @@ class KeepAlive:
             return False
         lease = self._leases.get(str(status.get("lease")))
         if lease is not None:
-            self.end(lease, ended.get("reason"), f"the cluster says: {ended.get('reason')}")
+            self.end(lease, ended.get("reason"), f"the cluster reports: {ended.get('reason')}")
         return True
 
     def _again(self, leases: list[Lease], stamp: float, error: HoldfastError) -> None:
@@ -251,12 +250,12 @@ class KeepAlive:
 
 
 def _lose_grant(grant: Tenant, ended: Fields) -> None:
-    cause = f"the cluster says: {ended.get('reason')}{blame(ended)}"
+    cause = f"the cluster reports: {ended.get('reason')}{blame(ended)}"
     message = f"the lock is no longer held: {cause}; stop the work and acquire again"
     grant.lose(LockLost(message, reason=loss_reason(ended.get("reason")), details=dict(ended)))
 
 
 def _lose_item(queue: str, item: Tenant, ended: object) -> None:
-    cause = _ITEM_LOSSES.get(str(ended), "maxRunMs is over, or others have it")
+    cause = _ITEM_LOSSES.get(str(ended), "maxRunMs has elapsed, or another worker has claimed it")
     message = f"an item of {queue} is lost: {cause}; stop the work"
     item.lose(LockLost(message, reason=loss_reason(ended), code="NOT_CLAIMED"))

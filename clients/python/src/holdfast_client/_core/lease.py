@@ -112,7 +112,7 @@ class Lease:
                 "paused or because a call held the GIL or blocked the event loop"
             )
         silence = self.ttl * CLOCK_RATE - self.margin
-        return f"no keep-alive was answered for {silence:.0f} ms, so its time may be over"
+        return f"no keep-alive was answered for {silence:.0f} ms, so it may have expired"
 
     def prove(self, stamp: float, ttl: float) -> None:
         """Records the response to a keep-alive that was first sent at `stamp`."""

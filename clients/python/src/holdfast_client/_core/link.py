@@ -298,7 +298,7 @@ class Link:
         try:
             messages = messages_of(frame)
         except ValueError as error:
-            self._down(f"it sent a frame that cannot be read: {error}")
+            self._down(f"the node sent a malformed frame: {error}")
             return
         self.owner.on_messages(messages)
 

@@ -8,9 +8,9 @@ from .call import Call, State
 
 #: A node keeps at least the last 768 responses to a client's writes. The response to a request that
 #: is retried after a lost connection must still be among them.
-MOST_IN_FLIGHT = 700
+MAX_IN_FLIGHT = 700
 #: A connection allows 10,000 requests in flight. The remainder is reserved for uncounted requests.
-MOST_WAITS = 8_600
+MAX_WAITS = 8_600
 
 
 class OpenCalls:
@@ -43,12 +43,12 @@ class OpenCalls:
         return [*self.numbered(), *self._held_back]
 
     def has_room_for_wait(self) -> bool:
-        return self._waits < MOST_WAITS
+        return self._waits < MAX_WAITS
 
     def admit(self, call: Call) -> bool:
         """Assigns `call` an id. Returns False if the call is held back behind others instead."""
         if call.policy.is_limited:
-            if self._counted >= MOST_IN_FLIGHT or self._held_back:
+            if self._counted >= MAX_IN_FLIGHT or self._held_back:
                 call.state = State.HELD_BACK
                 self._held_back.append(call)
                 return False

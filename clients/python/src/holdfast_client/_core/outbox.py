@@ -12,13 +12,13 @@ from .platform import Platform
 from .wire import FRAME_BYTES, frame_of, size_of
 
 #: The size of the largest value. One request may always be sent, whatever its size.
-MOST_BYTES = 1_572_864
-MOST_MESSAGES = 10_000
+MAX_BYTES = 1_572_864
+MAX_MESSAGES = 10_000
 #: Requests below this size do not noticeably delay others.
 LARGE_BYTES = 65_536
 #: The assumed bandwidth, 2 Mbit/s, until a connection proves to be slower.
 BYTES_PER_MS = 256.0
-LEAST_BYTES_PER_MS = 8.0
+MIN_BYTES_PER_MS = 8.0
 
 
 class Outbox:
@@ -56,7 +56,7 @@ class Outbox:
     def on_silence(self) -> None:
         """Lowers the bandwidth estimate after a timeout, if much data is in flight."""
         if self._bytes >= LARGE_BYTES:
-            self._bytes_per_ms = max(self._bytes_per_ms / 2, LEAST_BYTES_PER_MS)
+            self._bytes_per_ms = max(self._bytes_per_ms / 2, MIN_BYTES_PER_MS)
 
     def settled(self, call: Call) -> None:
         """Stops counting `call` as in flight on this connection."""
@@ -95,7 +95,7 @@ class Outbox:
             if call.state is not State.QUEUED:
                 continue
             size = size_of(call.params) if call.policy.is_limited else 0
-            is_full = self._bytes > 0 and self._bytes + size > MOST_BYTES
+            is_full = self._bytes > 0 and self._bytes + size > MAX_BYTES
             # Releases and renewals always get through, and waits cost nothing while they wait.
             if (rest or is_full) and not call.policy.overtakes:
                 rest.append(call)
@@ -122,7 +122,7 @@ class Outbox:
         """Sends the messages, splitting them over several frames if a node's limits require it."""
         if not messages:
             return
-        if len(messages) <= MOST_MESSAGES:
+        if len(messages) <= MAX_MESSAGES:
             frame = frame_of(messages)
             if len(frame) <= FRAME_BYTES:
                 self._link.send(frame)

@@ -126,7 +126,7 @@ class _Candidate:
         try:
             messages = messages_of(frame)
         except ValueError as error:
-            self.on_lost(f"it sent a frame that cannot be read: {error}")
+            self.on_lost(f"the node sent a malformed frame: {error}")
             return
         response = next((one for one in messages if one.get("id") == self._search.request_id), None)
         if response is None or self._probe is None:

@@ -80,7 +80,7 @@ class Requests:
             self.fail(call, error)
             return
         if call.policy.is_queued and not self._calls.has_room_for_wait():
-            message = f"{call.op}: this client has too many requests that wait; use another client"
+            message = f"{call.op}: this client has too many waiting requests; use another client"
             self.fail(call, Unavailable(message, code="TOO_MANY_REQUESTS"))
             return
         call.limit = min(call.limit, timeout_ms)
@@ -139,7 +139,7 @@ class Requests:
 
     def doubt_all(self) -> None:
         """Fails the writes in flight, because the endpoints now belong to a different cluster."""
-        why = "the cluster behind the endpoints is another one now"
+        why = "the endpoints now belong to a different cluster"
         for call in self._calls.all():
             if call.may_have_effect:
                 self.fail(call, outcome_unknown(call, why))
@@ -175,7 +175,7 @@ class Requests:
                 call.doubt = call.doubt or call.state is State.IN_FLIGHT
                 call.state = State.QUEUED
                 if call.doubt and call.goes_once:
-                    why = "the connection was lost before the answer"
+                    why = "the connection was lost before the response arrived"
                     self.fail(call, outcome_unknown(call, why))
 
     def receive(self, messages: list[dict[str, object]]) -> None:
@@ -360,7 +360,7 @@ class Requests:
         if is_silent:
             if not self._link.is_in_doubt:
                 self._outbox.on_silence()
-            self._link.doubt("a request got no answer")
+            self._link.doubt("a request got no response")
         return following
 
     def _too_late(self, call: Call) -> HoldfastError:

@@ -17,8 +17,8 @@ from .requests import Requests
 from .wire import size_of
 
 #: A stream is paused when its unread events exceed this count or this approximate size.
-MOST_UNREAD = 4096
-MOST_UNREAD_BYTES = 64 * 1024 * 1024
+MAX_UNREAD = 4096
+MAX_UNREAD_BYTES = 64 * 1024 * 1024
 RESTART_MS = 200
 
 
@@ -114,7 +114,7 @@ class Stream:
         self.on_start: Callable[[int], None] = lambda _revision: None
 
     def start(self) -> None:
-        is_full = self._unread > MOST_UNREAD or self._unread_bytes > MOST_UNREAD_BYTES
+        is_full = self._unread > MAX_UNREAD or self._unread_bytes > MAX_UNREAD_BYTES
         if self.is_over or self.call is not None or is_full or not self._streams.link.is_open:
             return
         self._plan(None)
@@ -140,7 +140,7 @@ class Stream:
         """Records that the reader has consumed `event`."""
         self._unread -= 1
         self._unread_bytes -= size_of(event)
-        if self._unread < MOST_UNREAD / 8 and self._unread_bytes < MOST_UNREAD_BYTES / 8:
+        if self._unread < MAX_UNREAD / 8 and self._unread_bytes < MAX_UNREAD_BYTES / 8:
             self.start()
 
     def on_event(self, event: Fields) -> None:
@@ -158,13 +158,13 @@ class Stream:
         self._unread += 1
         self._unread_bytes += size_of(event)
         self.on_item(event)
-        if self._unread > MOST_UNREAD or self._unread_bytes > MOST_UNREAD_BYTES:
+        if self._unread > MAX_UNREAD or self._unread_bytes > MAX_UNREAD_BYTES:
             self._pause()
 
     def on_other_cluster(self) -> None:
         """Fails the stream, which would miss events until the new cluster reached its revision."""
         if self.next > 0:
-            self._broken(history_gone("the cluster behind the endpoints is another one now"))
+            self._broken(history_gone("the endpoints now belong to a different cluster"))
 
     def _started(self, call: Call, ok: Fields | None, error: HoldfastError | None) -> None:
         if self.call is not call or self.is_over:

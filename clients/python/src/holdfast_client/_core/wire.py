@@ -35,7 +35,7 @@ def packed(params: Mapping[str, Any], path: str = "") -> dict[str, Any]:
             out[name] = value
         else:
             raise invalid(
-                path + name, f"text, bytes or a finite number, and not {type(value).__name__}"
+                path + name, f"text, bytes or a finite number, not {type(value).__name__}"
             )
     return out
 
@@ -62,7 +62,7 @@ def _text(value: str, path: str) -> str:
     try:
         value.encode("utf-8")
     except UnicodeEncodeError:
-        raise invalid(path, "text that UTF-8 can express, or bytes") from None
+        raise invalid(path, "text that can be encoded as UTF-8, or bytes") from None
     return value
 
 
@@ -74,7 +74,7 @@ def messages_of(frame: bytes) -> list[dict[str, Any]]:
     """Parses a frame. Raises ValueError if it is malformed."""
     messages = json.loads(frame)
     if not isinstance(messages, list) or not all(isinstance(one, dict) for one in messages):
-        raise ValueError("a frame is an array of messages")
+        raise ValueError("a frame must be an array of messages")
     return messages
 
 

@@ -151,7 +151,7 @@ def _dropped(runner: Runner, client: AioClient, pid: int) -> None:
             await client.close()
             runner.halt()
         else:
-            log.warning("a client was dropped that still holds something: keep it, or close it")
+            log.warning("a client was garbage-collected while in use; keep a reference or close it")
 
     runner.soon(lambda: runner.start(end()))
 

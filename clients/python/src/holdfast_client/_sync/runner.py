@@ -201,7 +201,7 @@ class Runner:
             try:
                 callback(*args)
             except BaseException:  # Even sys.exit() must not stop later callbacks.
-                log.exception("a callback has failed")
+                log.exception("a callback raised an exception")
 
         self._callbacks.submit(call)
 
