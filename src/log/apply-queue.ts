@@ -1,7 +1,7 @@
 /**
- * Passes committed entries to the host, each once and in order, in slices, and restored snapshots
- * at their position between them. Knows the index, term and configuration of the host's state,
- * which identify a snapshot of it. Called by the loop alone; calls the host from its passes.
+ * Passes committed entries to the host exactly once, in order and in slices, and passes restored
+ * snapshots at their position between the entries. It tracks the index, term and configuration of
+ * the host's state, which identify a snapshot of that state. Only the loop calls it.
  */
 import { assert } from "../base/assert.js";
 import { type LogIndex, logIndex, type Term, term } from "../base/ids.js";
@@ -22,11 +22,11 @@ export interface ApplyQueueEvents {
   /** Called after each entry and each restored snapshot: reads that wait for this index can run. */
   applied(index: LogIndex): void;
   /**
-   * A snapshot to be restored is durable: open it. `opened` is called once, or never after a
+   * Opens a durable snapshot that is to be restored. `opened` is called once, or never after a
    * failure.
    */
   openSnapshot(metadata: SnapshotMetadata, opened: (source: SnapshotSource) => void): void;
-  /** A restore has ended, so entries that waited for it can be applied. */
+  /** A restore has finished, so the entries that waited for it can be applied. */
   resumed(): void;
 }
 
@@ -42,7 +42,7 @@ export class ApplyQueue {
   #term: Term = term(0);
   #configuration: Configuration;
 
-  /** `base`: the configuration before the first entry. */
+  /** `base` is the configuration before the first entry. */
   constructor(host: LogHost, base: Configuration, events: ApplyQueueEvents) {
     this.#host = host;
     this.#events = events;
@@ -63,7 +63,7 @@ export class ApplyQueue {
     return this.#index;
   }
 
-  /** The term of the last entry passed on. A leader serves once it is its own. */
+  /** The term of the last applied entry. A leader starts serving once this equals its own term. */
   get term(): Term {
     return this.#term;
   }
@@ -88,7 +88,7 @@ export class ApplyQueue {
     if (entries.length > 0) this.#queue.push(entries);
   }
 
-  /** The host's state will be replaced: entries queued before are part of the snapshot. */
+  /** Replaces the host's state. Entries that were queued earlier are part of the snapshot. */
   restore(metadata: SnapshotMetadata): void {
     assert(metadata.index > this.#index, "a snapshot to be restored is ahead of the host");
     this.#queue.clear();
@@ -102,8 +102,9 @@ export class ApplyQueue {
   }
 
   /**
-   * Applies entries until `entries` or `bytes` is used up or the host is busy, at least one if
-   * there is one. Returns how many entries are left for this event-loop iteration.
+   * Applies at least one entry if any is queued, and continues until the `entries` or `bytes`
+   * budget is used up or the host is busy. Returns the entry budget left for this event-loop
+   * iteration.
    */
   slice(entries: number, bytes: number): number {
     let entriesLeft = entries;

@@ -1,7 +1,7 @@
 /**
- * Log lines for the operator: changes of the leader with their reason, the loss of the majority,
- * members that disconnected and returned. Anything shorter than a second is left out, such as a
- * reconnect or the time between two leaders. Called by running-log.ts after each pass and tick.
+ * Log messages for the operator about leader changes and their cause, loss of the majority, and
+ * members that disconnect and return. Interruptions shorter than a second, such as a reconnect or
+ * the gap between two leaders, are not logged. Called by running-log.ts after each pass and tick.
  */
 import type { NodeId, Term } from "../base/ids.js";
 import type { CampaignCause, Raft } from "../raft/index.js";
@@ -11,7 +11,7 @@ import type { EmbeddedLogOptions, LogNote } from "./options.js";
 import { nameOf } from "./peer-admission.js";
 
 const CAUSES: Readonly<Record<CampaignCause, string>> = {
-  timeout: "no leader was heard for an election timeout",
+  timeout: "no leader was in contact for an election timeout",
   connection: "the connection to the leader closed",
   transfer: "the previous leader transferred leadership",
   asked: "it is the only voter",
@@ -23,9 +23,9 @@ export class ClusterNotes {
   readonly #links: Pick<Links, "problemWith">;
   readonly #note: LogNote;
   readonly #ticksPerSecond: number;
-  /** All present members, this node included. */
+  /** All current members, including this node. */
   #members: Configuration = { members: [], outgoingVoters: [], removed: [] };
-  /** The leader in the last such line. */
+  /** The leader that was last logged. */
   #leader: NodeId | null = null;
   #term = 0;
   #ticksWithoutLeader = 0;
@@ -53,12 +53,15 @@ export class ClusterNotes {
     } else if (leader === null && this.#leader === this.#self && term === this.#term) {
       this.#leader = null;
       if (this.#raft.configuration.members.some(({ id }) => id === this.#self))
-        this.#warn(`no longer leads in term ${term}: no majority of the members answers`);
-      else this.#say(`no longer leads in term ${term}: it was removed from the cluster`);
+        this.#warn(`lost leadership in term ${term}: no response from a majority of members`);
+      else this.#say(`lost leadership in term ${term}: this node was removed from the cluster`);
     }
   }
 
-  /** The others may have elected a leader meanwhile, and their logs name this node as silent. */
+  /**
+   * Logs a pause of this process. The other members may have elected a leader in the meantime, and
+   * their logs report this node as unresponsive.
+   */
   wasPaused(ms: number): void {
     const seconds = Math.round(ms / 1_000);
     this.#warn(
@@ -74,8 +77,8 @@ export class ClusterNotes {
     if (before < this.#ticksPerSecond && this.#ticksWithoutLeader >= this.#ticksPerSecond) {
       this.#warn(`no leader for a second, in term ${term}`);
     }
-    // Without those that were removed: after a restart they return for as long as the log is
-    // applied again.
+    // Use the newest configuration, because removed members reappear in the applied configuration
+    // while the log is replayed after a restart.
     const present = this.#raft.configuration.members;
     for (const { id } of present) if (id !== this.#self) this.#lookAt(id, ticks);
     for (const id of this.#gone.keys())
@@ -112,7 +115,7 @@ export class ClusterNotes {
     return nameOf(this.#members, member);
   }
 
-  /** Losses are warnings, so that a filter for the level shows an outage. */
+  /** Failures are logged as warnings, so that filtering by level reveals an outage. */
   #warn(message: string): void {
     this.#say(message, "warn");
   }

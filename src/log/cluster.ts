@@ -1,8 +1,8 @@
 /**
  * Derives ids from the initial cluster, so that nodes started with the same flags agree on the
- * cluster's id and each other's without communication. Not a security measure: the handshake checks
- * the token. Called only when the log starts on an empty directory (existing data takes precedence
- * over the flags).
+ * cluster id and the node ids without communicating. This is not a security measure; the handshake
+ * checks the token. Used only when the log starts on an empty directory, because existing data
+ * takes precedence over the flags.
  */
 import { logIndex, type NodeId, nodeId } from "../base/ids.js";
 import type { Bytes } from "../base/ports.js";
@@ -12,7 +12,7 @@ import { type Configuration, MEMBER_ROLE, type Member } from "../raft/message/en
 export interface InitialMember {
   /** Unique in the cluster, 1 … 255 characters. */
   readonly name: string;
-  /** At least one. Their order does not matter. */
+  /** At least one URL, in any order. */
   readonly peerUrls: readonly string[];
 }
 
@@ -24,10 +24,10 @@ export interface InitialCluster {
 }
 
 /**
- * The cluster id is a 64-bit hash of the token and of all members sorted by name; a node id is the
- * lower 53 bits of a hash of the cluster id and the member's name. So ids differ between clusters
- * that differ in a token, a name or a URL. If the members are invalid, returns a string that says
- * why.
+ * The cluster id is a 64-bit hash of the token and of all members sorted by name. A node id is the
+ * lower 53 bits of a hash of the cluster id and the member's name. Clusters that differ in the
+ * token, a name or a URL therefore have different ids. If the members are invalid, returns a string
+ * that says why.
  */
 export function deriveCluster(
   initial: readonly InitialMember[],
@@ -54,7 +54,7 @@ export function deriveCluster(
   members.sort((a, b) => a.id - b.id);
   for (let at = 1; at < members.length; at++) {
     if (members[at]?.id === members[at - 1]?.id) {
-      return "two members hash to one id: rename one of them";
+      return "two members hash to the same id; rename one of them";
     }
   }
   return { clusterId, members };
@@ -91,7 +91,7 @@ function flawOf(initial: readonly InitialMember[]): string | null {
   return null;
 }
 
-/** By code units: the same order in every locale. */
+/** Compares by code units, so that the order is the same in every locale. */
 function compare(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }

@@ -1,7 +1,7 @@
 /**
- * A leader commits what the disks of a majority hold, whether or not its own disk keeps up. So with
- * a slow disk the entries that wait for it would fill its memory. This transfers the leadership
- * before that happens. Called by running-log.ts at ticks.
+ * A leader commits entries once a majority has written them, even if its own disk is behind. With a
+ * slow disk, the unwritten entries would eventually fill its memory, so this class transfers
+ * leadership before that happens. Called by running-log.ts on each tick.
  */
 import type { Raft } from "../raft/index.js";
 import type { Storage } from "../storage/contract.js";
@@ -15,9 +15,9 @@ export interface DiskLagParts {
   readonly storage: Pick<Storage, "pendingBytes">;
   readonly transfer: LeadershipTransfer;
   readonly note: LogNote;
-  /** By how much the disk may be behind a majority's. */
+  /** How far this node's disk may lag behind the majority. */
   readonly maxLagBytes: number;
-  /** The time between two attempts: each one refuses proposals for an election timeout. */
+  /** The time between attempts. Each attempt can block proposals for an election timeout. */
   readonly retryTicks: number;
 }
 
@@ -33,12 +33,12 @@ export class DiskLag {
     this.#ticksToRetry = Math.max(0, this.#ticksToRetry - ticks);
     const { raft, storage, transfer, note, maxLagBytes, retryTicks } = this.#parts;
     if (this.#ticksToRetry > 0 || raft.role !== "leader") return;
-    // Uncommitted entries wait for the other disks as well.
+    // Uncommitted entries are not lag, because the other disks have not written them either.
     const lagBytes = storage.pendingBytes - raft.uncommittedBytes;
     if (lagBytes <= maxLagBytes || raft.bestSuccessor() === null) return;
     this.#ticksToRetry = retryTicks;
-    const behind = `${Math.round(lagBytes / MEBIBYTE)} MiB of log behind a majority`;
-    note("warn", `this node's disk is ${behind}: another member is asked to lead`, {});
+    const behind = `${Math.round(lagBytes / MEBIBYTE)} MiB of log behind the majority`;
+    note("warn", `this node's disk is ${behind}; transferring leadership to another member`, {});
     transfer.begin(null, () => {});
   }
 }

@@ -1,6 +1,7 @@
 /**
- * The embedded replicated log: implements the port in each of its phases. opening.ts opens it,
- * running-log.ts has everything after that. Called by the replica, created by the server or a test.
+ * The embedded replicated log, which implements the port in each phase of its life cycle.
+ * opening.ts opens the log, and running-log.ts handles everything after that. The server or a test
+ * creates it, and the replica calls it.
  */
 import { assert } from "../base/assert.js";
 import { type LogIndex, logIndex, type NodeId, type Term, term } from "../base/ids.js";
@@ -44,7 +45,7 @@ class EmbeddedLog implements ReplicatedLog {
   #started: ((failure: LogFailure | null) => void) | null = null;
   #opened: Pick<OpenedLog, "identity" | "storage"> | null = null;
   #running: RunningLog | null = null;
-  /** The directory is being opened: a stop waits until that is done. */
+  /** True while the directory is being opened. A stop waits until that has finished. */
   #opening = false;
   #stopDone: (() => void) | null = null;
 
@@ -95,7 +96,7 @@ class EmbeddedLog implements ReplicatedLog {
     });
   }
 
-  /** Null before the start is complete, and from the stop or a failure on. */
+  /** The running log, or null before startup completes and after a stop or a failure. */
   get #active(): RunningLog | null {
     return this.#phase === "running" ? this.#running : null;
   }
@@ -206,12 +207,12 @@ class EmbeddedLog implements ReplicatedLog {
 
   readonly #storageFailed = (failure: StorageFailure): void => this.#fail(fromStorage(failure));
 
-  /** Only the first failure counts: it goes to `started` if that is open, else to the host. */
+  /** Reports only the first failure, to `started` during startup and to the host afterwards. */
   #fail(failure: LogFailure): void {
     if (this.#phase === "failed" || this.#phase === "stopping" || this.#phase === "stopped") return;
     this.#phase = "failed";
     this.#running?.halt();
-    // The others notice at once that this node has stopped, instead of after a timeout.
+    // Closing the links lets the other members notice the failure without waiting for a timeout.
     this.#links.close(() => undefined);
     const { note } = this.#options;
     note("warn", failure.message, { code: failure.code });

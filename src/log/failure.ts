@@ -1,4 +1,4 @@
-/** The named failures of the log, for people: what happened, where, and what to do about it. */
+/** The log's failure codes and messages. Each message says what happened and what to do. */
 import { FAILURE_CODE, type FailureCode, type StorageFailure } from "../storage/contract.js";
 import type { LogFailure } from "./port/index.js";
 
@@ -25,7 +25,7 @@ const BY_CODE: Readonly<Record<FailureCode, string>> = {
   [FAILURE_CODE.closed]: LOG_FAILURE.diskFailed,
 };
 
-/** The message begins with where it happened. */
+/** Converts a storage failure. The message begins with the affected file. */
 export function fromStorage(failure: StorageFailure): LogFailure {
   return { code: BY_CODE[failure.code], message: `${failure.message}. ${failure.remedy}` };
 }
@@ -34,8 +34,8 @@ export function memberReplaced(reason: string): LogFailure {
   return {
     code: LOG_FAILURE.memberReplaced,
     message:
-      `${reason}. Its data directory is not the one the cluster knows: a voter that has forgotten ` +
-      "its votes could lose acknowledged writes. Bring the directory back as it was when this node " +
+      `${reason}. This data directory is not the one that the cluster knows, and a voter that has forgotten ` +
+      "its votes could lose acknowledged writes. Restore the directory as it was when this node " +
       "last ran, or remove this member (holdfast member remove), add it again (holdfast member " +
       "add) and start it on an empty directory with --initial-cluster-state existing.",
   };
@@ -45,8 +45,8 @@ export function memberRemoved(reason: string): LogFailure {
   return {
     code: LOG_FAILURE.memberRemoved,
     message:
-      `${reason}. It takes no further part, and its data directory can be deleted. To bring it ` +
-      "back, add it again (holdfast member add), unless it is listed as a member again already, and " +
+      `${reason}. Its data directory can be deleted. To bring the node ` +
+      "back, add it again (holdfast member add), unless it has already been added again, and " +
       "start it on an empty directory with --initial-cluster-state existing.",
   };
 }
@@ -55,8 +55,8 @@ export function clusterMismatch(reason: string): LogFailure {
   return {
     code: LOG_FAILURE.clusterMismatch,
     message:
-      `${reason}. Start it with the --initial-cluster and --initial-cluster-token that it was ` +
-      "made with, or give it another data directory. A member that was added to a running cluster " +
-      "(holdfast member add) starts on an empty one, with --initial-cluster-state existing.",
+      `${reason}. Start the node with the --initial-cluster and --initial-cluster-token that it was ` +
+      "created with, or use another data directory. A member that was added to a running cluster " +
+      "(holdfast member add) must start on an empty directory, with --initial-cluster-state existing.",
   };
 }

@@ -1,13 +1,13 @@
 /**
- * `--force-new-cluster`: a majority is lost for good, and this member goes on alone with what it
- * has. Two entries are appended to its log: a configuration in which it is the only member, and
- * `payload`, by which the state learns that it may lack what the others had acknowledged.
+ * Implements `--force-new-cluster`, which lets one member continue alone after a majority is
+ * permanently lost. Two entries are appended to its log: a configuration in which it is the only
+ * member, and `payload`, which tells the state machine that acknowledged writes may be missing.
  *
- *     n1, n2, n3; n2 and n3 burn down. n1 has the log up to 70, and 71 was on n2 and n3
- *     n1: … 70, 71 "n1 alone", 72 payload; it leads the next term and commits all of it
+ *     n2 and n3 are destroyed. n1 has the log up to 70, and 71 existed only on n2 and n3.
+ *     n1 appends 71 "n1 alone" and 72 payload, becomes leader, and commits everything.
  *
- * Entries that were not committed yet are committed with it: they may have been acknowledged. The
- * others count as removed. If one of them comes back, it learns that and stops.
+ * Uncommitted entries are committed too, because they may have been acknowledged. The other members
+ * count as removed. If one of them returns, it learns of its removal and stops.
  */
 import { assert } from "../base/assert.js";
 import { logIndex, term } from "../base/ids.js";
@@ -26,7 +26,7 @@ import type { OpenedLog, OpenedResult } from "./opening.js";
 import type { LogNote } from "./options.js";
 import type { LogFailure } from "./port/index.js";
 
-/** `done` once. A member that is alone already is left as it is. */
+/** Calls `done` once. If this node is already the only member, nothing changes. */
 export function forceNewCluster(
   opened: OpenedLog,
   payload: Uint8Array,
@@ -38,12 +38,12 @@ export function forceNewCluster(
   const current = newestConfiguration(opened);
   const own = current.members.find(({ id }) => id === identity.nodeId);
   if (own === undefined) {
-    const failure = memberRemoved("This node is no member of its cluster any more");
+    const failure = memberRemoved("This node is no longer a member of its cluster");
     done({ ok: false, failure });
     return;
   }
   if (current.members.length === 1 && !isJoint(current)) {
-    note("warn", "--force-new-cluster has nothing to do, since this node is the only member", {});
+    note("warn", "--force-new-cluster has no effect, because this node is the only member", {});
     done({ ok: true, opened });
     return;
   }
@@ -69,7 +69,7 @@ export function forceNewCluster(
   storage.append({ hardState: next, entries: added }, failure => {
     if (failure !== null) return done({ ok: false, failure: fromStorage(failure) });
     const lost = others.map(({ name }) => name).join(", ");
-    note("warn", `forced a new cluster of this node alone, without ${lost}`, {
+    note("warn", `forced a new single-node cluster and removed ${lost}`, {
       lastIndex,
     });
     const after = { ...recovered, hardState: next, entries: [...entries, ...added] };
@@ -77,15 +77,18 @@ export function forceNewCluster(
   });
 }
 
-/** Its cluster had not agreed on its members yet, or there is nothing at all. */
+/** The directory is empty, or its cluster had not yet agreed on its members. */
 export const nothingToForce = (): LogFailure => ({
   code: LOG_FAILURE.configuration,
   message:
-    "--force-new-cluster needs the data directory of a member, and this one holds no data: " +
-    "leave the flag out to begin a new cluster",
+    "--force-new-cluster needs the data directory of a member, but this directory is empty; " +
+    "omit the flag to start a new cluster",
 });
 
-/** In force when the node stopped. `base`: the one before the recovered entries. */
+/**
+ * Returns the configuration that was in effect when the node stopped. `base` is the configuration
+ * before the recovered entries.
+ */
 export function newestConfiguration({
   recovered,
   base,

@@ -1,6 +1,7 @@
 /**
- * A leader whose host does not let it apply entries (`LogHost.mayApply`) can never serve, and
- * another member may be able to. This transfers the leadership. Called by running-log.ts at ticks.
+ * A leader whose host blocks it from applying entries (`LogHost.mayApply`) cannot serve requests,
+ * while another member might. This class transfers leadership in that case. Called by
+ * running-log.ts on each tick.
  */
 import type { Raft } from "../raft/index.js";
 import type { ApplyQueue } from "./apply-queue.js";

@@ -1,4 +1,4 @@
-/** The embedded replicated log. Its interface is ./port, its contract is README.md. */
+/** The embedded replicated log. ./port defines its interface, and README.md its contract. */
 export type { InitialCluster, InitialMember } from "./cluster.js";
 export { createEmbeddedLog } from "./embedded.js";
 export {

@@ -1,6 +1,6 @@
 /**
- * Leadership transfer, on an orderly stop or when an operator asks for it. Raft carries it out;
- * this waits until it is complete or its time is over. Called by running-log.ts.
+ * Transfers leadership during a graceful shutdown or at an operator's request. Raft performs the
+ * transfer, and this class waits until it completes or times out. Called by running-log.ts.
  */
 import type { NodeId } from "../base/ids.js";
 import type { Raft } from "../raft/index.js";
@@ -31,8 +31,8 @@ export class LeadershipTransfer {
   }
 
   /**
-   * `to` null: to the best follower. Calls `done` once, in a later event-loop iteration, within an
-   * election timeout.
+   * Transfers leadership to `to`, or to the best follower if `to` is null. Calls `done` once, in a
+   * later event-loop iteration and within an election timeout.
    */
   begin(to: NodeId | null, done: (outcome: TransferOutcome) => void): void {
     const outcome = this.#start(to);
@@ -40,7 +40,7 @@ export class LeadershipTransfer {
     else this.#answer(done, outcome);
   }
 
-  /** Null: it has begun. */
+  /** Returns null if the transfer has started, and otherwise the immediate outcome. */
   #start(to: NodeId | null): TransferOutcome | null {
     const raft = this.#raft;
     if (raft.leader !== this.#self) return { ok: false, refusal: "not-leader" };
@@ -58,8 +58,8 @@ export class LeadershipTransfer {
   /** Call this whenever raft may have made progress. */
   passed(): void {
     if (this.#waiting.length === 0) return;
-    // The successor may need this node's vote, so it is complete only when this node knows another
-    // leader.
+    // The successor may need this node's vote, so the transfer is complete only when this node
+    // knows of another leader.
     const { leader } = this.#raft;
     const isOver = leader !== null && leader !== this.#self;
     const still: Waiting[] = [];

@@ -1,5 +1,5 @@
 /**
- * The peer links as the log uses them: those of src/peer with the rules for admitting peers, and
+ * Adapts the peer links of src/peer for the log. It adds the rules for admitting peers, and sends
  * snapshots as bulk streams. Called by running-log.ts.
  */
 import { assert } from "../base/assert.js";
@@ -36,16 +36,16 @@ import type { SendEvents, SendOutcome } from "./snapshot-outgoing.js";
 import type { FileSource } from "./snapshot-reading.js";
 
 const EXPECTED_ELSEWHERE =
-  "another cluster has a member at this address: if it is this node, its data directory was lost " +
-  "or is not mounted. Stop it: it grants locks that others hold";
+  "another cluster expects a member at this address. If that is this node, its data directory was lost " +
+  "or is not mounted. In that case stop this node, because it may grant locks that are held in that cluster";
 
 export interface LinksEvents {
-  /** From a peer whose incarnation is on disk. */
+  /** Delivers a message from a peer whose incarnation is recorded on disk. */
   received(message: Message): void;
   requested(from: NodeId, request: Uint8Array, answer: (bytes: Uint8Array) => void): void;
-  /** An encoded committed configuration that contains `node`; null while there is none here. */
+  /** Returns an encoded committed configuration that contains `node`, or null if none exists. */
   configurationFor(node: NodeId): Uint8Array | null;
-  /** This node leads, so it has the newest configuration, as far as it knows. */
+  /** True if this node is the leader, and therefore believes it has the newest configuration. */
   leads(): boolean;
   snapshotOffered(offer: Uint8Array, decide: Decide): void;
   /** Both sides have admitted each other. */
@@ -74,14 +74,14 @@ export class Links {
   #closing: "no" | "closing" | "closed" = "no";
   #parts: LinksParts | null = null;
   /**
-   * Peers of this cluster that the configuration here does not contain. They were added
-   * later, and one of them may lead. Without them this node might never learn of the change. See
-   * docs/internals/adr/0006-unknown-peers-of-the-cluster.md.
+   * Peers of this cluster that are not in this node's configuration. They were added later, and one
+   * of them may be the leader. If they were not admitted, this node might never learn of the
+   * change. See docs/internals/adr/0006-unknown-peers-of-the-cluster.md.
    */
   readonly #unknownPeers = new Map<NodeId, PeerNode>();
   readonly #addresses: PeerAddresses;
   readonly #olderCopies = new OlderCopies();
-  /** Drawn for this process. */
+  /** A random number that identifies this process. */
   readonly #process: number;
   #identity: PeerIdentity | null = null;
   #configuration: Configuration = { members: [], outgoingVoters: [], removed: [] };
@@ -116,7 +116,7 @@ export class Links {
     }
   }
 
-  /** On an empty directory: asks the members at these addresses for this node's identity. */
+  /** Asks the members at these addresses for this node's identity, when its directory is empty. */
   readonly join: RequestIdentity = (addresses, incarnation, done) => {
     const { name, token, note, initialCluster } = this.#options;
     const peerUrls = initialCluster.find(one => one.name === name)?.peerUrls ?? [];
@@ -132,8 +132,9 @@ export class Links {
       {
         joined: end,
         refused: ({ reason, message }) => {
-          if (reason === REFUSAL.memberReplaced) end(memberReplaced(`A member says: ${message}`));
-          else end(clusterMismatch(`A member refused this node: ${message}`));
+          if (reason === REFUSAL.memberReplaced)
+            end(memberReplaced(`A member rejected this node: ${message}`));
+          else end(clusterMismatch(`A member rejected this node: ${message}`));
         },
         waits: problem => {
           const before = this.#joiningProblem;
@@ -145,16 +146,19 @@ export class Links {
     );
     this.#stopJoining = () => {
       stop();
-      end({ code: LOG_FAILURE.configuration, message: "stopped before any member knew this node" });
+      end({
+        code: LOG_FAILURE.configuration,
+        message: "the node was stopped before it could join the cluster",
+      });
     };
   };
 
-  /** Why a join in progress has not succeeded yet; null: there is none. */
+  /** Why the join in progress has not succeeded yet, or null if no join is in progress. */
   get joiningProblem(): string | null {
     return this.#joiningProblem;
   }
 
-  /** Ends a join in progress with a failure. */
+  /** Fails the join in progress, if there is one. */
   stopJoining(): void {
     this.#stopJoining?.();
   }
@@ -180,7 +184,7 @@ export class Links {
     this.#updatePeers();
   }
 
-  /** With a single member no peer has ever dialled it, so its flags are all that is known. */
+  /** No peer ever dials the only member of a cluster, so only its flags reveal a new address. */
   #noteOwnAddress({ members }: Configuration): void {
     const [only] = members;
     const { admission, identity } = this.#opened;
@@ -200,7 +204,10 @@ export class Links {
     this.#links.setPeers([...nodes, ...this.#unknownPeers.values()]);
   }
 
-  /** False if it cannot be dialled, or if this node leads and so would know it. */
+  /**
+   * Returns false if the peer cannot be dialled, or if this node is the leader and would therefore
+   * know a real member.
+   */
   #admitsUnknown({ nodeId, name, incarnation, peerUrls = [] }: PeerIdentity): boolean {
     const { events, admission } = this.#opened;
     const addresses = addressesOf(peerUrls);
@@ -215,7 +222,7 @@ export class Links {
     return true;
   }
 
-  /** If it returns, its handshake has its addresses. */
+  /** Forgets an unknown peer. If the peer returns, its handshake provides its addresses again. */
   #unknownLeft(node: NodeId): void {
     if (this.#unknownPeers.delete(node)) this.#updatePeers();
   }
@@ -247,7 +254,7 @@ export class Links {
     return this.#links.isUp(node);
   }
 
-  /** Why there is no connection to it, for people; null: there is one. */
+  /** Describes why there is no connection to `node`. Returns null if there is a connection. */
   problemWith(node: NodeId): string | null {
     if (this.isUp(node)) return null;
     return this.#links.status().find(({ id }) => id === node)?.problem ?? "it has no address";
@@ -287,7 +294,7 @@ export class Links {
     };
   }
 
-  /** May be called repeatedly: every `done` is called once all is closed. */
+  /** May be called repeatedly. Every `done` is called once everything is closed. */
   close(done: () => void): void {
     if (this.#closing === "closed") {
       this.#options.endOfTurn.schedule(done);
@@ -302,7 +309,7 @@ export class Links {
     });
   }
 
-  /** Before a log is open no peer is admitted, so no event comes. */
+  /** No peer is admitted before the log is open, so no event can arrive earlier. */
   get #opened(): LinksParts {
     assert(this.#parts !== null, "links speak only for an opened log");
     return this.#parts;
@@ -339,7 +346,7 @@ export class Links {
       unknownPeerRefused: peer => {
         const { remote, reason, message } = peer;
         const what =
-          reason === "NO_HELLO" ? "no handshake on a peer connection" : "refused an unknown peer";
+          reason === "NO_HELLO" ? "no handshake on a peer connection" : "rejected an unknown peer";
         this.#warn(`${what}: ${message}`, { reason, ...remote });
         if (this.#isExpectedElsewhere(peer)) this.#warn(EXPECTED_ELSEWHERE, { ...remote });
       },
@@ -347,16 +354,16 @@ export class Links {
   }
 
   /**
-   * This node is alone in its cluster, and a member of an established one takes it for another
-   * member. A member that has lost its data directory looks like this if it is started without
-   * `--initial-cluster`.
+   * True if this node is a single-node cluster, but a member of an established cluster expects a
+   * fellow member at this address. That happens when a member loses its data directory and is
+   * started without `--initial-cluster`.
    */
   #isExpectedElsewhere({ reason, identity }: UnknownPeer): boolean {
     const isAlone = this.#configuration.members.length === 1;
     return isAlone && reason === REFUSAL.clusterMismatch && identity?.isNew === false;
   }
 
-  /** A member has returned at another address: the leader writes that into the configuration. */
+  /** Notes that a member has returned at a new address, for the leader to write to the log. */
   #noteAddress(node: NodeId): void {
     const member = this.#configuration.members.find(({ id }) => id === node);
     const address = this.#links.addressOf(node);
@@ -366,10 +373,10 @@ export class Links {
     this.#opened.admission.movedTo(node, urls);
     const who = nameOf(this.#configuration, node);
     const before = member.peerUrls.join(", ");
-    this.#options.note("info", `${who} answers at ${urls.join(", ")}, no longer at ${before}`, {});
+    this.#options.note("info", `${who} has moved from ${before} to ${urls.join(", ")}`, {});
   }
 
-  /** Needed for each message, so it is rebuilt only after a change. */
+  /** Every message needs the identity, so it is cached until it changes. */
   #ownIdentity(): PeerIdentity {
     const isNew = !this.#opened.admission.mayVote;
     if (this.#identity === null || this.#identity.isNew !== isNew) {
@@ -393,13 +400,13 @@ export class Links {
     };
     const moved = { ...plain, peerUrls: own === undefined ? [] : this.#addresses.own(own) };
     const identity = fitsHello(bytes, moved) ? moved : plain;
-    // URLs that do not fit into the handshake are left out; peers can do without them.
+    // URLs that do not fit into the handshake are omitted, because peers do not depend on them.
     const fitting = [...clientUrls];
     while (fitting.length > 0 && !fitsHello(bytes, { ...identity, clientUrls: fitting }))
       fitting.pop();
     if (fitting.length < clientUrls.length) {
       const count = `${fitting.length} of the ${clientUrls.length} client URLs`;
-      this.#warn(`the other members get only ${count}: they are too long`, {});
+      this.#warn(`only ${count} are advertised to other members, because the list is too long`, {});
     }
     return { ...identity, clientUrls: fitting };
   }
@@ -432,45 +439,45 @@ export class Links {
     const configuration = node === "unknown" ? null : events.configurationFor(node);
     if (node === "unknown" || configuration === null) {
       const at = peerUrls.length === 0 ? "" : ` at ${peerUrls.join(", ")}`;
-      const message = `no member ${name}${at} was added to this cluster yet (holdfast member add)`;
+      const message = `no member ${name}${at} has been added to this cluster yet (holdfast member add)`;
       return { reason: REFUSAL.unknownMember, message };
     }
     return { clusterId: identity.clusterId, nodeId: node, configuration };
   }
 
-  /** Peers retry forever, so each message is logged only from time to time. */
+  /** Peers retry forever, so repeated messages are rate-limited. */
   #warn(message: string, details: Readonly<Record<string, string | number>>): void {
     if (this.#throttle.allows(message)) this.#options.note("warn", message, details);
   }
 
   #refused(node: NodeId, by: "them" | "us", { reason, message }: Refusal): void {
     const who = nameOf(this.#configuration, node);
-    this.#warn(`connection to ${who} refused: ${message}`, { reason, by });
+    this.#warn(`connection to ${who} rejected: ${message}`, { reason, by });
     if (by === "us") return;
     if (reason === REFUSAL.memberReplaced) {
-      this.#opened.events.fatal(memberReplaced(`Member ${who} refused this node: ${message}`));
+      this.#opened.events.fatal(memberReplaced(`Member ${who} rejected this node: ${message}`));
     } else if (reason === REFUSAL.memberRemoved) {
-      this.#opened.events.fatal(memberRemoved(`Member ${who} refused this node: ${message}`));
+      this.#opened.events.fatal(memberRemoved(`Member ${who} rejected this node: ${message}`));
     } else if (!this.#opened.admission.mayVote && isMismatch(reason)) {
       // A foreign process at a member's address must not be able to stop a working node.
-      this.#opened.events.fatal(clusterMismatch(`Member ${who} refused this node: ${message}`));
+      this.#opened.events.fatal(clusterMismatch(`Member ${who} rejected this node: ${message}`));
     }
   }
 }
 
 function olderCopy(who: string): Refusal {
-  const message = `member ${who} has written more log before: its data directory is an older copy`;
+  const message = `member ${who} previously had a longer log, so its data directory is an older copy`;
   return { reason: REFUSAL.memberReplaced, message };
 }
 
-/** It may be started again with another name, so this is not final. */
+/** This rejection is not final, because the node can be restarted with a different name. */
 function nameTaken(name: string): Refusal {
-  const message = `the name ${name} belongs to another member: start this node with another --name`;
+  const message = `the name ${name} belongs to another member; start this node with a different --name`;
   return { reason: REFUSAL.unknownMember, message };
 }
 
 function replaced(who: string): Refusal {
-  const message = `member ${who} is known with another data directory than the one it came with`;
+  const message = `member ${who} previously ran with a different data directory`;
   return { reason: REFUSAL.memberReplaced, message };
 }
 

@@ -1,12 +1,12 @@
 /**
- * Limits repeated log lines: a refused peer retries forever and must not fill the log. Called by
- * links.ts.
+ * Rate-limits repeated log messages, so that a rejected peer that retries forever cannot fill the
+ * log. Called by links.ts.
  */
 import type { Clock } from "../base/ports.js";
 
 const QUIET_MS = 60_000;
 /** Beyond this number the oldest text is forgotten. */
-const MOST_REMEMBERED = 256;
+const MAX_REMEMBERED = 256;
 
 export class LogThrottle {
   readonly #clock: Pick<Clock, "monotonicMs">;
@@ -25,7 +25,7 @@ export class LogThrottle {
     this.#saidMs.delete(text);
     this.#saidMs.set(text, nowMs);
     const [oldest] = this.#saidMs.keys();
-    if (this.#saidMs.size > MOST_REMEMBERED && oldest !== undefined) this.#saidMs.delete(oldest);
+    if (this.#saidMs.size > MAX_REMEMBERED && oldest !== undefined) this.#saidMs.delete(oldest);
     return true;
   }
 }

@@ -1,7 +1,8 @@
 /**
- * A directory that was always a cluster of one, started with an `--initial-cluster` that names
- * others. Several nodes like that would each be a cluster, and all of them would grant the same
- * locks: nodes that were started once before they were configured, or restored one by one.
+ * Detects a directory that has always been a single-node cluster, but is started with an
+ * `--initial-cluster` that names other members. Several such nodes would each form their own
+ * cluster and grant the same locks. This happens if nodes were started once before they were
+ * configured, or were restored individually.
  */
 import { type Configuration, decodeConfiguration, ENTRY_KIND } from "../raft/message/index.js";
 import type { Recovered } from "../storage/contract.js";
@@ -9,11 +10,14 @@ import { LOG_FAILURE } from "./failure.js";
 import type { EmbeddedLogOptions } from "./options.js";
 import type { LogFailure } from "./port/index.js";
 
-/** Others were members, or a change that adds one may be under way. */
+/** True if the cluster has had other members, or a change that adds one may be in progress. */
 const hadOthers = ({ members, removed }: Configuration): boolean =>
   members.length > 1 || removed.length > 0;
 
-/** Null: nothing contradicts the flags. One that was added to a cluster keeps flags of that time. */
+/**
+ * Returns null if the data does not contradict the flags. A node that was added to a cluster is
+ * exempt, because it keeps the flags from when it joined.
+ */
 export function contradictedAlone(
   { directory, name, initialCluster, initialState, forceNewCluster }: EmbeddedLogOptions,
   { snapshot, entries }: Recovered,
@@ -26,8 +30,8 @@ export function contradictedAlone(
   if (changes.some(({ payload }) => hadOthers(decodeConfiguration(payload)))) return null;
   const names = others.map(member => member.name).join(", ");
   const message =
-    `${directory} has the data of a cluster of ${name} alone, but --initial-cluster names ${names} ` +
-    `as well. To make a new cluster of all of them, start ${name} on an empty directory. To keep ` +
-    `the data, start it with itself alone in --initial-cluster, and add the others (holdfast member add)`;
+    `${directory} contains a cluster whose only member is ${name}, but --initial-cluster names ${names} ` +
+    `as well. To create a new cluster with all of them, start ${name} on an empty directory. To keep ` +
+    `the data, list only ${name} in --initial-cluster, and then add the others (holdfast member add)`;
   return { code: LOG_FAILURE.configuration, message };
 }

@@ -1,7 +1,7 @@
 /**
- * The loop that drives raft, storage and links. Input is passed to raft at once; one pass at the
- * end of the event-loop iteration carries out what raft wants done. peer-admission.ts decides which
- * nodes are admitted, embedded.ts starts and stops the log.
+ * The loop that drives raft, storage and the links. Input is passed to raft immediately, and one
+ * pass at the end of the event-loop iteration processes raft's output. peer-admission.ts decides
+ * which nodes are admitted, and embedded.ts starts and stops the log.
  */
 import { assert } from "../base/assert.js";
 import type { LogIndex, NodeId, Term } from "../base/ids.js";
@@ -17,17 +17,18 @@ import type { Reads } from "./reads.js";
 import type { Ticker } from "./ticker.js";
 
 /**
- * Readys handled in one pass. A synchronous write can produce the next one at once; beyond this
- * number it waits for the next iteration.
+ * The maximum number of Readys in one pass. A synchronous write can produce the next Ready
+ * immediately. Any further Ready waits for the next iteration.
  */
 const READYS_PER_PASS = 4;
 /**
- * When a pass has sent this much to a follower, the rest waits for the next iteration: writing and
- * checking a mebibyte takes milliseconds, in which no heartbeat and no client is served.
+ * Once a pass has sent this many bytes to a follower, the rest waits for the next iteration.
+ * Writing and checksumming a mebibyte takes milliseconds, during which no heartbeat is sent and no
+ * client is served.
  */
 const BYTES_PER_PASS = 512 * 1024;
 
-/** Raft's refusals, with the port's names. */
+/** Maps raft's rejections to the names that the port uses. */
 const REFUSED: Readonly<Record<ProposalRefusal, AppendOutcome>> = {
   "not-leader": { ok: false, refusal: "not-leader" },
   "no-quorum": { ok: false, refusal: "no-quorum" },
@@ -50,19 +51,21 @@ export interface LoopParts {
 
 /** Events for the owner of the loop. */
 export interface LoopEvents {
-  /** False: raft gets no ticks yet, so it neither campaigns nor votes. */
+  /** While this returns false, raft gets no ticks, so it neither campaigns nor votes. */
   mayVote(): boolean;
-  /** False: the host is not notified of the leader, since it has not applied what it had before. */
+  /**
+   * While this returns false, the host is still replaying and is not notified of leader changes.
+   */
   hasStarted(): boolean;
-  /** To be sent when links are flushed; may be lost. */
+  /** Queues a message for the next flush. The message may be lost. */
   send(message: Message): void;
   flush(): void;
-  /** `ticks` (1 …) have passed, and were passed to raft. */
+  /** One or more ticks have elapsed and were passed to raft. */
   ticked(ticks: number): void;
-  /** The same, but not passed to raft, since the log is being replaced. */
+  /** Ticks have elapsed but were not passed to raft, because the log is being replaced. */
   waited(): void;
   snapshotRequested(request: SnapshotRequest): void;
-  /** At the end of each pass, after the host's `turnEnded`. */
+  /** Called at the end of each pass, after the host's `turnEnded`. */
   passed(): void;
 }
 
@@ -95,9 +98,9 @@ export class Loop {
   }
 
   /**
-   * Schedules a pass at the end of this event-loop iteration; within a pass, at the end of the next
-   * one. A follower's pass may block for a write to the disk, and neither input nor responses
-   * should wait for several.
+   * Schedules a pass at the end of this event-loop iteration, or of the next iteration if a pass is
+   * running. A follower's pass may block on a disk write, and neither input nor responses should
+   * wait for several such writes.
    */
   wake(): void {
     if (this.#scheduled || this.#stopped) return;
@@ -105,7 +108,7 @@ export class Loop {
     if (!this.#running) this.#parts.endOfTurn.schedule(this.#pass, STAGE.log);
   }
 
-  /** The log is about to be closed in order. Call it before {@link stop}. */
+  /** Prepares for a graceful shutdown. Call it before {@link stop}. */
   finish(): void {
     if (!this.#stopped && !this.#frozen) this.#persistQueue.noteCommitted();
   }
@@ -117,7 +120,7 @@ export class Loop {
   }
 
   step(message: Message): void {
-    // Dropped while the log is being replaced: messages may be lost anyway.
+    // Messages are dropped while the log is being replaced. Raft tolerates message loss.
     if (this.#stopped || this.#frozen) return;
     this.#parts.raft.step(message);
     this.wake();
@@ -152,8 +155,8 @@ export class Loop {
   }
 
   /**
-   * Stops raft's input and output, and calls back when everything it has written so far is durable:
-   * then storage and raft have the same log. Lasts until {@link thaw}.
+   * Suspends raft's input and output until {@link thaw}. Calls `drained` when everything that raft
+   * has written is durable, at which point storage and raft have the same log.
    */
   freeze(drained: () => void): void {
     assert(!this.#frozen, "the loop is frozen once at a time");
@@ -162,7 +165,7 @@ export class Loop {
     this.wake();
   }
 
-  /** With a snapshot: its content is durable here, and raft processes it before anything else. */
+  /** Resumes raft. If a snapshot was installed, it is durable, and raft processes it first. */
   thaw(installed: Message | null): void {
     assert(this.#frozen && this.#onDrained === null, "only a drained loop is thawed");
     this.#frozen = false;
@@ -214,9 +217,7 @@ export class Loop {
     events.ticked(ticks);
   }
 
-  /**
-   * Takes what raft wants done, and does it. If it does not fit into this pass, schedules another.
-   */
+  /** Processes raft's output, and schedules another pass if it does not all fit into this pass. */
   #carryOut(): void {
     const { raft, reads, applyQueue, events, limits } = this.#parts;
     this.#reportApplied();
@@ -225,7 +226,7 @@ export class Loop {
     for (let round = 0; round < READYS_PER_PASS && !this.#stopped; round++) {
       if (!raft.hasReady && !applyQueue.ready) return;
       const sentBytes = raft.hasReady ? this.#handle(raft.take()) : 0;
-      // Other nodes can continue while this one applies.
+      // Flush first, so that other nodes can continue while this node applies entries.
       events.flush();
       entriesLeft = applyQueue.slice(entriesLeft, limits.sliceBytes);
       this.#reportApplied();
@@ -244,7 +245,7 @@ export class Loop {
     drained();
   }
 
-  /** Returns the most bytes of entries that one message contained. */
+  /** Returns the size in bytes of the entries in the largest append message. */
   #handle(ready: Ready): number {
     const { applyQueue, reads, events, limits } = this.#parts;
     let sentBytes = 0;
@@ -297,7 +298,7 @@ export class Loop {
   #sendDurable(message: Message): void {
     if (this.#stopped) return;
     this.#parts.events.send(message);
-    // Outside of a pass nothing is flushed before the next one.
+    // Messages are flushed only by a pass, so schedule one.
     if (!this.#running) this.wake();
   }
 }

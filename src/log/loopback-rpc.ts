@@ -1,6 +1,6 @@
 /**
- * Requests of this node to itself. They pass through the event loop like those to other nodes, and
- * have the same time limit. The caller, which is the host itself, limits their number.
+ * Requests from this node to itself. They pass through the event loop and have the same timeout as
+ * requests to other nodes. The host, which is the only caller, limits their number.
  */
 import type { Clock, EndOfTurn } from "../base/ports.js";
 import { Ring } from "../base/ring.js";

@@ -1,8 +1,8 @@
 /**
- * Changes of the members on the leader, as the port offers them. Creates a new member from a name
- * and URLs, translates raft's refusals for operators, and answers the caller when the change is
- * complete, or when this node cannot learn the outcome any more. One at a time. Raft computes the
- * configurations, also the joint one in between.
+ * Implements the port's membership changes on the leader, one change at a time. It creates a new
+ * member from a name and URLs, translates raft's rejections for operators, and responds when the
+ * change is complete or when this node can no longer learn its outcome. Raft computes the
+ * configurations, including the intermediate joint configuration.
  */
 import type { LogIndex, NodeId, Term } from "../base/ids.js";
 import { nodeId } from "../base/ids.js";
@@ -25,11 +25,11 @@ interface Pending {
   readonly term: Term;
   readonly member: NodeId;
   readonly done: (outcome: ChangeOutcome) => void;
-  /** Decreases once this node does not lead any more. */
+  /** Counts down once this node is no longer the leader. */
   ticksLeft: number;
 }
 
-/** Not begun yet: raft has not completed the previous configuration change. */
+/** A change that waits for raft to complete the previous configuration change. */
 interface Held {
   readonly change: MemberChange;
   readonly done: (outcome: ChangeOutcome) => void;
@@ -72,8 +72,9 @@ export class MemberChanges {
   }
 
   /**
-   * Waits for what a new leader still has to write about the members, and for a change that the
-   * previous leader began. Changes of two operators are not queued.
+   * Starts the held change. It first waits for a new leader's own configuration update, and for any
+   * change that the previous leader began. Concurrent changes by operators are rejected, not
+   * queued.
    */
   #tryHeld(): boolean {
     const held = this.#held;
@@ -82,7 +83,7 @@ export class MemberChanges {
     if (raft.role === "leader" && raft.isChanging && held.ticksLeft > 0) return false;
     this.#held = null;
     const { change, done } = held;
-    // Without a confirmed leadership its view of the members may be outdated.
+    // A node that is not the leader may have an outdated view of the members.
     if (raft.role !== "leader") {
       this.#answer(done, { ok: false, refusal: "not-leader" });
       return false;
@@ -105,7 +106,7 @@ export class MemberChanges {
     return true;
   }
 
-  /** Call this whenever raft may have made progress. True if raft has something to do now. */
+  /** Call this whenever raft may have made progress. Returns true if raft has new work. */
   passed(): boolean {
     this.#settle();
     return this.#tryHeld();
@@ -117,8 +118,8 @@ export class MemberChanges {
     const { raft } = this.#parts;
     const { committed, term: present } = raft.status();
     if (committed < pending.index) return;
-    // An entry at that index, committed in the term in which this node led, is its own. After a
-    // later leader's snapshot it is unknown whose entry was at that index.
+    // If the index was committed in the term in which this node was leader, the entry is its own.
+    // After a snapshot from a later leader, the term of the entry at that index is unknown.
     const term = present === pending.term ? present : raft.termAt(pending.index);
     if (term === null) {
       this.#end({ ok: false, refusal: "unknown" });
@@ -134,8 +135,8 @@ export class MemberChanges {
     if (this.#held !== null) this.#held.ticksLeft -= ticks;
     const pending = this.#pending;
     if (pending === null) return;
-    // If this node leads again, in another term, the change may have been cut from its log, and its
-    // index may never be reached.
+    // If this node is leader again in a later term, the change may have been truncated from its
+    // log, and its index may never be reached.
     const { role, term } = this.#parts.raft.status();
     if (role === "leader" && term === pending.term) return;
     pending.ticksLeft -= ticks;
@@ -143,8 +144,9 @@ export class MemberChanges {
   }
 
   /**
-   * Promotes a learner that was added to become a voter. The wish is in the configuration, so a
-   * later leader fulfils it if this one does not. An operator's change goes first.
+   * Promotes a learner that was added to become a voter. That intent is stored in the
+   * configuration, so a later leader can complete the promotion. An operator's change takes
+   * priority.
    */
   #promoteCaughtUp(): void {
     const { raft, promoted } = this.#parts;
@@ -183,7 +185,7 @@ export class MemberChanges {
     if (change.kind === "update") return planUpdate(member, change.peerUrls, members);
     if (change.kind === "remove") return { membership: { remove: [member.id] }, member: member.id };
     if (member.role !== MEMBER_ROLE.learner) return "not-a-learner";
-    // A learner that never started may still get another data directory.
+    // A learner that has never started is not yet bound to a data directory.
     if (member.incarnation === "") return "learner-behind";
     const remove = change.replacing === null ? [] : [change.replacing];
     return { membership: { promote: [member.id], remove }, member: member.id };
@@ -204,7 +206,7 @@ export class MemberChanges {
     return { membership: { add: [member] }, member: id };
   }
 
-  /** Never an id that this node has ever seen. */
+  /** Generates an id that belongs to no current or removed member known to this node. */
   #drawId(): NodeId {
     const { raft, random } = this.#parts;
     const { members, removed } = raft.configuration;
@@ -232,7 +234,7 @@ function planUpdate(
   return { members: updated, member: id };
 }
 
-/** Raft's refusals, with the names for operators. */
+/** Maps raft's rejections to the names that operators see. */
 function named(refusal: RaftRefusal | ConfigurationRefusal): ChangeRefusal {
   switch (refusal) {
     case "transferring":

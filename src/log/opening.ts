@@ -1,7 +1,7 @@
 /**
- * Opens the log of a directory: recovers it, or initialises an empty one, and determines this
- * node's identity. Existing data takes precedence over the flags, which count only until a
- * configuration is in the log. Called once, when the embedded log starts; sends nothing.
+ * Opens the log in a directory. It recovers the directory or initialises an empty one, and
+ * determines this node's identity. Existing data takes precedence over the flags, which apply only
+ * until the log contains a configuration. Called once, when the embedded log starts.
  */
 import type { NodeId } from "../base/ids.js";
 import type { Address } from "../base/network.js";
@@ -34,14 +34,16 @@ export type OpenedResult =
   | { readonly ok: true; readonly opened: OpenedLog }
   | { readonly ok: false; readonly failure: LogFailure };
 
-/** Asks the other members for this node's identity; `done` once, with the reply or the failure. */
+/**
+ * Asks the other members for this node's identity. Calls `done` once, with the reply or a failure.
+ */
 export type RequestIdentity = (
   addresses: readonly Address[],
   incarnation: string,
   done: (answer: Joined | LogFailure) => void,
 ) => void;
 
-/** `onFatal`: storage failed later. Calls `done` once, in a later event-loop iteration. */
+/** Calls `done` once, in a later event-loop iteration. `onFatal` reports later storage failures. */
 export function openLog(
   options: EmbeddedLogOptions,
   join: RequestIdentity,
@@ -112,8 +114,9 @@ function settle(
 }
 
 /**
- * This node was added to a cluster and has no configuration of its own yet. It uses the one that a
- * member sends, until its first snapshot brings one. Until then it asks at every start.
+ * Gets the identity of a node that was added to a cluster and has no configuration yet. The node
+ * uses the configuration that a member sends until it receives its first snapshot. Until then it
+ * repeats this request at every start.
  */
 function requestIdentity(
   options: EmbeddedLogOptions,
@@ -126,8 +129,8 @@ function requestIdentity(
   const addresses = urls.map(addressOf).filter((at): at is Address => at !== null);
   if (addresses.length === 0) {
     const message =
-      "--initial-cluster names no other member: a node that joins an existing cluster asks one of " +
-      "them who it is";
+      "--initial-cluster names no other member; list the existing members, because a node that " +
+      "joins a cluster gets its id from one of them";
     done({ code: LOG_FAILURE.configuration, message });
     return;
   }
@@ -147,16 +150,16 @@ function checkReply(
 ): Self | LogFailure {
   const known = recovered.identity;
   if (known !== null && (known.clusterId !== clusterId || known.nodeId !== nodeId)) {
-    return clusterMismatch(`${directory} was made for another node or another cluster`);
+    return clusterMismatch(`${directory} was created for another node or another cluster`);
   }
   const base = decoded(configuration);
   if (base === null || base.members.every(({ id }) => id !== nodeId)) {
-    return clusterMismatch("A member answered with members among whom this node is not");
+    return clusterMismatch("A member sent a member list that does not include this node");
   }
   return { identity: { clusterId, nodeId, incarnation }, base };
 }
 
-/** Null for what no member of this version would send. */
+/** Returns null if the configuration cannot be decoded. */
 function decoded(configuration: Uint8Array): Configuration | null {
   try {
     return decodeConfiguration(configuration);
@@ -207,15 +210,15 @@ function mismatch(
 ): LogFailure | null {
   if (identity.clusterId === cluster.clusterId && identity.nodeId === self) return null;
   return clusterMismatch(
-    `${options.directory} was made for another node or another initial cluster ` +
-      `(cluster ${identity.clusterId}; the flags say ${cluster.clusterId}), and that cluster ` +
+    `${options.directory} was created for another node or another initial cluster ` +
+      `(cluster ${identity.clusterId}; the flags describe ${cluster.clusterId}), and that cluster ` +
       "has not agreed on its members yet",
   );
 }
 
 /**
  * A member never changes its name once it has one. A node started on another member's directory
- * would vote in that member's place, perhaps while that one is running.
+ * would vote in that member's place, possibly while that member is running.
  */
 function misnamed(
   { directory, name }: EmbeddedLogOptions,
@@ -231,8 +234,9 @@ function misnamed(
 }
 
 /**
- * The configuration before the first recovered entry. Without a snapshot that is the initial
- * cluster; the first configuration in the log has the same voters with more data.
+ * Returns the configuration before the first recovered entry. Without a snapshot, that is the
+ * initial cluster. The first configuration in the log stands in for it, because it has the same
+ * voters.
  */
 function recoveredConfiguration({ snapshot, entries }: Recovered): Configuration | null {
   if (snapshot !== null) return snapshot.configuration;

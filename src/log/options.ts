@@ -1,4 +1,4 @@
-/** The options of an embedded log: its ports, identity and limits. Data only. */
+/** The options of an embedded log: its ports, identity and limits. */
 import type { Disk } from "../base/disk.js";
 import type { Address, Network } from "../base/network.js";
 import type { Bytes, Checksum, Clock, EndOfTurn, Random } from "../base/ports.js";
@@ -12,31 +12,33 @@ export interface LogLimits {
   readonly storage: StorageLimits;
   readonly peer: PeerLimits;
   readonly peerTiming: PeerTiming;
-  /** One raft tick. */
+  /** The duration of one raft tick. */
   readonly tickMs: number;
   /** Largest payload of `append`. */
   readonly entryBytes: number;
-  /** Most entries and bytes that one pass applies, so that input and output continue in between. */
+  /** The maximum entries and bytes that one pass applies, so that I/O continues in between. */
   readonly sliceEntries: number;
   readonly sliceBytes: number;
-  /** While more of the log than this waits for this node's disk, `append` refuses. */
+  /** `append` is rejected while more than this many bytes wait for this node's disk. */
   readonly maxPendingBytes: number;
   /**
-   * A leader whose disk is further behind than this, compared with a majority's, asks another
-   * member to lead. Large values on disks that are equally slow can make a difference of 20 MiB.
+   * A leader whose disk lags the majority by more than this transfers leadership. With large
+   * values, even equally slow disks can differ by 20 MiB.
    */
   readonly maxDiskLagBytes: number;
   /**
-   * How long a barrier tries to find a leader before it fails. After a confirmation it has five
+   * How long a barrier tries to find a leader before it fails. Once confirmed, it waits up to five
    * times as long for its index to be applied.
    */
   readonly barrierMs: number;
   /**
-   * A broken snapshot stream is resumed. After this many ticks without progress it starts again.
+   * A broken snapshot stream is resumed. After this many ticks without progress, the transfer
+   * restarts from the beginning.
    */
   readonly snapshotPatienceTicks: number;
   /**
-   * How long the follower keeps a partial snapshot: longer, since the next leader may resume it.
+   * How long a follower keeps a partial snapshot. This is longer, because the next leader may
+   * resume the transfer.
    */
   readonly snapshotKeptTicks: number;
 }
@@ -77,21 +79,21 @@ export interface EmbeddedLogOptions {
   readonly endOfTurn: EndOfTurn;
   /** Where peers connect to this node; at least one address. */
   readonly listen: readonly Address[];
-  /** This node's name; one of the initial cluster's on an empty directory. */
+  /** This node's name. With an empty directory, it must appear in the initial cluster. */
   readonly name: string;
   /** Where clients connect to this node; sent to the other members. */
   readonly clientUrls: readonly string[];
   /** Used until the first configuration is in the log. Existing data takes precedence. */
   readonly initialCluster: readonly InitialMember[];
   /**
-   * `existing`: with an empty directory, this node was added to a running cluster. It asks the
-   * other members in `initialCluster` for its identity.
+   * `existing` means that this node was added to a running cluster. If its directory is empty, it
+   * asks the other members in `initialCluster` for its identity.
    */
   readonly initialState: "new" | "existing";
   readonly token: string;
   /**
-   * For a member whose cluster has lost its majority for good: it becomes a cluster of its own, and
-   * this entry of the state machine's follows what it has. Null: it starts as always.
+   * If set, this member becomes a single-node cluster, and this state machine entry is appended to
+   * its log. This is for a cluster that has permanently lost its majority.
    */
   readonly forceNewCluster?: Uint8Array | null;
   readonly limits: LogLimits;

@@ -1,8 +1,8 @@
 /**
- * The addresses at which members are dialled. The configuration in the log has their URLs. A member
- * that returns at another address sends that in its handshake, and this node's flags may be newer
- * as well. Those are tried when the configuration's do not answer, so a wrong one does no harm.
- * Called by links.ts.
+ * Determines the addresses at which members are dialled. The configuration in the log lists their
+ * URLs. A member that returns at a new address announces it in its handshake, and this node's flags
+ * may also be newer than the configuration. These extra addresses are tried only when the
+ * configured URLs do not respond, so a wrong address is harmless. Called by links.ts.
  */
 import type { NodeId } from "../base/ids.js";
 import type { Address } from "../base/network.js";
@@ -18,37 +18,37 @@ export class PeerAddresses {
   readonly #announced = new Map<NodeId, readonly string[]>();
 
   /**
-   * URLs that the configuration no longer has, by member, until it answers at one that it has. An
-   * operator may write the new URL before the member moves: it still answers at the former one.
+   * Each member's former URLs, kept until the member responds at a configured URL. An operator may
+   * set the new URL before the member moves, and until then it still responds at the old URL.
    */
   readonly #former = new Map<NodeId, readonly string[]>();
 
-  /** `flags`: the initial cluster. With existing data only its addresses are used. */
+  /** `flags` is the initial cluster. If the node has existing data, only its addresses are used. */
   constructor(flags: readonly InitialMember[]) {
     this.#flags = flags;
   }
 
-  /** The flags' URLs of this member, if they differ from the configuration's. */
+  /** Returns the member's URLs from the flags, if they differ from the configuration. */
   now({ name, peerUrls }: Pick<Member, "name" | "peerUrls">): readonly string[] {
     const flags = this.#flags.find(member => member.name === name)?.peerUrls ?? [];
-    // The default of a flag that was not given, not an address of the member.
+    // A local URL here is the default value of the flag, not a real address of the member.
     if (flags.every(isLocal) && !peerUrls.every(isLocal)) return [];
     return flags.every(url => peerUrls.includes(url)) ? [] : flags;
   }
 
-  /** For this node's own handshake. */
+  /** Returns the URLs to announce in this node's handshake. */
   own(member: Pick<Member, "name" | "peerUrls">): readonly string[] {
     return [...new Set([...member.peerUrls, ...this.now(member)])].slice(0, MAX_URLS);
   }
 
-  /** A member has sent its URLs. True if they are new. */
+  /** Records the URLs that a member announced. Returns true if they have changed. */
   announced(member: NodeId, urls: readonly string[]): boolean {
     const isNews = this.#announced.get(member)?.join() !== urls.join();
     this.#announced.set(member, urls);
     return isNews;
   }
 
-  /** The configuration has other URLs of the member than `before`. */
+  /** Records that the member's configured URLs have changed from `before`. */
   changed({ id, peerUrls }: Member, before: readonly string[]): void {
     const known = [...before, ...(this.#announced.get(id) ?? [])];
     this.#former.set(
@@ -62,7 +62,10 @@ export class PeerAddresses {
     return addressesOf([...new Set([...member.peerUrls, ...announced, ...this.now(member)])]);
   }
 
-  /** It answered at `address`: the URLs that the configuration should have; null: it has them. */
+  /**
+   * Returns the URLs that the configuration should list for a member that responded at `address`,
+   * or null if no update is needed.
+   */
   movedTo(member: Member, address: Address): readonly string[] | null {
     const isAt = (url: string): boolean => {
       const at = addressOf(url);
@@ -84,7 +87,7 @@ export function addressesOf(urls: readonly string[]): Address[] {
   return urls.map(addressOf).filter((at): at is Address => at !== null);
 }
 
-/** Cannot be dialled from another machine. */
+/** True if the URL cannot be dialled from another machine. */
 function isLocal(url: string): boolean {
   const host = addressOf(url)?.host ?? "";
   return host === "localhost" || host === "::1" || host === "0.0.0.0" || host.startsWith("127.");

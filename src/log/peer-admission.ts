@@ -1,15 +1,16 @@
 /**
- * Decides which peers are admitted and when this node may vote: it keeps the incarnations of the
- * members, applies the rule for nodes of a new cluster, and checks the peers' handshakes. Knows no
- * sockets and no Raft. Called by the embedded log on events of its links and for each new
- * configuration.
+ * Decides which peers are admitted and when this node may vote. It tracks the members'
+ * incarnations, applies the startup rule for a new cluster, and checks the peers' handshakes. It
+ * knows nothing about sockets or Raft. The embedded log calls it for link events and new
+ * configurations.
  *
- * Why it is safe. Let X lose its data and come back as X'. A node that counted a vote of X had X on
- * disk before and refuses X', so X' is never accepted by all members and never votes. A node that
- * accepts X' refuses from that moment all messages of X that are still on their way: in memory at
- * once (a connection of X does not outlive this process), on disk before any message of X' counts.
+ * To see why this is safe, suppose that X loses its data and returns as X'. A node that counted a
+ * vote from X had already recorded X on disk and rejects X'. So X' is never accepted by all members
+ * and never votes. A node that accepts X' rejects all messages from X that are still in flight. It
+ * does so in memory immediately (a connection from X does not outlive this process), and on disk
+ * before any message from X' is processed.
  *
- * Peers that no configuration here contains:
+ * For peers that are not in this node's configuration, see
  * docs/internals/adr/0006-unknown-peers-of-the-cluster.md.
  */
 import { assert } from "../base/assert.js";
@@ -19,21 +20,23 @@ import { type Configuration, MEMBER_ROLE, type Member } from "../raft/message/in
 import type { Storage } from "../storage/contract.js";
 import { addressesOf } from "./peer-addresses.js";
 
-/** Why a handshake is refused; null: accepted. */
+/** The reason for rejecting a handshake, or null if it is accepted. */
 export type Verdict = "unknown" | "replaced" | "removed" | "name-taken" | null;
 
 export interface PeerAdmissionStart {
   readonly self: NodeId;
-  /** That of its process. */
+  /** The name that this process was started with. */
   readonly name: string;
   readonly incarnation: string;
   readonly storage: Storage;
-  /** As recovered. */
+  /** The peers' incarnations, as recovered from disk. */
   readonly recorded: ReadonlyMap<NodeId, string>;
   readonly configuration: Configuration;
-  /** The configuration in force is committed, so the members that it removed will not return. */
+  /** True if the current configuration is committed, so that its removals are final. */
   readonly isCommitted: () => boolean;
-  /** A peer was recorded. `admitted`: with that, this node may vote from now on. */
+  /**
+   * Called when a peer is recorded on disk. `admitted` is true if that allows this node to vote.
+   */
   readonly recordedPeer: (admitted: boolean) => void;
 }
 
@@ -42,13 +45,13 @@ export class PeerAdmission {
   #configuration: Configuration;
   /** The incarnation that each peer must have. */
   readonly #known = new Map<NodeId, string>();
-  /** Those of `#known` that are on disk: recorded, or in a configuration of the log. */
+  /** The peers in `#known` that are on disk, in a peer record or in a configuration in the log. */
   readonly #durable = new Set<NodeId>();
   /** The client URLs from the peers' handshakes. */
   readonly #clientUrls = new Map<NodeId, readonly string[]>();
   /** The names from the peers' handshakes. */
   readonly #names = new Map<NodeId, string>();
-  /** The present URLs of peers that have moved. */
+  /** The current URLs of peers that have moved. */
   readonly #peerUrls = new Map<NodeId, readonly string[]>();
   #mayVote = false;
 
@@ -68,12 +71,14 @@ export class PeerAdmission {
     return this.#mayVote;
   }
 
-  /** Messages of this peer may be processed. */
+  /** True if messages from this peer may be processed. */
   isRecorded(peer: NodeId): boolean {
     return this.#durable.has(peer);
   }
 
-  /** Checks a peer's handshake. Null: from now on no other incarnation of it is accepted. */
+  /**
+   * Checks a peer's handshake. Once it returns null, no other incarnation of the peer is accepted.
+   */
   hello(peer: NodeId, incarnation: string, name: string): Verdict {
     const verdict = this.#check(peer, incarnation);
     if (verdict !== null) return verdict;
@@ -84,8 +89,8 @@ export class PeerAdmission {
   }
 
   /**
-   * The id of a node that was added and does not know it yet; or why there is none. It is known by
-   * its name, or by its peer URLs if it was added without a name.
+   * Returns the id of a newly added node that asks for it, or the reason for rejecting the node.
+   * The node is identified by its name, or by its peer URLs if it was added without a name.
    */
   joins({ name, incarnation, peerUrls }: JoinRequest): NodeId | Exclude<Verdict, "removed" | null> {
     const added = this.#configuration.members.filter(({ since }) => since !== 0);
@@ -116,15 +121,15 @@ export class PeerAdmission {
   }
 
   /**
-   * An unknown peer that may have been added meanwhile. From now on no other incarnation of it is
-   * admitted, as for a member.
+   * Admits an unknown peer that may have been added recently. As for a member, no other incarnation
+   * of it is admitted from now on.
    */
   admitUnknown(peer: NodeId, incarnation: string): void {
     assert(this.#check(peer, incarnation) === "unknown", "only an unknown peer is admitted as one");
     this.#known.set(peer, incarnation);
   }
 
-  /** The peer and this node have accepted each other: records that on disk. */
+  /** Records on disk that the peer and this node have accepted each other. */
   accepted(peer: NodeId): void {
     if (this.#durable.has(peer)) return;
     const incarnation = this.#known.get(peer);
@@ -134,18 +139,18 @@ export class PeerAdmission {
     });
   }
 
-  /** The peer's handshake has this name and these client URLs. */
+  /** Stores the name and client URLs from the peer's handshake. */
   reachedAt(peer: NodeId, name: string, clientUrls: readonly string[]): void {
     this.#names.set(peer, name);
     this.#clientUrls.set(peer, clientUrls);
   }
 
-  /** The peer answers at these URLs, and not at those of the configuration. */
+  /** Notes that the peer responds at these URLs instead of the configured URLs. */
   movedTo(peer: NodeId, peerUrls: readonly string[]): void {
     this.#peerUrls.set(peer, peerUrls);
   }
 
-  /** Its connection is down. It may return with other URLs. */
+  /** Forgets what a disconnected peer announced, because it may return with different URLs. */
   left(peer: NodeId): void {
     this.#names.delete(peer);
     this.#clientUrls.delete(peer);
@@ -153,13 +158,13 @@ export class PeerAdmission {
   }
 
   /**
-   * A configuration has taken effect: by an entry in the log, or by a snapshot. False: it has
-   * another incarnation of this node.
+   * Called when a configuration takes effect, through a log entry or a snapshot. Returns false if
+   * the configuration records a different incarnation of this node.
    */
   configured(configuration: Configuration): boolean {
     this.#configuration = configuration;
     this.#learn(configuration);
-    // It is in the log now, so from here on an operator may change it.
+    // Forget a move once it is in the log, so that an operator can change the URLs again.
     for (const { id, peerUrls } of configuration.members)
       if (sameTexts(this.#peerUrls.get(id) ?? [], peerUrls)) this.#peerUrls.delete(id);
     const own = configuration.members.find(({ id }) => id === this.#start.self);
@@ -168,12 +173,12 @@ export class PeerAdmission {
     );
   }
 
-  /** The members that this node waits for, in words; null if it may vote. */
+  /** Describes the members that this node is waiting for. Returns null if it may vote. */
   waitingFor(): string | null {
     if (this.#mayVote) return null;
     const missing = this.#missing().map(member => `${member.name} (${member.peerUrls.join(", ")})`);
     const all = missing.join(" and ");
-    return `a connection with ${all}: a new cluster starts when all its members have been up`;
+    return `a connection with ${all}: a new cluster starts only after all its members have connected once`;
   }
 
   /**
@@ -186,7 +191,8 @@ export class PeerAdmission {
     const names = new Set(current.members.map(({ name }) => name));
     const members = current.members.map(member => {
       const name = member.name || this.#nameOf(member.id);
-      // Its name is final once its incarnation is known, so it is written first or with that.
+      // A name is final once the incarnation is known, so the name must be written no later than
+      // that.
       if (name === undefined || (member.name === "" && names.has(name))) return member;
       names.add(name);
       const urls = member.id === this.#start.self ? ownClientUrls : this.#clientUrls.get(member.id);
@@ -235,8 +241,8 @@ export class PeerAdmission {
   }
 
   /**
-   * Only the initial members of a new cluster. Later members start with a configuration from the
-   * others.
+   * Returns the initial members that are not recorded yet. Members that were added later do not
+   * count, because they start with a configuration from the cluster.
    */
   #missing(): readonly Member[] {
     const { self } = this.#start;

@@ -1,7 +1,8 @@
 /**
- * The members that this node connects to, whether it is still one of them, and what the leader
- * still has to write about them. Raft has the configuration itself; peer-admission.ts decides which
- * peers are admitted. Called by running-log.ts after each pass and tick.
+ * Tracks which members this node connects to, whether this node is still a member, and which member
+ * details the leader still has to write to the log. Raft owns the configuration, and
+ * peer-admission.ts decides which peers are admitted. Called by running-log.ts after each pass and
+ * tick.
  */
 import type { NodeId } from "../base/ids.js";
 import type { Raft } from "../raft/index.js";
@@ -27,13 +28,13 @@ export interface PeerSetParts {
 
 export class PeerSet {
   readonly #parts: PeerSetParts;
-  /** In force: the newest one in the log. */
+  /** The configuration in effect, which is the newest in the log. */
   #current: Configuration;
   /** The configuration at the last index passed to the host. */
   #applied: Configuration;
   /** The configuration in the log may lack something that this node knows. */
   #isIncomplete = true;
-  /** Ticks since this node's removal was committed; -1: it is a member. */
+  /** Ticks since this node's removal was committed, or -1 while it is a member. */
   #ticksSinceRemoval = -1;
 
   constructor(parts: PeerSetParts) {
@@ -43,9 +44,9 @@ export class PeerSet {
   }
 
   /**
-   * A leader that removes itself needs the others' acknowledgements until its removal is committed,
-   * and the change may still be undone. So the connection to a member stays until the later
-   * configuration is applied here.
+   * The members to stay connected to. A leader that removes itself needs the other members'
+   * acknowledgements until its removal is committed, and the change may still be undone. The
+   * connection to a removed member therefore stays open until this node has applied the removal.
    */
   get peers(): Configuration {
     const { members } = this.#current;
@@ -75,7 +76,7 @@ export class PeerSet {
     if (this.#isIncomplete && raft.role === "leader") this.#complete();
   }
 
-  /** A removed node stops after a moment, in which its last messages are sent. */
+  /** Stops a removed node after a grace period in which it sends its last messages. */
   ticked(ticks: number): void {
     const { self, graceTicks, failed } = this.#parts;
     const isMember = this.#current.members.some(({ id }) => id === self);
@@ -88,7 +89,7 @@ export class PeerSet {
     failed(memberRemoved("This node was removed from its cluster"));
   }
 
-  /** For a node that was added: the applied configuration, if it contains that node. */
+  /** Returns the applied configuration for a newly added node, if it contains that node. */
   configurationFor(node: NodeId): Uint8Array | null {
     const isNamed = this.#applied.members.some(({ id }) => id === node);
     return isNamed ? encodeConfiguration(this.#applied) : null;
@@ -102,7 +103,9 @@ export class PeerSet {
     const all = this.peers;
     if (!admission().configured(all)) {
       failed(
-        memberReplaced("The cluster's configuration names another incarnation of this member"),
+        memberReplaced(
+          "The cluster's configuration records a different data directory for this member",
+        ),
       );
     }
     setPeers(all);

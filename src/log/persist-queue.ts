@@ -1,7 +1,7 @@
 /**
  * Passes Readys to storage, and sends the messages that must wait until a Ready is durable. Storage
- * completes writes in the order of the calls, so a plain queue is enough and no closure is needed
- * for each batch. Called by the loop alone.
+ * completes writes in call order, so a plain queue is enough and no closure is needed per batch.
+ * Only the loop calls it.
  */
 import { assert } from "../base/assert.js";
 import type { LogIndex, Term } from "../base/ids.js";
@@ -23,19 +23,19 @@ interface Waiting {
 }
 
 export interface PersistQueueEvents {
-  /** All up to here, as of `term`, is durable. */
+  /** Everything up to `lastIndex`, as written in `term`, is durable. */
   persisted(term: Term, lastIndex: LogIndex): void;
-  /** A message that acknowledges something that is durable now. */
+  /** Sends a message that acknowledges data that is now durable. */
   send(message: Message): void;
-  /** Something has changed: a pass is needed. */
+  /** Requests a pass. */
   wake(): void;
-  /** {@link PersistQueue.writeLate} is to be called at the end of this event-loop iteration. */
+  /** Requests a call of {@link PersistQueue.writeLate} at the end of this event-loop iteration. */
   later(): void;
 }
 
 /**
- * When nothing was written for so long, the commit index is written alone. While there are writes,
- * each of them has it.
+ * After this many ticks without a write, the commit index is written separately. Otherwise it is
+ * included in every write.
  */
 const QUIET_TICKS = 25;
 
@@ -44,15 +44,15 @@ export class PersistQueue {
   readonly #events: PersistQueueEvents;
   /** In the order in which they were taken. */
   readonly #waiting = new Ring<Waiting>();
-  /** Not passed to storage yet, since nobody waits for them. */
+  /** Readys that are not yet passed to storage, because no message waits for them. */
   #late: Ready[] = [];
   #unanswered = 0;
   #commitIndex: LogIndex;
-  /** The last one passed to storage. */
+  /** The last commit index that was passed to storage. */
   #notedCommit: LogIndex;
   #quietTicks = 0;
 
-  /** `committed`: as storage has it. */
+  /** `committed` is the commit index on disk. */
   constructor(storage: Storage, committed: LogIndex, events: PersistQueueEvents) {
     this.#storage = storage;
     this.#commitIndex = committed;
@@ -60,19 +60,19 @@ export class PersistQueue {
     this.#events = events;
   }
 
-  /** Everything passed to storage is durable. */
+  /** True if everything passed to storage is durable. */
   get idle(): boolean {
     return this.#unanswered === 0 && this.#late.length === 0;
   }
 
-  /** `ticks` have passed. */
+  /** Writes the commit index once the log has been quiet for long enough. */
   ticked(ticks: number): void {
     this.#quietTicks += ticks;
     if (this.#quietTicks < QUIET_TICKS) return;
     if (this.idle) this.noteCommitted();
   }
 
-  /** Writes the commit index alone if no batch has it yet. */
+  /** Writes the commit index separately, unless a batch already contains it. */
   noteCommitted(): void {
     this.writeLate();
     if (this.#commitIndex === this.#notedCommit) return;
@@ -84,8 +84,8 @@ export class PersistQueue {
   }
 
   /**
-   * A leader's own write may block, and its followers are writing the same meanwhile. So responses
-   * to earlier requests leave first.
+   * A leader's own write may block, and its followers write the same entries in the meantime. The
+   * write is therefore deferred until the responses to earlier requests have been sent.
    */
   accept(ready: Ready): void {
     const isAwaited = ready.messagesAfterPersist.length > 0 || ready.hardState !== null;

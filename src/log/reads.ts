@@ -1,8 +1,9 @@
 /**
- * Waiting callers of `barrier` and `confirmLeadership`. All calls of one event-loop iteration share
- * one request to raft. An unconfirmed barrier is requested again until its time is over; a
- * confirmed one has a limit for its index to be applied. A confirmation is requested only once,
- * since its caller wants to learn of a lost leadership. Called by the loop alone.
+ * Tracks the waiting callers of `barrier` and `confirmLeadership`. All calls in one event-loop
+ * iteration share one request to raft. An unconfirmed barrier is retried until it times out, and a
+ * confirmed barrier has a separate timeout for its index to be applied. A leadership confirmation
+ * is never retried, because its caller wants to learn that leadership was lost. Only the loop calls
+ * this class.
  */
 import { assert } from "../base/assert.js";
 import type { LogIndex, Term } from "../base/ids.js";
@@ -29,8 +30,8 @@ interface WaitingReads {
 }
 
 /**
- * A confirmed barrier waits this many times as long for its index to be applied: the node is
- * catching up, and a new request would only start the wait again.
+ * A confirmed barrier waits this many times as long for its index to be applied, because the node
+ * is catching up and a new request would only restart the wait.
  */
 const APPLYING = 5;
 
@@ -42,7 +43,7 @@ export class Reads {
   #gatheringBarriers: Barrier[] = [];
   #gatheringConfirmations: Confirmation[] = [];
   /**
-   * Not confirmed: requested again at the next tick or change of leadership, if its time allows.
+   * Unconfirmed barriers, which are retried at the next tick or leader change until they time out.
    */
   #unconfirmed: Barrier[] = [];
   readonly #asked = new Map<number, readonly Barrier[]>();
@@ -51,7 +52,7 @@ export class Reads {
   /** The lowest index that a barrier waits for, to be compared after each applied entry. */
   #lowestIndex = Number.POSITIVE_INFINITY;
 
-  /** `limitMs`: how long a barrier tries to find a leader before it fails. */
+  /** `limitMs` is how long a barrier tries to find a leader before it fails. */
   constructor(clock: Clock, limitMs: number) {
     this.#clock = clock;
     this.#limitMs = limitMs;
@@ -65,7 +66,7 @@ export class Reads {
     this.#gatheringConfirmations.push(done);
   }
 
-  /** Passes collected calls to raft, one request of each kind. Before `take`. */
+  /** Passes the collected calls to raft, as one request of each kind. Call it before `take`. */
   request(raft: ReadPort, serving: boolean): void {
     if (this.#gatheringBarriers.length > 0) {
       const context = ++this.#context;
@@ -85,7 +86,7 @@ export class Reads {
     raft.confirmLeadership(context);
   }
 
-  /** Refuses confirmations that were not passed to raft yet: that is not possible now. */
+  /** Fails the confirmations that have not been passed to raft yet. */
   refuse(): void {
     const confirmations = this.#gatheringConfirmations;
     this.#gatheringConfirmations = [];
@@ -93,8 +94,8 @@ export class Reads {
   }
 
   /**
-   * Requests unconfirmed barriers again, and fails all whose time is over. Called at ticks, also
-   * while raft cannot be called, and at changes of leadership.
+   * Retries unconfirmed barriers and fails those that have timed out. Called on leader changes and
+   * on ticks, even while raft is suspended.
    */
   retry(): void {
     const nowMs = this.#clock.monotonicMs();
@@ -146,7 +147,8 @@ export class Reads {
   }
 
   /**
-   * After each applied entry, and after a restored snapshot: barriers for this index are passed.
+   * Completes the barriers that wait for `index`. Called after each applied entry and restored
+   * snapshot.
    */
   applied(index: LogIndex): void {
     if (index < this.#lowestIndex) return;
@@ -157,7 +159,7 @@ export class Reads {
     for (const { barriers } of due) for (const barrier of barriers) barrier.done(true);
   }
 
-  /** The log stops: fails everything that waits. */
+  /** Fails all waiting callers when the log stops. */
   close(): void {
     this.#closed = true;
     const barriers = [

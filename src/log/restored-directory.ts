@@ -1,7 +1,7 @@
 /**
- * Makes the data directory of one member of a cluster that begins with a state: that of a backup.
- * The members are those of `--initial-cluster`, as in any new cluster, and it starts as one does:
- * when all of them have been up (see peer-admission.ts). No node runs on it meanwhile.
+ * Creates the data directory for one member of a cluster that starts from a backup. As in any new
+ * cluster, the members come from `--initial-cluster`, and the cluster starts once all of them have
+ * connected (see peer-admission.ts). No node may run on the directory during the restore.
  */
 import type { Disk } from "../base/disk.js";
 import { logIndex, term } from "../base/ids.js";
@@ -16,15 +16,15 @@ import type { LogFailure } from "./port/index.js";
 
 /** The state with which the cluster begins. */
 export interface InitialState {
-  /** The last log entry in it, 1 or more. */
+  /** The index of the last log entry that the state reflects, at least 1. */
   readonly index: number;
-  /** The next bytes of it; null after the last. */
+  /** Returns the next bytes of the state, or null at the end. */
   next(): Uint8Array | null;
 }
 
 export interface RestoredDirectoryOptions {
   readonly disk: Disk;
-  /** Made if missing; must be empty. */
+  /** Created if missing. It must be empty. */
   readonly directory: string;
   readonly clock: Clock;
   readonly bytes: Bytes;
@@ -33,13 +33,13 @@ export interface RestoredDirectoryOptions {
   readonly name: string;
   readonly initialCluster: readonly InitialMember[];
   /**
-   * As the operator gave it, with a part that differs for each state: the cluster's id comes
-   * from it, so members that were given different states refuse each other.
+   * The operator's token, extended by a part that is specific to the state. The cluster id is
+   * derived from it, so members that were restored from different states reject each other.
    */
   readonly token: string;
 }
 
-/** `done` once, with the new cluster's id. A directory that was not finished does not start. */
+/** Calls `done` once, with the new cluster's id. A node cannot start on an unfinished restore. */
 export function restoreDirectory(
   options: RestoredDirectoryOptions,
   state: InitialState,
@@ -73,8 +73,8 @@ export function restoreDirectory(
     if (recovered.identity !== null) {
       const isBegun = recovered.snapshot === null && recovered.entries.length === 0;
       const why = isBegun
-        ? "has the remains of an interrupted restore: delete the directory first"
-        : "holds a node's data: name an empty directory";
+        ? "contains the remains of an interrupted restore; delete the directory first"
+        : "already contains a node's data; choose an empty directory";
       return storage.close(() => done(refused(`--data-dir: ${directory} ${why}`)));
     }
     const { clusterId } = cluster;
@@ -90,7 +90,10 @@ export function restoreDirectory(
 
 const refused = (message: string): LogFailure => ({ code: LOG_FAILURE.configuration, message });
 
-/** The directory is a member's once this has its name: until then the flags do not fit its id. */
+/**
+ * The directory becomes usable when the snapshot gets its final name. Until then, its cluster id
+ * does not match the flags.
+ */
 function writeState(
   storage: Storage,
   metadata: SnapshotMetadata,

@@ -1,7 +1,6 @@
 /**
- * Everything that runs once the directory is open: creates the parts, connects their events, and
- * takes them through start, leadership transfer and close. The embedded log (embedded.ts) is the
- * one caller.
+ * The log after its directory has been opened. It creates the components, connects their events,
+ * and manages startup, leadership transfer and shutdown. The only caller is embedded.ts.
  */
 import type { LogIndex, NodeId, Term } from "../base/ids.js";
 import { Raft } from "../raft/index.js";
@@ -52,7 +51,7 @@ export class RunningLog {
   readonly #loopback: LoopbackRpc;
   readonly #snapshots: LogSnapshots;
   #onReady: (() => void) | null = null;
-  /** Set until everything is applied that was known to be committed when the node stopped. */
+  /** Set until all entries that were known to be committed at the last shutdown are applied. */
   #onCaughtUp: (() => void) | null = null;
   readonly #changes: MemberChanges;
   readonly #transfer: LeadershipTransfer;
@@ -70,7 +69,7 @@ export class RunningLog {
     failed: (failure: LogFailure) => void,
   ) {
     this.#options = options;
-    // Raft has the entries, and drops them once they are applied: no closure below may hold them.
+    // Raft owns the entries and drops them once they are applied, so no closure may retain them.
     this.#opened = { ...opened, recovered: { ...opened.recovered, entries: [] } };
     this.#links = links;
     this.#host = host;
@@ -215,8 +214,8 @@ export class RunningLog {
   }
 
   /**
-   * Restores the host, then admits peers; `ready` when the host has everything that was known here
-   * to be committed. Failures go to `failed`.
+   * Restores the host, then admits peers. Calls `ready` when the host has applied everything that
+   * this node knew to be committed. Failures are reported to `failed`.
    */
   start(ready: () => void): void {
     this.#onReady = ready;
@@ -274,7 +273,7 @@ export class RunningLog {
     };
   }
 
-  /** From now on this node votes, acknowledges and campaigns. A single member campaigns at once. */
+  /** Lets this node vote, acknowledge and campaign. A sole voter campaigns immediately. */
   #admitted(): void {
     const voters = this.#raft.configuration.members.filter(
       ({ role }) => role === MEMBER_ROLE.voter,
@@ -365,12 +364,12 @@ export class RunningLog {
     this.#loop.wake();
   }
 
-  /** The last thing that is written before an orderly {@link halt}. */
+  /** Makes the final write before a graceful {@link halt}. */
   finish(): void {
     if (!this.#halted) this.#loop.finish();
   }
 
-  /** Nothing is sent, written or passed on any more. */
+  /** Stops all sending, writing and applying. */
   halt(): void {
     if (this.#halted) return;
     this.#halted = true;
@@ -395,9 +394,9 @@ export class RunningLog {
   }
 
   /**
-   * Within a term a log never loses what it acknowledged. If this one did (its end was cut off, or
-   * it was replaced by an older copy), it may have lost a vote as well, and would help to elect
-   * leaders that lack committed entries.
+   * Within a term, a log never loses entries that it has acknowledged. If this log did, because it
+   * was truncated or replaced by an older copy, the node may also have lost a vote and could help
+   * to elect a leader that lacks committed entries.
    */
   #checkMemory({ term, held }: Heartbeat): void {
     const { term: ownTerm, lastIndex } = this.#raft;

@@ -1,9 +1,10 @@
 /**
- * Receives a snapshot. It is written beside the present data, installed at a moment when raft and
- * storage have the same log, and then reported to raft. One at a time: during a stream other offers
- * are declined, and their senders try again. If the stream breaks, the received part is kept for a
- * while. The next offer of the same content, from any node, resumes there; an offer of other
- * content replaces it.
+ * Receives snapshots. A snapshot is written alongside the current data, installed at a moment when
+ * raft and storage have the same log, and then reported to raft. Only one stream runs at a time.
+ * Other offers are declined, and their senders retry.
+ *
+ * If the stream breaks, the received part is kept for a while. The next offer of the same content,
+ * from any node, resumes from there. An offer of different content replaces the received part.
  */
 import type { Bytes } from "../base/ports.js";
 import type { BulkSink } from "../peer/contract.js";
@@ -17,25 +18,25 @@ import {
 } from "./snapshot-offer.js";
 
 /**
- * `wanted`: this node may vote, does not lead and lacks that state. `held`: it has the state
- * already, which the leader does not know, or it would not offer it.
+ * `wanted` means that this node may vote, is not the leader and lacks the snapshot's state. `held`
+ * means that it already has the state, although the leader does not know that.
  */
 export type SnapshotVerdict = "wanted" | "held" | "unwanted";
 
 export interface IncomingEvents {
-  /** Decides whether this node needs it. */
+  /** Decides whether this node needs the snapshot. */
   check(snapshot: Snapshot): SnapshotVerdict;
-  /** The state is here already and the leader does not know: raft must acknowledge it. */
+  /** This node already has the state, so raft must tell the leader. */
   alreadyHeld(snapshot: Snapshot): void;
   /** The received content differs from the offer. It was dropped. */
   mismatched(snapshot: Snapshot): void;
   /** Stops raft until `thaw`; calls back when storage has exactly what raft has written. */
   freeze(drained: () => void): void;
-  /** Resumes raft. With a snapshot: it is durable now, and raft must process it first. */
+  /** Resumes raft. If a snapshot was installed, it is durable, and raft must process it first. */
   thaw(installed: Snapshot | null): void;
 }
 
-/** `decide(null, 0)` declines it, else it is received from that offset on. */
+/** Accepts an offer from the offset `resumeAt` on. `decide(null, 0)` declines it. */
 export type Decide = (sink: BulkSink | null, resumeAt: number) => void;
 
 export class IncomingSnapshots {
@@ -45,7 +46,7 @@ export class IncomingSnapshots {
   readonly #events: IncomingEvents;
   #current: Incoming | null = null;
 
-  /** `keptTicks`: how long a partial snapshot is kept after its stream broke. */
+  /** `keptTicks` is how long a partial snapshot is kept after its stream breaks. */
   constructor(storage: Storage, bytes: Bytes, keptTicks: number, events: IncomingEvents) {
     this.#storage = storage;
     this.#bytes = bytes;
@@ -119,7 +120,7 @@ class Incoming {
   /** A write or the installation is in progress. */
   #isBusy = false;
   #isOver = false;
-  /** More bytes came than were offered: the rest is not written. */
+  /** True if more bytes arrived than were offered. The excess is not written. */
   #isTooLong = false;
 
   constructor(offer: SnapshotOffer, sink: SnapshotSink, events: IncomingEvents, over: () => void) {
@@ -146,7 +147,7 @@ class Incoming {
     this.#waiting.push(callback);
   }
 
-  /** The sink for the next stream of this content, from any node. */
+  /** Returns the sink for the next stream of this content, from any node. */
   attach(offer: SnapshotOffer): BulkSink {
     this.offer = offer;
     this.idleTicks = 0;
@@ -181,7 +182,7 @@ class Incoming {
     this.#isBusy = true;
     this.#sink.write(slice, failure => {
       this.#isBusy = false;
-      // Otherwise the disk has failed, or the snapshot was dropped.
+      // Stop if the disk has failed or the snapshot was dropped.
       if (failure !== null || this.#isOver) return;
       if (this.#stream === stream) next();
       else this.#idle();
@@ -201,7 +202,7 @@ class Incoming {
 
   #install(done: (taken: boolean) => void): void {
     const { message } = this.offer;
-    // Meanwhile the log may have caught up, or this node may lead.
+    // In the meantime the log may have caught up, or this node may have become the leader.
     const verdict = this.#events.check(message);
     if (verdict !== "wanted") {
       this.#sink.abort();

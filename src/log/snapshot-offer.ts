@@ -1,7 +1,7 @@
 /**
- * The offer that precedes a snapshot's content: raft's message, and what identifies the content.
- * Offers of the same content can come from different nodes in different terms, and one can resume
- * where another broke off. Without side effects; used by the sender and the receiver.
+ * Encodes the offer that precedes a snapshot's content. It contains raft's message and the size and
+ * checksum of the content. Different nodes can offer the same content in different terms, and a
+ * later stream can resume an earlier stream. Used by both the sender and the receiver.
  */
 import { Reader, Writer } from "../base/codec.js";
 import type { Bytes } from "../base/ports.js";
@@ -28,7 +28,7 @@ export function encodeOffer({ message, content }: SnapshotOffer, bytes: Bytes): 
   return writer.finish();
 }
 
-/** Null if it is not the offer of a snapshot. */
+/** Returns null if the bytes are not a valid snapshot offer. */
 export function decodeOffer(encoded: Uint8Array, bytes: Bytes): SnapshotOffer | null {
   try {
     const reader = new Reader(bytes, encoded);

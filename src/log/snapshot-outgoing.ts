@@ -1,9 +1,10 @@
 /**
- * Sends snapshots to lagging followers. When raft requests one, the newest durable one is streamed
- * over a bulk connection, and the outcome is reported to raft. A broken stream is resumed at the
- * offset that the receiver names, with the same file. A newer snapshot does not replace it, so that
- * a slow transfer still completes. If the newest one is too old for the log in raft's memory, the
- * host is asked for another first. There can be any number of receivers, each with its own reader.
+ * Sends snapshots to lagging followers. When raft requests a snapshot, the newest durable snapshot
+ * is streamed over a bulk connection, and the outcome is reported to raft. A broken stream is
+ * resumed from the same file, at the offset that the receiver requests. A newer snapshot does not
+ * replace a transfer in progress, so a slow transfer still completes. If the newest snapshot is too
+ * old for the log in raft's memory, the host is first asked for a new snapshot. Each receiver has
+ * its own reader.
  */
 import type { NodeId } from "../base/ids.js";
 import type { Cancel } from "../base/ports.js";
@@ -14,21 +15,22 @@ import type { SnapshotOffer } from "./snapshot-offer.js";
 import { type FileSource, readSnapshot } from "./snapshot-reading.js";
 
 /**
- * `refused`: the receiver refused it. `broken`: the outcome is unknown; it may even have arrived.
+ * `refused` means that the receiver rejected the snapshot. `broken` means that the outcome is
+ * unknown, and the snapshot may even have arrived.
  */
 export type SendOutcome = "taken" | "refused" | "broken";
 
 export interface SendEvents {
-  /** The receiver accepts it from this offset on. */
+  /** The receiver accepts the snapshot from this offset on. */
   begun(offset: number): void;
-  /** Once, unless it was cancelled. */
+  /** Called once, unless the stream was cancelled. */
   ended(outcome: SendOutcome): void;
 }
 
 export interface OutgoingEvents {
-  /** Streams it, from the offset that the receiver names. */
+  /** Streams the snapshot from the offset that the receiver requests. */
   send(offer: SnapshotOffer, source: FileSource, events: SendEvents): Cancel;
-  /** There is a connection, so a stream is possible. */
+  /** True if there is a connection to the follower. */
   isUp(to: NodeId): boolean;
   /** The outcome of raft's request. */
   sent(to: NodeId, ok: boolean): void;
@@ -49,7 +51,7 @@ export class OutgoingSnapshots {
   readonly #storage: Storage;
   readonly #timing: OutgoingTiming;
   readonly #events: OutgoingEvents;
-  /** By receiver: requests for which no snapshot is new enough yet. */
+  /** The requests for which no snapshot is new enough yet, by receiver. */
   readonly #waiting = new Map<NodeId, SnapshotRequest>();
   readonly #sending = new Map<NodeId, Transfer>();
 
@@ -60,7 +62,7 @@ export class OutgoingSnapshots {
     this.#events = events;
   }
 
-  /** A later request of raft replaces an earlier one; one outcome is reported for both. */
+  /** A later request from raft replaces an earlier request. One outcome is reported for both. */
   request(request: SnapshotRequest): void {
     const transfer = this.#sending.get(request.to);
     if (transfer?.serves(request)) return;
@@ -70,7 +72,9 @@ export class OutgoingSnapshots {
     this.serve();
   }
 
-  /** Sends the newest snapshot where it is new enough; requests a newer one if some still wait. */
+  /**
+   * Serves the requests that the newest snapshot satisfies, and asks for a newer one for the rest.
+   */
   serve(): void {
     for (const request of [...this.#waiting.values()]) {
       const newest = this.#storage.snapshot;
@@ -98,7 +102,7 @@ export class OutgoingSnapshots {
     }
   }
 
-  /** This node does not lead any more, or not in that term: its successor sends snapshots. */
+  /** Fails all transfers after this node has lost leadership. The next leader sends snapshots. */
   abandon(): void {
     for (const peer of [...this.#waiting.keys(), ...this.#sending.keys()]) this.#end(peer, false);
   }
@@ -166,7 +170,7 @@ class Transfer {
     this.patienceTicks = patienceTicks;
   }
 
-  /** Whether it can serve the later request as well. */
+  /** Adopts a later request if this transfer's snapshot is new enough for it. */
   serves(request: SnapshotRequest): boolean {
     if (this.source === null || this.source.index < request.atLeast) return false;
     this.request = request;

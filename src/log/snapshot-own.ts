@@ -7,7 +7,7 @@ import type { SnapshotMetadata } from "../raft/message/index.js";
 import type { SnapshotSink as DiskSink, Storage, StorageFailure } from "../storage/contract.js";
 import type { SnapshotSink } from "./port/index.js";
 
-/** Durable; cancelled; or the disk had no space for it. */
+/** A snapshot becomes durable, is aborted, or fails because the disk has no space for it. */
 export type OwnSnapshotOutcome = "durable" | "aborted" | StorageFailure;
 
 export class OwnSnapshots {

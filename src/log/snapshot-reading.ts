@@ -10,7 +10,7 @@ import type {
 } from "../storage/contract.js";
 import type { SnapshotSource } from "./port/index.js";
 
-/** The caller reports a failed read through `failed`; there is no other response then. */
+/** A failed read is reported only through `failed`. The read's own callback is not called. */
 export function readSnapshot(
   storage: Storage,
   failed: (failure: StorageFailure) => void,
@@ -22,7 +22,7 @@ export function readSnapshot(
   });
 }
 
-/** Stays readable until it is closed, also when newer snapshots are written. */
+/** Stays readable until it is closed, even if newer snapshots are written. */
 export class FileSource implements SnapshotSource {
   readonly metadata: SnapshotMetadata;
   readonly content: SnapshotContent;
@@ -50,7 +50,7 @@ export class FileSource implements SnapshotSource {
     return this.metadata.term;
   }
 
-  /** The next read begins there, 0 … size. A read in progress is dropped. */
+  /** Sets the offset of the next read, from 0 to the size. A read in progress is dropped. */
   seek(offset: number): void {
     assert(offset >= 0 && offset <= this.content.sizeBytes, "an offset is within the content");
     this.#offset = offset;

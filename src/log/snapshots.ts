@@ -1,7 +1,7 @@
 /**
- * All snapshots of a running log: of this node's own state, for followers that need one, and from a
- * leader. Connects them with raft and the loop, and counts the log since the newest one. Called by
- * running-log.ts.
+ * Coordinates all snapshots of a running log: local snapshots, those sent to followers, and those
+ * received from a leader. It connects them to raft and the loop, and counts the bytes of log since
+ * the newest snapshot. Called by running-log.ts.
  */
 import { assert } from "../base/assert.js";
 import type { LogIndex, NodeId } from "../base/ids.js";
@@ -19,7 +19,7 @@ import { OutgoingSnapshots } from "./snapshot-outgoing.js";
 import { type OwnSnapshotOutcome, OwnSnapshots } from "./snapshot-own.js";
 
 const NO_SPACE =
-  "no disk space for a snapshot of the state, so the log grows: free some before the node " +
+  "no disk space for a snapshot, so the log keeps growing; free some space before the node " +
   "has to stop";
 
 export interface LogSnapshotsParts {
@@ -31,7 +31,7 @@ export interface LogSnapshotsParts {
   readonly loop: Loop;
   readonly host: LogHost;
   readonly mayVote: () => boolean;
-  /** For people. */
+  /** Returns the node's name for log messages. */
   readonly nameOf: (node: NodeId) => string;
   readonly failed: (failure: StorageFailure) => void;
 }
@@ -43,7 +43,10 @@ export class LogSnapshots {
   readonly #incoming: IncomingSnapshots;
   /** Bytes of log on disk after the newest snapshot when this process started. */
   #recoveredBytes: number;
-  /** Bytes written when the newest durable snapshot, and the one in progress, were begun. */
+  /**
+   * The bytes written when the newest durable snapshot began, and when the snapshot in progress
+   * began.
+   */
   #writtenAtSnapshot = 0;
   #writtenAtBegin = 0;
   #ticksToServe = 0;
@@ -81,7 +84,7 @@ export class LogSnapshots {
       check: snapshot => this.#check(snapshot),
       alreadyHeld: snapshot => loop.step(snapshot),
       mismatched: ({ from, metadata: { index } }) => {
-        const what = `the snapshot from ${nameOf(from)} is not what it offered, and was dropped`;
+        const what = `the snapshot from ${nameOf(from)} does not match its announced size or checksum and was discarded`;
         note("warn", what, { index });
       },
       freeze: drained => loop.freeze(drained),
@@ -94,13 +97,13 @@ export class LogSnapshots {
     });
   }
 
-  /** The size of the log since the newest durable one. */
+  /** The size of the log since the newest durable snapshot. */
   get bytesSince(): number {
     const { writtenBytes } = this.#parts.opened.storage;
     return this.#recoveredBytes + writtenBytes - this.#writtenAtSnapshot;
   }
 
-  /** Begins one of this node's own state, which is that at `index`. */
+  /** Begins a snapshot of this node's state, which must be at `index`. */
   begin(index: LogIndex): SnapshotSink | null {
     const { applyQueue, opened } = this.#parts;
     if (applyQueue.restoring) return null;
@@ -112,12 +115,12 @@ export class LogSnapshots {
     return sink;
   }
 
-  /** Raft needs one for a follower. */
+  /** Handles raft's request to send a snapshot to a follower. */
   requested(request: SnapshotRequest): void {
     this.#outgoing.request(request);
   }
 
-  /** A leader offers one. */
+  /** Handles a snapshot offer from a leader. */
   offered(offer: Uint8Array, decide: Decide): void {
     this.#incoming.offered(offer, decide);
   }
@@ -136,7 +139,7 @@ export class LogSnapshots {
     if (this.#parts.raft.role !== "leader") this.#outgoing.abandon();
   }
 
-  /** Cancels this node's own. */
+  /** Cancels the local snapshot in progress. */
   abort(): void {
     this.#own.abort();
   }
@@ -158,7 +161,7 @@ export class LogSnapshots {
   #ownEnded(outcome: OwnSnapshotOutcome): void {
     if (outcome === "aborted" || this.#halted) return;
     if (outcome !== "durable") {
-      // Another code: it has given its space to the log.
+      // Any code other than diskFull means that the snapshot was aborted to free space for the log.
       const reason = outcome.code === FAILURE_CODE.diskFull ? outcome.message : outcome.file;
       this.#parts.options.note("warn", NO_SPACE, { reason });
       return;

@@ -1,8 +1,8 @@
 /**
- * Converts time into raft's ticks. A gap counts as one heartbeat interval at most, so that a node
+ * Converts time into raft ticks. A gap counts as at most one heartbeat interval, so that a node
  * that was paused or whose event loop stalled does not start an election when it resumes. The timer
- * only schedules a pass, which collects the ticks at the end of the iteration: pending input has
- * been handled by then.
+ * only schedules a pass, which collects the ticks at the end of the iteration, after pending input
+ * has been handled.
  */
 import type { Cancel, Clock } from "../base/ports.js";
 
@@ -20,8 +20,8 @@ export class Ticker {
   #countedMs = 0;
 
   /**
-   * `mostAtOnce`: ticks that one gap counts as at most. `wake` asks the loop for a pass.
-   * `wasPaused` gets the length of each gap of a second and more.
+   * A single gap counts as at most `mostAtOnce` ticks. `wake` asks the loop for a pass. `wasPaused`
+   * receives the length of each gap of a second or more.
    */
   constructor(
     clock: Clock,
@@ -48,9 +48,7 @@ export class Ticker {
     this.#fired = false;
   }
 
-  /**
-   * Returns the number of due ticks, and counts them as collected. 0 unless the timer has fired.
-   */
+  /** Consumes and returns the number of elapsed ticks, which is 0 unless the timer has fired. */
   collect(): number {
     if (!this.#fired) return 0;
     this.#fired = false;

@@ -1,7 +1,7 @@
 /**
- * The accepting side of the handshake. A new connection must send a hello in time and within
- * limits. It is checked and admitted, and then belongs to a link or becomes a bulk stream; or it is
- * refused with a reason.
+ * The accepting side of the handshake. A new connection must send a hello within the time and size
+ * limits. The connection is then either admitted, and becomes part of a link or a bulk stream, or
+ * rejected with a reason.
  */
 import { DecodeError } from "../base/codec.js";
 import type { Connection } from "../base/network.js";
@@ -22,9 +22,11 @@ import {
 import { decodeJoin, encodeJoined } from "./join.js";
 
 export interface AcceptorOwner {
-  /** The last check, after the host's: refuses nodes that are not among the present peers. */
+  /** The final check, after the host's. It rejects nodes that are not among the current peers. */
   checkPeer(identity: PeerIdentity): Refusal | null;
-  /** The peer was admitted and notified. The channel must get its new owner at once. */
+  /**
+   * The peer was admitted and notified. The channel must be handed to its new owner immediately.
+   */
   admitted(channel: Channel, identity: PeerIdentity, purpose: Purpose): void;
 }
 
@@ -43,7 +45,7 @@ export class Acceptor {
     if (this.#handshakes.size >= limits.maxUnknownConnections) {
       const { remote } = connection;
       connection.destroy();
-      const message = `${this.#handshakes.size} connections are in their handshake already`;
+      const message = `${this.#handshakes.size} handshakes are already in progress`;
       host.unknownPeerRefused({ remote, reason: "TOO_MANY_HANDSHAKES", message });
       return;
     }
@@ -120,7 +122,9 @@ class IncomingHandshake implements ChannelOwner {
     });
   }
 
-  /** Replies to a node that was added and does not know its id. It connects again with it. */
+  /**
+   * Replies to a newly added node that does not know its id. The node then reconnects with the id.
+   */
   #joins(payload: Uint8Array): void {
     const { host, ports } = this.#context;
     const request = decodeJoin(ports.bytes, payload);

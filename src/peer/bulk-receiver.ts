@@ -26,7 +26,7 @@ export class BulkReceiver implements ChannelOwner {
   #atEnd = false;
   #over = false;
 
-  /** Calls `ended` once, when it has ended for any reason but `stop`. */
+  /** Calls `ended` once, when the stream closes for any reason other than `stop`. */
   constructor(
     context: PeerContext,
     from: NodeId,
@@ -74,7 +74,7 @@ export class BulkReceiver implements ChannelOwner {
   }
 
   #begin(metadata: Uint8Array): void {
-    if (this.#begun) throw new DecodeError("bulk begin", 0, "came twice");
+    if (this.#begun) throw new DecodeError("bulk begin", 0, "was received twice");
     this.#begun = true;
     let decided = false;
     this.#context.host.bulkOffered(this.#from, metadata, (sink, resumeAt) => {
@@ -119,7 +119,11 @@ export class BulkReceiver implements ChannelOwner {
     const total = reader.u53("bulk.total");
     reader.end("bulk end");
     if (this.#sink === null || this.#atEnd || total !== this.#receivedBytes) {
-      throw new DecodeError("bulk.total", 0, `is ${total}, but ${this.#receivedBytes} came`);
+      throw new DecodeError(
+        "bulk.total",
+        0,
+        `is ${total}, but ${this.#receivedBytes} bytes were received`,
+      );
     }
     this.#atEnd = true;
     this.#feed();

@@ -1,7 +1,8 @@
 /**
- * Sends one bulk stream over a connection of its own: hello, offer, chunks as fast as the receiver
- * takes them, end, result. Ends at the first failure. To resume, open a new stream, whose receiver
- * names the offset. Each frame has its checksum; src/log checks the whole.
+ * Sends one bulk stream over a dedicated connection. The sequence is hello, offer, chunks at the
+ * receiver's pace, end, and result. The stream stops at the first failure. To resume, open a new
+ * stream, and the receiver reports the offset. Each frame has a checksum, and src/log verifies the
+ * complete content.
  */
 import { assert } from "../base/assert.js";
 import { DecodeError, Reader, Writer } from "../base/codec.js";
@@ -30,7 +31,7 @@ export class BulkSender implements BulkStream, OutgoingHandshakeOwner, ChannelOw
   #over = false;
   #isRefused = false;
 
-  /** Calls `ended` once, when it has ended for any reason. */
+  /** Calls `ended` once, when the stream closes for any reason. */
   constructor(
     context: PeerContext,
     metadata: Uint8Array,
@@ -43,7 +44,7 @@ export class BulkSender implements BulkStream, OutgoingHandshakeOwner, ChannelOw
     this.#ended = ended;
   }
 
-  /** The other side refused it: another attempt would get the same response. */
+  /** True if the receiver rejected the stream, so that a retry would get the same response. */
   get isRefused(): boolean {
     return this.#isRefused;
   }

@@ -1,7 +1,8 @@
 /**
- * One side of a TCP connection that carries frames, from the first hello on. It checks frames and
- * silence, collects what is sent in an event-loop iteration, and passes frames to its present owner
- * (a handshake, then a link or a bulk stream). It interprets only ping and pong.
+ * One side of a TCP connection that carries frames, starting with the hello. It validates frames,
+ * detects silence, batches the frames sent in an event-loop iteration, and passes received frames
+ * to its current owner: first a handshake, then a link or a bulk stream. It interprets only ping
+ * and pong.
  */
 import { DecodeError, Reader, Writer } from "../base/codec.js";
 import type { CloseReason, Connection, ConnectionEvents } from "../base/network.js";
@@ -13,13 +14,13 @@ import { FrameBatch, NO_NUMBER } from "./frame-batch.js";
 import { HTTP_ANSWER } from "./http-answer.js";
 
 export interface ChannelOwner {
-  /** A frame that is not ping or pong. `payload` is memory of its own. */
+  /** Receives a frame other than ping or pong. `payload` does not share memory with other data. */
   frame(type: number, payload: Uint8Array): void;
-  /** With a ping. Not all channels need it. */
+  /** Receives the log position from a ping. */
   positionReported?(position: LogPosition): void;
   /**
-   * It has ended; not called after `drop` or `close`. `startedByUs`: because of invalid data or
-   * silence.
+   * The connection has closed. Not called after `drop` or `close`. `startedByUs` is true if this
+   * side closed it because of invalid data or silence.
    */
   closed(startedByUs: boolean, problem: string): void;
 }
@@ -55,7 +56,7 @@ export class Flusher {
 }
 
 const NO_PARTS: readonly Uint8Array[] = [];
-/** Type and number; the rest follows. */
+/** The size of a ping's type and number, which precede its other fields. */
 const PLAIN_PING_BYTES = 5;
 const POSITION_BYTES = 16;
 
@@ -93,8 +94,8 @@ export class Channel implements ConnectionEvents {
   }
 
   /**
-   * The peer has pinged, so it has admitted this node: from now on it reads everything on this
-   * connection, whoever dialled it.
+   * True once the peer has pinged. That shows that it has admitted this node and reads everything
+   * on this connection, whichever side dialled it.
    */
   get isReadBothWays(): boolean {
     return this.#isReadBothWays;
@@ -105,7 +106,7 @@ export class Channel implements ConnectionEvents {
     return this.#connection.bufferedBytes + this.#batch.length;
   }
 
-  /** The peer was admitted: frames now go to another owner, and may be longer. */
+  /** Passes frames to a new owner after the peer is admitted, and raises the frame size limit. */
   handOver(owner: ChannelOwner): void {
     this.#owner = owner;
     this.#reader.maxBodyBytes = this.#maxFrameBytes;
@@ -119,7 +120,7 @@ export class Channel implements ConnectionEvents {
     this.sendNumbered(type, NO_NUMBER, parts);
   }
 
-  /** The same, with a number before the payload. */
+  /** Like `send`, with a number before the payload. */
   sendNumbered(type: number, number: number, parts: readonly Uint8Array[]): void {
     if (this.#over) return;
     if (this.#batch.length === 0) this.#flusher.add(this);
@@ -131,11 +132,14 @@ export class Channel implements ConnectionEvents {
     this.#connection.write(this.#batch.take());
   }
 
-  /** A tick has passed: fails if the other side has been silent for too long, else sends a ping. */
+  /**
+   * Fails the channel if the other side has been silent for too long, and otherwise sends a ping.
+   */
   tick(silentTicks: number): void {
     if (this.#over) return;
     this.#silentTicks++;
-    if (this.#silentTicks > silentTicks) this.fail("nothing was heard for too long");
+    if (this.#silentTicks > silentTicks)
+      this.fail("the connection timed out without receiving data");
     else this.ping();
   }
 
@@ -149,14 +153,14 @@ export class Channel implements ConnectionEvents {
     this.sendNumbered(FRAME.ping, this.#pings++ >>> 0, parts);
   }
 
-  /** Closes at once and notifies the owner. */
+  /** Closes immediately and notifies the owner. */
   fail(problem: string): void {
     if (this.#over) return;
     this.drop();
     this.#owner.closed(true, problem);
   }
 
-  /** Closes at once, without notifying the owner. */
+  /** Closes immediately, without notifying the owner. */
   drop(): void {
     if (this.#over) return;
     this.#over = true;
@@ -183,13 +187,17 @@ export class Channel implements ConnectionEvents {
   }
 
   drained(): void {
-    // Not bounded here: senders limit their backlogs, and receivers pace bulk streams.
+    // No backpressure is needed here. Senders limit their backlogs, and receivers pace bulk
+    // streams.
   }
 
   closed(reason: CloseReason): void {
     if (this.#over) return;
     this.#over = true;
-    this.#owner.closed(false, reason === "reset" ? "the connection broke" : "the peer closed");
+    this.#owner.closed(
+      false,
+      reason === "reset" ? "the connection broke" : "the peer closed the connection",
+    );
   }
 
   #next(): Uint8Array | null {
@@ -231,6 +239,6 @@ export class Channel implements ConnectionEvents {
     }
     this.#connection.write([HTTP_ANSWER]);
     this.close();
-    this.#owner.closed(true, "it speaks HTTP, as clients do: they use the client URLs");
+    this.#owner.closed(true, "received an HTTP request; clients must use a client URL");
   }
 }

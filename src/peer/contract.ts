@@ -1,6 +1,6 @@
 /**
- * The interface between this module and src/log: data and callbacks, no behaviour. Callbacks never
- * run within a call of PeerLinks.
+ * The types and callbacks that form the interface between this module and src/log. Callbacks never
+ * run inside a call to PeerLinks.
  */
 import type { NodeId } from "../base/ids.js";
 import { SHARED_LIMITS } from "../base/limits.js";
@@ -14,19 +14,17 @@ const MIB = 1024 * 1024;
 export interface PeerIdentity {
   /** Derived from the initial cluster and its token; 16 hex digits. */
   readonly clusterId: string;
-  /** The operator's token: distinguishes clusters, and is no secret. */
+  /** The operator's token, which distinguishes clusters. It is not a secret. */
   readonly clusterToken: string;
   readonly nodeId: NodeId;
   readonly name: string;
-  /** Drawn when the data directory was created; 16 hex digits. */
+  /** 16 random hex digits, generated when the data directory was created. */
   readonly incarnation: string;
   /** True while the directory has no committed configuration. */
   readonly isNew: boolean;
-  /**
-   * Where clients connect to it, at most 16 URLs, for the others to pass on; absent if it has none.
-   */
+  /** Up to 16 client URLs, which other members pass on to clients. Absent if there are none. */
   readonly clientUrls?: readonly string[];
-  /** Where peers connect to it, for a peer that does not know it yet. */
+  /** The node's peer URLs, for a peer that does not know them yet. */
   readonly peerUrls?: readonly string[];
 }
 
@@ -35,12 +33,12 @@ export const REFUSAL = {
   versionTooNew: "VERSION_TOO_NEW",
   tokenMismatch: "TOKEN_MISMATCH",
   clusterMismatch: "CLUSTER_MISMATCH",
-  /** The address belongs to another node than expected. */
+  /** The address belongs to a different node than expected. */
   wrongNode: "WRONG_NODE",
   unknownMember: "UNKNOWN_MEMBER",
-  /** The member is known with another data directory. */
+  /** The member previously ran with a different data directory. */
   memberReplaced: "MEMBER_REPLACED",
-  /** It is a former member that was removed. */
+  /** The node is a former member that was removed. */
   memberRemoved: "MEMBER_REMOVED",
 } as const;
 export type RefusalReason = (typeof REFUSAL)[keyof typeof REFUSAL];
@@ -55,9 +53,9 @@ export interface Refusal {
 export interface JoinRequest {
   readonly clusterToken: string;
   readonly name: string;
-  /** Identifies its directory, existing or about to be created; 16 hex digits. */
+  /** 16 hex digits that identify the node's directory, which may not have been created yet. */
   readonly incarnation: string;
-  /** Where peers will connect to it: a member that was added without a name is known by them. */
+  /** The node's peer URLs, which identify a member that was added without a name. */
   readonly peerUrls: readonly string[];
 }
 
@@ -65,7 +63,7 @@ export interface JoinRequest {
 export interface Joined {
   readonly clusterId: string;
   readonly nodeId: NodeId;
-  /** An encoded committed configuration that contains it. */
+  /** An encoded committed configuration that contains the node. */
   readonly configuration: Uint8Array;
 }
 
@@ -73,14 +71,14 @@ export interface Joined {
 export interface PeerNode {
   readonly id: NodeId;
   readonly name: string;
-  /** Tried in turn; at least one. */
+  /** At least one address. They are tried in turn. */
   readonly addresses: readonly Address[];
 }
 
 /** An unknown peer that was refused. */
 export interface UnknownPeer {
   readonly remote: Address;
-  /** Its description of itself; absent if that could not be decoded. */
+  /** The identity that the peer sent. Absent if it could not be decoded. */
   readonly identity?: PeerIdentity;
   /** A refusal's reason, or `NO_HELLO` (garbage, or nothing in time), or `TOO_MANY_HANDSHAKES`. */
   readonly reason: RefusalReason | "NO_HELLO" | "TOO_MANY_HANDSHAKES";
@@ -91,7 +89,9 @@ export interface UnknownPeer {
 export interface BulkSink {
   /** Takes ownership of `slice`. `next` is called when it can take another one. */
   write(slice: Uint8Array, next: () => void): void;
-  /** Everything has arrived. `done(false)`: it was not accepted, and the sender is notified. */
+  /**
+   * Called when everything has arrived. `done(false)` rejects the content and notifies the sender.
+   */
   finish(done: (taken: boolean) => void): void;
   /** The stream broke. The part written may be kept to resume from. No further call follows. */
   abort(): void;
@@ -100,13 +100,13 @@ export interface BulkSink {
 /** A bulk stream being sent. One write at a time. */
 export interface BulkStream {
   /**
-   * Takes ownership of `slice` (1 byte … 4 MiB). `next(true)` when it can take another one;
-   * `next(false)` when the stream is broken: no further callback follows.
+   * Takes ownership of `slice` (1 byte … 4 MiB). Calls `next(true)` when it can take another slice,
+   * or `next(false)` if the stream is broken, after which no callback follows.
    */
   write(slice: Uint8Array, next: (standing: boolean) => void): void;
-  /** Call this after the last `next`. `done(true)`: the receiver has accepted everything. */
+  /** Call this after the last `next`. `done(true)` means that the receiver accepted everything. */
   finish(done: (taken: boolean) => void): void;
-  /** Gives it up; no callback follows. */
+  /** Cancels the stream. No callback follows. */
   abort(): void;
 }
 
@@ -119,9 +119,9 @@ export interface BulkAttempt {
 
 /** How much a node has written to its log. */
 export interface LogPosition {
-  /** Drawn at its start, to distinguish two processes. */
+  /** A random number generated at startup, which distinguishes processes. */
   readonly process: number;
-  /** Never falls, as long as the node keeps its data directory. */
+  /** Never decreases, as long as the node keeps its data directory. */
   readonly batches: number;
 }
 
@@ -130,26 +130,26 @@ export interface PeerHost {
   identity(): PeerIdentity;
   /** Sent with every ping, and before everything else on a connection. */
   logPosition(): LogPosition;
-  /** Checks the position of a peer. A refusal is sent back, and nothing more of the peer is read. */
+  /** Checks a peer's position. A refusal is sent to the peer, and nothing more is read from it. */
   positionOf(peer: NodeId, position: LogPosition): Refusal | null;
   /**
-   * Whether to admit this node, whose cluster and token match. `decide(null)` admits it. Call it at
-   * most once, now or later. Asked for each connection, by both sides.
+   * Decides whether to admit a peer whose cluster and token match. `decide(null)` admits the peer.
+   * Call `decide` at most once, now or later. Both sides make this check for each connection.
    */
   admit(peer: PeerIdentity, decide: (refusal: Refusal | null) => void): void;
   /** A node that was added asks for its id; its token matches. */
   joins(request: JoinRequest): Joined | Refusal;
   /**
-   * A message from `from`; `message.to` is this node. While the link is up, appends and commit
-   * indexes arrive in the order sent, and so do all other messages; the others may overtake them.
+   * Receives a message that `from` addressed to this node. While the link is up, appends and commit
+   * indexes arrive in the order sent. Other messages also keep their order among themselves, but
+   * may overtake appends and commit indexes.
    */
   received(from: NodeId, message: Message): void;
   /** A request. `answer` may be called once, now or later; the response may be lost. */
   onRequest(from: NodeId, request: Uint8Array, answer: (bytes: Uint8Array) => void): void;
   /**
-   * `from` wants to send a bulk stream described by `metadata`. `decide(sink, resumeAt)` accepts it
-   * from that offset on (0: from the start); `decide(null, 0)` declines. Now or later, at most
-   * once.
+   * `from` offers a bulk stream described by `metadata`. `decide(sink, resumeAt)` accepts it from
+   * that offset on, and `decide(null, 0)` declines it. Call `decide` at most once, now or later.
    */
   bulkOffered(
     from: NodeId,
@@ -158,8 +158,9 @@ export interface PeerHost {
   ): void;
   linkUp(node: NodeId): void;
   /**
-   * `startedByUs`: this side closed it (silence, invalid data); otherwise the other side did, or
-   * its process died, or the network failed. Not called for a node that `setPeers` left out.
+   * `startedByUs` is true if this side closed the link because of silence or invalid data.
+   * Otherwise the peer closed it, the peer's process exited, or the network failed. Not called for
+   * a node that `setPeers` has removed.
    */
   linkDown(node: NodeId, startedByUs: boolean): void;
   /**
@@ -205,7 +206,7 @@ export const PEER_LIMITS = {
   maxAskBytes: SHARED_LIMITS.maxAskBytes,
   maxAsksPerPeer: 65_536,
   askTimeoutMs: 5_000,
-  /** Sent and not taken yet. */
+  /** The maximum number of bytes that are sent but not yet acknowledged. */
   bulkWindowBytes: 4 * MIB,
 } as const;
 
@@ -214,13 +215,13 @@ export type PeerLimits = { readonly [Name in keyof typeof PEER_LIMITS]: number }
 export interface PeerStatus {
   readonly id: NodeId;
   readonly up: boolean;
-  /** For people: why it is not up, or "". */
+  /** A readable reason why the link is down, or "". */
   readonly problem: string;
 }
 
 /**
- * Parses `http://host:port` (also https, IPv6 in brackets, a trailing slash); null if it is not
- * one.
+ * Parses `http://host:port`, also with https, a bracketed IPv6 address or a trailing slash. Returns
+ * null for anything else.
  */
 export function addressOf(url: string): Address | null {
   const match = /^https?:\/\/(?:\[([0-9a-fA-F:.]+)\]|([^/:?#[\]@\s]+)):(\d{1,5})\/?$/.exec(url);

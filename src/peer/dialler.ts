@@ -1,6 +1,6 @@
 /**
- * Dials one peer until there is a connection. The pauses double up to a limit and are random in
- * their upper half, so that nodes do not dial at the same time. One for each link.
+ * Dials one peer until it is connected. The delay between attempts doubles up to a limit, with
+ * jitter in its upper half, so that nodes do not dial at the same time. Each link has one dialler.
  */
 import type { Address } from "../base/network.js";
 import type { Cancel } from "../base/ports.js";
@@ -22,7 +22,7 @@ export class Dialler implements OutgoingHandshakeOwner {
   readonly #context: PeerContext;
   readonly #owner: DiallerOwner;
   #peer: PeerNode;
-  /** Pauses since the last connection. */
+  /** The number of failed attempts since the last connection. */
   #failures = 0;
   /** Counts the attempts, to try the addresses in turn. */
   #dials = 0;
@@ -38,12 +38,12 @@ export class Dialler implements OutgoingHandshakeOwner {
     this.#owner = owner;
   }
 
-  /** Why there is no connection, for people. */
+  /** A readable reason why there is no connection. */
   get problem(): string {
     return this.#problem;
   }
 
-  /** The reason why the last attempt failed. */
+  /** The address of the last attempt. */
   get address(): Address | null {
     return this.#address;
   }
@@ -54,7 +54,8 @@ export class Dialler implements OutgoingHandshakeOwner {
   }
 
   /**
-   * Dials now, unless it is dialling already. For the start, and when the peer is known to be up.
+   * Dials now, unless an attempt is in progress. Used at startup and when the peer is known to be
+   * up.
    */
   dialNow(): void {
     if (this.#handshake !== null) return;
@@ -70,7 +71,7 @@ export class Dialler implements OutgoingHandshakeOwner {
     this.#handshake = new OutgoingHandshake(this.#context, this.#peer, address, PURPOSE.link, this);
   }
 
-  /** Dials after a short pause: an established connection was lost. */
+  /** Dials after a short delay, because an established connection was lost. */
   dialSoon(problem: string): void {
     this.#problem = problem;
     this.#failures = 0;

@@ -8,7 +8,9 @@ import type { Bytes, Checksum } from "../base/ports.js";
 import { FRAME_HEAD_BYTES } from "./frame.js";
 
 const SLAB_BYTES = 32 * 1024;
-/** Frames up to this size are copied whole; of larger ones, the parts up to this size. */
+/**
+ * Frames up to this size are copied whole. In larger frames, only parts up to this size are copied.
+ */
 const COPIED_BYTES = 4 * 1024;
 const NUMBER_BYTES = 4;
 /** For frames without a number. */
@@ -25,7 +27,7 @@ export class FrameBatch {
   #used = 0;
   #length = 0;
 
-  /** `maxBodyBytes`: no reader accepts more, so a larger frame is a bug of the caller. */
+  /** No reader accepts more than `maxBodyBytes`, so a larger frame is a bug in the caller. */
   constructor(bytes: Bytes, checksum: Checksum, maxBodyBytes: number) {
     this.#bytes = bytes;
     this.#checksum = checksum;

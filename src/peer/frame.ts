@@ -1,14 +1,14 @@
 /**
- * Reads frames from a stream of bytes: length, checksum, type, payload (README.md has the table);
- * frame-batch.ts writes them. Whatever arrives, the reader returns complete, checked frames or
- * throws DecodeError, and never allocates more than its present limit.
+ * Reads frames from a byte stream. A frame consists of length, checksum, type and payload (see
+ * README.md), and frame-batch.ts writes them. For any input, the reader either returns complete,
+ * verified frames or throws DecodeError. It never allocates more than its current limit.
  */
 import { assert } from "../base/assert.js";
 import { DecodeError } from "../base/codec.js";
 import type { Bytes, Checksum } from "../base/ports.js";
 import { isHttp } from "./http-answer.js";
 
-/** The numbers in the protocol. Never reuse one. */
+/** The frame types on the wire. Never reuse a number. */
 export const FRAME = {
   hello: 1,
   accepted: 2,
@@ -27,7 +27,7 @@ export const FRAME = {
   bulkResult: 20,
 } as const;
 
-/** Follows the number of a ping. 0.2.0 sends messages on both connections only after it. */
+/** Follows the number in a ping. 0.2.0 uses both connections only after it receives this byte. */
 export const READS_BOTH_WAYS = new Uint8Array([1]);
 
 /** Length and checksum of what follows. */
@@ -38,13 +38,13 @@ const NOTHING = new Uint8Array(0);
 /** TLS begins with a handshake record of version 3.x. */
 const isTls = (head: Uint8Array): boolean => head[0] === 22 && head[1] === 3;
 
-/** It is a client, and no member. */
+/** An HTTP client has connected instead of a member. */
 export class HttpRequest extends DecodeError {}
 
 export class FrameReader {
   readonly #bytes: Bytes;
   readonly #checksum: Checksum;
-  /** The most bytes of a frame after its head. May be raised between frames. */
+  /** The maximum size of a frame after its header. May be raised between frames. */
   maxBodyBytes: number;
   readonly #head: Uint8Array;
   #headFilled = 0;
@@ -68,8 +68,8 @@ export class FrameReader {
   }
 
   /**
-   * The body of the next frame: its type, then its payload, in memory of its own; null if more
-   * bytes are needed. After a DecodeError the rest of the stream is meaningless.
+   * Returns a copy of the next frame's body (type and payload), or null if more bytes are needed.
+   * After a DecodeError the rest of the stream is meaningless.
    */
   next(): Uint8Array | null {
     const body = this.#body ?? this.#begin();
@@ -100,9 +100,9 @@ export class FrameReader {
     }
     const length = readU32(head, 0);
     if (length < 1 || length > this.maxBodyBytes) {
-      if (isHttp(head)) throw new HttpRequest("frame length", 0, "is that of an HTTP request");
+      if (isHttp(head)) throw new HttpRequest("frame length", 0, "looks like an HTTP request");
       const problem = isTls(head)
-        ? "is that of a TLS handshake: the peer uses TLS, and this member has no --peer-cert-file"
+        ? "looks like a TLS handshake: the peer uses TLS, but this member has no --peer-cert-file"
         : `is ${length}, must be 1 to ${this.maxBodyBytes}`;
       throw new DecodeError("frame length", 0, problem);
     }
@@ -111,7 +111,7 @@ export class FrameReader {
 
   #checked(body: Uint8Array): Uint8Array {
     if (this.#checksum.crc32(body) !== readU32(this.#head, 4)) {
-      throw new DecodeError("frame checksum", 4, "does not fit the frame");
+      throw new DecodeError("frame checksum", 4, "does not match the frame");
     }
     this.#body = null;
     this.#bodyFilled = 0;

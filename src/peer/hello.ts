@@ -22,7 +22,7 @@ export type Purpose = (typeof PURPOSE)[keyof typeof PURPOSE];
 
 export type Hello =
   | { readonly understood: true; purpose: Purpose; to: NodeId; identity: PeerIdentity }
-  /** Its version is not known here; the rest cannot be read. */
+  /** The version is unknown, so the rest of the hello cannot be read. */
   | { readonly understood: false; readonly version: number };
 
 const FRAME_TYPE_BYTES = 1;
@@ -95,20 +95,22 @@ export function decodeRefusal(bytes: Bytes, payload: Uint8Array): Refusal {
   return { reason, message: bytes.utf8Decode(text) ?? text };
 }
 
-/** Refuses a peer of another version or another cluster; null if neither. */
+/**
+ * Returns a refusal if the version, the cluster or the addressed node is wrong, and otherwise null.
+ */
 export function checkHello(hello: Hello, own: PeerIdentity): Refusal | null {
   if (!hello.understood) return unknownVersion(hello.version);
   const mismatch = checkCluster(hello.identity, own);
   if (mismatch !== null) return mismatch;
   if (hello.to === own.nodeId) return null;
   const message =
-    `${own.name} answers here under another member id: it was removed and added again, or the ` +
+    `${own.name} has a different member id than expected: it was removed and added again, or the ` +
     "peer URLs name the wrong node";
   return { reason: REFUSAL.wrongNode, message };
 }
 
 export function unknownVersion(version: number): Refusal {
-  const message = `peer protocol ${version} is unknown here (${PEER_VERSION}): update this node`;
+  const message = `peer protocol ${version} is not supported (this node speaks ${PEER_VERSION}); upgrade this node`;
   return { reason: REFUSAL.versionTooNew, message };
 }
 
@@ -116,7 +118,7 @@ type Tokened = Pick<PeerIdentity, "name" | "clusterToken">;
 
 export function checkToken(theirs: Tokened, own: Tokened): Refusal | null {
   if (theirs.clusterToken === own.clusterToken) return null;
-  const message = `${theirs.name} has another cluster token than ${own.name}`;
+  const message = `${theirs.name} has a different cluster token from ${own.name}`;
   return { reason: REFUSAL.tokenMismatch, message };
 }
 
@@ -125,7 +127,7 @@ export function checkCluster(theirs: PeerIdentity, own: PeerIdentity): Refusal |
   const mismatch = checkToken(theirs, own);
   if (mismatch !== null) return mismatch;
   if (theirs.clusterId !== own.clusterId) {
-    const message = `${theirs.name} is of cluster ${theirs.clusterId}, ${own.name} of ${own.clusterId}`;
+    const message = `${theirs.name} belongs to cluster ${theirs.clusterId}, but ${own.name} belongs to ${own.clusterId}`;
     return { reason: REFUSAL.clusterMismatch, message };
   }
   return null;

@@ -1,10 +1,10 @@
 /**
- * The response to a client that connects to the port for members. The two ports are easily
- * confused, and a closed connection would not say what is wrong.
+ * The response to a client that connects to the peer port. The two ports are easily confused, and
+ * simply closing the connection would not explain the mistake.
  */
 
 const MESSAGE =
-  "this is the port for the members of the cluster: clients use a node's client URL, by default port 2379";
+  "this is the cluster's peer port; clients must use a node's client URL, by default on port 2379";
 const BODY = JSON.stringify({
   error: { code: "UNAVAILABLE", message: MESSAGE, retryable: false, outcome: "not-applied" },
 });
@@ -20,7 +20,8 @@ const TEXT = [
 export const HTTP_ANSWER: Uint8Array = Uint8Array.from(TEXT, letter => letter.charCodeAt(0));
 
 /**
- * The beginning of a request: `GET `, `POST`, `PRI `. As a length it would be beyond every limit.
+ * Detects the start of an HTTP request, such as `GET `, `POST` or `PRI `. Read as a frame length,
+ * these bytes would exceed every limit.
  */
 export const isHttp = (head: Uint8Array): boolean =>
   head.subarray(0, 3).every(byte => byte >= 0x41 && byte <= 0x5a);

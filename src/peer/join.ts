@@ -1,8 +1,9 @@
 /**
- * How a node that was added to a cluster, and has no data yet, gets its id: it sends its name to
- * any member, before it can send a hello. One request and one response, on a separate connection.
- * `Joining` tries one address after the other until a member knows the node, or refuses it finally;
- * acceptor.ts has the other side. See docs/internals/adr/0004-new-members-start-from-a-snapshot.md.
+ * Gets the id of a node that was added to a cluster and has no data yet. Before the node can send a
+ * hello, it sends its name to any member, in a single request on a separate connection. `Joining`
+ * tries each address in turn until a member recognises the node or rejects it permanently.
+ * acceptor.ts implements the other side. See
+ * docs/internals/adr/0004-new-members-start-from-a-snapshot.md.
  */
 import { assert } from "../base/assert.js";
 import { DecodeError, Reader } from "../base/codec.js";
@@ -35,7 +36,9 @@ export function encodeJoin(
   return writer.finish();
 }
 
-/** Returns a request or the version of one that is not understood here, or throws DecodeError. */
+/**
+ * Returns the request, or its version number if that is unknown. Throws DecodeError if malformed.
+ */
 export function decodeJoin(bytes: Bytes, payload: Uint8Array): JoinRequest | number {
   const reader = new Reader(bytes, payload);
   const { version } = readHead(reader);
@@ -71,21 +74,23 @@ export function decodeJoined(bytes: Bytes, payload: Uint8Array): Joined {
 }
 
 /**
- * A member knows this name with another directory. Other members may know more, and this one may
- * later.
+ * A member has recorded a different directory for this name. The refusal is not final yet, because
+ * that member may be behind the others.
  */
 interface PendingRefusal {
   readonly refusal: Refusal;
-  /** By then every address has been tried twice more. */
+  /**
+   * The attempt at which the refusal becomes final, after every address has been tried twice more.
+   */
   readonly endsAtTry: number;
 }
 
 export interface JoiningOwner {
   joined(joined: Joined): void;
-  /** True if no other member would reply differently, or none of those can be reached. */
+  /** Called when no other member would reply differently, or no such member can be reached. */
   refused(refusal: Refusal): void;
   /**
-   * Called when the reason that keeps it from joining at one of the addresses changes. Attempts
+   * Called when the reason for failing to join through one of the addresses changes. Attempts
    * continue.
    */
   waits(problem: string): void;
@@ -97,7 +102,7 @@ export class Joining implements ChannelOwner {
   readonly #request: JoinRequest;
   readonly #owner: JoiningOwner;
   #tries = 0;
-  /** The member asked last does not read the newest request, so it gets the first version next. */
+  /** True if the last member did not understand the newest request, so version 1 is sent next. */
   #isOlder = false;
   #pending: PendingRefusal | null = null;
   /** The last reported reason, by address. */
@@ -149,12 +154,12 @@ export class Joining implements ChannelOwner {
 
   closed(startedByUs: boolean, problem: string): void {
     const address = this.#addresses[(this.#tries - 1) % this.#addresses.length];
-    // A member refuses without an answer where the two do not agree on TLS.
-    const more = startedByUs ? "" : "; its log says why";
+    // A member closes the connection without a response if the two sides disagree on TLS.
+    const more = startedByUs ? "" : "; see that member's log for the reason";
     this.#again(`${address?.host}:${address?.port}: ${problem}${more}`);
   }
 
-  /** The version is that of the request, so a member that knows it would reply otherwise. */
+  /** Retries the same member with version 1 of the request. */
   #askOlder(): void {
     this.#isOlder = true;
     this.#tries--;

@@ -1,10 +1,10 @@
 /**
- * The link to one peer: the connection that this node dialled and the one that the peer dialled.
- * When one closes, so does the other. The first carries data: log entries, and commands to the
- * leader. The second carries what must never wait behind data, which can take seconds on a slow
- * connection: heartbeats, votes, acknowledgements, keep-alives, small responses. Until the peer has
- * pinged on the second one, which shows that it reads there, everything but responses goes over the
- * first. Created and ticked by PeerLinks. See
+ * The link to one peer, which consists of the connection that this node dialled and the connection
+ * that the peer dialled. When either closes, the other is closed too. The first carries data: log
+ * entries, and commands for the leader. The second carries messages that must never wait behind
+ * data, which can take seconds on a slow network: heartbeats, votes, acknowledgements, keep-alives
+ * and small responses. Until the peer has shown with a ping that it reads the second connection,
+ * everything except responses uses the first. PeerLinks creates and ticks each link. See
  * docs/internals/adr/0009-urgent-messages-do-not-wait-behind-data.md.
  */
 import { DecodeError } from "../base/codec.js";
@@ -28,8 +28,8 @@ const NUMBER_BYTES = 4;
 const SMALL_ANSWER_BYTES = 16 * 1024;
 
 /**
- * Appends must keep their order, or the follower would refuse the later one; a commit index that
- * overtakes its entries would be dropped, and repeated only by the next heartbeat.
+ * Appends must keep their order, or the follower would reject the later append. A commit index that
+ * overtakes its entries would be dropped, and only the next heartbeat would repeat it.
  */
 const isData = ({ type }: Message): boolean => type === "append" || type === "commit";
 
@@ -60,13 +60,13 @@ export class Link implements DiallerOwner {
     return this.#up;
   }
 
-  /** The address at which the peer has answered; null: there is no connection. */
+  /** The address at which the peer responded, or null if there is no connection. */
   get address(): Address | null {
     return this.#ours === null ? null : this.#dialler.address;
   }
 
   get status(): PeerStatus {
-    const waits = "it has not dialled us: check our advertised peer URLs";
+    const waits = "it has not connected back; check this node's advertised peer URLs";
     const problem = this.#up ? "" : this.#ours === null ? this.#dialler.problem : waits;
     return { id: this.#peer.id, up: this.#up, problem };
   }
@@ -80,7 +80,7 @@ export class Link implements DiallerOwner {
     this.#dialler.redirect(peer);
   }
 
-  /** False: dropped, since there is no connection or its backlog is full. */
+  /** Returns false if the message was dropped because the link is down or its backlog is full. */
   send(message: Message): boolean {
     const channel = this.#channelFor(!isData(message));
     if (channel === null || this.#isFull(channel)) return false;
@@ -88,7 +88,7 @@ export class Link implements DiallerOwner {
     return true;
   }
 
-  /** False: not sent, and `done` will not be called. */
+  /** Returns false if the request was not sent, in which case `done` is never called. */
   request(
     request: Uint8Array,
     isUrgent: boolean,
@@ -101,7 +101,7 @@ export class Link implements DiallerOwner {
     return true;
   }
 
-  /** Null: there is no connection to it yet. */
+  /** Returns null if there is no connection to the peer yet. */
   #channelFor(isUrgent: boolean): Channel | null {
     if (this.#ours === null || !isUrgent) return this.#ours;
     return this.#theirs?.isReadBothWays === true ? this.#theirs : this.#ours;
@@ -116,7 +116,7 @@ export class Link implements DiallerOwner {
 
   /** The peer has dialled this node and was admitted. */
   accepted(channel: Channel): void {
-    if (this.#theirs !== null) this.#lost(false, "the peer dialled anew");
+    if (this.#theirs !== null) this.#lost(false, "the peer reconnected");
     this.#theirs = channel;
     channel.handOver(this.#ownerOf(channel));
     channel.ping();
@@ -126,7 +126,8 @@ export class Link implements DiallerOwner {
 
   tick(): void {
     const { silentTicks } = this.#context.timing;
-    // Pings go over both connections: on one that is full of data no reply would come in time.
+    // Pings use both connections, because a pong would arrive too late on a connection full of
+    // data.
     this.#ours?.tick(silentTicks);
     this.#theirs?.tick(silentTicks);
     this.#pending.tick();
@@ -162,8 +163,7 @@ export class Link implements DiallerOwner {
     const hadOurs = this.#ours !== null;
     this.#up = false;
     this.#dropBoth();
-    // While the first attempt is still in progress, the loss of the other connection does not
-    // change it.
+    // If our own attempt is still in progress, losing the other connection does not restart it.
     if (hadOurs) this.#dialler.dialSoon(problem);
     if (wasUp) this.#context.host.linkDown(this.#peer.id, startedByUs);
   }
@@ -192,8 +192,8 @@ export class Link implements DiallerOwner {
   }
 
   /**
-   * Over this very connection: another process under the same id, to which the refusal does not
-   * apply, may be connecting as well.
+   * Sends the refusal over this same connection, because another process with the same id, to which
+   * the refusal does not apply, may also be connecting.
    */
   #refuse(channel: Channel, refusal: Refusal): void {
     channel.send(FRAME.refused, [encodeRefusal(this.#context.ports.bytes, refusal)]);
@@ -229,7 +229,10 @@ export class Link implements DiallerOwner {
     }
   }
 
-  /** Bound to the present connections: the request is unknown on later ones. */
+  /**
+   * Binds the response to the current connections, because later connections do not know the
+   * request.
+   */
   #answerTo(number: number): (bytes: Uint8Array) => void {
     const ours = this.#ours;
     const theirs = this.#theirs;

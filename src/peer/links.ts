@@ -1,6 +1,7 @@
 /**
- * The interface of this module: all links of one node. src/log creates one, sets the peers, and
- * passes the received messages to Raft. contract.ts has the host's interface, README.md the rules.
+ * The entry point of this module, which manages all links of one node. src/log creates it, sets the
+ * peers, and passes the received messages to Raft. contract.ts defines the host's interface, and
+ * README.md describes the rules.
  */
 import { assert } from "../base/assert.js";
 import type { NodeId } from "../base/ids.js";
@@ -58,8 +59,9 @@ export class PeerLinks implements AcceptorOwner {
   }
 
   /**
-   * Binds the address, so that it is known to be free before anything is written; may be called for
-   * several. Until `start` every connection is closed at once. `done` returns the true address.
+   * Binds an address, so that it is known to be free before anything is written. May be called for
+   * several addresses. Until `start`, every connection is closed immediately. `done` receives the
+   * address that was actually bound.
    */
   listen(
     address: Address,
@@ -80,8 +82,8 @@ export class PeerLinks implements AcceptorOwner {
   }
 
   /**
-   * Before `start`, on a node that has no id yet: asks the members at `addresses` in turn for it,
-   * until one knows it or refuses it finally. Ends with that response.
+   * Asks the members at `addresses` in turn for this node's id, until one provides it or rejects
+   * the node permanently. Call it before `start`, on a node that has no id yet.
    */
   join(addresses: readonly Address[], request: JoinRequest, owner: JoiningOwner): Cancel {
     assert(this.#joining === null && this.#state === "new", "a node joins once, before its start");
@@ -100,8 +102,8 @@ export class PeerLinks implements AcceptorOwner {
   }
 
   /**
-   * Sets the other nodes. Links to those left out end without a `linkDown`; the others keep their
-   * connections, and use new addresses from the next attempt on.
+   * Sets the list of peers. Links to removed peers close without a `linkDown`. The other links keep
+   * their connections, and use any new addresses from the next attempt on.
    */
   setPeers(peers: readonly PeerNode[]): void {
     const wanted = new Set<NodeId>(peers.map(peer => peer.id));
@@ -118,8 +120,9 @@ export class PeerLinks implements AcceptorOwner {
   }
 
   /**
-   * Sends at the end of this event-loop iteration, or at the next `flush`. False: dropped, since
-   * there is no connection or its backlog is full. True does not mean that it will arrive.
+   * Sends a message at the end of this event-loop iteration, or at the next `flush`. Returns false
+   * if it was dropped because the link is down or its backlog is full. True does not guarantee
+   * delivery.
    */
   send(node: NodeId, message: Message): boolean {
     return this.#links.get(node)?.send(message) ?? false;
@@ -131,11 +134,11 @@ export class PeerLinks implements AcceptorOwner {
   }
 
   /**
-   * Sends a request to another node. `done` is called once, in a later iteration: with the
-   * response, or with null when the link is down or breaks, when too many requests wait, or after
-   * `askTimeoutMs`. With null it may or may not have arrived. `request` must not be changed any
-   * more; the response has memory of its own. One that `isUrgent` does not wait behind data, and
-   * may overtake those that are not.
+   * Sends a request to another node. `done` is called once, in a later iteration, with the
+   * response. It receives null if the link is down or breaks, if too many requests are pending, or
+   * after `askTimeoutMs`, and the request may or may not have arrived. `request` must not be
+   * changed afterwards, and the response does not share memory. An urgent request does not wait
+   * behind data, and may overtake other requests.
    */
   request(
     node: NodeId,
@@ -150,9 +153,10 @@ export class PeerLinks implements AcceptorOwner {
   }
 
   /**
-   * Opens a bulk stream to `node`, over a separate connection. `opened(null, 0)`: the node cannot
-   * be reached or has declined. `opened(stream, resumeAt)`: send from that offset on, which the
-   * receiver chose and this side cannot check. Called once, in a later event-loop iteration.
+   * Opens a bulk stream to `node` over a separate connection. `opened` is called once, in a later
+   * event-loop iteration. A null stream means that the node is unreachable or has declined.
+   * Otherwise, send from the offset `resumeAt`, which the receiver chose and this side cannot
+   * verify.
    */
   openBulk(node: NodeId, metadata: Uint8Array, opened: BulkOpened): BulkAttempt {
     const link = this.#links.get(node);
@@ -169,12 +173,12 @@ export class PeerLinks implements AcceptorOwner {
     return this.#links.get(node)?.up ?? false;
   }
 
-  /** The address at which the peer has answered; null: there is no connection. */
+  /** Returns the address at which the peer responded, or null if there is no connection. */
   addressOf(node: NodeId): Address | null {
     return this.#links.get(node)?.address ?? null;
   }
 
-  /** In the order in which the peers were set. */
+  /** Returns the status of each link, in the order in which the peers were set. */
   status(): PeerStatus[] {
     return [...this.#links.values()].map(link => link.status);
   }
@@ -184,7 +188,7 @@ export class PeerLinks implements AcceptorOwner {
     assert(this.#state !== "stopped", "PeerLinks are stopped once");
     this.#state = "stopped";
     this.#cancelTick?.();
-    // The last one says how much log this node had when it stopped.
+    // A final ping reports the length of this node's log at shutdown.
     for (const link of this.#links.values()) link.ping();
     this.flush();
     this.#joining?.stop();

@@ -1,7 +1,7 @@
 /**
- * The dialling side of the handshake: connect, send a hello, read the response, have the host admit
- * the peer. Ends exactly once, with a channel or with the reason why there is none. Used for links
- * and bulk streams. One attempt only; dialler.ts retries.
+ * The dialling side of the handshake, for links and bulk streams. It connects, sends a hello, reads
+ * the response, and asks the host to admit the peer. It completes exactly once, with a channel or
+ * with the reason for the failure. It makes a single attempt, and dialler.ts retries.
  */
 import { DecodeError } from "../base/codec.js";
 import type { Address, Connection } from "../base/network.js";
@@ -13,7 +13,7 @@ import { FRAME } from "./frame.js";
 import { checkCluster, decodeAccepted, decodeRefusal, encodeHello, type Purpose } from "./hello.js";
 
 export interface OutgoingHandshakeOwner {
-  /** The channel must get its new owner at once. */
+  /** The channel must be handed to its new owner immediately. */
   handshakeDone(channel: Channel): void;
   handshakeFailed(problem: string): void;
   /** One of the two sides has refused the other. */
@@ -49,7 +49,7 @@ export class OutgoingHandshake implements ChannelOwner {
     });
   }
 
-  /** Cancels it; no callback follows. */
+  /** Cancels the handshake. No callback follows. */
   cancel(): void {
     if (this.#finish()) this.#channel?.drop();
   }
@@ -64,7 +64,7 @@ export class OutgoingHandshake implements ChannelOwner {
   }
 
   closed(_startedByUs: boolean, problem: string): void {
-    this.#fail(`${problem} before it had answered our hello`);
+    this.#fail(`${problem} during the handshake`);
   }
 
   #connected(connection: Connection): void {
@@ -84,10 +84,10 @@ export class OutgoingHandshake implements ChannelOwner {
 
   #answered(type: number, payload: Uint8Array): void {
     const { bytes } = this.#context.ports;
-    if (this.#admitting) throw new DecodeError("frame type", 0, `${type} came too early`);
+    if (this.#admitting) throw new DecodeError("frame type", 0, `${type} arrived too early`);
     if (type === FRAME.refused) this.#refused("them", decodeRefusal(bytes, payload));
     else if (type === FRAME.accepted) this.#accepted(decodeAccepted(bytes, payload));
-    else throw new DecodeError("frame type", 0, `${type} is no answer to a hello`);
+    else throw new DecodeError("frame type", 0, `${type} is not a valid reply to a hello`);
   }
 
   #accepted(identity: PeerIdentity): void {

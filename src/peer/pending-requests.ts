@@ -1,6 +1,6 @@
 /**
- * The requests of one link that wait for responses, oldest first, each until its last tick. Numbers
- * have no gaps, so a ring finds each in constant time.
+ * The requests on one link that wait for a response or a timeout, oldest first. Request numbers are
+ * consecutive, so a ring buffer finds each request in constant time.
  */
 import { Ring } from "../base/ring.js";
 
@@ -13,16 +13,14 @@ interface Pending {
 const TWO_32 = 0x1_0000_0000;
 
 export class PendingRequests {
-  /**
-   * In order of the calls, which is the order in which they time out. The oldest is not settled.
-   */
+  /** Requests in call order, which is also their timeout order. The oldest is always unsettled. */
   readonly #pending = new Ring<Pending>();
   readonly #lifeTicks: number;
   #size = 0;
   #next = 0;
   #tick = 0;
 
-  /** `lifeTicks`: how many ticks a request waits. */
+  /** `lifeTicks` is the request timeout, in ticks. */
   constructor(lifeTicks: number) {
     this.#lifeTicks = lifeTicks;
   }
@@ -47,7 +45,7 @@ export class PendingRequests {
     if (pending !== undefined) this.#settle(pending, answer);
   }
 
-  /** A tick has passed: requests whose time is over get null. */
+  /** Advances by one tick, and completes the requests that have timed out with null. */
   tick(): void {
     this.#tick++;
     for (let oldest = this.#pending.peek(); oldest !== undefined; oldest = this.#pending.peek()) {

@@ -1,7 +1,7 @@
 /**
- * Encodes a batch: header, records, zero padding, trailer; whole sectors, none of them zero. The
- * encoder fills one buffer that it reuses once the batch is durable. The reader decodes the bytes;
- * scan.ts decides what an invalid batch means.
+ * Encodes and decodes batches. A batch consists of a header, records, padding and a trailer, and
+ * fills whole sectors, none of which is all zeros. The encoder reuses one buffer once the batch is
+ * durable. scan.ts decides what an invalid batch means.
  */
 import { assert } from "../base/assert.js";
 import type { LogIndex, NodeId, Term } from "../base/ids.js";
@@ -29,14 +29,14 @@ const HEADER_CRC_OFFSET = 36;
 /** An unmasked zero sector would look like one that was never written. */
 const FLAGS = {
   plain: 0,
-  /** No mask was possible: the batch has a zero sector of its own, so that one is no evidence. */
+  /** No mask was possible. The batch contains a zero sector, so zeros do not prove a torn write. */
   zeroSector: 1,
   /** Everything between header and trailer is masked. */
   masked: 2,
 } as const;
 const FLAGS_OFFSET = 4;
 const MASK_OFFSET = 32;
-/** Smaller payloads are copied into the buffer: cheaper than one more part of the write. */
+/** Smaller payloads are copied into the buffer, which is cheaper than another part in the write. */
 const COPY_BELOW_BYTES = 2048;
 const MAX_BATCH_BYTES = 0xffff_fe00;
 
@@ -97,7 +97,7 @@ export class BatchEncoder {
     writeHardState(this.#view, this.#claim(), state);
   }
 
-  /** The hard state again, with the commit index. */
+  /** Adds a hard state record that also carries the commit index. */
   addCommitted(state: HardState, committed: LogIndex): void {
     writeCommitted(this.#view, this.#claim(), state, committed);
     this.#at += COMMIT_BYTES;
@@ -176,8 +176,8 @@ export class BatchEncoder {
   }
 
   /**
-   * Covers everything but the trailer and the header's own checksum. The CRC of data followed by
-   * its own CRC is always the same value, so with that checksum the header would have no effect.
+   * Covers everything except the trailer and the header's own checksum. The CRC of data followed by
+   * its own CRC is a constant, so including that checksum would cancel out the header.
    */
   #batchCrc(headerCrc: number, trailerAt: number): number {
     const last = this.parts.length - 1;
@@ -212,9 +212,9 @@ export interface BatchHeader {
   readonly recordBytes: number;
   readonly records: number;
   readonly previousCrc: number;
-  /** The header's own checksum, with which that of the batch begins. */
+  /** The header's checksum, which also seeds the checksum of the batch. */
   readonly crc: number;
-  /** It has a zero sector of its own, so a zero sector is no evidence. */
+  /** True if the batch was written with a zero sector, so zeros do not prove a torn write. */
   readonly hasZeroSector: boolean;
   /** The mask of everything between header and trailer; `NO_MASK` if there is none. */
   readonly mask: number;
@@ -268,7 +268,7 @@ export function readWholeBatch(
   return trailer.getUint32(8, true) === crc ? crc : null;
 }
 
-/** The unmasked records of a complete batch. Read them at once: they may be a view. */
+/** Returns the unmasked records of a complete batch. Read them immediately; they may be a view. */
 export function batchRecords(
   bytes: Uint8Array,
   at: number,

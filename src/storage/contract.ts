@@ -1,18 +1,18 @@
 /**
- * The interface of storage, as types. The log loop (src/log) is the only caller, from one thread.
- * The README beside this describes the contract; `openStorage` in open.ts opens it.
+ * The types of the storage interface. The only caller is the log loop (src/log), on one thread.
+ * README.md describes the contract, and `openStorage` in open.ts is the entry point.
  */
 import type { Disk } from "../base/disk.js";
 import type { LogIndex, NodeId, Term } from "../base/ids.js";
 import type { Bytes, Checksum, Clock, Random } from "../base/ports.js";
 import type { Entry, HardState, SnapshotMetadata } from "../raft/message/entry.js";
 
-/** The identity of this data directory. Never changes; every file in it contains it. */
+/** The identity of this data directory. It never changes, and every file contains it. */
 export interface Identity {
   /** 16 lowercase hex digits. */
   readonly clusterId: string;
   readonly nodeId: NodeId;
-  /** 16 lowercase hex digits drawn when the directory was created. */
+  /** 16 random lowercase hex digits, generated when the directory was created. */
   readonly incarnation: string;
 }
 
@@ -28,7 +28,7 @@ export const FAILURE_CODE = {
 } as const;
 export type FailureCode = (typeof FAILURE_CODE)[keyof typeof FAILURE_CODE];
 
-/** Why storage has stopped. Meant to be shown to the operator as it is. */
+/** Why storage has stopped. It can be shown to the operator unchanged. */
 export interface StorageFailure {
   readonly code: FailureCode;
   /** The file or directory concerned. */
@@ -44,35 +44,33 @@ export type StorageDone = (failure: StorageFailure | null) => void;
 
 export interface StorageLimits {
   /**
-   * Size of a preallocated segment, a multiple of 512. A larger batch grows a segment of its own.
+   * The size of a preallocated segment, a multiple of 512. A larger batch gets its own, larger
+   * segment.
    */
   readonly segmentBytes: number;
   /**
-   * The next segment is created when the one being written is full to this share, 0 … 1. Many nodes
-   * never write that much between two starts, and zero-filling takes longer than the rest of a
-   * start.
+   * The next segment is created when this fraction (0 … 1) of the current segment is full. Many
+   * nodes never write that much between restarts, and zero-filling takes longer than the rest of
+   * startup.
    */
   readonly nextAtShare: number;
-  /** A batch collects appends up to this many bytes; a single larger append is a batch alone. */
+  /** A batch collects appends up to this many bytes. A larger append forms its own batch. */
   readonly batchBytes: number;
   /**
-   * On an idle log a batch of at most this many bytes is written while the caller waits, which
-   * saves four changes of thread. The default is 0, never: a disk that stalls would block the event
-   * loop, and with it the keep-alives, which need no disk.
+   * On an idle log, a batch of at most this size is written synchronously, which saves four thread
+   * switches. The default of 0 disables this, because a stalled disk would block the event loop and
+   * with it the keep-alives, which need no disk.
    */
   readonly synchronousBytes: number;
-  /** If that took longer, the disk is slow, and the next batches are written asynchronously. */
+  /** If a synchronous write takes longer than this, the next batches are written asynchronously. */
   readonly synchronousMs: number;
-  /**
-   * Zero-filling and snapshots are written in pieces of this size, each synced, a multiple of 512 …
-   */
+  /** Zero-filling and snapshots are written in synced pieces of this size, a multiple of 512. */
   readonly pieceBytes: number;
-  /** … with this pause between two, unless the log is idle or will soon need the space. */
+  /** The pause between two pieces, unless the log is idle or will soon need the space. */
   readonly pauseMs: number;
   /**
-   * The size of pieces while this node's log is not in use, at its start and until an installed
-   * snapshot is complete, and of a segment that the log will soon need. There are no pauses then. A
-   * multiple of 512.
+   * The piece size, a multiple of 512, for writes without pauses. It applies at startup, while a
+   * snapshot is being installed, and to a segment that the log will soon need.
    */
   readonly installPieceBytes: number;
 }
@@ -101,7 +99,7 @@ export interface StorageOptions {
   readonly clock: Clock;
   readonly bytes: Bytes;
   readonly checksum: Checksum;
-  /** A separate random stream: salts for checksums are drawn from it. */
+  /** A separate random stream, used for checksum salts. */
   readonly random: Random;
   readonly limits: StorageLimits;
   /**
@@ -113,20 +111,23 @@ export interface StorageOptions {
 
 /** The content of the directory. Everything in it is durable by the time it is returned. */
 export interface Recovered {
-  /** Null for an empty directory: then everything else is empty, and `initialize` comes first. */
+  /**
+   * Null for an empty directory. All other fields are then empty, and `initialize` must be called
+   * first.
+   */
   readonly identity: Identity | null;
   readonly hardState: HardState;
   /** The newest complete snapshot, or null. Read it with `openSnapshot`. */
   readonly snapshot: SnapshotMetadata | null;
-  /** Contiguous from `snapshot.index + 1` (1 without one). Payloads have memory of their own. */
+  /** Contiguous from `snapshot.index + 1`, or from 1 without a snapshot. Payloads are copies. */
   readonly entries: readonly Entry[];
   /** The size of these entries on disk, with everything written between them. */
   readonly logBytes: number;
   /** Peers' incarnations as recorded, by node id. */
   readonly peers: ReadonlyMap<NodeId, string>;
   /**
-   * The last entry that was known to be committed when the log was last written; the snapshot's at
-   * least.
+   * The last entry that was known to be committed when the log was last written. It is at least the
+   * snapshot's index.
    */
   readonly committed: LogIndex;
   /**
@@ -146,11 +147,11 @@ export interface AppendRequest {
   /** Drops the entries from this index on, before `entries` are added. */
   readonly truncateFrom?: LogIndex;
   /**
-   * Contiguous; the first at most one past the last index. One at or below the last index replaces
-   * the tail from there. Payloads must not be changed before the completion.
+   * Contiguous entries, starting at most one past the last index. An entry at or below the last
+   * index replaces the tail from there. Payloads must not be changed before the append completes.
    */
   readonly entries: readonly Entry[];
-  /** Known to be committed; at most the last index after this append. Never goes back. */
+  /** The commit index. It is at most the last index after this append, and never decreases. */
   readonly committed?: LogIndex;
 }
 
@@ -158,14 +159,14 @@ export interface Storage {
   /** Null until `initialize`. */
   readonly identity: Identity | null;
   /**
-   * The last index of the log, with everything appended so far, durable or not; the snapshot's if
-   * it is empty.
+   * The last index appended so far, durable or not. If the log is empty, this is the snapshot's
+   * index.
    */
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
   /** Bytes of log written to disk since the directory was opened. */
   readonly writtenBytes: number;
-  /** How many batches this directory's log has ever had, durable ones only. Never falls. */
+  /** The number of durable batches ever written to this directory's log. Never decreases. */
   readonly batches: number;
   /** Bytes of log that were appended and are not durable yet; they are held in memory. */
   readonly pendingBytes: number;
@@ -173,8 +174,8 @@ export interface Storage {
   readonly snapshot: SnapshotMetadata | null;
 
   /**
-   * Gives an empty directory this identity. Durable when it completes; after a crash before that it
-   * is still empty.
+   * Initialises an empty directory with this identity, durably. After a crash before completion,
+   * the directory still counts as empty.
    */
   initialize(identity: Identity, done: StorageDone): void;
 
@@ -184,25 +185,25 @@ export interface Storage {
    */
   append(request: AppendRequest, done: StorageDone): void;
 
-  /** A peer's incarnation, 16 hex digits. Replaces an earlier one of that peer. */
+  /** Records a peer's incarnation (16 hex digits), replacing any earlier record for that peer. */
   recordPeer(peer: NodeId, incarnation: string, done: StorageDone): void;
 
   /**
-   * Writes a snapshot of this node's own state at `metadata.index`, which the log contains (or has
-   * contained). If a newer one exists when it is finished, it is dropped without an error. If the
+   * Writes a snapshot of this node's own state at `metadata.index`, which the log contains or once
+   * contained. If a newer snapshot exists when it finishes, it is dropped without an error. If the
    * disk is full, only the snapshot fails, with DISK_FULL, and its file is removed.
    */
   beginSnapshot(metadata: SnapshotMetadata): SnapshotSink;
 
   /**
-   * Writes a snapshot received from the leader. When `finish` completes it is the newest one, and
-   * the log continues after it: later entries stay if the log contains its (index, term), else the
-   * whole log is dropped. `metadata.index` must be above the newest snapshot's. Nothing may be
-   * appended between `finish` and its completion.
+   * Writes a snapshot received from the leader. When `finish` completes, it is the newest snapshot
+   * and the log continues after it. Later entries are kept if the log contains the snapshot's index
+   * and term; otherwise the whole log is dropped. `metadata.index` must be above the newest
+   * snapshot's index. Nothing may be appended between `finish` and its completion.
    */
   installSnapshot(metadata: SnapshotMetadata): SnapshotSink;
 
-  /** The newest snapshot for reading; a reader keeps its file also when newer ones are written. */
+  /** Opens the newest snapshot. The reader stays valid even if newer snapshots are written. */
   openSnapshot(done: (failure: StorageFailure | null, reader: SnapshotReader | null) => void): void;
 
   /** Waits for operations in progress, then releases the directory. No other call may follow. */
@@ -212,33 +213,33 @@ export interface Storage {
 /** Identifies a snapshot's content, without its metadata. */
 export interface SnapshotContent {
   readonly sizeBytes: number;
-  /** CRC-32 of all of it. */
+  /** The CRC-32 of the whole content. */
   readonly crc32: number;
 }
 
-/** One call at a time: the next only after the completion of the previous one. */
+/** Writes a snapshot. Each call must complete before the next call is made. */
 export interface SnapshotSink {
   /**
    * The content of all completed writes. The next write continues there, after a pause of any
    * length.
    */
   readonly taken: SnapshotContent;
-  /** Any length; the bytes may be reused after the completion. The disk sets the pace. */
+  /** Writes any number of bytes, at the disk's pace. The buffer may be reused after completion. */
   write(bytes: Uint8Array, done: StorageDone): void;
   /** Completes when the snapshot is durable under its name. */
   finish(done: StorageDone): void;
-  /** Cancels it and removes what was written. A write in progress then fails with CLOSED. */
+  /** Cancels the snapshot and removes its file. A write in progress then fails with CLOSED. */
   abort(): void;
 }
 
 export interface SnapshotReader {
   readonly metadata: SnapshotMetadata;
-  /** As written into the sink. */
+  /** The size and checksum of the content that was written to the sink. */
   readonly content: SnapshotContent;
   /**
-   * The bytes from `offset` (0 … sizeBytes) to the end of the piece that contains it, in memory of
-   * their own; empty at the end. Each piece is checked: one that differs from what was written is
-   * DAMAGED.
+   * Reads a copy of the bytes from `offset` (0 … sizeBytes) to the end of the piece that contains
+   * it. The result is empty at the end of the snapshot. A piece that fails its checksum is reported
+   * as DAMAGED.
    */
   read(
     offset: number,

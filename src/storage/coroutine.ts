@@ -1,8 +1,8 @@
 /**
- * Coroutines: sequential code over callbacks, without promises (a simulator that runs the event
- * loop itself has no microtasks). A generator yields an operation to start and is resumed with its
- * value; an error is thrown as a StorageError. For recovery and background work only, never for the
- * hot path.
+ * Coroutines allow sequential code over callbacks without promises, which the simulator cannot use
+ * because its event loop has no microtasks. A generator yields an operation to start, and is
+ * resumed with the result or with a thrown StorageError. Use them only for recovery and background
+ * work, never on the hot path.
  */
 import { assert } from "../base/assert.js";
 import type { DiskDone, DiskError, DiskResult } from "../base/disk.js";

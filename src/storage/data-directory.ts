@@ -1,6 +1,6 @@
 /**
- * Shared by all parts of an open storage: the ports, the identity, the pacer, and the first
- * failure, which stops everything. It has no file.
+ * The state that all parts of an open storage share: the ports, the identity, the pacer, and the
+ * first failure, which stops everything. It holds no open file.
  */
 
 import { assert } from "../base/assert.js";
@@ -24,11 +24,11 @@ export class DataDirectory {
   identity: Identity | null = null;
   /** Why storage has stopped: a failure, or the caller's `close`. */
   failure: StorageFailure | null = null;
-  /** Set when `openStorage` has completed: an earlier failure is its result. */
+  /** Set when `openStorage` has completed. An earlier failure is reported as its result. */
   isOpen = false;
   /** Called once with the failure, to stop everything that is open. */
   onFailure: (failure: StorageFailure) => void = () => {};
-  /** The disk is full: frees for the log what can be freed. */
+  /** Frees as much space as possible for the log when the disk is full. */
   makeRoom: () => Coroutine<void> = function* () {};
   #background = 0;
   #whenQuiet: (() => void) | null = null;
@@ -53,7 +53,7 @@ export class DataDirectory {
     return this.identity;
   }
 
-  /** The first failure is reported, once; later ones follow from it and are not. */
+  /** Reports only the first failure, because later failures are consequences of it. */
   fail(failure: StorageFailure): void {
     if (this.failure !== null) return;
     this.failure = failure;
@@ -68,7 +68,7 @@ export class DataDirectory {
     this.onFailure(failure);
   }
 
-  /** Runs work beside the log. If it fails, the storage fails. */
+  /** Runs work in the background. If the work fails, the storage fails. */
   background<T>(
     coroutine: Coroutine<T>,
     finished: (failure: StorageFailure | null, value: T | null) => void,
@@ -82,7 +82,7 @@ export class DataDirectory {
     });
   }
 
-  /** The same for work whose failure does not matter. */
+  /** Runs background work whose failure is ignored. */
   quietly(coroutine: Coroutine<void>, finished: () => void): void {
     this.#background += 1;
     run(coroutine, () => {
@@ -92,7 +92,7 @@ export class DataDirectory {
     });
   }
 
-  /** Calls back when no background work is left; after `wind` no new work begins by itself. */
+  /** Calls back when no background work is left. After `wind`, no new work starts automatically. */
   whenQuiet(callback: () => void): void {
     if (this.#background === 0) {
       callback();
@@ -105,7 +105,7 @@ export class DataDirectory {
   }
 
   /**
-   * Waits for permission for one write beside the log. `hurried`: no pause need follow it.
+   * Performs one background write when the pacer allows it. With `hurried`, no pause follows it.
    * @throws StorageError when the storage has stopped
    */
   *turn<T>(urgent: boolean, write: Coroutine<T>, hurried = false): Coroutine<T> {

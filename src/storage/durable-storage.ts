@@ -177,7 +177,7 @@ export class DurableStorage implements Storage {
     else this.#wal.whenIdle(wind);
   }
 
-  /** `isWhole`: everything that was appended is on disk. */
+  /** `isWhole` is true if everything that was appended is on disk. */
   *#closeLog(isWhole: boolean): Coroutine<void> {
     const wal = this.#wal;
     if (wal === null) return;
@@ -190,7 +190,7 @@ export class DurableStorage implements Storage {
     return this.#wal;
   }
 
-  /** The file with the identity is created last: before that, the directory counts as empty. */
+  /** The identity file is created last. Until it exists, the directory counts as empty. */
   *#initialize(identity: Identity): Coroutine<WalStart> {
     const directory = this.#directory;
     const { bytes, checksum, disk, path } = directory;
@@ -236,7 +236,7 @@ export class DurableStorage implements Storage {
     return sink;
   }
 
-  /** The log needs space: gives up snapshots that the node can do without. */
+  /** Frees space for the log by aborting optional snapshots that are in progress. */
   *#makeRoom(): Coroutine<void> {
     for (const sink of [...this.#sinks]) {
       if (sink.isOptional) yield* done(end => sink.makeRoom(() => end(null)));
@@ -257,9 +257,9 @@ export class DurableStorage implements Storage {
   }
 
   /**
-   * Removes what no recovery can need: all but the last two snapshots, and the log below the older
-   * of them. While it runs it need not be called again: it ends only when there is nothing left to
-   * remove.
+   * Removes the files that recovery can never need: all but the last two snapshots, and the log
+   * before the older of the two. A running pass need not be triggered again, because it continues
+   * until nothing is left to remove.
    */
   #retain(): void {
     if (this.#isRetaining || this.#directory.failure !== null) return;

@@ -15,17 +15,17 @@ export class StorageError extends Error {
 }
 
 const REPLACE =
-  "Do not delete or edit single files. Put the whole directory back from a copy made since the node last ran, " +
+  "Do not delete or edit individual files. Restore the whole directory from a copy made since the node last ran, " +
   "or remove this member from the cluster and add it again with an empty directory.";
 
 const CHECK = "Check the device and the directory's permissions, then start the node again.";
 const ALLOW_MORE =
-  "The device is not to blame: allow more open files (LimitNOFILE= in a systemd unit, ulimit -n in a shell; " +
+  "This is not a disk fault. Allow more open files (LimitNOFILE= in a systemd unit, ulimit -n in a shell; " +
   "fs.file-max for the whole system), then start the node again.";
 
 const REMEDIES: Readonly<Partial<Record<DiskErrorCode, string>>> = {
   [DISK_ERROR_CODE.descriptors]: ALLOW_MORE,
-  // The directory was removed: a node without one would begin an empty one at its next start.
+  // The directory was removed. At its next start, the node would create an empty directory.
   [DISK_ERROR_CODE.notFound]: REPLACE,
 };
 
@@ -55,8 +55,8 @@ export function closed(file: string): StorageFailure {
     code: FAILURE_CODE.closed,
     file,
     offset: null,
-    message: `${file}: given up by the caller`,
-    remedy: "None is needed.",
+    message: `${file}: cancelled by the caller`,
+    remedy: "No action is needed.",
   };
 }
 
@@ -69,7 +69,7 @@ export function diskFailure(error: DiskError): StorageFailure {
       offset: null,
       message: `${path}: another process uses this directory (${message})`,
       remedy:
-        "Stop the other process, which may run in another container, or give this node a directory of its own.",
+        "Stop the other process, which may run in another container, or give this node its own directory.",
     };
   }
   if (error.code === DISK_ERROR_CODE.full) {
@@ -77,7 +77,7 @@ export function diskFailure(error: DiskError): StorageFailure {
       code: FAILURE_CODE.diskFull,
       file: path,
       offset: null,
-      message: `${path}: no room left on the device (${message})`,
+      message: `${path}: the device is full (${message})`,
       remedy: "Free space on the device and start the node again.",
     };
   }
@@ -86,9 +86,9 @@ export function diskFailure(error: DiskError): StorageFailure {
       code: FAILURE_CODE.diskFull,
       file: path,
       offset: null,
-      message: `${path}: the file may not grow further (${message})`,
+      message: `${path}: the file size limit was reached (${message})`,
       remedy:
-        "The device is not to blame: allow larger files (LimitFSIZE= in a systemd unit, ulimit -f in a shell), " +
+        "This is not a disk fault. Allow larger files (LimitFSIZE= in a systemd unit, ulimit -f in a shell), " +
         "then start the node again.",
     };
   }

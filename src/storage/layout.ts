@@ -99,18 +99,18 @@ export function readHead(
   checksum: Checksum,
 ): DataView {
   if (bytes.length < HEAD_BYTES)
-    throw new StorageError(damaged(file, 0, "the file's head is cut off"));
+    throw new StorageError(damaged(file, 0, "the file header is truncated"));
   const view = viewOf(bytes);
   const begin = checksum.crc32(bytes.subarray(0, VERSION_CRC_OFFSET));
   const known = view.getUint32(0, true) === FAMILY && view.getUint32(4, true) === kind;
   if (!known || view.getUint32(VERSION_CRC_OFFSET, true) !== begin) {
-    throw new StorageError(damaged(file, 0, "the file's head is not what was written"));
+    throw new StorageError(damaged(file, 0, "the file header is corrupt"));
   }
   const version = view.getUint32(8, true);
   if (version > FORMAT_VERSION) throw new StorageError(formatTooNew(file, version, FORMAT_VERSION));
   const whole = checksum.crc32(bytes.subarray(0, HEAD_CRC_OFFSET));
   if (version === 0 || view.getUint32(HEAD_CRC_OFFSET, true) !== whole) {
-    throw new StorageError(damaged(file, 0, "the file's head fails its checksum"));
+    throw new StorageError(damaged(file, 0, "the file header fails its checksum"));
   }
   return view;
 }

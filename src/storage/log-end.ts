@@ -1,8 +1,8 @@
 /**
- * How far the log reached when the node last stopped in order. A file that was cut off between two
- * batches looks like one that ends there, and a single node has no other member to ask. So this
- * finds directories that were copied incompletely. Written by durable-storage.ts, checked by
- * recovery.
+ * Records how far the log reached at the last graceful shutdown. A file that was truncated between
+ * two batches looks like a log that ends there, and a single node has no other member to ask. This
+ * record therefore detects incompletely copied directories. durable-storage.ts writes it, and
+ * recovery checks it.
  */
 import type { DiskFile } from "../base/disk.js";
 import { type Coroutine, done, value } from "./coroutine.js";
@@ -23,7 +23,7 @@ import type { RecoveredLog } from "./log-reader.js";
 import { LOG_END_NAME, PART_SUFFIX } from "./names.js";
 import { readFile, writePiece } from "./segment-file.js";
 
-/** `batch`: the number of the last one. */
+/** `batch` is the number of the last batch. */
 export function* writeLogEnd(directory: DataDirectory, batch: number): Coroutine<void> {
   const { bytes, checksum, disk, path } = directory;
   const head = bytes.allocate(HEAD_BYTES);
@@ -38,8 +38,9 @@ export function* writeLogEnd(directory: DataDirectory, batch: number): Coroutine
 }
 
 /**
- * Batches only get greater numbers, so the file stays true until the next one replaces it, also
- * after a crash. @throws StorageError DAMAGED
+ * Batch numbers only increase, so the file remains a valid lower bound until it is replaced, even
+ * after a crash.
+ * @throws StorageError DAMAGED
  */
 export function* checkLogEnd(directory: DataDirectory, log: RecoveredLog): Coroutine<void> {
   const name = directory.file(LOG_END_NAME);

@@ -1,6 +1,6 @@
 /**
- * Reads all segments in order into a Replay. Also applies the part of the rule for torn batches
- * that needs more than one segment: a bad batch with a good one anywhere after it is damage.
+ * Reads all segments in order into a Replay. It also applies the part of the torn-batch rule that
+ * spans segments: a bad batch that is followed by a good batch anywhere is damage.
  */
 import { type LogIndex, logIndex } from "../base/ids.js";
 import { BATCH_HEADER_BYTES, type BatchHeader, batchRecords } from "./batch.js";
@@ -42,7 +42,10 @@ export interface RecoveredLog {
   readonly places: readonly SegmentPlace[];
   /** The size on disk of the batches from the first one that has an entry above `keepAfter`. */
   readonly keptBytes: number;
-  /** The last of them, or the first segment if none has a good batch; good up to `end`. */
+  /**
+   * The last segment in `places`, or the first segment if none has a good batch. It is valid up to
+   * `end`.
+   */
   readonly last: LastSegment;
   readonly notes: readonly string[];
 }
@@ -115,7 +118,9 @@ class LogReader {
     const notes: string[] = [];
     if (this.#torn !== null) {
       const { path, at, why } = this.#torn;
-      notes.push(`${path}, offset ${at}: a batch that was never acknowledged is cut: ${why}`);
+      notes.push(
+        `${path}, offset ${at}: discarded a torn batch that was never acknowledged: ${why}`,
+      );
     }
     const last = this.#last as LastSegment;
     return {
@@ -128,7 +133,7 @@ class LogReader {
     };
   }
 
-  /** If a segment begins too late, the end of the previous one is missing. */
+  /** If the gap is at the start of a segment, the end of the previous segment is missing. */
   #gap(path: string, at: number, why: string): StorageError {
     const last = this.#last;
     if (at > HEAD_BYTES || last === null) return new StorageError(damaged(path, at, why));
@@ -164,11 +169,11 @@ class LogReader {
     if (flaw !== null) throw new StorageError(damaged(segment.path, at, flaw));
     if (bad !== null) {
       const place = at + BATCH_HEADER_BYTES + bad;
-      throw new StorageError(damaged(segment.path, place, "this is no record"));
+      throw new StorageError(damaged(segment.path, place, "the record is invalid"));
     }
     if (records !== header.records) {
       throw new StorageError(
-        damaged(segment.path, at, "the batch holds another number of records"),
+        damaged(segment.path, at, "the batch's record count does not match its header"),
       );
     }
   }

@@ -31,8 +31,9 @@ export function hasSectorOf(parts: readonly Uint8Array[], value: number): boolea
 }
 
 /**
- * The smallest mask that makes no sector zero. `NO_MASK` if there is none: then there are at least
- * 256 sectors, made for the purpose. A sector becomes zero only if every byte equals the mask.
+ * Returns the smallest mask that leaves no sector zero. A sector becomes zero only if every byte
+ * equals the mask. Returns `NO_MASK` if no mask works, which takes at least 256 deliberately
+ * crafted sectors.
  */
 export function freeMask(parts: readonly Uint8Array[]): number {
   for (let mask = 1; mask <= LAST_MASK; mask += 1) if (!hasSectorOf(parts, mask)) return mask;
@@ -44,7 +45,7 @@ export function applyMask(bytes: Uint8Array, from: number, to: number, mask: num
   for (let at = from; at < to; at += 1) bytes[at] = (bytes[at] as number) ^ mask;
 }
 
-/** For data that must not be changed. */
+/** Returns a masked copy, for data that must not be changed in place. */
 export function maskedCopy(bytes: Uint8Array, mask: number, memory: Bytes): Uint8Array {
   // Not `slice`: on a Buffer it returns a view of the same memory.
   const copy = memory.allocate(bytes.length);

@@ -12,9 +12,8 @@ import { type RecoveredState, recover } from "./recovery.js";
 import { Replay } from "./replay.js";
 
 /**
- * Opens the data directory, which is created if missing. Completes once, in a later event-loop
- * iteration, with the storage and its recovered content, all of it durable; or with a failure,
- * after releasing the lock.
+ * Opens the data directory, creating it if needed. Calls `onDone` once, in a later event-loop
+ * iteration. On success, all recovered content is durable. On failure, the lock has been released.
  */
 export function openStorage(options: StorageOptions, onDone: (result: OpenResult) => void): void {
   const { pieceBytes, segmentBytes } = options.limits;
@@ -56,7 +55,7 @@ function recoveredFrom(state: RecoveredState | null): Recovered {
   }
   const { entries, identity, logBytes, notes, snapshot, start } = state;
   const { hardState, peers } = start;
-  // The log may end before it, if it was damaged, or replaced by a snapshot.
+  // The log may end before the recorded commit index if it was damaged or replaced by a snapshot.
   const from = snapshot?.index ?? 0;
   const committed = logIndex(Math.max(from, Math.min(start.committed, from + entries.length)));
   return { identity, hardState, snapshot, entries, logBytes, peers, committed, notes };

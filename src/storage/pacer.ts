@@ -1,7 +1,7 @@
 /**
- * Schedules background writes (zero-filling, snapshots, cutting the log): one at a time over all of
- * them, with a pause between two while the log is in use, so that its sync does not wait behind
- * them. It writes nothing itself.
+ * Schedules background writes: zero-filling, snapshots and log compaction. Only one runs at a time,
+ * and while the log is in use there is a pause between them, so that the log's syncs do not queue
+ * behind them. The pacer itself writes nothing.
  */
 import { assert } from "../base/assert.js";
 import type { Cancel, Clock } from "../base/ports.js";
@@ -37,7 +37,9 @@ export class Pacer {
     }
   }
 
-  /** `hurried`: the next write may begin at once, whatever the log does. */
+  /**
+   * Finishes a write. With `hurried`, the next write may start immediately even if the log is busy.
+   */
   end(hurried: boolean): void {
     assert(this.#busy, "a turn that began ends");
     if (hurried || this.#stopped || this.#isIdle()) {
@@ -55,13 +57,13 @@ export class Pacer {
     this.#logUsedMs = this.#clock.monotonicMs();
   }
 
-  /** The log needs the waiting writes now. */
+  /** Skips the current pause, because the log needs the waiting writes now. */
   hurry(): void {
     this.#skipPause();
   }
 
   /**
-   * No more pauses: every waiting write is started, finds that the storage has stopped, and ends.
+   * Disables pauses, so that every waiting write starts, sees that storage has stopped, and fails.
    */
   stop(): void {
     this.#stopped = true;

@@ -14,7 +14,7 @@ export const RECORD_TYPE = {
   /** The entries from this index on are dropped. */
   truncate: 3,
   peer: 4,
-  /** First in every segment: the last entry before it. */
+  /** The first record of every segment, which identifies the last entry before the segment. */
   position: 5,
   /** The whole log is dropped; it continues after this index, from a snapshot. */
   reset: 6,
@@ -46,7 +46,7 @@ export function writeHardState(view: DataView, offset: number, state: HardState)
   writeUint53(view, offset + 16, state.votedFor ?? 0);
 }
 
-/** The length of the commit index, the payload of a hard state. 0.2.0 does not read it. */
+/** The size of the commit index, which is the payload of a hard state record. 0.2.0 ignores it. */
 export const COMMIT_BYTES = 8;
 
 export function writeCommitted(
@@ -90,7 +90,7 @@ export type LogRecord =
   | {
       readonly type: "hardState";
       readonly hardState: HardState;
-      /** 0: it says nothing of that. */
+      /** 0 if the record has no commit index. */
       readonly committed: LogIndex;
     }
   | { readonly type: "truncate"; readonly from: LogIndex }

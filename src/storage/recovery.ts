@@ -1,6 +1,6 @@
 /**
- * Recovers a locked directory: reads and checks everything, and makes the result durable. Changes
- * nothing before all of it is checked. Called by open.ts alone.
+ * Recovers a locked directory. It reads and verifies everything before it changes anything, and
+ * then makes the result durable. Only open.ts calls it.
  */
 import type { Entry, SnapshotMetadata } from "../raft/message/entry.js";
 import type { Identity } from "./contract.js";
@@ -25,7 +25,7 @@ import type { WalStart } from "./wal.js";
 export interface RecoveredState {
   readonly identity: Identity;
   readonly snapshot: SnapshotMetadata | null;
-  /** Newest first; complete, as far as known. */
+  /** The snapshots that are not known to be damaged, newest first. */
   readonly snapshots: readonly SnapshotName[];
   readonly entries: readonly Entry[];
   /** The size on disk of the log after the snapshot. */
@@ -59,7 +59,10 @@ export function* recover(directory: DataDirectory): Coroutine<RecoveredState | n
   return { identity, snapshot, snapshots, entries, logBytes, start, needsReset, notes };
 }
 
-/** An empty directory, or one after a crash within `initialize`. @throws StorageError */
+/**
+ * Verifies that the directory is empty or left by a crash in `initialize`.
+ * @throws StorageError
+ */
 function* checkEmpty(directory: DataDirectory, listing: DirectoryListing): Coroutine<void> {
   const file = directory.file(IDENTITY_NAME);
   const lost = damaged(file, null, "the file is missing, but the directory holds a node's data");
@@ -82,15 +85,17 @@ function* readIdentityFile(directory: DataDirectory): Coroutine<Identity> {
 interface SnapshotChoice {
   readonly snapshot: SnapshotMetadata | null;
   readonly snapshots: readonly SnapshotName[];
-  /** A newer one that is damaged. The log must cover the gap, or recovery fails with `damage`. */
+  /**
+   * A newer snapshot that is damaged. The log must cover the gap, or recovery fails with `damage`.
+   */
   readonly passedOver: SnapshotName | null;
   readonly damage: StorageError | null;
   readonly notes: readonly string[];
 }
 
 /**
- * The newest, completely read; if it is damaged, the one before it, if the log reaches back to
- * that.
+ * Verifies and chooses the newest snapshot. If it is damaged, chooses the previous snapshot, which
+ * is usable only if the log reaches back to it.
  */
 function* chooseSnapshot(
   directory: DataDirectory,
@@ -107,7 +112,7 @@ function* chooseSnapshot(
     const isDamage = error instanceof StorageError && error.failure.code === "DAMAGED";
     if (!isDamage || older === undefined) throw error;
     const snapshot = yield* verifySnapshot(directory, older);
-    const notes = [`${error.failure.message}; going on from the snapshot before it and the log`];
+    const notes = [`${error.failure.message}; recovering from the previous snapshot and the log`];
     return { snapshot, snapshots: snapshots.slice(1), passedOver: newest, damage: error, notes };
   }
 }
@@ -126,9 +131,9 @@ function* verifySnapshot(
 }
 
 /**
- * Checks whether log and snapshot fit. True if the log must be reset, since it ends before the
- * snapshot or has another term at its index: after an installed snapshot, or one of entries that
- * other nodes made durable.
+ * Checks that the log and the snapshot are consistent. Returns true if the log must be reset,
+ * because it ends before the snapshot or has a different term at the snapshot's index. That happens
+ * after an installed snapshot, or a snapshot of entries that were durable only on other nodes.
  */
 function reconcile(directory: DataDirectory, log: RecoveredLog, choice: SnapshotChoice): boolean {
   const { firstPlace, runs } = log.replay;
@@ -147,7 +152,7 @@ function reconcile(directory: DataDirectory, log: RecoveredLog, choice: Snapshot
   return runs.termAt(snapshot.index) !== snapshot.term;
 }
 
-/** All checks are done: makes the valid content durable and removes the rest. */
+/** Makes the valid content durable and removes the rest, after all checks have passed. */
 function* settle(
   directory: DataDirectory,
   listing: DirectoryListing,
@@ -160,7 +165,7 @@ function* settle(
   }
   const { bytes, end, sequence } = log.last;
   const segment = yield* copySegment(directory, sequence, bytes, end);
-  // The last one first, each removal durable before the next: a crash must not leave a gap.
+  // Remove the last segment first and sync after each removal, so that a crash leaves no gap.
   for (const [at, later] of listing.segments
     .filter(each => each > sequence)
     .reverse()

@@ -9,7 +9,7 @@ import { TermRuns } from "./term-runs.js";
 
 export class Replay {
   hardState: HardState = { term: term(0), votedFor: null };
-  /** The greatest commit index that was noted; it may be behind a snapshot. */
+  /** The highest recorded commit index. It may be lower than a snapshot's index. */
   committed: LogIndex = logIndex(0);
   readonly peers = new Map<NodeId, string>();
   readonly runs = new TermRuns();
@@ -39,7 +39,7 @@ export class Replay {
   take(record: LogRecord): void {
     if (this.flaw !== null) return;
     if (this.#atSegmentStart && record.type !== "position") {
-      this.flaw = "the segment does not begin with its place in the log";
+      this.flaw = "the segment does not begin with a position record";
       return;
     }
     switch (record.type) {
@@ -89,7 +89,7 @@ export class Replay {
   }
 
   #hardState(state: HardState): void {
-    if (state.term < this.hardState.term) this.flaw = "the term goes back";
+    if (state.term < this.hardState.term) this.flaw = "the term decreases";
     else this.hardState = state;
   }
 
@@ -102,13 +102,13 @@ export class Replay {
   }
 
   /**
-   * The tail was replaced from before the oldest segment on. The entries in between were in
-   * segments that were removed, and are covered by a snapshot. Only the term before `from` is
+   * Handles a truncation that starts before the oldest segment. The entries in between were in
+   * removed segments and are covered by a snapshot. Only the term of the entry before `from` is
    * unknown.
    */
   #truncateBelowBase(from: LogIndex): void {
     if (from === 0) {
-      this.flaw = "entries from 0 on are dropped";
+      this.flaw = "a truncation record has the invalid index 0";
       return;
     }
     this.runs.reset(logIndex(from - 1), term(0));
@@ -124,7 +124,7 @@ export class Replay {
     if (index <= this.runs.lastIndex) this.#truncate(index);
     if (this.flaw !== null) return;
     if (entry.term < this.runs.lastTerm) {
-      this.flaw = `entry ${index} has a term below that of the entry before it`;
+      this.flaw = `entry ${index} has a lower term than the previous entry`;
       return;
     }
     this.runs.push(logIndex(index), entry.term);

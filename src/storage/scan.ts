@@ -80,7 +80,7 @@ function classify(bytes: Uint8Array, at: number, header: BatchHeader | null): En
     return { kind: "torn", at, searchFrom: next, why: "its first sector was never written" };
   }
   if (header === null) {
-    return { kind: "damaged", at, why: "the batch's header is not what was written" };
+    return { kind: "damaged", at, why: "the batch header is corrupt" };
   }
   const end = at + header.length;
   if (end > size) return { kind: "torn", at, searchFrom: size, why: "its trailer is missing" };

@@ -1,6 +1,6 @@
 /**
- * Segment files: created and zero-filled beside the log before they get their name, and never
- * reused. Also the copy of the last one that recovery makes.
+ * Creates segment files. A segment is zero-filled in the background before it gets its final name,
+ * and is never reused. This module also makes recovery's copy of the last segment.
  */
 import type { DiskFile } from "../base/disk.js";
 import { FAILURE_CODE } from "./contract.js";
@@ -22,7 +22,7 @@ import {
 import { PART_SUFFIX, segmentName } from "./names.js";
 
 const SALT_OFFSET = HEAD_FIELDS_OFFSET + 8;
-/** The copied segment gets this many zero-filled pieces, so that the start is quick. */
+/** The copied segment gets only this many zero-filled pieces, to keep startup fast. */
 const SPARE_PIECES = 8;
 
 export interface Segment {
@@ -37,19 +37,19 @@ export interface Segment {
 
 /** How urgently the log needs a segment that is being created; checked before each piece. */
 export interface Haste {
-  /** Needed soon: its pieces are written before other background work, without pauses. */
+  /** True if the segment is needed soon. Its pieces then take priority and have no pauses. */
   isUrgent(): boolean;
-  /** The log writes nothing until it exists. */
+  /** True if the log cannot write until the segment exists. */
   isAwaited(): boolean;
 }
 
-/** For a node's first segment: nothing is written meanwhile, so its pieces can be large. */
+/** For a node's first segment, whose pieces can be large because nothing else is being written. */
 export const AT_ONCE: Haste = { isUrgent: () => true, isAwaited: () => false };
 
-/** A segment that the log waits for may be shorter, but not below this share of a full one. */
-const LEAST_SHARE = 1 / 8;
+/** A segment that the log waits for may be shortened, down to this fraction of the full size. */
+const MIN_SHARE = 1 / 8;
 
-/** If a snapshot in progress has filled the disk, that gives way to the log. */
+/** If the disk is full, aborts any optional snapshot in progress and retries. */
 export function* createNextSegment(
   directory: DataDirectory,
   sequence: number,
@@ -66,8 +66,8 @@ export function* createNextSegment(
 }
 
 /**
- * Creates a segment, durable under its name. One that the log waits for is shorter: large appends
- * use segments up faster than small pieces fill them, and must not wait for a full one.
+ * Creates a segment and makes its name durable. A segment that the log is waiting for is shortened,
+ * because large appends consume segments faster than small pieces can zero-fill them.
  */
 export function* createSegment(
   directory: DataDirectory,
@@ -92,8 +92,9 @@ export function* createSegment(
 }
 
 /**
- * Replaces a segment by a new file with its good part, `bytes` up to `end`. After a kill, data that
- * was read from the old file may be only in the page cache; in the new one it is durable.
+ * Replaces a segment with a new file that contains its valid part, `bytes` up to `end`. After a
+ * kill, data read from the old file may exist only in the page cache. In the new file it is
+ * durable.
  */
 export function* copySegment(
   directory: DataDirectory,
@@ -109,7 +110,7 @@ export function* copySegment(
     disk.open(path + PART_SUFFIX, "createSynced", opened),
   );
   try {
-    // In one piece: the node is still starting, so no other sync has to wait.
+    // Write one piece, because the node is still starting and no other sync has to wait.
     yield* writePiece(file, [bytes.subarray(0, end)], 0);
     yield* fill(directory, file, end, sizeBytes, AT_ONCE);
     yield* done(renamed => disk.rename(path + PART_SUFFIX, path, renamed));
@@ -121,8 +122,8 @@ export function* copySegment(
 }
 
 /**
- * Writes zeros from `from` on. Returns how far it came: to `to`, or less far if the log waits for
- * the segment.
+ * Writes zeros from `from` on, and returns the offset reached. That is `to`, or less if the log is
+ * waiting for the segment.
  */
 function* fill(
   directory: DataDirectory,
@@ -132,12 +133,12 @@ function* fill(
   haste: Haste,
 ): Coroutine<number> {
   const { limits } = directory;
-  const least = Math.min(to, Math.max(from + limits.pieceBytes, roundUpToSector(to * LEAST_SHARE)));
+  const least = Math.min(to, Math.max(from + limits.pieceBytes, roundUpToSector(to * MIN_SHARE)));
   let zeros = directory.bytes.allocate(0);
   let at = from;
   while (at < to) {
-    // On a busy machine it takes long until the next piece begins, however small they are. A short
-    // segment leaves little time for the next: with small pieces, that would be short as well.
+    // On a busy machine, each piece is slow to start regardless of its size. A short segment leaves
+    // little time to prepare the next segment, which would also be short if its pieces were small.
     let end = Math.min(to, at + (haste.isUrgent() ? limits.installPieceBytes : limits.pieceBytes));
     if (haste.isAwaited()) {
       if (at >= least) return at;
@@ -185,7 +186,7 @@ export function readSegmentHead(
   if (directory.identity !== null) checkIdentity(path, view, directory.identity);
   if (readUint53(view, HEAD_FIELDS_OFFSET) !== sequence) {
     throw new StorageError(
-      damaged(path, HEAD_FIELDS_OFFSET, "the file is another segment, renamed"),
+      damaged(path, HEAD_FIELDS_OFFSET, "the segment's header does not match its file name"),
     );
   }
   return saltOf(bytes);

@@ -91,7 +91,7 @@ export function decodeSnapshotHead(
     pieceBytes % SECTOR_BYTES === 0 &&
     configurationBytes <= MAX_CONFIGURATION_BYTES;
   if (!isSane)
-    throw new StorageError(damaged(file, AT.index, "the snapshot's head is out of range"));
+    throw new StorageError(damaged(file, AT.index, "the snapshot header has invalid values"));
   return {
     index: logIndex(index),
     term: term(atTerm),

@@ -107,12 +107,14 @@ export function* openSnapshotFile(
     const open = { directory, path, file };
     const head = decodeSnapshotHead(path, yield* readExactly(open, 0, HEAD_BYTES), known, checksum);
     if (head.index !== name.index || head.term !== name.term) {
-      throw new StorageError(damaged(path, 0, "the file is another snapshot, renamed"));
+      throw new StorageError(
+        damaged(path, 0, "the snapshot's header does not match its file name"),
+      );
     }
     const fileBytes = yield* value<number>(end => file.size(end));
     // Checked before memory is allocated for the sizes in the header.
     if (piecesOffset(head.configurationBytes) > fileBytes)
-      throw new StorageError(damaged(path, fileBytes, "the file is cut off"));
+      throw new StorageError(damaged(path, fileBytes, "the file is truncated"));
     const encoded = yield* readExactly(open, HEAD_BYTES, head.configurationBytes);
     const configuration = decodeSnapshotConfiguration(path, head, encoded, checksum);
     const content = yield* readEnd(open, head, fileBytes);
@@ -133,9 +135,7 @@ function* readEnd(
   const end = yield* readExactly(open, at, END_BYTES);
   const content = decodeEnd(end, open.directory.checksum);
   if (content === null || endOffset(head, content.sizeBytes) !== at) {
-    throw new StorageError(
-      damaged(open.path, at, "the snapshot's end is missing or not what was written"),
-    );
+    throw new StorageError(damaged(open.path, at, "the snapshot's trailer is missing or corrupt"));
   }
   return content;
 }
@@ -147,6 +147,6 @@ function* readExactly(
 ): Coroutine<Uint8Array> {
   const bytes = directory.bytes.allocate(length);
   const read = yield* value<number>(end => file.read(bytes, at, end));
-  if (read < length) throw new StorageError(damaged(path, at + read, "the file is cut off"));
+  if (read < length) throw new StorageError(damaged(path, at + read, "the file is truncated"));
   return bytes;
 }

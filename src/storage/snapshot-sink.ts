@@ -1,7 +1,7 @@
 /**
- * Writes one snapshot beside the log: pieces when the pacer permits, then the end, then its name.
- * The caller may pause for any time between two writes. `accept` connects a finished snapshot with
- * the log.
+ * Writes one snapshot in the background: the pieces as the pacer allows, then the trailer, and
+ * finally the rename. The caller may pause for any time between writes. `accept` connects a
+ * finished snapshot to the log.
  */
 import { assert } from "../base/assert.js";
 import type { DiskFile } from "../base/disk.js";
@@ -23,19 +23,19 @@ import { encodeEnd, encodeSnapshotHead, PIECE_HEADER_BYTES, sealPiece } from "./
 
 export interface SnapshotPace {
   readonly pieceBytes: number;
-  /** No pause after a piece: the log is not in use. */
+  /** True if no pause is needed after a piece, because the log is not in use. */
   readonly isHurried: boolean;
-  /** The node can do without it: if the disk is full, only the snapshot is given up. */
+  /** True if the node does not depend on the snapshot, so a full disk fails only the snapshot. */
   readonly isOptional: boolean;
 }
 
 /** The next step for a snapshot that is completely written and synced, but has no name yet. */
 export interface SnapshotFate {
-  /** Whether it is still needed; checked last before it gets its name. */
+  /** Whether the snapshot is still needed. Checked just before the rename. */
   isWanted(): boolean;
-  /** It is durable under its name. */
+  /** Called when the snapshot is durable under its final name. */
   accept(): Coroutine<void>;
-  /** It has its name, or its file is removed. */
+  /** Called when the snapshot has its final name or its file has been removed. */
   ended(sink: FileSnapshotSink): void;
 }
 
@@ -56,13 +56,13 @@ export class FileSnapshotSink implements SnapshotSink {
   #busy = false;
   #over = false;
   #aborted = false;
-  /** It is getting its name. If that fails, it is unknown what the directory holds. */
+  /** True once the rename has begun. If it fails, the directory's contents are unknown. */
   #isNamed = false;
-  /** It has its name, or is removed. */
+  /** True once the file has its final name or has been removed. */
   #isSettled = false;
   readonly #whenSettled: (() => void)[] = [];
 
-  /** `serial` distinguishes two that are written for the same index at once. */
+  /** `serial` distinguishes concurrent snapshots of the same index. */
   constructor(
     directory: DataDirectory,
     metadata: SnapshotMetadata,
@@ -101,7 +101,7 @@ export class FileSnapshotSink implements SnapshotSink {
     if (!this.#busy) this.#giveUp(() => {});
   }
 
-  /** The log needs the space. Calls back when the file is removed, or has got its name before. */
+  /** Aborts to free space for the log. Calls `done` when the file is removed or already renamed. */
   makeRoom(done: () => void): void {
     if (this.#isSettled) {
       done();
@@ -127,7 +127,9 @@ export class FileSnapshotSink implements SnapshotSink {
     });
   }
 
-  /** A cancellation is a result, not a failure of the storage, and so may be a full disk. */
+  /**
+   * Returns a cancellation, or a harmless full disk, as a result instead of failing the storage.
+   */
   *#guarded(coroutine: Coroutine<void>): Coroutine<StorageFailure | null> {
     try {
       yield* coroutine;
@@ -216,7 +218,7 @@ export class FileSnapshotSink implements SnapshotSink {
     const file = this.#file;
     this.#file = null;
     this.#over = true;
-    // Nothing depends on the removal: the next start removes what is left.
+    // The removal may fail, because the next start removes leftover files.
     this.#directory.quietly(removePart(this.#directory, file, this.#partPath), () => {
       this.#settled();
       gone();

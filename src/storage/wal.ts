@@ -1,7 +1,7 @@
 /**
- * The running log: collects appends, writes one batch at a time, completes in order. The hot path
- * of every write: no promises, one buffer, large payloads are not copied. It does not read, and
- * does not decide what may be removed.
+ * The running write-ahead log. It collects appends, writes one batch at a time, and completes the
+ * appends in order. This is the hot path of every write, so it uses no promises, reuses one buffer,
+ * and does not copy large payloads. It does not read, and does not decide what may be removed.
  */
 import { assert } from "../base/assert.js";
 import type { DiskError } from "../base/disk.js";
@@ -40,7 +40,7 @@ export interface WalStart {
   readonly peers: ReadonlyMap<NodeId, string>;
 }
 
-/** The record that notes the commit index. */
+/** The size of the record that stores the commit index. */
 const NOTE_BYTES = RECORD_HEAD_BYTES + COMMIT_BYTES;
 
 const NO_ENTRIES: readonly Entry[] = [];
@@ -62,7 +62,7 @@ interface Pending {
   /** The log's last index after this append. */
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
-  /** 0: nothing new. */
+  /** The commit index, or 0 if the append does not set it. */
   readonly committed: number;
   readonly recordBytes: number;
   readonly copiedBytes: number;
@@ -70,25 +70,25 @@ interface Pending {
 }
 
 export class Wal {
-  /** With everything appended so far, durable or not. */
+  /** The terms of everything appended so far, durable or not. */
   readonly runs: TermRuns;
   readonly #directory: DataDirectory;
   readonly #encoder: BatchEncoder;
   readonly #places: SegmentPlace[];
-  /** As of the last batch written: the next segment begins with them. */
+  /** The peers' incarnations as of the last batch. The next segment starts by repeating them. */
   readonly #peers: Map<NodeId, string>;
   #hardState: HardState;
   /** The greatest commit index in any batch. */
   #committed: LogIndex;
   #lastIndex: LogIndex;
   #lastTerm: Term;
-  /** As of the last append, for assertions. */
+  /** The hard state as of the last append, for assertions. */
   #askedState: HardState;
-  /** Whole batches, since this log was opened. */
+  /** The total size of the batches written since this log was opened. */
   writtenBytes = 0;
   /** The number of the last batch that is durable; 0 before the first. */
   durableBatch: number;
-  /** Appended and not durable yet, without padding. */
+  /** The bytes that are appended but not yet durable, excluding padding. */
   pendingBytes = 0;
   #segment: Segment;
   #position: number;
@@ -101,7 +101,7 @@ export class Wal {
   /** A batch is being written, or waits for its segment. */
   #busy = false;
   #isAnswering = false;
-  /** How many batches are still written by the thread pool, since the disk was slow. */
+  /** The number of batches that must still use the thread pool after a slow write. */
   #distrust = 0;
   #next: Segment | null = null;
   #preparing = false;
@@ -252,8 +252,8 @@ export class Wal {
   }
 
   /**
-   * `isIdle`: nothing is in progress or being completed, so an immediate completion keeps the
-   * order.
+   * `isIdle` is true if no write is in progress or completing, so that a synchronous completion
+   * preserves the order.
    */
   #startBatch(isIdle: boolean): void {
     const taken = this.#take();
@@ -303,7 +303,7 @@ export class Wal {
     const { failure } = this.#directory;
     if (error !== null && failure === null) {
       this.#directory.fail(diskFailure({ ...error, path: this.#segment.path }));
-      // `close` waits for this batch, however it ends.
+      // `close` waits for this batch, even if it fails.
       this.#idle();
       return;
     }
@@ -321,7 +321,7 @@ export class Wal {
     const batch = this.#flying;
     this.#flying = [];
     for (const pending of batch) this.pendingBytes -= pending.recordBytes;
-    // The next batch is written before this one's callbacks run: the disk does not wait for them.
+    // Start the next batch before running the callbacks, so that the disk does not wait for them.
     if (this.#gathering.length > 0) this.#startBatch(false);
     else this.#busy = false;
     this.#isAnswering = true;
@@ -353,7 +353,8 @@ export class Wal {
   }
 
   /**
-   * A segment's first records, so that earlier ones can be removed: position, hard state, peers.
+   * The size of a segment's first records (position, hard state and peers), which allow earlier
+   * segments to be removed.
    */
   #carryBytes(): number {
     return RECORD_HEAD_BYTES * (2 + this.#peers.size) + NOTE_BYTES;
@@ -378,7 +379,10 @@ export class Wal {
     encoder.seal(this.#number, this.#previousCrc, this.#segment.salt);
   }
 
-  /** Once in a batch, after all that it refers to. A new segment repeats what the last one had. */
+  /**
+   * Adds the commit index once per batch, after the entries that it refers to. A new segment
+   * repeats the last value.
+   */
   #noteCommitted(batch: readonly Pending[]): void {
     let committed: number = this.#committed;
     for (const pending of batch) committed = Math.max(committed, pending.committed);
@@ -406,7 +410,9 @@ export class Wal {
     this.#lastTerm = pending.lastTerm;
   }
 
-  /** Continues in the next segment; false while that is not ready, which then calls back. */
+  /**
+   * Switches to the next segment. Returns false if it is not ready; the batch then resumes later.
+   */
   #rotate(): boolean {
     const next = this.#next;
     if (next === null) {

@@ -107,7 +107,7 @@ test("what was acknowledged before the backup is there, and every new token is g
   await Promise.all([...others.map(restore), restoreByFile(follower)]);
   await expect(restore(follower)).rejects.toMatchObject({
     code: 4,
-    stderr: expect.stringContaining("holds a node's data"),
+    stderr: expect.stringContaining("already contains a node's data"),
   });
 
   for (const node of cluster.nodes) node.start();

@@ -170,7 +170,7 @@ interface Damage {
 }
 
 const REMEDY = {
-  WAL_DAMAGED: /Put the whole directory back .* or remove this member from the cluster/,
+  WAL_DAMAGED: /Restore the whole directory .* or remove this member from the cluster/,
   FORMAT_TOO_NEW: /Start the version of Holdfast that wrote this directory, or a later one/,
 };
 const PLACE = /, offset \d+: /;
@@ -302,7 +302,7 @@ test("a log whose end was removed without a trace: the other members notice it, 
   expect(said).toMatch(
     /holdfast: MEMBER_REPLACED: .*(is an older copy|holds entry \d+, but its log ends at \d+)/,
   );
-  expect(said).toMatch(/Bring the directory back as it was when this node last ran/);
+  expect(said).toMatch(/Restore the directory as it was when this node last ran/);
 });
 
 describe("it stops with a reason, has served nothing, and changes nothing", () => {
@@ -352,7 +352,7 @@ describe("it starts and catches up", () => {
     const file = snapshots().at(-1) ?? "";
     flip(file, 3 * SECTOR);
     await startsAgain();
-    expect(node.log()).toContain("going on from the snapshot before it and the log");
+    expect(node.log()).toContain("recovering from the previous snapshot and the log");
     expect(readdirSync(node.dataDirectory).filter(name => name.endsWith(".damaged"))).toHaveLength(
       1,
     );
@@ -366,6 +366,6 @@ describe("it starts and catches up", () => {
     bytes.fill("half", end + SECTOR, end + 2 * SECTOR);
     writeFileSync(newest(), bytes);
     await startsAgain();
-    expect(node.log()).toContain("a batch that was never acknowledged is cut");
+    expect(node.log()).toContain("discarded a torn batch that was never acknowledged");
   });
 });

@@ -69,7 +69,7 @@ test("a full disk stops the leader with a reason, the others continue, and with 
   }
   expect(await leader.exit).toBe(1);
   expect(lastLine(leader)).toMatch(
-    /holdfast: DISK_FULL: .*no room left.*Free space on the device and start the node again/,
+    /holdfast: DISK_FULL: .*the device is full.*Free space on the device and start the node again/,
   );
   expect(lastLine(leader)).toContain(leader.dataDirectory);
   await cluster.leader(others);

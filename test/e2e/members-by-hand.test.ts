@@ -60,13 +60,15 @@ describe("three nodes", () => {
     ]);
     node.start();
     await operator.cluster.until("n4 to say so", () =>
-      /"msg":"cannot join the cluster yet: .*no member n4 at .* was added/.test(node.log()),
+      /"msg":"cannot join the cluster yet: .*no member n4 at .* has been added/.test(node.log()),
     );
     const { waitingFor } = await node.status();
-    expect(waitingFor).toMatch(/^a member that knows this node: .*no member n4 at .* was added/);
+    expect(waitingFor).toMatch(
+      /^a member that knows this node: .*no member n4 at .* has been added/,
+    );
     const readiness = await fetch(`${place.url}/readyz`);
     expect(readiness.status).toBe(503);
-    expect(await readiness.text()).toMatch(/no member n4 at .* was added/);
+    expect(await readiness.text()).toMatch(/no member n4 at .* has been added/);
     expect(await node.stop()).toBe(0);
     // Restarted and added meanwhile, it joins.
     node.start();

@@ -30,7 +30,7 @@ describe("a member at another address", () => {
     );
     const leader = cluster.leader();
     expect(leader.notes.join("\n")).toMatch(
-      `answers at http://${name}:2480, no longer at http://${name}:2380`,
+      `has moved from http://${name}:2380 to http://${name}:2480`,
     );
     // From now on it learns the address from the log alone.
     leader.kill();

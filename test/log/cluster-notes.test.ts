@@ -13,7 +13,7 @@ test("elections, a lost majority, and members that leave and return have one lin
   const [left, gone] = cluster.followers() as [typeof leader, typeof leader];
   const { term } = leader.running.leadership();
   expect(told(leader)).toEqual([
-    `this node became leader in term ${term}: no leader was heard for an election timeout`,
+    `this node became leader in term ${term}: no leader was in contact for an election timeout`,
   ]);
   expect(told(left)).toEqual([
     expect.stringMatching(`^${leader.name} \\([0-9a-f]+\\) became leader in term ${term}$`),
@@ -39,7 +39,9 @@ test("elections, a lost majority, and members that leave and return have one lin
   (next === left ? gone : left).kill();
   cluster.advance(3_000);
   const lines = told(next);
-  expect(lines).toContainEqual(expect.stringMatching(/^no longer leads in term \d+: no majority/));
+  expect(lines).toContainEqual(
+    expect.stringMatching(/^lost leadership in term \d+: no response from a majority/),
+  );
   expect(lines.filter(line => line.startsWith("no leader for a second"))).toHaveLength(1);
   expect(lines.filter(line => line.includes("cannot be reached"))).toHaveLength(2);
 });
@@ -53,8 +55,8 @@ test("a leader that is removed says so, and not that it lost its majority", () =
   told(leader);
   leader.running.changeMembers({ kind: "remove", member: self.id }, () => undefined);
   cluster.until(() => leader.host.failures.length > 0, "it ends");
-  const lines = told(leader).filter(line => line.startsWith("no longer leads"));
-  expect(lines).toEqual([expect.stringMatching(/: it was removed from the cluster$/)]);
+  const lines = told(leader).filter(line => line.startsWith("lost leadership"));
+  expect(lines).toEqual([expect.stringMatching(/: this node was removed from the cluster$/)]);
 });
 
 test("a new member that nobody knows says once what it waits for", () => {
@@ -78,7 +80,8 @@ test("a member that lost its data and starts a cluster of its own reports what h
   lost.wipe();
   lost.start({ names: [lost.name] });
   cluster.advance(3_000);
-  const isWarning = (line: string): boolean => line.startsWith("another cluster has a member at");
+  const isWarning = (line: string): boolean =>
+    line.startsWith("another cluster expects a member at");
   expect(told(lost).filter(isWarning)).toHaveLength(1);
 });
 

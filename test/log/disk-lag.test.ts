@@ -22,7 +22,7 @@ test("a leader whose disk does not keep up with a majority hands over, and loses
   expect(written.length).toBeGreaterThanOrEqual(Math.floor(50_000 / VALUE.length));
   const { term } = slow.running.leadership();
   const others = cluster.nodes.filter(node => node !== slow);
-  expect(slow.notes.join()).toContain("another member is asked to lead");
+  expect(slow.notes.join()).toContain("transferring leadership to another member");
   cluster.append("after");
   cluster.untilAllHave("after", others);
   expect(others[0]?.host.texts).toEqual(["first", ...written, "after"]);

@@ -24,7 +24,7 @@ test("it has what was acknowledged and what was not committed yet, and then what
   cluster.until(() => alone(leader), "it leads");
   expect(leader.host.texts).toEqual(["before", "only here", "restored"]);
   expect(leader.running.members().map(({ name }) => name)).toEqual([leader.name]);
-  expect(leader.notes.join()).toContain("forced a new cluster of this node alone, without");
+  expect(leader.notes.join()).toContain("forced a new single-node cluster and removed");
 
   // The flag was left where it was: nothing happens again.
   leader.kill();

@@ -130,9 +130,9 @@ describe("an added member", () => {
     const d = cluster.newcomer("d");
     d.start();
     cluster.until(() => d.notes.length > 0, "d says what it waits for");
-    expect(d.notes[0]).toContain("no member d was added");
+    expect(d.notes[0]).toContain("no member d has been added");
     const { waitingFor } = d.running.status();
-    expect(waitingFor).toMatch(/^a member that knows this node: .*no member d was added/);
+    expect(waitingFor).toMatch(/^a member that knows this node: .*no member d has been added/);
     expect(d.started).toBeNull();
     expect(change(add("d")).ok).toBe(true);
     cluster.untilAllHave("before", [d]);

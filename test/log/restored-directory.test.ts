@@ -122,6 +122,6 @@ test("a directory that is not empty is refused, and what an interrupted restore 
     const isDone = restore(cluster.node(name), "old", result => expect(result).toEqual(expected));
     cluster.until(isDone, "it is refused");
   };
-  onto("c", "has the remains of an interrupted restore: delete the directory first");
-  onto("a", "holds a node's data: name an empty directory");
+  onto("c", "contains the remains of an interrupted restore; delete the directory first");
+  onto("a", "already contains a node's data; choose an empty directory");
 });

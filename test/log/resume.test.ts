@@ -219,7 +219,7 @@ describe("the received part of a broken stream", () => {
     leader.crash();
     cluster.until(() => away.host.restores > 0, "the other's snapshot");
     expect(wire.streams.find(({ from }) => from === other.name)?.begunAt).toBe(0);
-    expect(away.notes.join()).not.toMatch(/not what it offered/);
+    expect(away.notes.join()).not.toMatch(/does not match its announced size/);
     leader.start();
     untilCaughtUp(world);
   });
@@ -334,7 +334,9 @@ describe("content that differs from the offer", () => {
     expect(wire.streams[1]?.begunAt).toBeGreaterThan(0);
     expect(wire.streams[2]?.begunAt).toBe(0);
     expect(away.host.restores).toBe(1);
-    expect(away.notes.filter(note => /is not what it offered/.test(note))).toHaveLength(1);
+    expect(away.notes.filter(note => /does not match its announced size/.test(note))).toHaveLength(
+      1,
+    );
   });
 
   test("longer than offered is not written beyond that, and refused", () => {

@@ -160,5 +160,5 @@ describe("an admitted peer", () => {
 test("the beginning of a TLS handshake is reported as such", () => {
   const reader = new FrameReader(nodeBytes, nodeChecksum, LIMIT);
   reader.feed(Uint8Array.of(22, 3, 1, 2, 0, 1, 0, 1));
-  expect(() => reader.next()).toThrow(/the peer uses TLS, and this member has no --peer-cert-file/);
+  expect(() => reader.next()).toThrow(/the peer uses TLS, but this member has no --peer-cert-file/);
 });

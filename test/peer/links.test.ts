@@ -214,7 +214,7 @@ describe("a link", () => {
     b.links.setPeers([{ id: a.id, name: "node1", addresses: [{ host: "host1", port: 1 }] }]);
     loop.advance(10_000);
     expect([a.events, b.events]).toEqual([[], []]);
-    expect(a.links.status()[0]?.problem).toContain("has not dialled us");
+    expect(a.links.status()[0]?.problem).toContain("has not connected back");
     expect(b.links.status()[0]?.problem).toContain("host1:1");
     expect(a.links.send(b.id, a.heartbeat(b, 1))).toBe(true);
     b.links.setPeers([{ id: a.id, name: "node1", addresses: [a.address] }]);

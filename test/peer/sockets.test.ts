@@ -134,9 +134,9 @@ describe("links over sockets", () => {
     while (answer === null) answer = await ask(); // it may not listen yet
     expect(answer.status).toBe(400);
     const { error } = (await answer.json()) as { error: { message: string } };
-    expect(error.message).toMatch(/clients use a node's client URL/);
+    expect(error.message).toMatch(/clients must use a node's client URL/);
     expect(a.unknownPeers.map(({ message }) => message)).toEqual([
-      "it speaks HTTP, as clients do: they use the client URLs",
+      "received an HTTP request; clients must use a client URL",
     ]);
   });
 });

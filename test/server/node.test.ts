@@ -36,7 +36,7 @@ async function refusedStart(
 
 test("a member of an existing cluster does not make a new one in an empty directory", async () => {
   const { error, left } = await refusedStart({ initialClusterState: "existing" });
-  expect(error).toMatch(/--initial-cluster names no other member: .* asks one of them who it is/);
+  expect(error).toMatch(/--initial-cluster names no other member; .* gets its id from one of them/);
   expect(left).not.toContain("identity");
 });
 

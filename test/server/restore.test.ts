@@ -108,7 +108,7 @@ test("a node does not start alone if its flags name others", async () => {
   const start = (flags: Flags) =>
     life({ name: "n1", dataDir, ...flags }, async () => "started").catch(String);
   expect(await start({ initialCluster: THREE })).toMatch(
-    /data of a cluster of n1 alone, but --initial-cluster names n2, n3 as well/,
+    /a cluster whose only member is n1, but --initial-cluster names n2, n3 as well/,
   );
   // One that was added to a cluster, and is its last member.
   expect(await start({ initialCluster: THREE, initialClusterState: "existing" })).toBe("started");

@@ -176,7 +176,7 @@ export class SimCluster {
    * Records an event for the reader of a failing run; two runs of a seed must have the same notes.
    */
   note(what: string): void {
-    if (what.includes("never acknowledged is cut")) sometimes("torn tail truncated at recovery");
+    if (what.includes("discarded a torn batch")) sometimes("torn tail truncated at recovery");
     if (what.includes("peer protocol")) sometimes("a later version was refused");
     const line = `${this.loop.monotonicMs().toFixed(3)} ${what}`;
     this.#digest.update(line);

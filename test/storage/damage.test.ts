@@ -336,7 +336,7 @@ describe("invalid files", () => {
     // They have different lengths.
     world.disk.rot(one, bytes => bytes.set(second.subarray(0, bytes.length)));
     world.disk.rot(two, bytes => bytes.set(first.subarray(0, bytes.length)));
-    expect(world.stopped().message).toContain("another segment, renamed");
+    expect(world.stopped().message).toContain("does not match its file name");
   });
 
   it("a log without identity, or an identity without log, is damage and not a new node", () => {

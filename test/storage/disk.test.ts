@@ -191,7 +191,7 @@ describe("the real disk", () => {
     const { code, message, remedy } = diskFailure(diskError(thrown, "/data/segment-1"));
     expect(code).toBe("DISK_FULL");
     expect(message).toBe(
-      "/data/segment-1: the file may not grow further (EFBIG: file too large, write)",
+      "/data/segment-1: the file size limit was reached (EFBIG: file too large, write)",
     );
     expect(remedy).toMatch(/allow larger files \(LimitFSIZE=.*ulimit -f/);
   });
@@ -201,7 +201,7 @@ describe("the real disk", () => {
       code: "ENOENT",
     });
     const { remedy } = diskFailure(diskError(thrown, "/data/segment-2.part"));
-    expect(remedy).toMatch(/Put the whole directory back .* or remove this member/);
+    expect(remedy).toMatch(/Restore the whole directory .* or remove this member/);
   });
 
   // Advice to check the device would mislead the operator.

@@ -1,9 +1,9 @@
 /**
  * The interface of the replicated log: what it offers to a state machine, and what it needs from
- * the state machine's host. Independent of Raft, so another implementation can replace it.
+ * the state machine's host. It is independent of Raft, so another implementation can replace it.
  *
- * Everything runs on one thread. Callbacks never run inside the call that registered them, except
- * where a line below says so. Nothing here throws for reasons outside this process.
+ * Everything runs on one thread. Callbacks never run inside the call that registered them, unless
+ * stated otherwise. External failures are never reported by throwing.
  */
 import type { LogIndex, NodeId, Term } from "../../base/ids.js";
 
@@ -13,16 +13,16 @@ export interface Leadership {
   /** null while no leader is known. */
   readonly leader: NodeId | null;
   /**
-   * True on the leader, once the first entry of its own term is committed and handed to the host:
-   * from then on it may serve. Always false elsewhere.
+   * True on the leader once the first entry of its own term is committed and applied, which allows
+   * it to serve requests. Always false on other nodes.
    */
   readonly serving: boolean;
 }
 
-/** Why an append was refused. A refused append has had no effect and never will have. */
+/** Why an append was rejected. A rejected append has no effect, now or later. */
 export type AppendRefusal =
-  | "not-leader" // this node does not lead, or not in the term asked for
-  | "no-quorum" // it leads but is cut from a quorum, or is handing over
+  | "not-leader" // this node is not the leader, or not in the requested term
+  | "no-quorum" // the leader cannot reach a quorum, or is transferring leadership
   | "overloaded"; // the uncommitted part of the log is at its limit
 
 export type AppendOutcome =
@@ -35,19 +35,19 @@ export type AppendOutcome =
  */
 export interface SnapshotSink {
   /**
-   * Takes ownership of `slice` (1 byte … 1 MiB). `next(true)` when it can take another one;
-   * `next(false)` when the snapshot was dropped: no further call may follow.
+   * Takes ownership of `slice` (1 byte … 1 MiB). Calls `next(true)` when it can take another slice,
+   * or `next(false)` if the snapshot was dropped, after which no further call is allowed.
    */
   write(slice: Uint8Array, next: (goesOn: boolean) => void): void;
   /**
-   * Makes it durable. `done` with false: the snapshot was dropped, and the log continues without
-   * it.
+   * Makes the snapshot durable. `done(false)` means that it was dropped, and the log continues
+   * without it.
    */
   finish(done: (durable: boolean) => void): void;
   abort(): void;
 }
 
-/** A durable snapshot being read: `read` gives the next slice, or null after the last one. */
+/** A durable snapshot being read. `read` yields the next slice, or null after the last slice. */
 export interface SnapshotSource {
   readonly index: LogIndex;
   readonly term: Term;
@@ -55,35 +55,36 @@ export interface SnapshotSource {
   close(): void;
 }
 
-/**
- * The log's calls to the replica above it. It makes them in event-loop iterations of its own.
- */
+/** The callbacks from the log to the replica. The log makes them from its own scheduled passes. */
 export interface LogHost {
   /**
-   * Replaces the whole state by this snapshot: at the start if there is one, and whenever this node
-   * lagged too far behind. No `committed` comes before `done`; the next is `source.index + 1`.
+   * Replaces the whole state with this snapshot. Called at startup if a snapshot exists, and
+   * whenever this node has fallen too far behind. `committed` is not called before `done`, and then
+   * continues at `source.index + 1`.
    */
   restore(source: SnapshotSource, done: () => void): void;
   /**
-   * One committed entry, in log order, each index exactly once per run of the process. When it
-   * returns, the entry is applied. `payload` is empty (length 0) for entries of the log's own (a
-   * leader's first entry, a configuration). It must not be kept or changed after the return.
+   * Applies one committed entry before it returns. Entries arrive in log order, and each index
+   * exactly once per process. `payload` is empty for the log's internal entries, which are a
+   * leader's first entry and configurations. It must not be kept or changed after the call.
    */
   committed(index: LogIndex, term: Term, payload: Uint8Array): void;
   /**
-   * Called before each entry, possibly several times, including during the start. If it returns
-   * false, the entry and all later ones wait until the next tick or `resumeApplying`; replication
-   * and requests continue. A leader that waits for seconds transfers the leadership.
+   * Called before each entry, possibly several times, including during startup. If it returns
+   * false, the entry and all later entries wait until the next tick or `resumeApplying`, while
+   * replication and requests continue. A leader that is blocked for several seconds transfers
+   * leadership.
    */
   mayApply?(index: LogIndex): boolean;
   /**
-   * Called after each entry. True: the entries of this event-loop iteration took long to apply, so
-   * the next ones wait for the next iteration, and requests and keep-alives are served in between.
+   * Called after each entry. Returns true if applying has taken too long in this event-loop
+   * iteration. The remaining entries then wait for the next iteration, so that requests and
+   * keep-alives are served in between.
    */
   isBusy?(): boolean;
   /**
-   * All entries committed in this event-loop iteration have been passed to the host: time to
-   * respond.
+   * All entries for this event-loop iteration have been passed to the host, which can now send its
+   * responses.
    */
   turnEnded(): void;
   /**
@@ -91,12 +92,12 @@ export interface LogHost {
    */
   leadershipChanged(now: Leadership): void;
   /**
-   * A request from another node. Requests of one node arrive in the order in which they were sent,
-   * while the connection lasts. Answer at most once, now or later; a response may be lost.
+   * Handles a request from another node. A node's requests arrive in the order sent, for as long as
+   * the connection lasts. Call `answer` at most once, now or later. The response may be lost.
    */
   onRequest(from: NodeId, request: Uint8Array, answer: (bytes: Uint8Array) => void): void;
   /**
-   * A lagging follower needs a newer snapshot than there is: begin one soon, if none is in
+   * A lagging follower needs a newer snapshot. The host should begin one soon, unless one is in
    * progress.
    */
   snapshotWanted(): void;
@@ -113,7 +114,7 @@ export interface LogFailure {
 
 export interface LogMember {
   readonly id: NodeId;
-  /** "" if it was added without one and has not run yet. */
+  /** Empty if the member was added without a name and has not started yet. */
   readonly name: string;
   readonly role: "voter" | "learner" | "leaving";
   readonly peerUrls: readonly string[];
@@ -126,18 +127,20 @@ export type MemberChange =
   | {
       readonly kind: "add";
       /**
-       * "": the member is known by its peer URLs, and brings the name of its process. Like
-       * `becomesVoter`, members of 0.2.0 cannot read that.
+       * If empty, the member is identified by its peer URLs and takes the name of its process.
+       * Members on 0.2.0 can read neither an empty name nor `becomesVoter`.
        */
       readonly name: string;
       readonly peerUrls: readonly string[];
       /** The leader promotes it once it has caught up. */
       readonly becomesVoter?: true;
     }
-  /** Makes a learner a voter; with `replacing`, that member is removed in the same step. */
+  /**
+   * Promotes a learner to a voter. The member `replacing`, if given, is removed in the same step.
+   */
   | { readonly kind: "promote"; readonly member: NodeId; readonly replacing: NodeId | null }
   | { readonly kind: "remove"; readonly member: NodeId }
-  /** Where the other members connect to it. */
+  /** Changes the URLs at which the other members connect to the member. */
   | { readonly kind: "update"; readonly member: NodeId; readonly peerUrls: readonly string[] };
 
 export type ChangeRefusal =
@@ -146,22 +149,22 @@ export type ChangeRefusal =
   | "overloaded"
   /** Another change is in progress, or this leader is too new to know. Try again. */
   | "change-pending"
-  /** An empty or too long name, or an invalid peer URL. */
+  /** The name is too long, or a peer URL is invalid. */
   | "bad-member"
-  /** A member has that name or one of these peer URLs. */
+  /** A member already uses that name or one of these peer URLs. */
   | "member-exists"
   | "no-such-member"
-  /** It votes already. */
+  /** The member is already a voter. */
   | "not-a-learner"
-  /** It has not started yet, or not caught up with the log. Try again later. */
+  /** The learner has not started yet, or has not caught up with the log. Try again later. */
   | "learner-behind"
-  /** Too few of the voters after the change can be reached now. */
+  /** Too few of the voters in the new configuration are currently reachable. */
   | "would-lose-quorum"
   | "last-voter";
 
 /**
- * `unknown`: this node lost its leadership before the change was complete; look at the members
- * later.
+ * `unknown` means that this node lost leadership before the change was complete. Check the member
+ * list later.
  */
 export type ChangeOutcome =
   | { readonly ok: true; readonly member: NodeId }
@@ -176,7 +179,7 @@ export type TransferOutcome =
         | "not-a-voter"
         /** No voter can be reached. */
         | "no-successor"
-        /** It did not take over within an election timeout. */
+        /** The successor did not take over within an election timeout. */
         | "not-taken-over";
     };
 
@@ -190,50 +193,57 @@ export interface LogStatus {
   readonly commitIndex: LogIndex;
   readonly appliedIndex: LogIndex;
   readonly lastIndex: LogIndex;
-  /** The term of that entry. Of two logs the one with the greater (term, index) has more. */
+  /** The term of the last entry. The log with the higher (term, index) is more up to date. */
   readonly lastTerm: Term;
-  /** Bytes of log written since the newest durable snapshot: the host snapshots by it. */
+  /**
+   * Bytes of log written since the newest durable snapshot. The host uses this to schedule
+   * snapshots.
+   */
   readonly bytesSinceSnapshot: number;
   readonly snapshotIndex: LogIndex;
-  /** The reason why the node may not vote yet, for people; absent if it may. */
+  /** A readable reason why the node may not vote yet. Absent if it may vote. */
   readonly waitingFor?: string;
   readonly peers: readonly { readonly id: NodeId; readonly connected: boolean }[];
 }
 
 export interface ReplicatedLog {
   /**
-   * Starts the log: recovers from disk, restores the host, then joins the cluster. `started` with
-   * null on success, after a `committed` call for each entry that this node knew to be committed
-   * when it stopped. Those that it did not know follow as the cluster confirms them.
+   * Starts the log: recovers from disk, restores the host, then joins the cluster. On success,
+   * `started` is called with null, after a `committed` call for each entry that this node knew to
+   * be committed when it stopped. Later entries follow as the cluster confirms them.
    */
   start(host: LogHost, started: (failure: LogFailure | null) => void): void;
   /**
-   * Leader: appends an entry. `payload` (1 byte … the entry limit) belongs to the log from now on.
-   * With `onlyInTerm`, refused unless this node leads in exactly that term. `ok` promises nothing
-   * yet: the entry is committed when the host receives (index, term), and never will be once the
-   * host has received another term's entry at `index`, or an entry of a later term at or before it.
+   * Appends an entry on the leader. The log takes ownership of `payload` (1 byte … the entry
+   * limit). With `onlyInTerm`, the append is rejected unless this node is the leader in exactly
+   * that term.
+   *
+   * `ok` is not yet a guarantee. The entry is committed when the host receives its index and term.
+   * It will never be committed once the host has received an entry of another term at `index`, or
+   * an entry of a later term at or before `index`.
    */
   append(payload: Uint8Array, onlyInTerm: Term | null): AppendOutcome;
   /**
-   * A linearizable read point, on any node: `done(true)` after every entry that was committed
-   * anywhere before this call has been passed to the host, with no `committed` between that and the
-   * callback's return. `done(false)`: no leader confirmed it in time; try again or report it.
+   * A linearizable read point, on any node. Calls `done(true)` after every entry that was committed
+   * anywhere before this call has been passed to the host. No `committed` call occurs between that
+   * point and the callback's return. `done(false)` means that no leader confirmed the read in time;
+   * retry or report the failure.
    */
   barrier(done: (confirmed: boolean) => void): void;
   /**
-   * On the serving leader: `done(term)` after a quorum has answered a heartbeat round *begun after
-   * this call* in `term`; `done(null)` if this node does not lead, or lost its leadership before
-   * that.
+   * On the serving leader, calls `done(term)` after a quorum has answered a heartbeat round that
+   * *began after this call* in `term`. Calls `done(null)` if this node is not the leader, or loses
+   * leadership first.
    */
   confirmLeadership(done: (confirmedIn: Term | null) => void): void;
   leadership(): Leadership;
-  /** Offers the host an entry again that `mayApply` has declined. */
+  /** Retries an entry that `mayApply` has declined. */
   resumeApplying?(): void;
   /**
-   * Sends a request to `node` (this node itself included). `done(answer)`, or `done(null)` if the
-   * connection broke or is down, or if no response came within the log's time limit: then the
-   * request may or may not have arrived. Requests arrive in the order sent; one that `isUrgent`
-   * does not wait behind data, and may overtake others.
+   * Sends a request to `node`, which may be this node. Calls `done` with the response, or with null
+   * if the connection is down, breaks or times out. After null, the request may or may not have
+   * arrived. Requests arrive in the order sent, except that an urgent request does not wait behind
+   * data and may overtake others.
    */
   request(
     node: NodeId,
@@ -243,18 +253,21 @@ export interface ReplicatedLog {
   ): void;
   /**
    * Begins a snapshot of the state at `index`, which must be the last index passed to the host.
-   * null if one is being written already or the log is stopping.
+   * Returns null if a snapshot is already being written or the log is stopping.
    */
   beginSnapshot(index: LogIndex): SnapshotSink | null;
   members(): readonly LogMember[];
   /**
-   * Leader: changes the members. `done` once, in a later event-loop iteration, when the change is
-   * complete or refused.
+   * Changes the membership, on the leader. Calls `done` once, in a later event-loop iteration, when
+   * the change is complete or rejected.
    */
   changeMembers(change: MemberChange, done: (outcome: ChangeOutcome) => void): void;
-  /** Leader: transfers the leadership to `to`, or (null) to the best follower. `done` as above. */
+  /**
+   * Transfers leadership to `to`, or to the best follower if `to` is null. Calls `done` once, in a
+   * later event-loop iteration.
+   */
   transferLeadership(to: NodeId | null, done: (outcome: TransferOutcome) => void): void;
   status(): LogStatus;
-  /** Transfers the leadership if it leads, closes connections and files, then calls `done`. */
+  /** Transfers leadership if this node has it, closes connections and files, then calls `done`. */
   stop(done: () => void): void;
 }
