@@ -229,7 +229,7 @@ class Client:
         return Schedule(self._open()[1], job, every=every, tz=tz, **how)
 
     def queue(self, name: str, codec: Codec[V] = JSON) -> Queue[V]:
-        """Returns the work queue with this name. Values are encoded with `codec`, JSON by default."""
+        """Returns the named work queue. Values are encoded with `codec`, JSON by default."""
         return Queue(*self._open(), name, codec)
 
     def sequence(self, name: str) -> NumberSequence:

@@ -150,7 +150,7 @@ class Client(Connection):
         return Schedule(self, lambda hf: hf.schedule(job, every=every, tz=tz, **how))
 
     def queue(self, name: str, codec: Codec[V] = JSON) -> Queue[V]:
-        """Returns the work queue with this name. Values are encoded with `codec`, JSON by default."""
+        """Returns the named work queue. Values are encoded with `codec`, JSON by default."""
         return Queue(self, lambda hf: hf.queue(name, codec))
 
     def sequence(self, name: str) -> NumberSequence:
