@@ -193,7 +193,7 @@ describe("the real disk", () => {
     expect(message).toBe(
       "/data/segment-1: the file size limit was reached (EFBIG: file too large, write)",
     );
-    expect(remedy).toMatch(/allow larger files \(LimitFSIZE=.*ulimit -f/);
+    expect(remedy).toMatch(/Allow larger files \(LimitFSIZE=.*ulimit -f/);
   });
 
   it("a directory that was removed is not to be started again, but put back", () => {
@@ -210,7 +210,7 @@ describe("the real disk", () => {
       const thrown = Object.assign(new Error(`${code}: too many open files`), { code });
       const { message, remedy } = diskFailure(diskError(thrown, "/data/segment-1"));
       expect(message).toBe(`/data/segment-1: ${code}: too many open files`);
-      expect(remedy).toMatch(/allow more open files \(LimitNOFILE=.*ulimit -n/);
+      expect(remedy).toMatch(/Allow more open files \(LimitNOFILE=.*ulimit -n/);
       expect(remedy).not.toContain("Check the device");
     }
   });
