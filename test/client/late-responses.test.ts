@@ -107,3 +107,13 @@ test("a lease that is reported as undecided is not renewed, and is retried soon"
   expect(held.signal.aborted).toBe(true);
   expect(cluster.node.of("lease.keepalive").length).toBeGreaterThan(4);
 });
+
+test("a replacement names a lease that was granted while it was being tried", async () => {
+  const { client, first } = await holder(Number.POSITIVE_INFINITY, 500);
+  const [, healthy] = cluster.nodes as [FakeNode, FakeNode];
+  while (healthy.of("lease.keepalive").length === 0) await cluster.advance(10);
+  const later = await cluster.outcome(client.session({ ttlMs: TTL_MS }).lock("y").acquire());
+  await cluster.advance(2000);
+  expect([first.isOpen, later.signal.aborted]).toEqual([false, false]);
+  expect(healthy.hellos.at(-1)?.leases).toHaveLength(2);
+});

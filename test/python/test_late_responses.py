@@ -26,10 +26,12 @@ class Wire:
         self.platform, self.node, self.late, self.events = platform, node, late, events
         self.is_open = True
         self.requests = []
+        self.leases = []
 
     def send(self, frame):
         for message in json.loads(frame):
             if "hello" in message:
+                self.leases = message["hello"].get("leases", [])
                 self.reply(0, {"welcome": {"clusterId": "c", "nodeId": "1", "leader": "1"}})
                 continue
             self.requests.append(message)
@@ -110,3 +112,13 @@ def test_closing_the_client_closes_the_candidates():
     holder.engine.close()
     holder.pass_time(10_000)
     assert holder.open_nodes() == []
+
+
+def test_a_replacement_names_a_lease_that_was_granted_while_it_was_being_tried():
+    holder = Holder(FOREVER, 600)
+    while len(holder.wires) < 2 or not holder.wires[1].requests:
+        holder.pass_time(10)
+    holder.engine.keepalive.add(Lease(holder, "b2", TTL, 1000, holder.now()))
+    while holder.wires[0].is_open:
+        holder.pass_time(10)
+    assert [wire.leases for wire in holder.wires if wire.is_open] == [["a1", "b2"]]

@@ -201,3 +201,13 @@ def test_an_interrupt_at_any_call_in_a_block_leaves_nothing_held(holdfast):
 def test_a_name_that_is_not_a_string_is_rejected(holdfast, name):
     with pytest.raises(HoldfastError, match="name must be a string"):
         holdfast.lock(name)
+
+
+def test_a_thread_that_once_missed_the_lock_can_release_a_later_grant(holdfast):
+    lock = holdfast.lock("x")
+    with ThreadPoolExecutor(1) as pool:
+        with holdfast.lock("x"):
+            assert not pool.submit(lock.acquire, blocking=False).result()
+        lock.acquire()
+        assert pool.submit(lock.release).result()
+    assert not lock.locked()

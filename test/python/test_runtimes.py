@@ -193,6 +193,14 @@ def test_close_on_signal_releases_the_lock_before_the_process_dies(holdfast, kin
     until(lambda: not holdfast.lock("x").locked())
 
 
+def test_close_on_signal_exits_a_process_1_which_its_own_signal_cannot_kill(holdfast):
+    as_process_1 = "import os\nos.getpid = lambda: 1\nos.kill = lambda *_: None\n"
+    with program(as_process_1 + textwrap.dedent(HOLDERS["threads"])) as holder:
+        assert holder.stdout.readline() == "held\n"
+        holder.terminate()
+        assert holder.wait(30) == 128 + signal.SIGTERM
+
+
 def test_a_multiprocessing_child_releases_its_locks_at_exit(holdfast):
     output_of("""
         import multiprocessing

@@ -27,6 +27,8 @@ class Hold(Generic[G]):
     def __init__(self, held: G, owner: object) -> None:
         self.held = held
         self.owner = owner
+        #: Callers whose own attempt to acquire failed while this grant existed.
+        self.missed_by: weakref.WeakSet[object] | None = None
         #: In asyncio, the scope that cancels the block when the lock is lost.
         self.scope: Any = None
 
@@ -48,7 +50,17 @@ class Holds(Generic[G]):
         self._unreleased[hold] = True
 
     def missed(self, owner: object) -> None:
-        """Records that `owner` did not get the lock, or has already released a lost grant."""
+        """Records that `owner` did not get the lock, so it cannot release the current grants.
+
+        It can release later grants, because a pool may hand such a release to any of its threads.
+        """
+        for hold in list(self._unreleased):
+            if hold.missed_by is None:
+                hold.missed_by = weakref.WeakSet()
+            hold.missed_by.add(owner)
+
+    def released_lost(self, owner: object) -> None:
+        """Records that `owner` has released a lost grant, so a second release must do nothing."""
         self._empty_handed.add(owner)
 
     def own(self, owner: object) -> G | None:
@@ -59,9 +71,9 @@ class Holds(Generic[G]):
         """Returns the hold that a release by `owner` would end."""
         self._prune()
         hold = _choose(self._unreleased, owner)
-        if hold is not None and hold.owner is not owner and owner in self._empty_handed:
-            return None
-        return hold
+        if hold is None or hold.owner is owner:
+            return hold
+        return None if owner in self._empty_handed or owner in (hold.missed_by or ()) else hold
 
     def take(self, owner: object) -> G:
         """Removes and returns the grant that `owner` releases."""
@@ -71,6 +83,9 @@ class Holds(Generic[G]):
         if not self._unreleased:
             raise RuntimeError(f"{self._name} is not held by this object")
         self._empty_handed.discard(owner)
+        for hold in list(self._unreleased):
+            if hold.missed_by is not None:
+                hold.missed_by.discard(owner)
         raise RuntimeError(
             f"{self._name} is held by another thread or task, and this one has no grant to "
             "release; to release a particular grant, call release() on what acquire() returned"

@@ -42,6 +42,9 @@ def _on_signal(number: int, _frame: object) -> None:
         if clients:
             clients.pop().close_then(close_next)
         else:
+            if os.getpid() == 1:
+                # Linux discards the signal for process 1, which would work on without its locks.
+                os._exit(128 + number)
             os.kill(os.getpid(), number)
 
     close_next()

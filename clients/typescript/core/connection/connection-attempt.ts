@@ -55,6 +55,7 @@ export class ConnectionAttempt {
   #cancel: Cancel | null = null;
   #isOver = false;
   #startedAtMs = 0;
+  #leasesInHello: readonly string[] = [];
 
   constructor(platform: Platform, target: AttemptTarget, hello: HelloFields, owner: AttemptOwner) {
     this.#platform = platform;
@@ -66,6 +67,12 @@ export class ConnectionAttempt {
   /** The time since `start`. */
   get elapsedMs(): number {
     return this.#platform.monotonicMs() - this.#startedAtMs;
+  }
+
+  /** Whether the hello named every current lease. The node sends events only for those. */
+  get coversAllLeases(): boolean {
+    const named = new Set(this.#leasesInHello);
+    return this.#hello.leases().every(lease => named.has(lease));
   }
 
   start(): void {
@@ -131,6 +138,7 @@ export class ConnectionAttempt {
   #helloMessage(token: string | undefined): HelloMessage {
     const { client } = this.#hello;
     const leases = this.#hello.leases();
+    this.#leasesInHello = leases;
     return {
       hello: {
         v: PROTOCOL_VERSION,

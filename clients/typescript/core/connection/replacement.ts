@@ -174,6 +174,12 @@ class Candidate {
     // If the response ended a lease, a callback of that lease may have stopped the search.
     if (this.#isStopped) return;
     this.#timer?.();
+    if (!attempt.coversAllLeases) {
+      // A lease was granted on the old connection meanwhile. Its losses would go unreported here.
+      attempt.drop();
+      this.dial();
+      return;
+    }
     this.#attempt = null;
     this.#owner.onFound(attempt, welcome);
   }

@@ -114,7 +114,7 @@ class Lock:
         task = asyncio.current_task()
         held = self._holds.take(task)
         if held.lost:
-            self._holds.missed(task)
+            self._holds.released_lost(task)
         return await held.release(timeout)
 
     async def __aenter__(self) -> Held:

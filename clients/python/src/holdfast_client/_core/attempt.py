@@ -30,6 +30,7 @@ class Attempt:
         self._timer: Cancel | None = None
         self._hello: dict[str, Any] = {}
         self._leases: Callable[[], list[str]] = list
+        self._leases_in_hello: list[str] = []
         self._is_over = False
         self._is_used = False
 
@@ -39,6 +40,11 @@ class Attempt:
         late = f"no answer within {within_ms:.0f} ms"
         self._timer = self._platform.after(within_ms, lambda: self._failed(late, None))
         self._platform.token(self._dial)
+
+    @property
+    def covers_all_leases(self) -> bool:
+        """Whether the hello named every current lease. The node sends events only for those."""
+        return set(self._leases()) <= set(self._leases_in_hello)
 
     def drop(self) -> None:
         """Closes the connection. No further events are delivered."""
@@ -63,7 +69,7 @@ class Attempt:
     def on_open(self) -> None:
         if self._is_over or self.wire is None:
             return
-        leases = self._leases()
+        leases = self._leases_in_hello = self._leases()
         hello = {**self._hello, "leases": leases} if leases else self._hello
         self.wire.send(frame_of([{"hello": hello}]))
         self.owner.on_connected()

@@ -146,6 +146,11 @@ class _Candidate:
         if self._search.is_stopped or self._attempt is None:
             return
         self._cancel()
+        if not self._attempt.covers_all_leases:
+            # A lease was granted on the old connection meanwhile. Its losses would go unreported.
+            self._attempt.drop()
+            self.dial()
+            return
         attempt, self._attempt = self._attempt, None
         self._search.owner.replace(attempt, self._welcome)
 

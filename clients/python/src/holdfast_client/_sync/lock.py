@@ -100,7 +100,7 @@ class Lock(Bridge[AioLock]):
         held = self._holds.take(me)
         try:
             if held.lost:
-                self._holds.missed(me)
+                self._holds.released_lost(me)
             return held.release(timeout)
         except BaseException:
             held.release_soon()
