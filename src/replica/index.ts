@@ -4,4 +4,5 @@ export { HEAP_FOR_ALL_BYTES, type LiveHeap, stateWithin } from "./fitting-state.
 export type { ReplicaLimits } from "./limits.js";
 export type { Replica, ReplicaOptions } from "./options.js";
 export { createReplica } from "./replica.js";
+export { APPLIED_BEFORE } from "./skipping/advice.js";
 export { type RecordKind, recordsInMemory, type SkipRecords } from "./skipping/records.js";

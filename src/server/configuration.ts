@@ -361,7 +361,7 @@ export function configurationFrom(
   const where = flags.discovery ?? flags.discoveryEndpoints ?? flags.discoverySrv;
   if (where !== undefined)
     refuse("discovery", `${where} has not been queried; await discovered(flags) first`);
-  const dataDirectory = flags.dataDir ?? `${name}.holdfast`;
+  const dataDirectory = dataDirectoryOf(flags);
   if (dataDirectory === "") refuse("data-dir", "is empty; specify a directory or omit the flag");
   const listenPeer = endpoints("listen-peer-urls", flags.listenPeerUrls ?? DEFAULT_PEER_URL);
   const listenClient = endpoints(
@@ -428,3 +428,6 @@ export function configurationFrom(
     supervised: flags.supervised === true,
   };
 }
+
+export const dataDirectoryOf = ({ dataDir, name = "default" }: Flags): string =>
+  dataDir ?? `${name}.holdfast`;

@@ -4,6 +4,7 @@
  * list of members is therefore rejected if there is evidence that settings are missing.
  */
 import { nearest } from "../api/calls/similar.js";
+import { dataDirectoryOf } from "./configuration.js";
 import { ConfigurationError } from "./configuration-error.js";
 import { FLAG_NAMES } from "./flags.js";
 import { namesMembers, type Sources } from "./sources.js";
@@ -11,7 +12,13 @@ import { namesMembers, type Sources } from "./sources.js";
 /** The flags that decide which cluster a node belongs to. */
 const DECISIVE = /^(initial-cluster(-state)?|discovery(-srv|-endpoints)?|data-dir|config-file)$/;
 
-function evidenceIn({ flags, ofFile, unknownVariables }: Sources): string | null {
+function evidenceIn({
+  flags,
+  ofFile,
+  unknownVariables,
+  hasEmptyMemberList,
+}: Sources): string | null {
+  if (hasEmptyMemberList) return "the variable ETCD_INITIAL_CLUSTER is empty";
   const isEmpty = Object.keys(ofFile).every(field => field === "ofEtcd");
   if (flags.configFile !== undefined && isEmpty)
     return ofFile.ofEtcd === undefined
@@ -34,5 +41,22 @@ export function rejectLostSettings(sources: Sources): void {
   throw new ConfigurationError(
     `${evidence}, so this node would start a new cluster of one. Correct the settings or, if ` +
       "that is intended, name this member in --initial-cluster",
+  );
+}
+
+/**
+ * Releases before 0.4.0 ignored `ETCD_*` variables. After an upgrade, those variables must not move
+ * an existing member to an empty directory. Throws ConfigurationError.
+ */
+export function rejectMovedDirectory(
+  { flags, withoutEtcdVariables }: Sources,
+  holdsMember: (directory: string) => boolean,
+): void {
+  const [current, former] = [dataDirectoryOf(flags), dataDirectoryOf(withoutEtcdVariables)];
+  if (holdsMember(current) || !holdsMember(former)) return;
+  throw new ConfigurationError(
+    `ETCD_ variables select the empty data directory ${current}, but ${former} holds the data of ` +
+      "a member that ran without them. To keep that member, remove the variables. To start a new " +
+      `member, move ${former} away or set --data-dir`,
   );
 }

@@ -17,6 +17,7 @@ import { createReplica, type Replica } from "../replica/index.js";
 import { BLOCKING_STORAGE_LIMITS } from "../storage/contract.js";
 import { IDENTITY_NAME } from "../storage/names.js";
 import { listenAddresses } from "./addresses.js";
+import { AppliedIndexRecord } from "./applied-index.js";
 import { openAuditLog } from "./audit-log.js";
 import {
   type Configuration,
@@ -253,7 +254,7 @@ export async function startNode(
   const stopFollowing = (): void => {
     for (const one of [certificates, peers.certificates, heapMeter]) one?.stop();
   };
-  const { audit, skipping } = filesOf(configuration, logger, stopFollowing);
+  const { audit, applied, skipping } = filesOf(configuration, logger, stopFollowing);
   const localAdminToken = drawLocalAdminToken();
   const freeDiskBytes = freeSpaceOf(configuration.dataDirectory);
   const certificateExpiries = endsOf(certificates, peers.certificates);
@@ -301,22 +302,30 @@ export async function startNode(
   let stopping: Promise<void> | null = null;
   const stop = (): Promise<void> => {
     stopFollowing();
-    stopping ??= stopInOrder(api, replica).then(() => audit.close());
+    stopping ??= Promise.all([applied.stop(), stopInOrder(api, replica)]).then(() => audit.close());
     return stopping;
   };
   try {
     await startReplica(replica, failed);
+    applied.start(() => log.status().appliedIndex);
     noteForced(configuration.dataDirectory, configuration.forceNewCluster);
     writeLocalAdminToken(configuration.dataDirectory, localAdminToken);
   } catch (error) {
     await stop();
     throw peerListenFailure(error, configuration);
   }
-  const ports = api.addresses.map(({ port }) => port);
-  const clientUrls = configuration.listenClient.map((endpoint, at) =>
-    urlOf(endpoint, ports[listen.slice(0, at).flat().length] ?? 0),
+  return { clientUrls: clientUrlsOf(configuration, listen, api), failed, stop };
+}
+
+/** The client URLs with their actual ports. Each URL may have resolved to several addresses. */
+function clientUrlsOf(
+  { listenClient }: Configuration,
+  listen: readonly (readonly unknown[])[],
+  { addresses }: Api,
+): string[] {
+  return listenClient.map((endpoint, at) =>
+    urlOf(endpoint, addresses[listen.slice(0, at).flat().length]?.port ?? 0),
   );
-  return { clientUrls, failed, stop };
 }
 
 /** Opens the skip records and the audit log. On failure, calls `refused` and rethrows. */
@@ -327,7 +336,8 @@ function filesOf(configuration: Configuration, logger: NodeLogger, refused: () =
       skipRecords: skipRecordsIn(configuration.dataDirectory),
       onWarning: (message: string): void => logger.warn(message),
     };
-    return { skipping, audit: openAuditLog(configuration, logger) };
+    const applied = new AppliedIndexRecord(configuration.dataDirectory);
+    return { skipping, applied, audit: openAuditLog(configuration, logger) };
   } catch (error) {
     refused();
     throw error;

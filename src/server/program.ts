@@ -8,6 +8,7 @@ import { isatty } from "node:tty";
 import { type Logger, pino } from "pino";
 import { CommandFailure } from "../state/index.js";
 import { IDENTITY_NAME } from "../storage/names.js";
+import { readAppliedIndex } from "./applied-index.js";
 import { ConfigurationError, configurationFrom } from "./configuration.js";
 import { discovered } from "./discovery/index.js";
 import type { Joining } from "./discovery/join.js";
@@ -15,7 +16,7 @@ import { describeIgnored } from "./etcd-flags.js";
 import { etcdVariableOf } from "./etcd-variables.js";
 import { type Flags, parseServe } from "./flags.js";
 import { fileWriterTo, LogWriter, writerTo } from "./log-writer.js";
-import { rejectLostSettings } from "./lost-settings.js";
+import { rejectLostSettings, rejectMovedDirectory } from "./lost-settings.js";
 import { NodeFailure, type RunningNode, startNode, VERSION } from "./node.js";
 import { settingsOf } from "./settings.js";
 import { failureText } from "./skipped-commands.js";
@@ -41,6 +42,9 @@ const WRITTEN_WITHIN_MS = 100;
 
 /** Set when the node cannot continue. It overrides any later exit code. */
 let failedWith: number | null = null;
+
+/** How far earlier processes of this member have applied the log. */
+let appliedBefore = 0;
 
 /** Whether the reason for the exit has been printed. */
 let hasSaidWhy = false;
@@ -129,12 +133,14 @@ async function run(sources: Sources): Promise<void> {
   const { flags: given } = sources;
   let node: RunningNode | null = null;
   stopOnSignals(() => node, given.supervised === true);
+  rejectMovedDirectory(sources, holdsMember);
   // Discovery waits until all members have registered.
   const early = pino({ base: { node: given.name ?? "default" } }, log);
   const note: Joining["note"] = (level, message) => early[level](message);
   const flags = await discovered(given, { holdsMember, note });
   const configuration = configurationFrom(flags, holdsMember);
   if (!holdsMember(configuration.dataDirectory)) rejectLostSettings(sources);
+  appliedBefore = readAppliedIndex(configuration.dataDirectory);
   const settings = settingsOf(flags, configuration);
   logger = pino({ level: configuration.logLevel, base: { node: configuration.name } }, log);
   logger.info(
@@ -174,7 +180,7 @@ function endOnCommandFailure(error: Error): void {
   const { stack } = error.cause instanceof Error ? error.cause : error;
   logger?.fatal({ code: "COMMAND_FAILED", command: error.id, stack }, error.message);
   out.flush();
-  const text = `holdfast: ${failureText(error)}\n`;
+  const text = `holdfast: ${failureText(error, appliedBefore)}\n`;
   errors.write(isJournal(2) ? asError(text) : text);
   process.exit(EXIT.cannotGoOn);
 }

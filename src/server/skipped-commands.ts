@@ -4,8 +4,9 @@
  */
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import type { RecordKind, SkipRecords } from "../replica/index.js";
+import { APPLIED_BEFORE, type RecordKind, type SkipRecords } from "../replica/index.js";
 import { type CommandFailure, entryOfSkipped } from "../state/index.js";
+import { readAppliedIndex } from "./applied-index.js";
 import { syncDirectory, writeDurably } from "./durable-file.js";
 
 /** Each file lists one id per line. Release 0.3.0 reads and writes `skipped-commands` too. */
@@ -24,6 +25,7 @@ export function skipRecordsIn(dataDirectory: string): SkipRecords {
     disputed: readIds(pathOf("disputed")),
   };
   return {
+    appliedBefore: readAppliedIndex(dataDirectory),
     read: kind => lists[kind],
     write: (kind, ids) => {
       if (ids.length > 0) writeDurably(pathOf(kind), `${ids.join("\n")}\n`);
@@ -50,9 +52,15 @@ function readIds(path: string): readonly string[] {
  * The member cannot know whether the others have crashed too, and members of 0.3.0 obey the flag
  * unchecked. So the advice must never put the flag on a member that still runs.
  */
-export const failureText = (failure: CommandFailure): string =>
-  `COMMAND_FAILED: ${failure.message}. Do not touch the members that are still running, and start ` +
-  "this member again. If it crashes again while a majority of the members is running, start it " +
-  "with the version that they run, or replace it (holdfast member remove, then add it again with " +
-  "an empty data directory). Only if this command has crashed a majority of the members, start " +
-  `each crashed member with --skip-command=${failure.id} in its flags`;
+export function failureText(failure: CommandFailure, appliedBefore: number): string {
+  const what = `COMMAND_FAILED: ${failure.message}`;
+  if (failure.index <= appliedBefore) return `${what}. ${APPLIED_BEFORE}`;
+  return (
+    `${what}. Leave the members that are still running as they are, and start this member again. ` +
+    "If the crash followed an upgrade, start the previous version instead. If it crashes again " +
+    "while a majority of the members is running, start it with the version that they run, or " +
+    "replace it (holdfast member remove, then add it again with an empty data directory). Only if " +
+    "this command has crashed a majority of the members, and no version has ever applied it, " +
+    `start each crashed member with --skip-command=${failure.id} in its flags`
+  );
+}

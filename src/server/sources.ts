@@ -16,6 +16,10 @@ export interface Sources {
   /** The names of the flags whose values come from `ETCD_*` variables. */
   readonly fromEtcdVariables: readonly string[];
   readonly unknownVariables: readonly string[];
+  /** The settings as they would be without any `ETCD_*` variable. */
+  readonly withoutEtcdVariables: Flags;
+  /** `ETCD_INITIAL_CLUSTER` is set but empty, as when a unit's template expands to nothing. */
+  readonly hasEmptyMemberList: boolean;
 }
 
 /** Whether the flags list the members or say how to discover them. */
@@ -48,6 +52,8 @@ export function readSources(given: Flags, variables: Variables = process.env): S
       ...Object.keys(inherited.ofEtcd ?? {}).filter(flag => !(flag in ownOfEtcd)),
     ],
     unknownVariables: [...unknownVariables(variables), ...etcd.unknown],
+    withoutEtcdVariables: given.configFile === undefined ? given : own,
+    hasEmptyMemberList: given.supervised !== true && variables.ETCD_INITIAL_CLUSTER?.trim() === "",
   };
 }
 

@@ -114,3 +114,20 @@ test("a command that a majority has applied is not skipped, even if all members 
   expect(await has(n1, "after")).toBe(true);
   expect(n2.log()).toMatch(/--skip-command=\S+ is rejected/);
 });
+
+test("a command that crashes a member only when a new version replays it is not skipped", async () => {
+  failing = new Set();
+  cluster = await Cluster.plan(1, []);
+  await restart();
+  const [n1] = cluster.nodes as [Node];
+  expect((await put(n1, "poison")).status).toBe(200);
+  await n1.stop();
+
+  n1.start(throwing.path);
+  expect(await n1.exit).toBe(1);
+  expect(lastLine(n1)).toMatch(/^holdfast: COMMAND_FAILED: .* has applied the command before/);
+  expect(lastLine(n1)).not.toContain("--skip-command");
+
+  await restart();
+  expect(await has(n1, "poison")).toBe(true);
+});

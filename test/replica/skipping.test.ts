@@ -5,7 +5,9 @@ import type { Leadership, LogFailure } from "../../src/log/port/index.js";
 import { recordsInMemory } from "../../src/replica/index.js";
 import { PeerRpc } from "../../src/replica/rpc/peer-rpc.js";
 import { RPC } from "../../src/replica/rpc/wire.js";
+import type { SkipReport } from "../../src/replica/skipping/reports.js";
 import { SkippedCommands } from "../../src/replica/skipping/skipped-commands.js";
+import { compare } from "../../src/replica/skipping/verdicts.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
 import { VirtualEventLoop } from "../../src/testing/virtual-loop.js";
 
@@ -29,6 +31,7 @@ interface Start {
 class Member {
   readonly records = recordsInMemory();
   readonly warnings: string[] = [];
+  role = "voter";
   appliedIndex = 0;
   skipped: string[] = [];
   isUp = false;
@@ -36,6 +39,7 @@ class Member {
   failure: LogFailure | null = null;
   options: Start = {};
   rpc: PeerRpc | null = null;
+  guard: SkippedCommands | null = null;
 
   constructor(
     readonly cluster: Members,
@@ -72,6 +76,7 @@ class Member {
       warn: message => this.warnings.push(message),
       fatal: failure => Object.assign(this, { failure, isUp: false }),
     });
+    this.guard = guard;
     let isReplaying = true;
     const step = (): void => {
       if (!this.isUp || this.rpc !== rpc) {
@@ -116,7 +121,7 @@ class Member {
     const peers = () => cluster.all.filter(one => one !== this);
     return {
       leadership,
-      members: () => cluster.all.map(one => ({ id: one.id, name: `n${one.id}`, role: "voter" })),
+      members: () => cluster.all.map(one => ({ id: one.id, name: `n${one.id}`, role: one.role })),
       status: () => ({
         ...leadership(),
         nodeId: id,
@@ -173,6 +178,15 @@ function skippedByMajority(): Members {
 }
 
 describe("--skip-command", () => {
+  it("is rejected if every member crashes while replaying a command that it has applied before", () => {
+    const s = new Members();
+    for (const { records } of s.all) Object.assign(records, { appliedBefore: LAST_INDEX });
+    s.crash(...s.all);
+    for (const member of s.all) member.start(FLAGGED);
+    expect(s.run(null)).toEqual(["SKIP_REJECTED", "SKIP_REJECTED", "SKIP_REJECTED"]);
+    expect(s.all[0].failure?.message).toContain("has applied the command before");
+  });
+
   it("is rejected if the command crashed a minority, even if every member gets the flag", () => {
     const s = new Members();
     const [n1, n2, n3] = s.all;
@@ -234,7 +248,42 @@ describe("--skip-command", () => {
   });
 });
 
+describe("a majority", () => {
+  it("does not include learners, and is more than half of the voters", () => {
+    const s = new Members();
+    const [n1, , n3] = s.all;
+    n3.role = "learner";
+    s.crash(n1, n3);
+    n1.start(FLAGGED);
+    n3.start(FLAGGED);
+    expect(s.run(null, [n1, n3])).toEqual(["waits after 6", "waits after 6"]);
+  });
+
+  it("that is waiting to skip a command does not confirm a member that has applied it", () => {
+    const report = { appliedIndex: LAST_INDEX, skipped: [], failed: [] };
+    const own = { ...report, isServingLeader: false, isLegacy: false };
+    const waiting = { ...own, appliedIndex: POISON_INDEX - 1, failed: [POISON] };
+    const beside = (other: SkipReport) => ({
+      own,
+      members: [own, other].map(one => ({ name: "n", isVoter: true, isConnected: true, report: one })),
+    });
+    expect(compare(beside(waiting)).kind).toBe("unknown");
+    expect(compare(beside({ ...own })).kind).toBe("agrees");
+  });
+});
+
 describe("a member that missed the decision", () => {
+  it("needs fresh reports under each new leader, although it kept running", () => {
+    const s = new Members();
+    const [n1, n2, n3] = s.all;
+    for (const member of s.all) member.start();
+    s.run(n1);
+    expect(n3.guard?.mayApply(LAST_INDEX + 1)).toBe(true);
+    n1.isUp = n2.isUp = false;
+    s.run(n2);
+    expect(n3.guard?.mayApply(LAST_INDEX + 1)).toBe(false);
+  });
+
   it.each([0, 2])("exits before the command, and skips it with the flag (leader %i)", leader => {
     const s = skippedByMajority();
     const [n1, , n3] = s.all;

@@ -19,6 +19,16 @@ export const skipRejected = (id: string, verdict: Verdict): LogFailure => ({
     `the members is running, you can instead replace this member ${REPLACE}`,
 });
 
+/** The advice for a command that crashes this member although an earlier process applied it. */
+export const APPLIED_BEFORE: string =
+  "This member has applied the command before, and acknowledged writes may depend on it, so it " +
+  "must not be skipped. Start this member with the version and settings that it last ran with";
+
+export const skipRewritesHistory = (id: string): LogFailure => ({
+  code: "SKIP_REJECTED",
+  message: `the command ${id} cannot be skipped. ${APPLIED_BEFORE}`,
+});
+
 /** This member has reached a command that the cluster skips, and was not started with the flag. */
 export const mustSkip = (id: string): LogFailure => ({
   code: "STATE_DIFFERS",

@@ -9,6 +9,8 @@ export type RecordKind = "failed" | "skipped" | "disputed";
 
 /** Lists of command ids. */
 export interface SkipRecords {
+  /** Earlier processes of this member have applied the log at least up to this index. */
+  readonly appliedBefore: number;
   read(kind: RecordKind): readonly string[];
   /** The list is durable when this returns. Throws if it cannot be written. */
   write(kind: RecordKind, ids: readonly string[]): void;
@@ -18,6 +20,7 @@ export interface SkipRecords {
 export function recordsInMemory(): SkipRecords {
   const lists = new Map<RecordKind, readonly string[]>();
   return {
+    appliedBefore: 0,
     read: kind => lists.get(kind) ?? [],
     write: (kind, ids) => void lists.set(kind, ids),
   };

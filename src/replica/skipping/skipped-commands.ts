@@ -11,7 +11,14 @@
 import type { Cancel, Clock } from "../../base/ports.js";
 import type { Leadership, LogFailure, ReplicatedLog } from "../../log/port/index.js";
 import { type StateMachine, withoutSkipSuffix } from "../../state/index.js";
-import { awaitsMembers, flagIgnored, mustSkip, skipRejected, stateDiffers } from "./advice.js";
+import {
+  awaitsMembers,
+  flagIgnored,
+  mustSkip,
+  skipRejected,
+  skipRewritesHistory,
+  stateDiffers,
+} from "./advice.js";
 import type { RecordKind, SkipRecords } from "./records.js";
 import { covers, entryOf, type SkipReport } from "./reports.js";
 import { Survey, type SurveyPorts } from "./survey.js";
@@ -193,10 +200,18 @@ export class SkippedCommands {
       this.#record("skipped", [...this.ids, id]);
       machine().skip([id]);
     } else if (isRequested) {
-      if (this.#recorded.failed.includes(id)) return this.#exit(null, skipRejected(id, verdict));
+      if (this.#recorded.failed.includes(id)) {
+        const failure = this.#isNew(id) ? skipRejected(id, verdict) : skipRewritesHistory(id);
+        return this.#exit(null, failure);
+      }
       warn(flagIgnored(id));
     }
     return true;
+  }
+
+  /** A crash counts towards skipping only if this member has never got past the command. */
+  #isNew(id: string): boolean {
+    return entryOf(id) > this.#ports.records.appliedBefore;
   }
 
   #ask(): void {
@@ -256,7 +271,7 @@ export class SkippedCommands {
     return {
       appliedIndex,
       skipped: [...skipped, ...ahead.filter(id => !isSuperseded(id))],
-      failed: this.#recorded.failed.filter(id => requested.includes(id)),
+      failed: this.#recorded.failed.filter(id => requested.includes(id) && this.#isNew(id)),
       isServingLeader: log.leadership().serving,
       isLegacy: false,
     };
