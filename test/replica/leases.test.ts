@@ -1,22 +1,11 @@
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it } from "vitest";
 import type { LeaseStatus } from "../../src/replica/coordinator/index.js";
-import { RPC } from "../../src/replica/rpc/wire.js";
-import { StateMachine } from "../../src/state/index.js";
-import { type Asked, type Client, Cluster } from "./cluster.js";
+import { type Client, Cluster } from "./cluster.js";
 
 const TTL = 1_000;
 
 function granted(s: Cluster, client: Client): string {
   return s.result(client.call("lease.grant", { ttlMs: TTL })).lease;
-}
-
-type Held = { readonly key: string; readonly lease: string };
-
-/** The key of a grant of that lock. */
-function heldKey(s: Cluster, client: Client, name: string, lease: string): string {
-  const grant = s.result(client.call("lock.acquire", { name, lease }));
-  if (!("key" in grant)) throw new Error("not granted");
-  return grant.key;
 }
 
 describe("grants", () => {

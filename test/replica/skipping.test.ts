@@ -265,7 +265,12 @@ describe("a majority", () => {
     const waiting = { ...own, appliedIndex: POISON_INDEX - 1, failed: [POISON] };
     const beside = (other: SkipReport) => ({
       own,
-      members: [own, other].map(one => ({ name: "n", isVoter: true, isConnected: true, report: one })),
+      members: [own, other].map(one => ({
+        name: "n",
+        isVoter: true,
+        isConnected: true,
+        report: one,
+      })),
     });
     expect(compare(beside(waiting)).kind).toBe("unknown");
     expect(compare(beside({ ...own })).kind).toBe("agrees");
