@@ -149,3 +149,16 @@ def test_changes_of_state_are_reported(holdfast):
         hf.ready()
     until(lambda: states[-2:] == ["ready", "closed"])
     assert removed == []
+
+
+def test_a_wait_of_no_time_checks_once(holdfast):
+    barrier, latch = holdfast.barrier("gate"), holdfast.latch("loaded", 2)
+    barrier.close()
+    latch.count_down()
+    for closed in (barrier, latch):
+        with pytest.raises(WaitTimeout):
+            closed.wait(0)
+    barrier.open()
+    latch.count_down()
+    barrier.wait(0)
+    latch.wait(0)

@@ -294,3 +294,27 @@ def test_waiting_for_a_lock_without_a_cluster_says_how_to_start_one(monkeypatch)
         monkeypatch.setattr(_settings, "LOCAL", [f"127.0.0.1:{reserved.getsockname()[1]}"])
         with connect(timeout=0.8) as hf, pytest.raises(Unavailable, match="holdfast dev"):
             hf.lock("x").acquire(timeout=0.8)
+
+
+def test_sys_exit_in_a_signal_handler_lets_the_running_item_finish(holdfast):
+    holdfast.queue("q").push(1)
+    source = """
+        import signal, sys
+        from holdfast_client import connect
+        def leave(*_):
+            print("stopping", flush=True)
+            sys.exit(0)
+        def handle(item):
+            print("working", flush=True)
+            sys.stdin.readline()
+        signal.signal(signal.SIGTERM, leave)
+        connect().queue("q").work(handle)
+    """
+    with program(source) as worker:
+        assert worker.stdout.readline() == "working\n"
+        worker.terminate()
+        assert worker.stdout.readline() == "stopping\n"
+        worker.communicate("\n", timeout=30)
+        assert worker.returncode == 0
+    left = holdfast.queue("q").inspect()
+    assert (left["ready"], left["claimed"], left["delayed"]) == (0, 0, 0)

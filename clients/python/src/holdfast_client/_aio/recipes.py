@@ -39,6 +39,11 @@ class _Recipe:
             raise WaitTimeout(message, code="WAIT_TIMEOUT", retryable=True) from None
 
 
+def _is_zero(timeout: Duration | None) -> bool:
+    """A wait of no time checks once. The time for that request does not count as waiting."""
+    return timeout is not None and ms_of("timeout", timeout) == 0
+
+
 def _unchanged(entry: Entry | None) -> Condition:
     return "absent" if entry is None else entry.mod_revision
 
@@ -89,6 +94,8 @@ class Barrier(_Recipe):
 
     async def wait(self, timeout: Duration | None = None) -> None:
         """Returns when the barrier is open. Raises :class:`WaitTimeout` after `timeout`."""
+        if _is_zero(timeout) and await self._kv.get(self.name) is None:
+            return
         await self._within(timeout, self._opened())
 
     async def _opened(self) -> None:
@@ -136,6 +143,10 @@ class Latch(_Recipe):
 
     async def wait(self, timeout: Duration | None = None) -> None:
         """Returns when the latch is open. Raises :class:`WaitTimeout` after `timeout`."""
+        if _is_zero(timeout):
+            counts = {"prefix": f"{self.name}/", "countOnly": True}
+            if (await self._context.request("kv.range", counts, None))["count"] >= self._count:
+                return
         await self._within(timeout, self._opened())
 
     async def _opened(self) -> None:

@@ -172,7 +172,7 @@ class Runner:
         """Like `run`, but calls `tell` in the loop as soon as `stop` is true, or on Ctrl-C."""
         task = LoopTask(self.loop, work)
         has_told = False
-        interrupt: KeyboardInterrupt | None = None
+        interrupt: KeyboardInterrupt | SystemExit | None = None
         try:
             self._submit(task)
             while not task.is_done:
@@ -181,7 +181,8 @@ class Runner:
                     if not has_told and stop():
                         has_told = True
                         self.soon(tell)
-                except KeyboardInterrupt as error:
+                except (KeyboardInterrupt, SystemExit) as error:
+                    # A signal handler that calls sys.exit() asks for the same orderly stop.
                     if interrupt is not None:
                         raise
                     interrupt = error
