@@ -117,7 +117,7 @@ describe("over Holdfast", () => {
   });
 
   test("one cluster, one client: two are refused", () => {
-    expect(() => new Redlock([client, connect(node.url)])).toThrow(/clients must be one/);
+    expect(() => new Redlock([client, connect(node.url)])).toThrow(/clients must be exactly one/);
   });
 
   test("a resource that is given twice counts once", async () => {

@@ -89,7 +89,7 @@ test("clients of Redis are refused at once, and so is a client that is in no lis
   const { client } = new MadeUpClient();
   for (const clients of [[redis], redis, client, [], null, [client, new MadeUpClient().client]])
     expect(() => new Redlock(clients as HoldfastClient[])).toThrow(
-      "clients must be one Holdfast client, [connect()]",
+      "clients must be exactly one Holdfast client, as in new Redlock([connect()])",
     );
 });
 
