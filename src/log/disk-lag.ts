@@ -37,8 +37,11 @@ export class DiskLag {
     const lagBytes = storage.pendingBytes - raft.uncommittedBytes;
     if (lagBytes <= maxLagBytes || raft.bestSuccessor() === null) return;
     this.#ticksToRetry = retryTicks;
-    const behind = `${Math.round(lagBytes / MEBIBYTE)} MiB of log behind the majority`;
-    note("warn", `this node's disk is ${behind}; transferring leadership to another member`, {});
+    const mebibytes = Math.round(lagBytes / MEBIBYTE);
+    const message =
+      `this node's disk is ${mebibytes} MiB of log behind the majority; ` +
+      "transferring leadership to another member";
+    note("warn", message, {});
     transfer.begin(null, () => {});
   }
 }
