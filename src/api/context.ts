@@ -1,4 +1,4 @@
-/** What all endpoints of a node share: its coordinator, the compiled checks and ports. */
+/** The dependencies that all endpoints of a node share. */
 
 import type { FastifyBaseLogger } from "fastify";
 import type { OperationName } from "holdfast-protocol";
@@ -29,7 +29,7 @@ export interface ApiContext {
   readonly input: FairInput;
   readonly version: string;
   nextRequestId(): string;
-  /** A client has disconnected: what waits of it is dropped. */
+  /** Drops the queued input and calls of a client that has disconnected. */
   disconnected(source: Source): void;
 }
 

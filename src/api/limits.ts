@@ -6,18 +6,18 @@ const MIB = 1024 * 1024;
 
 export const API_LIMITS = {
   maxRequestBytes: LIMITS.bodyBytes,
-  /** One frame from a client. */
+  /** The maximum size of a WebSocket frame from a client. */
   maxFrameBytes: LIMITS.frameBytes,
   maxMessagesPerFrame: LIMITS.messagesPerFrame,
-  /** Of one listener. */
+  /** The maximum number of connections per listener. */
   maxConnections: 10_000,
   maxPendingPerConnection: LIMITS.outstandingRequests,
   maxLeasesPerConnection: LIMITS.leasesPerMessage,
-  /** Beyond it a connection's streams and requests pause. */
+  /** Above this much unsent data, a connection's streams and requests are paused. */
   maxWatchBacklogBytes: 8 * MIB,
-  /** Requests of one connection that are incomplete or wait behind others; more are rejected. */
+  /** The maximum size of a connection's requests that are incomplete or queued. */
   maxBufferedRequestBytes: 64 * MIB,
-  /** Of calls that wait for their client's turn. */
+  /** The maximum total size of the expensive calls that are queued. */
   maxQueuedCallBytes: 64 * MIB,
   maxConnectionBacklogBytes: SHARED_LIMITS.maxConnectionBacklogBytes,
 } as const;

@@ -39,7 +39,7 @@ export class EtcdV3Api {
       stopped: ERRORS.stopped(),
       refused: ERRORS.nothingDone(),
       onBug: (error, method) =>
-        logger.error({ err: error, method }, "a bug in the node: the call failed"),
+        logger.error({ err: error, method }, "internal error while handling a call"),
     });
   }
 

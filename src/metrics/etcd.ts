@@ -1,12 +1,12 @@
 /**
- * The metrics of etcd that its alerts and dashboards use, with their names and types. What etcd
- * calls proposals are entries of the log.
+ * The etcd metrics that existing alerts and dashboards use, with etcd's names and types. A proposal
+ * in etcd corresponds to a log entry.
  */
 import type { CoordinatorStatus } from "../replica/coordinator/index.js";
 import { counter, type Family, gauge } from "./family.js";
 
 export class EtcdMetrics {
-  /** The first and the last term in which a leader was seen here; null: there was none yet. */
+  /** The first and last terms in which this node saw a leader, or null if it has seen none. */
   #terms: { readonly first: number; readonly last: number } | null = null;
 
   families(status: CoordinatorStatus): Family[] {
@@ -50,7 +50,7 @@ export class EtcdMetrics {
     ];
   }
 
-  /** A term has one leader at most, and with pre-votes it rarely has none. */
+  /** Counts terms, because a term has at most one leader and, with pre-voting, rarely has none. */
   #leaderChanges({ leader, term }: CoordinatorStatus): number {
     if (leader !== null) this.#terms = { first: this.#terms?.first ?? term, last: term };
     return this.#terms === null ? 0 : this.#terms.last - this.#terms.first + 1;

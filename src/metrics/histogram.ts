@@ -2,12 +2,12 @@
 
 export interface Counted {
   readonly boundsMs: readonly number[];
-  /** One more than bounds: the last is everything above. */
+  /** One count per bound, plus a last count for all longer durations. */
   readonly counts: ArrayLike<number>;
   readonly sumMs: number;
 }
 
-/** Counts durations: one array of buckets, so that counting costs nanoseconds. */
+/** Counts durations in a preallocated array, so that recording one takes only nanoseconds. */
 export class Durations implements Counted {
   readonly boundsMs: readonly number[];
   readonly counts: Float64Array;

@@ -1,4 +1,4 @@
-/** `/metrics` in Prometheus' text format: the process, the node, and how long operations took. */
+/** Collects all metrics of a node and renders them in the Prometheus text format. */
 import { getHeapStatistics } from "node:v8";
 import { type Metric, Registry } from "prom-client";
 import type { ApiContext } from "../api/context.js";
@@ -12,21 +12,21 @@ import { nodeMetrics } from "./node.js";
 import { collectProcessMetrics } from "./process.js";
 import { queueMetrics } from "./queues.js";
 
-/** By purpose: `client`, `peer`. In milliseconds since 1970. */
+/** Returns the expiry times of the `client` and `peer` certificates, in Unix milliseconds. */
 export type CertificateExpiries = () => Readonly<Record<string, number>>;
 
 export interface MetricsSources {
   readonly latencies: Latencies;
-  /** The open ones by kind. */
+  /** Returns the number of open connections by kind. */
   readonly connections: () => Readonly<Record<string, number>>;
-  /** How many sockets of clients may be open at once. */
+  /** The maximum number of open client sockets. */
   readonly maxConnections: number;
   readonly certificateExpiries?: CertificateExpiries | undefined;
-  /** On the disk of the data directory; null: unknown. */
+  /** Returns the free space on the data directory's disk, or null if it is unknown. */
   readonly freeDiskBytes?: (() => number | null) | undefined;
-  /** How long the log's writes took until they were durable. */
+  /** The time that log writes took to become durable. */
   readonly diskSyncs?: Counted | undefined;
-  /** Null: the main thread has the clients' sockets. */
+  /** Null if socket threads are disabled. */
   readonly threads: { readonly count: number; readonly busySeconds: number } | null;
 }
 

@@ -1,7 +1,7 @@
 /** The node's gauges and counters that have no labels. */
 import { counter, type Family, gauge } from "./family.js";
 
-/** By the name without `holdfast_`. Monitoring programs show these texts beside the metric. */
+/** Help texts, keyed by metric name without the `holdfast_` prefix. */
 const HELP: Readonly<Record<string, string>> = {
   applied_index: "The last log entry that is applied here.",
   calls_denied_total: "Requests refused for want of a right.",
@@ -70,7 +70,7 @@ const snake = (name: string): string =>
     .replace(/[^A-Za-z0-9_]/g, "_")
     .toLowerCase();
 
-/** By Prometheus' convention exactly the counters end with `_total`. */
+/** By Prometheus convention, a metric is a counter if and only if its name ends in `_total`. */
 export const nodeMetrics = (values: Readonly<Record<string, number>>): Family[] =>
   Object.entries(values).map(([key, value]) => {
     const name = snake(key);

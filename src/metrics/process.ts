@@ -1,4 +1,4 @@
-/** prom-client's metrics of the process, with an event-loop lag that is 0 on an idle node. */
+/** prom-client's process metrics, adjusted so that the event-loop lag of an idle node is 0. */
 import { collectDefaultMetrics, type Gauge, type Registry } from "prom-client";
 
 /**
@@ -7,7 +7,7 @@ import { collectDefaultMetrics, type Gauge, type Registry } from "prom-client";
  */
 const SAMPLE_EVERY_MS = 100;
 
-/** Node measures the time between samples, so these include the interval. */
+/** Node measures the time between samples, so these statistics include the sampling interval. */
 const LAGS = ["min", "max", "mean", "p50", "p90", "p99"] as const;
 
 export function collectProcessMetrics(registry: Registry): void {

@@ -1,15 +1,14 @@
 /**
  * Counts the bytes that the streams of one connection hold in memory, and evicts the largest
- * holders when the sum exceeds a limit. Small calls, such as the renewal of a lease, are therefore
- * never the ones that fail.
+ * holders when the total exceeds a limit. Small calls, such as keep-alives, therefore never fail.
  */
 
-/** Less is not counted, so that small calls cost nothing here. Their number is limited. */
+/** Smaller amounts are ignored to keep small calls fast. The number of calls has its own limit. */
 const COUNTED_BYTES = 4 * 1024;
 
 export interface HoldingsOptions<Holder> {
   readonly limitBytes: number;
-  /** The largest holder is neither counted nor evicted, so a single one may have any size. */
+  /** If true, the largest holder is neither counted nor evicted, so it may have any size. */
   readonly sparesLargest: boolean;
   /** Must release the holder's memory. */
   readonly evict: (holder: Holder) => void;
@@ -24,7 +23,7 @@ export class Holdings<Holder> {
     this.#options = options;
   }
 
-  /** Records what `holder` holds now. If that has grown, any holder may be evicted. */
+  /** Records the current size of `holder`. If the size has grown, any holder may be evicted. */
   set(holder: Holder, bytes: number): void {
     const counted = bytes < COUNTED_BYTES ? 0 : bytes;
     if (counted === 0 && this.#totalBytes === 0) return;

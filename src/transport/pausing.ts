@@ -5,9 +5,7 @@
 import type { Duplex } from "node:stream";
 import type { Pausable } from "./fairness/source.js";
 
-/**
- * Node's server sets `_paused` while too many responses are unsent, and later resumes by itself.
- */
+/** Node's server sets `_paused` while too many responses are unsent, and resumes automatically. */
 type ServedSocket = Duplex & { readonly _paused?: boolean; readonly parser?: object | null };
 
 export class PausableSocket implements Pausable {
@@ -27,8 +25,8 @@ export class PausableSocket implements Pausable {
   pause(): void {
     const socket = this.#socket;
     this.#isPaused = true;
-    // The native parser reads past the stream, and only this event stops it. A paused stream that
-    // fills its buffer starts the parser again, and `pause()` would not repeat the event.
+    // The native parser bypasses the stream, and only this event stops it. A paused stream that
+    // fills its buffer restarts the parser, and `pause()` would not emit the event again.
     if (socket.isPaused()) socket.emit("pause");
     else socket.pause();
   }

@@ -1,35 +1,35 @@
 /**
- * HTTP/1.1, HTTP/2 and TLS on one port, distinguished by a connection's first bytes. These are put
- * back, so that the protocol's server gets the socket unchanged.
+ * Serves HTTP/1.1, HTTP/2 and TLS on one port by inspecting the first bytes of each connection. The
+ * bytes are put back, so the protocol's server receives the socket unchanged.
  */
 import type { Server } from "node:http";
 import type { Socket } from "node:net";
 import type { Cancel, Clock } from "../base/ports.js";
 
-/** HTTP/2 begins so, and no request of HTTP/1.1 does. */
+/** The start of the HTTP/2 preface. No HTTP/1.1 request begins with it. */
 const PREFACE = Buffer.from("PRI");
-/** The first byte of a TLS handshake. No HTTP begins with it. */
+/** The first byte of a TLS handshake. No HTTP request begins with it. */
 const HANDSHAKE = 0x16;
 
 type Serve = (socket: Socket) => void;
 
 export interface OtherProtocols {
-  /** `http1` serves a connection of HTTP/1.1. */
+  /** Serves an HTTP/2 connection. `http1` passes a connection to the HTTP/1.1 server. */
   readonly http2: (socket: Socket, http1: Serve) => void;
-  /** Absent: there is no TLS. */
+  /** Absent if TLS is not configured. */
   readonly tls?: TlsHandshakes | undefined;
 }
 
 export interface TlsHandshakes {
   accept(socket: Socket): void;
-  /** `serve` gets what carries the data after a handshake. */
+  /** `serve` receives the TLS socket after each handshake. */
   onDecrypted(serve: Serve): void;
 }
 
 /**
- * Detects the other protocols before the listener of `server`. It gets all other connections, and
- * those that send nothing for `withinMs`, which it refuses. Returns a function that passes a
- * connection straight to the server for HTTP/1.1.
+ * Intercepts the connections of `server` and diverts HTTP/2 and TLS. `server` receives all other
+ * connections, and rejects those that send nothing for `withinMs`. Returns a function that passes a
+ * connection straight to `server`.
  */
 export function sharePort(
   server: Server,
@@ -73,8 +73,8 @@ interface Choice {
 const ignore = (): void => {};
 
 function look(socket: Socket, silent: Cancel, choice: Choice): void {
-  // An error closes the socket, and without a listener it would also stop the process. This one
-  // stays, because the socket has no other while it passes from one protocol's server to the next.
+  // An error without a listener would crash the process. This listener is never removed, because
+  // the socket has no other while it passes from one protocol's server to the next.
   socket.on("error", ignore);
   socket.once("close", silent);
   let held: Buffer = Buffer.alloc(0);
@@ -82,7 +82,7 @@ function look(socket: Socket, silent: Cancel, choice: Choice): void {
     const bytes = socket.read() as Buffer | null;
     if (bytes !== null) held = held.length === 0 ? bytes : Buffer.concat([held, bytes]);
     const isPreface = PREFACE.subarray(0, held.length).equals(held.subarray(0, PREFACE.length));
-    // An incomplete preface is not conclusive. Without bytes the connection has ended.
+    // An incomplete preface is not conclusive. If no bytes were read, the client has closed.
     if (bytes !== null && isPreface && held.length < PREFACE.length) {
       socket.once("readable", read);
       return;

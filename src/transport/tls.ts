@@ -1,7 +1,7 @@
 /**
- * TLS on the client port: the handshakes, and which clients are served. Client certificates are
- * checked here and not by Node, which would close the connection without a reason: a refused client
- * gets a response with the reason.
+ * TLS handshakes on client ports. Node is configured to accept untrusted client certificates,
+ * because it would otherwise close the connection without a reason. The API checks the result
+ * instead, and rejects each request with an explanation.
  */
 import { constants } from "node:crypto";
 import type { Socket } from "node:net";
@@ -12,14 +12,14 @@ import type { TlsHandshakes } from "./port-sharing.js";
 
 export interface ApiTls {
   readonly certificates: SecureContextOptions;
-  /** Serve only clients whose certificate is signed by a CA in `certificates.ca`. */
+  /** If true, only clients whose certificate is signed by a CA in `certificates.ca` are served. */
   readonly requiresClientCertificate: boolean;
 }
 
 const HANDSHAKE_WITHIN_MS = 10_000;
 /**
- * A handshake takes about a millisecond of the event loop. After a restart all clients reconnect at
- * once, and heartbeats between the nodes must not wait for them.
+ * A handshake occupies the event loop for about a millisecond. After a restart all clients
+ * reconnect at the same time, and Raft heartbeats must not wait for their handshakes.
  */
 const HANDSHAKES_PER_ITERATION = 8;
 /**
@@ -30,8 +30,8 @@ const END_OVER_MS = 10_000;
 const DAY_MS = 86_400_000;
 
 /**
- * Sessions are never resumed: a resumed one counts as authorized without a certificate, also if
- * that was revoked meanwhile.
+ * Disables session resumption. A resumed session counts as authorized without presenting a
+ * certificate, even if the certificate has since been revoked.
  */
 const withoutTickets = (certificates: SecureContextOptions): SecureContextOptions => ({
   ...certificates,
@@ -39,13 +39,14 @@ const withoutTickets = (certificates: SecureContextOptions): SecureContextOption
   secureOptions: constants.SSL_OP_NO_TICKET,
 });
 
-/** The TLS of one listener. */
+/** The TLS configuration and connections of one listener. */
 export interface ClientTls extends TlsHandshakes {
   /**
-   * For later handshakes. If the certificates are invalid, throws Node's error and changes nothing.
+   * Replaces the certificates for future handshakes. If they are invalid, throws Node's error and
+   * changes nothing.
    */
   setCertificates(certificates: SecureContextOptions): void;
-  /** Closes the present connections gradually: their clients connect again. */
+  /** Gradually closes the current connections, so that their clients reconnect. */
   endConnections(): void;
 }
 
@@ -59,10 +60,10 @@ export class TlsAcceptor implements ClientTls {
     this.#clock = clock;
     this.#server = createServer({
       ...withoutTickets(certificates),
-      // Proxies written in Go offer both, and can pass gRPC on only over HTTP/2.
+      // Proxies written in Go offer both protocols, and can forward gRPC only over HTTP/2.
       ALPNProtocols: ["h2", "http/1.1"],
       handshakeTimeout: HANDSHAKE_WITHIN_MS,
-      // Browsers ask their user for one, so it is requested only if required.
+      // Browsers prompt the user for a certificate, so one is requested only if required.
       requestCert: requiresClientCertificate,
       rejectUnauthorized: false,
     });
@@ -71,7 +72,7 @@ export class TlsAcceptor implements ClientTls {
     this.#server.on("secureConnection", socket => {
       this.#open.add(socket);
       socket.once("close", () => this.#open.delete(socket));
-      // Others get a response with the reason.
+      // Unauthorized clients stay connected, so that they get a response with the reason.
       if (requiresClientCertificate && socket.authorized) this.#endAtExpiry(socket);
     });
   }
@@ -81,10 +82,10 @@ export class TlsAcceptor implements ClientTls {
   }
 
   accept(socket: Socket): void {
-    // Nothing else listens for errors while it waits.
+    // Nothing else listens for errors while the socket is queued.
     socket.on("error", () => {});
-    // HTTP's sockets may be half-open: a client that left during its handshake would stay until the
-    // time limit.
+    // The HTTP server allows half-open sockets, so a client that disconnected during its handshake
+    // would otherwise remain until the timeout.
     socket.allowHalfOpen = false;
     this.#waiting.push(socket);
     if (this.#waiting.length === 1) setImmediate(() => this.#next());
@@ -110,7 +111,7 @@ export class TlsAcceptor implements ClientTls {
     const check = (): void => {
       const leftMs = Date.parse(end) - this.#clock.wallMs();
       if (leftMs <= 0) socket.destroy();
-      // Asked for again each day: the machine's clock may be corrected.
+      // Checks again at least daily, because the system clock may be corrected.
       else cancel = this.#clock.after(Math.min(leftMs, DAY_MS), check);
     };
     socket.once("close", () => cancel());
@@ -131,11 +132,11 @@ export class TlsAcceptor implements ClientTls {
 
 const carriers = new WeakMap<Socket, Socket>();
 
-/** A connection within the process has the certificates of the one that carries its requests. */
+/** Gives an in-process connection the TLS identity of the connection that carries its requests. */
 export const carriedBy = (socket: Socket, carrier: Socket): void =>
   void carriers.set(socket, carrier);
 
-/** What is asked of a client's certificate. */
+/** The result of verifying a client's certificate. */
 export interface ClientCertificate {
   readonly authorized: boolean;
   /** OpenSSL's code, such as CERT_HAS_EXPIRED. */
@@ -147,7 +148,7 @@ export interface ClientCertificate {
 
 type Encrypted = TLSSocket | { readonly secured: ClientCertificate };
 
-/** Of a socket thread's connection `secured` is set when it has had a TLS handshake. */
+/** A socket thread's connection has `secured` set after its TLS handshake. */
 const isEncrypted = (socket: object): socket is Encrypted =>
   socket instanceof TLSSocket || ("secured" in socket && socket.secured !== null);
 
@@ -174,8 +175,8 @@ export function clientCertificate(given: Socket): ClientCertificate | null {
 export const usesTls = (socket: Socket): boolean => isEncrypted(carriers.get(socket) ?? socket);
 
 /**
- * As whom a client's certificate names it: by its common name, as in etcd. Only what a trusted CA
- * has signed counts. Of several common names none does.
+ * Returns the user name in a client's certificate, which is its common name, as in etcd. Returns
+ * undefined unless a trusted CA signed the certificate and it has exactly one common name.
  */
 export function certificateName(socket: Socket): string | undefined {
   const certificate = clientCertificate(socket);

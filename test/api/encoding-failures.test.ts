@@ -49,7 +49,7 @@ test("an error whose details cannot be encoded still gets a response", async () 
 test("a stream that cannot begin closes its connection, and nothing else", async () => {
   node.coordinator.scripts["watch.start"] = call => call.succeed({ revision: Symbol("none") });
   await expect(node.ask("GET", "/v1/watch?key=a")).rejects.toThrow();
-  expect(logged).toContain("a bug in the node");
+  expect(logged).toContain("internal error");
   expect((await node.ask("GET", "/version")).status).toBe(200);
 });
 

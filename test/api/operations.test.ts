@@ -110,16 +110,16 @@ describe("operations over HTTP", () => {
       (await post("/v1/kv/txn", { success })).json.error.message;
     expect(await steps({ ack: {} }, { nack: {} })).toMatch(/^success\[0\]\.ack\.name is missing/);
     expect(await steps({ nack: {} })).toBe(
-      "unknown field success[0].nack; known are put, append, delete, range, txn, push, ack, draw",
+      "unknown field success[0].nack; valid fields: put, append, delete, range, txn, push, ack, draw",
     );
     expect(await steps({ ack: {}, push: {} })).toBe(
-      "success[0] has both ack and push; give each an object of its own",
+      "success[0] has both ack and push; put each in a separate object",
     );
     const compare = [{ key: "a", target: "value", op: "=", to: "1" }];
     const { json } = await post("/v1/kv/txn", { compare });
     expect(json.error.message).toBe("unknown field compare[0].to; missing: value");
     const pushed = await post("/v1/queue/push", { name: "q", items: [{ value: "1" }], group: "g" });
-    expect(pushed.json.error.message).toBe("unknown field group; known are name, items");
+    expect(pushed.json.error.message).toBe("unknown field group; valid fields: name, items");
     const inQuery = await node.ask("POST", "/v1/lock/release?name=a&token=1");
     expect(inQuery.json.error.code).toBe("UNKNOWN_FIELD");
   });

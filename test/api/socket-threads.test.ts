@@ -190,7 +190,7 @@ test("a thread that ends disconnects its clients, and another one serves the sam
   const [worker] = workers;
   await Promise.all([once(client.resume(), "close"), worker?.terminate()]);
   await expect.poll(() => accepted[0]?.destroyed).toBe(true);
-  expect(log()).toContain("a socket thread has ended");
+  expect(log()).toContain("a socket thread exited");
   await expect
     .poll(async () => {
       const next = dial(port);

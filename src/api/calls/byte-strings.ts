@@ -1,14 +1,15 @@
 /**
- * Converts between the text and bytes of the protocol and the byte strings of a node. Inbound, text
- * becomes the byte string of its UTF-8 form, binary the byte string of its bytes; outbound the
- * other way round. Values that need no change, which is nearly all, are left as they are.
+ * Converts between the protocol's text and binary values and the node's byte strings. In requests,
+ * text becomes the byte string of its UTF-8 encoding and binary data becomes the byte string of its
+ * bytes. Responses are converted back. Most values need no change and are not copied.
  */
 import { BYTE_FIELDS } from "holdfast-protocol";
 import type { Bytes } from "../../base/ports.js";
 
 /**
- * How fields that are not plain text are encoded. json: bytes that are not UTF-8 as base64 in a
- * field with that suffix. msgpack: as binary, and integers from 2^32 on as int64.
+ * Selects the encoding of values that are not plain text. With `json`, bytes that are not UTF-8
+ * become base64 in a field with the suffix `Base64`. With `msgpack`, they become binary, and
+ * integers from 2^32 up become int64.
  */
 export type Spelling = "json" | "msgpack";
 
@@ -39,7 +40,7 @@ const isAscii = (text: string): boolean => !BEYOND_ASCII.test(text);
 const bytesOf = (array: Uint8Array): string =>
   Buffer.from(array.buffer, array.byteOffset, array.byteLength).toString("latin1");
 
-/** Marks a value for a field of the same name with the suffix `Base64`. */
+/** Marks a value that belongs in the field of the same name with the suffix `Base64`. */
 class InBase64 {
   readonly spelled: string | readonly string[];
   constructor(spelled: string | readonly string[]) {
@@ -68,10 +69,10 @@ function moveField(params: Fields, from: string, to: string, value: unknown): vo
   params[to] = value;
 }
 
-/** Counted for each value in addition to its text: about what its name and type take. */
+/** The approximate size of a value's name and type, counted in addition to its content. */
 const VALUE_BYTES = 16;
 
-/** All connections of an encoding share one. */
+/** One codec is shared by all connections that use the same encoding. */
 export class FieldCodec {
   readonly #bytes: Bytes;
   readonly #json: boolean;
@@ -82,24 +83,24 @@ export class FieldCodec {
     this.#json = spelling === "json";
   }
 
-  /** `text` as the byte string of its UTF-8 form. */
+  /** Returns the byte string of the UTF-8 encoding of `text`. */
   asByteString(text: string): string {
     return isAscii(text) ? text : this.#bytes.utf8Encode(text);
   }
 
-  /** The text whose UTF-8 form `bytes` is; null if they are not UTF-8. */
+  /** Decodes `bytes` as UTF-8. Returns null if they are not valid UTF-8. */
   textOf(bytes: string): string | null {
     return isAscii(bytes) ? bytes : this.#bytes.utf8Decode(bytes);
   }
 
-  /** A message for people: bytes that are not UTF-8 become Latin-1. */
+  /** Decodes a human-readable message, falling back to Latin-1 if it is not valid UTF-8. */
   decodeText(bytes: string): string {
     return this.textOf(bytes) ?? bytes;
   }
 
   /**
-   * Converts the strings and binary fields in decoded parameters to byte strings, in place. Throws
-   * {@link TextError}. A value of the wrong type is ignored: validation reports it with its name.
+   * Converts the strings and binary fields of decoded parameters to byte strings, in place. Throws
+   * {@link TextError}. A value of the wrong type is skipped, so that validation reports it by name.
    */
   decode(params: Fields, depth = 0): void {
     if (depth > MAX_DEPTH) throw new TextError("", "the parameters are nested too deeply");
@@ -137,14 +138,14 @@ export class FieldCodec {
     if (plain !== null) moveField(params, field, plain, fromBase64(field, value));
   }
 
-  /** The approximate size of what `encode` has converted last. */
+  /** The approximate size of the last value that `encode` converted. */
   get encodedBytes(): number {
     return this.#encodedBytes;
   }
 
   /**
-   * Converts a result, an event or details for the client. Returns `value` itself if nothing needs
-   * a change; never changes it. Leaves out undefined fields.
+   * Converts a result, an event or error details for the client, and omits undefined fields. Never
+   * modifies `value`, and returns `value` itself if nothing needs to change.
    */
   encode<T extends object>(value: T): T {
     this.#encodedBytes = 0;

@@ -1,12 +1,12 @@
 /**
- * Failures as sent to clients: with the data of the error table, and an id that is also in the
- * node's log.
+ * Converts failures to the errors that clients receive, which include the properties from the error
+ * table and a request id that also appears in the node's log.
  */
 import { ERRORS, type ErrorCode, type WireError } from "holdfast-protocol";
 import type { Failure } from "../../replica/coordinator/index.js";
 import type { FieldCodec } from "./byte-strings.js";
 
-/** A request that is refused before it reaches the coordinator. */
+/** A failure in the form of an exception, usually for a request that is rejected as invalid. */
 export class RequestError extends Error implements Failure {
   override readonly name = "RequestError";
   readonly code: ErrorCode;
@@ -19,7 +19,7 @@ export class RequestError extends Error implements Failure {
   }
 }
 
-/** `failure` with the error table's data for its code. */
+/** Adds the error table's properties and the request id to `failure`. */
 export function wireError(failure: Failure, requestId: string, codec: FieldCodec): WireError {
   const { retryable, outcome } = ERRORS[failure.code];
   const error = {
@@ -33,10 +33,10 @@ export function wireError(failure: Failure, requestId: string, codec: FieldCodec
   return { ...error, details: codec.encode(failure.details) };
 }
 
-/** For a read, which may be refused after it has run, since it changed nothing. */
+/** The failure for a read whose client is not reading. A read can be rejected even after it ran. */
 export const responsesUnread = (limitBytes: number): Failure => ({
   code: "TOO_MANY_REQUESTS",
-  message: `limit of ${limitBytes} bytes of unread responses reached; read them, or request less at once`,
+  message: `limit of ${limitBytes} bytes of unread responses reached; read the responses or request less data`,
   details: { limitBytes },
 });
 

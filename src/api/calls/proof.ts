@@ -1,11 +1,11 @@
-/** The credentials of a request, the same for all interfaces. */
+/** Extracts the credentials of a request, in the same way for all protocols. */
 import type { Proof } from "../../replica/coordinator/index.js";
 
 const SCHEME = /^(Basic|Bearer)[ \t]+(.*)$/i;
 
 /**
- * `authorization`: the header of that name, or a token alone. It takes precedence over a
- * certificate, which browsers send by themselves.
+ * `authorization` is the value of the Authorization header or a bare token. It takes precedence
+ * over a certificate, because browsers send certificates automatically.
  */
 export function proofOf(authorization: string | undefined, certificate?: string): Proof | null {
   const text = authorization?.trim() ?? "";

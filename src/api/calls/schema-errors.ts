@@ -1,6 +1,6 @@
 /**
- * Explains what is wrong with invalid parameters. The slow path, used only after the compiled check
- * has failed. Supports the part of JSON Schema that the registry uses.
+ * Explains why parameters are invalid. This is the slow path, which runs only after the compiled
+ * check has failed. It supports the subset of JSON Schema that the operations use.
  */
 import type { ErrorCode } from "holdfast-protocol";
 import type { Failure } from "../../replica/coordinator/index.js";
@@ -32,7 +32,7 @@ type Definitions = Readonly<Record<string, Schema>>;
 const MAX_DEPTH = 32;
 
 /** The first problem of `value`, or null when there is none. */
-export function diagnose(schema: object, value: unknown): Failure | null {
+export function explainInvalid(schema: object, value: unknown): Failure | null {
   const root = schema as Schema;
   return problem(root, value, "", root.$defs ?? {}, 0);
 }
@@ -94,7 +94,7 @@ function stringProblem(schema: Schema, value: unknown, path: string): Failure | 
   return null;
 }
 
-/** The kind of field decides whether it is called a key, a value or a text. */
+/** The field's name determines the error code. */
 function tooLong(path: string, limitBytes: number): Failure {
   const field = path.replace(/\[\d+\]$/, "").slice(path.lastIndexOf(".") + 1);
   const message = `${path} is longer than ${limitBytes} bytes`;
@@ -163,7 +163,7 @@ function patterned(schema: Schema, field: string): Schema | undefined {
   return undefined;
 }
 
-/** Suggests a similar field that is not given already. */
+/** Suggests a similar field that the request does not already contain. */
 function unknownField(
   path: string,
   field: string,
@@ -175,14 +175,14 @@ function unknownField(
   const missing = required.filter(isAbsent);
   const didYouMean = nearest(field, known.filter(isAbsent));
   const shown = path.length > 80 ? `${path.slice(0, 80)}…` : path;
-  let hint = `known are ${known.join(", ") || "none"}`;
+  let hint = `valid fields: ${known.join(", ") || "none"}`;
   if (didYouMean !== null) hint = `did you mean ${didYouMean}?`;
   else if (missing.length > 0) hint = `missing: ${missing.join(", ")}`;
   const details = { field: shown, ...(didYouMean === null ? {} : { didYouMean }) };
   return failure("UNKNOWN_FIELD", `unknown field ${shown}; ${hint}`, details);
 }
 
-/** With several forms, reports problems of the most likely one, by its fields or its tag. */
+/** For a union, reports the problem of the form that the value most resembles. */
 function anyProblem(
   forms: readonly Schema[],
   value: unknown,
@@ -214,8 +214,8 @@ function anyProblem(
 }
 
 /**
- * Where each form has a single field, as the steps of a transaction have, that field says what the
- * rest must be. So an unknown one is reported with all that are known, and a second one as such.
+ * Handles unions whose forms each have a single field, like the steps of a transaction. That field
+ * selects the form, so an unknown field and a second field each get a specific message.
  */
 function tagProblem(
   forms: readonly Schema[],
@@ -236,19 +236,19 @@ function tagProblem(
   const unknown = fields.find(field => !Object.hasOwn(tags, field));
   if (unknown !== undefined) {
     const found = unknownField(`${path}.${unknown}`, unknown, { properties: tags }, {});
-    // Not a similar one: `nack` is no misspelt `ack`.
+    // Lists the fields instead of suggesting one, because `nack` is not a misspelling of `ack`.
     const known = Object.keys(tags).join(", ");
-    return { ...found, message: `unknown field ${path}.${unknown}; known are ${known}` };
+    return { ...found, message: `unknown field ${path}.${unknown}; valid fields: ${known}` };
   }
   const [first, second] = fields;
   if (second === undefined) return null;
-  const message = `${path} has both ${first} and ${second}; give each an object of its own`;
+  const message = `${path} has both ${first} and ${second}; put each in a separate object`;
   return failure("UNKNOWN_FIELD", message, { field: `${path}.${second}` });
 }
 
 /**
- * The higher, the more of `form` is in `value`: a matching tag counts most, unknown fields count
- * against it. Among equals, the one that misses less.
+ * Scores how closely `value` resembles `form`. A matching tag counts most, and unknown fields lower
+ * the score. Ties go to the form with fewer missing fields.
  */
 function likeness(form: Schema, value: unknown): number {
   const { properties, required = [] } = form;

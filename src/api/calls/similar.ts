@@ -1,6 +1,6 @@
-/** "Did you mean": the existing name that is most similar to an unknown one. */
+/** Finds the closest existing name for a "did you mean" suggestion. */
 
-/** How many letters must be changed, added, dropped or swapped with a neighbour. */
+/** The edit distance, counting substitutions, insertions, deletions and adjacent swaps. */
 function distance(left: string, right: string): number {
   let before: number[] = [];
   let previous = Array.from({ length: right.length + 1 }, (_, at) => at);
@@ -26,8 +26,8 @@ function distance(left: string, right: string): number {
 const plain = (name: string): string => name.toLowerCase().replace(/[^a-z0-9]/g, "");
 
 /**
- * The name that `wrong` is probably a misspelling of, or null if none is similar. Takes limited
- * time.
+ * Returns the name that `wrong` is probably a misspelling of, or null if none is similar. Long
+ * input is truncated to bound the running time.
  */
 export function nearest(wrong: string, names: Iterable<string>): string | null {
   const asked = plain(wrong.slice(0, 64));

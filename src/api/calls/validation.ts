@@ -1,6 +1,6 @@
 /**
- * Checks of the operations' parameters. Each is compiled when its operation is first called (1 to
- * 10 ms): all of them would be an eighth of a node's start.
+ * Validates the parameters of operations. Each check is compiled on first use, which takes 1 to 10
+ * ms, because compiling all of them would account for an eighth of the node's startup time.
  */
 import {
   OPERATION_KINDS,
@@ -12,7 +12,7 @@ import { OPERATIONS, type Rule } from "holdfast-protocol/schemas";
 import type { TSchema } from "typebox";
 import { Compile } from "typebox/compile";
 import type { Failure } from "../../replica/coordinator/index.js";
-import { diagnose } from "./schema-errors.js";
+import { explainInvalid } from "./schema-errors.js";
 import { nearest } from "./similar.js";
 
 export type Params = Record<string, unknown>;
@@ -21,7 +21,7 @@ export type Params = Record<string, unknown>;
 export interface CheckedOperation {
   readonly name: OperationName;
   readonly kind: OperationKind;
-  /** Null if `params` (byte strings within) may go to the coordinator; else what is wrong. */
+  /** Returns null if `params` are valid. Their strings must already be byte strings. */
   readonly check: (params: Params) => Failure | null;
 }
 
@@ -36,7 +36,7 @@ function checked(name: OperationName): CheckedOperation {
   const check = (params: Params): Failure | null => {
     compiled ??= Compile(schema);
     if (compiled.Check(params)) return rule === undefined ? null : rule(params);
-    return diagnose(schema, params) ?? INVALID;
+    return explainInvalid(schema, params) ?? INVALID;
   };
   return { name, kind: OPERATION_KINDS[name], check };
 }

@@ -29,11 +29,11 @@ export function tlsRejection(
 export const isLocal = ({ remoteAddress = "" }: Socket): boolean =>
   /^(?:::ffff:)?127\.|^::1$/.test(remoteAddress);
 
-/** Of a port that is open to everybody, before there are users. */
+/** The error for remote clients of a port that requires access control, while that is disabled. */
 export const ACCESS_CONTROL_OFF: Failure = {
   code: "NOT_AUTHENTICATED",
   message:
-    "authentication is off, so this port serves only its own machine: run `holdfast auth enable` there",
+    "authentication is off, so this port serves only local clients; run `holdfast auth enable` on the node's machine",
   details: { reason: "off" },
 };
 
@@ -46,9 +46,9 @@ const MEANINGS: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: "has expired",
   CERT_NOT_YET_VALID: "is not valid yet",
   CERT_REVOKED: "was revoked",
-  CRL_HAS_EXPIRED: "cannot be checked: the node's list of revoked certificates is out of date",
-  UNABLE_TO_GET_CRL: "cannot be checked: the node has no list of revoked certificates of its CA",
-  INVALID_PURPOSE: "is not made for clients (extendedKeyUsage)",
+  CRL_HAS_EXPIRED: "cannot be checked: the node's certificate revocation list has expired",
+  UNABLE_TO_GET_CRL: "cannot be checked: the node has no certificate revocation list for its CA",
+  INVALID_PURPOSE: "is not valid for client authentication (extendedKeyUsage)",
 };
 
 function messageOf(reason: string): string {

@@ -1,6 +1,7 @@
 /**
- * `GET /v1/backup`: the whole state as a file, from any node. It has time, and others do not: a
- * small piece at a time, with a pause after each, and only as fast as the client takes it.
+ * Serves `GET /v1/backup`, which returns the whole state as a file and works on any node. To avoid
+ * delaying other requests, the file is sent in small pieces with a pause after each, and only as
+ * fast as the client reads it.
  */
 import type { ServerResponse } from "node:http";
 import { crc32 } from "node:zlib";
@@ -17,10 +18,10 @@ import type { InFlightRequests } from "./in-flight.js";
 import { queryOf } from "./path.js";
 import { answering, sendFailure } from "./unary-calls.js";
 
-/** Encoding it takes about half a millisecond of the thread. */
+/** Encoding one piece blocks the event loop for about half a millisecond. */
 const PIECE_BYTES = 65_536;
 const PAUSE_MS = 2;
-/** Each keeps in memory what is overwritten meanwhile. */
+/** Each backup retains the data that is overwritten while it runs. */
 const MAX_CONCURRENT_BACKUPS = 2;
 
 export function addBackup(
@@ -47,7 +48,7 @@ export function addBackup(
       });
       coordinator.copyState(isLocal, copied =>
         run(() => {
-          // It contains all keys, so the rights are checked with the users and roles in the copy.
+          // The copy contains all keys, so permissions are checked again as of the copied state.
           const refused = refusal();
           if (refused !== null) return sendFailure(context, reply, refused);
           if ("code" in copied) return sendFailure(context, reply, copied);
@@ -56,7 +57,7 @@ export function addBackup(
         }),
       );
     };
-    /** Rights are checked first, so that only permitted requests count towards the limit. */
+    /** Permissions are checked first, so that only authorized requests count towards the limit. */
     const begin = (): void => {
       const refused = refusal() ?? (running.size < MAX_CONCURRENT_BACKUPS ? null : TOO_MANY);
       if (refused === null) copy();
@@ -64,7 +65,7 @@ export function addBackup(
     };
     identify(context, request, () =>
       run(() => {
-        // The right may have been given a moment ago, on another node.
+        // The permission may just have been granted through another node, so catch up first.
         if (refusal() !== null && !isLocal) coordinator.probe(() => run(begin));
         else begin();
       }),
@@ -75,7 +76,7 @@ export function addBackup(
 function isLocalIn(query: ReadonlyMap<string, string>): boolean {
   for (const [name, value] of query) {
     if (name === "local" && (value === "true" || value === "false")) continue;
-    const message = "a backup takes one parameter: local, which is true or false";
+    const message = "the only parameter of a backup is local, which must be true or false";
     throw new RequestError({ code: "INVALID_PARAMETER", message, details: { parameter: name } });
   }
   return query.get("local") === "true";
@@ -83,7 +84,7 @@ function isLocalIn(query: ReadonlyMap<string, string>): boolean {
 
 const TOO_MANY: Failure = {
   code: "OVERLOADED",
-  message: `limit of ${MAX_CONCURRENT_BACKUPS} backups at a time reached; repeat later, or use another node`,
+  message: `limit of ${MAX_CONCURRENT_BACKUPS} concurrent backups reached; retry later or use another node`,
   details: { limit: MAX_CONCURRENT_BACKUPS },
 };
 
@@ -124,7 +125,7 @@ class BackupStream {
     this.#cancel();
   }
 
-  /** The next piece follows when this one has left, and a pause later. */
+  /** Writes a piece, and schedules the next one for a short time after this one has been sent. */
   #write(part: Uint8Array): void {
     const { clock } = this.#context;
     this.#cancel = clock.after(STALLED_AFTER_MS, () => void this.#response.destroy());
@@ -141,7 +142,7 @@ class BackupStream {
       else this.#write(this.#encoder.piece(piece));
     } catch (error) {
       if (error instanceof AssertionError) throw error;
-      this.#context.logger.error({ err: error }, "a bug in the node: a backup broke off");
+      this.#context.logger.error({ err: error }, "internal error; the backup was aborted");
       this.#response.destroy();
     }
   }

@@ -1,7 +1,7 @@
 /**
- * Decides which requests are accepted by origin and host. Pages of foreign origins are refused, and
- * so are names that merely resolve to this node (DNS rebinding). Programs send no Origin and are
- * not affected.
+ * Checks the Origin and Host headers. Requests from web pages of foreign origins are rejected, as
+ * are host names that merely resolve to this node (DNS rebinding). Clients other than browsers send
+ * no Origin, so only the host check applies to them.
  */
 
 import type { IncomingHttpHeaders } from "node:http";
@@ -9,25 +9,25 @@ import { isIP } from "node:net";
 import type { Failure } from "../../replica/coordinator/index.js";
 
 export interface AllowedCallers {
-  /** Origins of pages, such as `https://ops.example.com`; `*` allows all. */
+  /** Allowed origins, such as `https://ops.example.com`. `*` allows all origins. */
   readonly origins: readonly string[];
   /**
-   * Host names beside IP literals and `localhost`. `*.example.com` allows all names below that
-   * domain, and `*` every name.
+   * Allowed host names, in addition to IP literals and `localhost`. `*.example.com` allows all
+   * subdomains, and `*` allows every name.
    */
   readonly hosts: readonly string[];
 }
 
 /**
- * Whether a browser sends this. `Origin` is absent from images, links and the page's own GETs, and
- * `Sec-Fetch-Mode` from requests without TLS to other machines.
+ * Whether the request comes from a browser. Browsers omit `Origin` for images, links and
+ * same-origin GETs, and omit `Sec-Fetch-Mode` for remote requests without TLS.
  */
-export const isOfBrowser = (headers: IncomingHttpHeaders): boolean =>
+export const isFromBrowser = (headers: IncomingHttpHeaders): boolean =>
   headers.origin !== undefined ||
   headers["sec-fetch-mode"] !== undefined ||
   (headers["user-agent"] ?? "").startsWith("Mozilla/");
 
-/** The host of a Host header or a URL, lowercase, without port, brackets and a dot at the end. */
+/** Returns the lowercase host of a Host header or URL, without port, brackets or trailing dot. */
 export function hostName(text: string): string {
   const authority = text.replace(/^[a-z][a-z0-9+.-]*:\/\//i, "").replace(/\/.*$/, "");
   const bracketed = /^\[([^\]]*)\](?::\d*)?$/.exec(authority);
@@ -35,18 +35,18 @@ export function hostName(text: string): string {
   return name.toLowerCase().replace(/\.$/, "");
 }
 
-/** In the form that browsers send: without a path and the scheme's default port. */
+/** Normalizes an origin to the form that browsers send, without a path or a default port. */
 function normalOrigin(origin: string): string {
   const lower = origin.toLowerCase().replace(/\/$/, "");
   return /^https?:\/\//.test(lower) && URL.canParse(lower) ? new URL(lower).origin : lower;
 }
 
-/** Whether the page came from this very address. Its host was checked before. */
+/** Whether the origin matches the Host header, which has already been checked. */
 const isOwnPage = (origin: string, host: string | undefined): boolean =>
   host !== undefined &&
   /^https?:\/\/(.+)$/i.exec(origin)?.[1]?.toLowerCase() === host.toLowerCase();
 
-/** Origins of the pages that other members serve at these URLs, by both names of loopback. */
+/** Returns the origins of the members' web UIs. `127.0.0.1` is also allowed as `localhost`. */
 export const memberOrigins = (urls: readonly string[]): string[] => [
   ...new Set(
     urls.flatMap(url => {
@@ -66,7 +66,7 @@ export class Callers {
   readonly #hosts: ReadonlySet<string>;
   readonly #memberUrls: () => readonly string[];
 
-  /** `memberUrls`: pages of the members are allowed, since they are the same program. */
+  /** The origins in `memberUrls` are allowed too, because all members serve the same web UI. */
   constructor(allowed: AllowedCallers, memberUrls: () => readonly string[] = () => []) {
     this.#memberUrls = memberUrls;
     this.#origins = new Set(allowed.origins.filter(notEmpty).map(normalOrigin));
@@ -74,8 +74,8 @@ export class Callers {
   }
 
   /**
-   * Null if the request is accepted. Requests of HTTP/1.0 may have no Host header; browsers always
-   * send one.
+   * Returns null if the request is accepted. HTTP/1.0 requests may lack a Host header, but browsers
+   * always send one.
    */
   refusal(headers: IncomingHttpHeaders): Failure | null {
     const { host, origin } = headers;
@@ -112,6 +112,6 @@ function forbiddenHost(name: string): Failure {
 
 function forbiddenOrigin(sent: string): Failure {
   const origin = sent.slice(0, 255);
-  const message = `pages of ${origin} are not allowed: start this node with --allowed-origins=${origin} to allow them`;
+  const message = `requests from the origin ${origin} are not allowed: start this node with --allowed-origins=${origin} to allow them`;
   return { code: "FORBIDDEN_ORIGIN", message, details: { origin } };
 }

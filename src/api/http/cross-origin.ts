@@ -1,7 +1,7 @@
 /** Headers that allow pages of other origins to read a response (CORS). */
 import type { FastifyReply } from "fastify";
 
-/** In addition to the few that every page may read. */
+/** The response headers that are exposed in addition to the CORS-safelisted ones. */
 const READABLE = [
   "ETag",
   "Location",
@@ -13,14 +13,14 @@ const READABLE = [
   "X-Holdfast-Lease",
 ].join(", ");
 
-/** For every response to a page of an allowed origin, errors included. */
+/** The headers for every response to an allowed origin, including errors. */
 export const sharedWith = (origin: string): Readonly<Record<string, string>> => ({
   "access-control-allow-origin": origin,
   "access-control-expose-headers": READABLE,
   vary: "origin",
 });
 
-/** The response depends on this request header; other code may have added its own. */
+/** Adds a request header to `Vary`, keeping the names that are already there. */
 export function addVary(reply: FastifyReply, name: string): void {
   const before = reply.getHeader("vary");
   void reply.header("vary", before === undefined ? name : `${before}, ${name}`);
@@ -40,8 +40,8 @@ export function preflight(reply: FastifyReply): void {
 }
 
 /**
- * The Origin in the raw text of a request that Node could not parse, or undefined: its headers may
- * be too long for Node and still contain one.
+ * Extracts the Origin from the raw bytes of a request that Node could not parse, for example
+ * because its headers were too long. Returns undefined if there is none.
  */
 export const originIn = (received: unknown): string | undefined =>
   Buffer.isBuffer(received)

@@ -1,4 +1,4 @@
-/** The OpenAPI document's errors by status, and what writes take beside their parameters. */
+/** The error responses and the Idempotency-Key header in the OpenAPI document. */
 import {
   ERRORS,
   type ErrorCode,
@@ -11,7 +11,7 @@ import { COMMON_ERRORS, OPERATIONS, WRITE_ERRORS } from "holdfast-protocol/schem
 
 type Json = Record<string, unknown>;
 
-/** Whether a repeated `Idempotency-Key` gets the first response again. */
+/** Whether a retry with the same `Idempotency-Key` gets the first response again. */
 export const keepsAnswers = (name: OperationName): boolean =>
   OPERATION_KINDS[name] === "write" && !isDoneAnew(name);
 
@@ -19,13 +19,13 @@ export const idempotencyKey = {
   name: "Idempotency-Key",
   in: "header",
   description:
-    "The same key again: the same effect once, and the same answer. Draw one at random for each " +
-    "new request: with equal keys, two clients get the same grant of a lock.",
+    "A retry with the same key is applied once and gets the same response. Generate a random key for each " +
+    "new request, because two clients that use the same key get the same lock grant.",
   schema: { type: "string", minLength: 1, maxLength: LIMITS.idempotencyKeyBytes },
 };
 
 /** Errors that occur before the operation is known. */
-const DOOR_ERRORS: readonly ErrorCode[] = [
+const TRANSPORT_ERRORS: readonly ErrorCode[] = [
   "INVALID_REQUEST",
   "BODY_TOO_LARGE",
   "HEADERS_TOO_LARGE",
@@ -40,12 +40,12 @@ export const errorContent = {
   "application/json": { schema: { $ref: "#/components/schemas/Error" } },
 };
 
-/** All errors that an operation may answer with over HTTP; `more` are those of one path alone. */
+/** Lists all errors that an operation can return over HTTP. `more` adds errors of one route. */
 export function errorResponses(name: OperationName, more: readonly ErrorCode[] = []): Json {
   const write = keepsAnswers(name) ? WRITE_ERRORS : [];
   const { errors } = OPERATIONS[name];
   const byStatus = new Map<string, ErrorCode[]>();
-  for (const code of new Set([...errors, ...COMMON_ERRORS, ...write, ...DOOR_ERRORS, ...more])) {
+  for (const code of new Set([...errors, ...COMMON_ERRORS, ...write, ...TRANSPORT_ERRORS, ...more])) {
     const status = String(ERRORS[code].httpStatus);
     byStatus.set(status, [...(byStatus.get(status) ?? []), code]);
   }

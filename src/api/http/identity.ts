@@ -1,4 +1,4 @@
-/** Who sends an HTTP request: found out before it is served. */
+/** Authenticates the sender of an HTTP request before the request is served. */
 import type { FastifyRequest } from "fastify";
 import type { Caller } from "../../replica/coordinator/index.js";
 import { proofOf } from "../calls/proof.js";
@@ -7,7 +7,9 @@ import { sourceOf } from "./socket.js";
 
 const callers = new WeakMap<FastifyRequest, Caller>();
 
-/** Calls `next` once it is known: at once for most, and for further calls of the same request. */
+/**
+ * Calls `next` when the caller is known, usually synchronously. The result is cached per request.
+ */
 export function identify(
   { coordinator }: Pick<ApiContext, "coordinator">,
   request: FastifyRequest,
@@ -25,7 +27,7 @@ export function identify(
   });
 }
 
-/** For the context of its call. */
+/** Returns the identified caller in the form that a call context needs. */
 export function callerOf(request: FastifyRequest): { readonly caller?: Caller } {
   const caller = callers.get(request);
   return caller === undefined ? {} : { caller };

@@ -1,13 +1,13 @@
 /**
- * The HTTP requests whose response is not complete, over all listeners of a node, and how many
- * bytes of their responses are unsent. When a client disconnects, Node notifies only the first
- * response of the connection; this class notifies the others (of pipelined requests) as well.
+ * Tracks the unanswered HTTP requests of all listeners, and the unsent bytes of their responses.
+ * When a client disconnects, Node notifies only the first response on the connection. This class
+ * also notifies the responses to pipelined requests.
  *
- * The unsent responses of a connection are bounded. Node stops reading requests from a client that
- * does not read, but still handles those that it has read already. Above the limit reads are
- * refused (unary-calls.ts); above twice the limit the connection is closed. Event streams are not
- * counted here: see backlog.ts. Pipelined requests are limited in number and in bytes, since each
- * stays in memory until its response has been sent.
+ * The unsent responses of a connection are bounded. Node stops reading from a client that does not
+ * read, but still handles the requests that it has already parsed. Above the limit, reads are
+ * rejected (unary-calls.ts), and above twice the limit, the connection is closed. Event streams
+ * have their own limit (backlog.ts). Pipelined requests are limited in number and size, because
+ * each stays in memory until its response has been sent.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -15,16 +15,16 @@ import type { Failure } from "../../replica/coordinator/index.js";
 import { plainFailure } from "../calls/failure.js";
 
 export interface InFlightLimits {
-  /** In flight on one connection. */
+  /** The maximum number of requests in flight on one connection. */
   readonly maxPendingPerConnection: number;
   readonly maxConnectionBacklogBytes: number;
   readonly maxBufferedRequestBytes: number;
   readonly maxRequestBytes: number;
 }
 
-/** Smaller responses are not counted: their number is limited. */
+/** Smaller responses are not counted, because their number is already limited. */
 const COUNTED_BYTES = 1_024;
-/** The memory of a string besides its characters. */
+/** The memory overhead of a string. */
 const STRING_BYTES = 32;
 
 const tooManyBytes = (limitBytes: number): Failure => ({
@@ -33,13 +33,13 @@ const tooManyBytes = (limitBytes: number): Failure => ({
   details: { limitBytes },
 });
 
-/** One connection: its responses in the order of their requests. */
+/** The state of one connection, with its responses in request order. */
 interface Pipeline {
   readonly socket: Socket;
   readonly responses: Set<ServerResponse>;
-  /** Completed responses that are not sent yet. */
+  /** The size of the responses that are ready but not yet sent. */
   unsentBytes: number;
-  /** Requests that arrived behind an unanswered request. */
+  /** The size of the requests that arrived behind an unanswered request. */
   requestBytes: number;
   whenIdle: (() => void) | null;
 }
@@ -67,7 +67,7 @@ export class InFlightRequests {
     return this.#pending.size;
   }
 
-  /** The node stops: no new request is accepted. */
+  /** Whether the node is shutting down and rejects new requests. */
   get stopping(): boolean {
     return this.#stopping;
   }
@@ -86,7 +86,7 @@ export class InFlightRequests {
     return this.#pending.has(response);
   }
 
-  /** Counts the request and returns null, or returns which limit of its connection it exceeds. */
+  /** Starts tracking the request and returns null, or returns the failure for an exceeded limit. */
   begin(request: IncomingMessage, response: ServerResponse): Failure | null {
     const { socket } = request;
     const { maxPendingPerConnection: limit, maxBufferedRequestBytes: limitBytes } = this.#limits;
@@ -103,33 +103,33 @@ export class InFlightRequests {
     return null;
   }
 
-  /** A response's body, or a part of it, is ready and will be sent in its turn. */
+  /** Counts all or part of a response body that is ready to be sent. */
   given(response: ServerResponse, bytes: number): void {
     const pending = bytes < COUNTED_BYTES ? undefined : this.#pending.get(response);
     if (pending === undefined) return;
     const { pipeline } = pending;
     pending.bytes += bytes;
     pipeline.unsentBytes += bytes;
-    // A single response may have any size: it does not mean that the client is slow.
+    // A single large response does not mean that the client is slow, so it may have any size.
     const isAlone = pipeline.unsentBytes === pending.bytes;
     if (pipeline.unsentBytes > 2 * this.#limits.maxConnectionBacklogBytes && !isAlone)
       this.#cut(pipeline);
   }
 
-  /** Whether its connection has so much unsent data that reads are refused. */
+  /** Whether the response's connection has so much unsent data that reads are rejected. */
   isUnread(response: ServerResponse): boolean {
     const unsentBytes = this.#pending.get(response)?.pipeline.unsentBytes ?? 0;
     return unsentBytes > this.#limits.maxConnectionBacklogBytes;
   }
 
-  /** Calls back once when the response was sent or the client has disconnected; at once if so. */
+  /** Calls back once the response is sent or the client has disconnected, possibly immediately. */
   whenOver(response: ServerResponse, callback: () => void): void {
     const pending = this.#pending.get(response);
     if (pending === undefined) callback();
     else pending.callbacks.push(callback);
   }
 
-  /** Calls back when all requests on the connection are answered; never, if it closes before. */
+  /** Calls back when all requests on the connection are answered, unless it closes first. */
   whenIdle({ socket }: IncomingMessage, callback: () => void): void {
     const pipeline = this.#on(socket);
     if (pipeline.responses.size === 0) callback();
@@ -139,7 +139,7 @@ export class InFlightRequests {
       };
   }
 
-  /** A body of unknown length counts as the longest that is allowed. */
+  /** A body of unknown length is counted at the maximum size. */
   #bytesOf({ url = "", headers, rawHeaders }: IncomingMessage): number {
     const { maxRequestBytes } = this.#limits;
     const isChunked = headers["transfer-encoding"] !== undefined;
@@ -164,9 +164,7 @@ export class InFlightRequests {
     return pipeline;
   }
 
-  /**
-   * At once, so that nothing more is produced for it before its socket reports that it is closed.
-   */
+  /** Finishes the requests now, so that no more output is produced before the `close` event. */
   #cut(pipeline: Pipeline): void {
     pipeline.socket.destroy();
     this.#end(pipeline);

@@ -1,5 +1,6 @@
 /**
- * The keyspace as resources: the path is the key, the body its value, the entity tag its revision.
+ * Serves keys as HTTP resources. The path is the key, the body is the value, and the entity tag is
+ * the revision.
  */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import type { KeyRecord, OperationName } from "holdfast-protocol";
@@ -41,14 +42,17 @@ export function addKeyspace(
 const invalid = (parameter: string, message: string): RequestError =>
   new RequestError({ code: "INVALID_PARAMETER", message, details: { parameter } });
 
-/** The query's parameters, without those given by path or body; `heldBy` with its token. */
+/**
+ * Reads the query parameters and combines `heldBy` with `token`. The fields in `taken` come from
+ * the path or the body, and are rejected in the query.
+ */
 function queryParams(name: OperationName, request: FastifyRequest, taken: string[]): Params {
   const query = queryOf(request.originalUrl);
   for (const field of taken)
     if (query.has(field))
       throw new RequestError({
         code: "UNKNOWN_FIELD",
-        message: `unexpected query parameter ${field}: the path or the body gives it`,
+        message: `unexpected query parameter ${field}: it is taken from the path or the body`,
         details: { field },
       });
   const guard = query.get("heldBy");
@@ -165,6 +169,6 @@ class Keyspace {
 const wantsRaw = ({ headers }: FastifyRequest): boolean =>
   (headers.accept ?? "").split(",").some(range => range.split(";")[0]?.trim() === RAW_TYPE);
 
-/** The body as a byte string. fastify has no body at all for an empty one. */
+/** Returns the body as a byte string. Fastify represents an empty body as undefined. */
 const rawBody = ({ body }: FastifyRequest): string =>
   body === undefined ? "" : (body as Buffer).toString("latin1");

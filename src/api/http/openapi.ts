@@ -1,6 +1,6 @@
 /**
- * The OpenAPI 3.1 document, generated from the registry and the error table. The keyspace's
- * resources, another form of the same operations, are described here by hand.
+ * Generates the OpenAPI 3.1 document from the operations' schemas and the error table. Other
+ * routes, such as the key resources, are described by hand in resource-paths.ts.
  */
 import { ERRORS, OPERATION_NAMES, OPERATION_TABLE, type OperationName } from "holdfast-protocol";
 import { OPERATIONS } from "holdfast-protocol/schemas";
@@ -11,11 +11,11 @@ import { jsonSchema, SchemaComponents } from "./schema-document.js";
 
 type Json = Record<string, unknown>;
 
-/** The whole document, about 200 KiB as JSON. Generated at each call. */
+/** Builds the document, which is about 200 KiB of JSON. The result is not cached. */
 export function openApi(version: string): Json {
   const paths: Record<string, Json> = resourcePaths();
   const components = new SchemaComponents();
-  // Types that operations share are called after the first one: not after a step of a transaction.
+  // A shared type is named after the first operation that uses it, so `kv.txn` goes last.
   const byName = OPERATION_NAMES.toSorted(
     (a, b) => Number(a === "kv.txn") - Number(b === "kv.txn"),
   );
@@ -27,7 +27,7 @@ export function openApi(version: string): Json {
   for (const name of OPERATION_NAMES)
     paths[operationPath(name)] = { ...paths[operationPath(name)], ...pathItem(name) };
   const { schemas } = components;
-  // In Go the headers and the query of an operation have the type of that name.
+  // Go generators already use the default name for an operation's headers and query.
   for (const name of OPERATION_NAMES)
     schemas[`${name}.params`] = { ...schemas[`${name}.params`], "x-go-name": goName(name) };
   return {
@@ -38,21 +38,21 @@ export function openApi(version: string): Json {
       description: "A distributed lock and sequencing service.",
       license: { name: "Apache-2.0", identifier: "Apache-2.0" },
     },
-    // The empty one: until rights are enforced, a client shows nothing. Without these, many
-    // generated clients have no way to show a token.
+    // The empty entry allows anonymous access while access control is disabled. Without the other
+    // entries, many generated clients could not send credentials.
     security: [{}, { bearerAuth: [] }, { basicAuth: [] }],
     paths,
     components: {
       securitySchemes: {
-        bearerAuth: { type: "http", scheme: "bearer", description: "A token of a user." },
-        basicAuth: { type: "http", scheme: "basic", description: "A user and its password." },
+        bearerAuth: { type: "http", scheme: "bearer", description: "A user's token." },
+        basicAuth: { type: "http", scheme: "basic", description: "A user name and password." },
       },
       schemas: { Error: errorSchema(), ...schemas },
     },
   };
 }
 
-/** `lock.acquire` is `LockAcquireRequest`. */
+/** Converts `lock.acquire` to `LockAcquireRequest`. */
 const goName = (name: string): string =>
   `${name.replace(/(?:^|\.)(.)/g, (_all, first: string) => first.toUpperCase())}Request`;
 
@@ -84,10 +84,10 @@ function responsesOf(name: OperationName): Json {
     ? { "text/event-stream": { schema: { type: "string" } } }
     : json({ $ref: `#/components/schemas/${name}.result` });
   const responses: Json = {
-    "200": { description: stream ? "Events until the connection ends." : "Done.", content },
+    "200": { description: stream ? "A stream of events, until the connection closes." : "Done.", content },
   };
   if (OPERATION_TABLE[name].wait === "pollable")
-    responses["202"] = { description: "Still waiting: ask on under the same key.", content };
+    responses["202"] = { description: "Still waiting. Send the request again with the same Idempotency-Key.", content };
   return { ...responses, ...errorResponses(name, ["INVALID_JSON"]) };
 }
 

@@ -1,10 +1,10 @@
 /**
- * Paths and queries as bytes: decoded once, never normalised. `%FF` is the byte 255; the result is
- * a byte string. Paths of keys bypass the router, which would decode them as text.
+ * Decodes paths and queries to byte strings, exactly once and without normalization. For example,
+ * `%FF` is the byte 255. Key paths bypass the router, which would decode them as text.
  */
 import { RequestError } from "../calls/failure.js";
 
-/** The route of the handlers for keys, whatever the key. */
+/** The single route to which all key paths are rewritten. */
 export const KEY_ROUTE = "/v1/kv/-";
 const KEY_PREFIX = "/v1/kv/";
 
@@ -12,8 +12,8 @@ const refuse = (parameter: string, message: string): RequestError =>
   new RequestError({ code: "INVALID_PARAMETER", message, details: { parameter } });
 
 /**
- * A URL in absolute form, as clients of proxies send it (RFC 9112, section 3.2.2), without its
- * scheme and authority. Only the Host header decides whether the request is accepted.
+ * Removes the scheme and authority from an absolute URL, as sent by clients of proxies (RFC 9112,
+ * section 3.2.2). Only the Host header decides whether the request is accepted.
  */
 const originForm = (url: string): string => {
   if (url.startsWith("/")) return url;
@@ -35,8 +35,8 @@ export const V2_KEYS_ROUTE = "/v2/keys";
 const REGISTRY = "/_etcd/registry";
 
 /**
- * The path of a key of etcd's v2 API, percent-encoded; null for other URLs. A URL that begins with
- * a discovery token stands for the token's directory.
+ * Returns the percent-encoded key path of a request to etcd's v2 API, or null for other URLs. A URL
+ * that begins with a discovery token refers to the token's directory.
  */
 export function v2PathOf(originalUrl: string): string | null {
   const path = pathOf(originalUrl);
@@ -45,10 +45,10 @@ export function v2PathOf(originalUrl: string): string | null {
   return isKey ? path.slice(V2_KEYS_ROUTE.length) : null;
 }
 
-/** etcd's JSON gateway had these roots before 3.4. A route for each path would delay the start. */
+/** etcd's JSON gateway used these prefixes before 3.4. Separate routes would slow down startup. */
 const OLDER_GATEWAY = /^\/v3(?:alpha|beta)\//;
 
-/** The URL for the router. A POST means a key only with a slash at its end. */
+/** Rewrites a URL for the router. A POST addresses a key only if its path ends in a slash. */
 export function routedUrl(method: string | undefined, originalUrl: string): string {
   const url = originForm(originalUrl);
   if (v2PathOf(url) !== null) return V2_KEYS_ROUTE;
@@ -68,13 +68,13 @@ export const endsInSlash = (originalUrl: string): boolean => pathOf(originalUrl)
 // biome-ignore lint/suspicious/noControlCharactersInRegex: the range is all bytes.
 const BEYOND_BYTES = /[^\u0000-\u00ff]/;
 
-/** `text` with its `%XX` as bytes. Throws {@link RequestError} on a `%` without two hex digits. */
+/** Decodes `%XX` escapes to bytes. Throws {@link RequestError} for a malformed escape. */
 function decodeBytes(text: string, what: string): string {
   const raw = BEYOND_BYTES.test(text) ? Buffer.from(text, "utf8").toString("latin1") : text;
   if (!raw.includes("%")) return raw;
   return raw.replace(/%(.{0,2})/gs, (_all, digits: string) => {
     if (!/^[0-9a-fA-F]{2}$/.test(digits))
-      throw refuse(what, `% in the ${what} must be followed by two hex digits; % itself is %25`);
+      throw refuse(what, `% in the ${what} must be followed by two hex digits; write a literal % as %25`);
     return String.fromCharCode(Number.parseInt(digits, 16));
   });
 }
@@ -82,9 +82,9 @@ function decodeBytes(text: string, what: string): string {
 const DOT_SEGMENT = /(?:^|\/)\.{1,2}(?:\/|$)/;
 
 /**
- * A byte string as part of a path: everything but plain letters and slashes as `%XX`. Clients
- * resolve the segments `.` and `..`, `%2E` as well, before they send a path: `jobs/../other` would
- * become `other`. A key with such a segment has its slashes as `%2F`, so that none stands alone.
+ * Percent-encodes a byte string for use in a path, keeping slashes. Clients resolve the segments
+ * `.` and `..`, even as `%2E`, before they send a path, so `jobs/../other` would become `other`.
+ * The slashes of a key with such a segment are therefore encoded as `%2F`.
  */
 export const encodeBytes = (bytes: string): string => {
   const path = bytes.replace(
@@ -94,7 +94,7 @@ export const encodeBytes = (bytes: string): string => {
   return DOT_SEGMENT.test(path) ? path.replaceAll("/", "%2F") : path;
 };
 
-/** The query of the original request, in byte strings; a name without `=` has the value "". */
+/** Parses the original request's query into byte strings. A name without `=` has the value "". */
 export function queryOf(originalUrl: string): Map<string, string> {
   const query = new Map<string, string>();
   const start = originalUrl.indexOf("?");

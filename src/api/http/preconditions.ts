@@ -10,8 +10,8 @@ import type { Params } from "../calls/validation.js";
 export type Form = "json" | "raw";
 
 /**
- * Both forms need different tags, or a cache that has one would take "not changed" for the other.
- * The value's tag has a leading zero, so read as a number it is the revision as well.
+ * The two forms need different tags, or a cache that holds one form would apply a 304 to the other.
+ * The raw form's tag has a leading zero, so it still parses to the revision.
  */
 export const etagOf = (revision: number, form: Form = "json"): string =>
   form === "json" ? `"${revision}"` : `"0${revision}"`;
@@ -23,7 +23,7 @@ interface Tag {
 
 const ONE_TAG = /^(W\/)?("[\x21\x23-\x7e\x80-\xff]*")[ \t]*(?:,[ \t,]*|$)/;
 
-/** The tags that a header names, `*` for any, or null if it is no list of tags. */
+/** Returns the tags in a header, `*` for the wildcard, or null if the header is malformed. */
 function tagsIn(header: string): readonly Tag[] | "*" | null {
   let rest = header.trim();
   if (rest === "*") return "*";
@@ -45,7 +45,7 @@ export interface Conditions {
   readonly "if-none-match"?: string | undefined;
 }
 
-/** The revisions that `If-Match` allows: weak and foreign tags match nothing. */
+/** Returns the revisions that `If-Match` allows. Weak and unrecognized tags match nothing. */
 function matching(header: string): readonly number[] | "*" {
   const tags = tagsIn(header);
   if (tags === null)
@@ -64,32 +64,32 @@ const failed = (
 
 /**
  * Adds the headers' conditions to a write's `params`, as `prevRevision` and `prevExist`. `revision`
- * is the node's present one, for the details of a refusal.
+ * is the node's current revision, which is reported in error details.
  */
 export function withPreconditions(headers: Conditions, params: Params, revision: number): Params {
   const { "if-match": match, "if-none-match": noneMatch } = headers;
   if (match === undefined && noneMatch === undefined) return params;
   const { prevExist, prevRevision } = params;
   if (prevExist !== undefined || prevRevision !== undefined || (match && noneMatch))
-    throw invalid("If-Match", "give one condition: If-Match, If-None-Match or one in the query");
+    throw invalid("If-Match", "give only one condition: If-Match, If-None-Match or a query parameter");
   if (noneMatch !== undefined) {
     if (noneMatch.trim() === "*") return { ...params, prevExist: false };
     throw invalid(
       "If-None-Match",
-      "for writes only If-None-Match: * is supported, which creates the key",
+      "writes support only If-None-Match: *, which creates the key if it does not exist",
     );
   }
   const revisions = matching(match ?? "");
   if (revisions === "*") return { ...params, prevExist: true };
   if (revisions.length === 0)
     throw failed(`If-Match contains no revision: ${match?.slice(0, 80)}`, { revision });
-  // A key's revision only grows, so only the newest of several can be the present one.
+  // A key's revision only grows, so only the newest of several revisions can be current.
   return { ...params, prevRevision: Math.max(...revisions) };
 }
 
 /**
- * Whether a read of `record` in this form is answered with 304. Throws if `If-Match` excludes it.
- * `revision` is the node's present one.
+ * Whether a read of `record` in this form gets status 304. Throws if `If-Match` does not match.
+ * `revision` is the node's current revision.
  */
 export function isNotModified(
   headers: Conditions,

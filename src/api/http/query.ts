@@ -38,8 +38,8 @@ const refuse = (parameter: string, message: string): RequestError =>
   new RequestError({ code: "INVALID_PARAMETER", message, details: { parameter } });
 
 /**
- * `query` as parameters of `operation`. Unknown fields stay: validation reports them. Throws {@link
- * RequestError} for an invalid number or flag.
+ * Converts `query` to the parameters of `operation`. Unknown fields are kept, so that validation
+ * reports them. Throws {@link RequestError} for an invalid number or flag.
  */
 export function paramsFrom(operation: OperationName, query: ReadonlyMap<string, string>): Params {
   const kinds = kindsOf(operation);

@@ -15,7 +15,7 @@ const key = {
   name: "key",
   in: "path",
   required: true,
-  description: "The rest of the path, slashes and all, decoded once, as bytes.",
+  description: "The rest of the path, including slashes. It is percent-decoded once, into bytes.",
   schema: { type: "string" },
 };
 const header = (name: string, description: string): Json => ({
@@ -29,12 +29,12 @@ const guard = [
     name: "heldBy",
     in: "query",
     schema: { type: "string" },
-    description: "A lock, or a grant's key.",
+    description: "The name of a lock or the key of a grant that must be held.",
   },
-  { name: "token", in: "query", schema: { type: "integer" }, description: "With the lock's name." },
+  { name: "token", in: "query", schema: { type: "integer" }, description: "The fencing token, if heldBy is a lock name." },
 ];
 
-/** An operation's parameters in the query, without those that are given elsewhere. */
+/** Lists an operation's parameters as query parameters, except those in `without`. */
 function query(
   name: "kv.put" | "kv.append" | "kv.get" | "kv.range" | "kv.delete",
   without: string[],
@@ -53,7 +53,7 @@ const conditions = [
 const keyPath = {
   put: {
     operationId: "putKey",
-    summary: "Writes a key; the body is the value, raw.",
+    summary: "Writes a key; the body is the raw value.",
     parameters: [
       key,
       ...query("kv.put", ["key", "value", "keepValue"]),
@@ -69,11 +69,11 @@ const keyPath = {
   },
   get: {
     operationId: "getKey",
-    summary: "Reads a key: the record as JSON, or the value alone if that is what is accepted.",
+    summary: "Reads a key. Returns the record as JSON, or the raw value for Accept: application/octet-stream.",
     parameters: [
       key,
       ...query("kv.get", ["key"]),
-      header("If-None-Match", "A revision in quotes: 304 if the key is still there."),
+      header("If-None-Match", "A revision in quotes. The status is 304 if the key is still at that revision."),
     ],
     responses: {
       "200": { description: "The record.", content: { ...content("kv.get.result"), ...raw } },
@@ -91,7 +91,7 @@ const keyPath = {
       idempotencyKey,
     ],
     responses: {
-      "200": answer("Deleted, or was not there.", "kv.delete.result"),
+      "200": answer("The key was deleted or did not exist.", "kv.delete.result"),
       ...errorResponses("kv.delete"),
     },
   },
@@ -100,7 +100,7 @@ const keyPath = {
 const appendPath = {
   post: {
     operationId: "appendKey",
-    summary: "Creates the next sequenced key below a prefix; the body is the value, raw.",
+    summary: "Creates the next sequenced key below a prefix; the body is the raw value.",
     parameters: [
       { ...key, name: "prefix" },
       ...query("kv.append", ["prefix", "value"]),
@@ -109,7 +109,7 @@ const appendPath = {
     ],
     requestBody: { content: raw },
     responses: {
-      "201": answer("Created; Location leads to it.", "kv.append.result"),
+      "201": answer("Created. The Location header points to the new key.", "kv.append.result"),
       ...errorResponses("kv.append"),
     },
   },
@@ -166,11 +166,11 @@ export const resourcePaths = (): Record<string, Json> => ({
           in: "query",
           schema: jsonSchema(schema),
         })),
-        header("Last-Event-ID", "Go on behind this revision."),
+        header("Last-Event-ID", "Resume after this revision."),
       ],
       responses: {
         "200": {
-          description: "Events until the connection ends.",
+          description: "A stream of events, until the connection closes.",
           content: { "text/event-stream": { schema: { type: "string" } } },
         },
         ...errorResponses("watch.start"),
@@ -186,7 +186,7 @@ export const resourcePaths = (): Record<string, Json> => ({
           name: "local",
           in: "query",
           schema: { type: "boolean" },
-          description: "What this node has, also without a majority.",
+          description: "Back up this node's local state, even without a majority.",
         },
       ],
       responses: {

@@ -1,7 +1,7 @@
 /**
- * Converts a schema of the registry for users of JSON: byte strings become text, or base64 in a
- * field of the same name with the suffix `Base64`. Client generators create a type for each named
- * object, and fail or collide on nested ones. So all objects are components.
+ * Converts the operations' schemas for JSON clients. A byte string becomes text, or base64 in a
+ * field of the same name with the suffix `Base64`. Every object becomes a named component, because
+ * client generators fail or produce colliding types for nested objects.
  */
 export type Json = Record<string, unknown>;
 
@@ -27,19 +27,19 @@ function walk(schema: unknown, refTo: (name: string) => string): unknown {
     else copy[field] = walk(value, refTo);
   }
   if (isObject(schema["properties"])) return withBase64(copy, schema["properties"]);
-  // Without a format, an integer of Java or C# has 32 bits.
+  // Without a format, Java and C# generators use 32-bit integers.
   if (schema["type"] === "integer" && !(Number(schema["maximum"]) < 2 ** 31))
     copy["format"] = "int64";
   return isObject(copy["patternProperties"]) ? asMap(copy) : withEnum(copy);
 }
 
-/** Names of one pattern with values of one kind, in the form that generators turn into a map. */
+/** Rewrites `patternProperties` in the form that generators turn into a map. */
 function asMap({ patternProperties, ...rest }: Json): Json {
   const [[pattern, values] = ["", {}]] = Object.entries(patternProperties as Json);
   return { ...rest, propertyNames: { pattern }, additionalProperties: values };
 }
 
-/** One of several texts, in the form that generators support. */
+/** Rewrites a union of string constants as an `enum`, which generators support. */
 function withEnum({ anyOf, ...rest }: Json): Json {
   const texts = Array.isArray(anyOf) ? anyOf.map(one => (one as Json)["const"]) : [];
   if (texts.length === 0 || texts.some(text => typeof text !== "string"))
@@ -62,8 +62,9 @@ function withBase64(copy: Json, properties: Json): Json {
 }
 
 /**
- * What must not hold for exactly one of both fields to be there. As a `not`, since generators
- * ignore it: of an `allOf` or `oneOf` beside `properties` some make types that have no fields.
+ * Lists the cases that violate "exactly one of the two fields is present". The rule is expressed
+ * with `not`, which generators ignore. For `allOf` or `oneOf` next to `properties`, some generators
+ * produce types without fields.
  */
 function notEither(name: string): Json[] {
   const either = { anyOf: [{ required: [name] }, { required: [`${name}Base64`] }] };
@@ -77,10 +78,10 @@ const base64Of = (schema: unknown): Json =>
 
 const refOf = (name: string): string => `#/components/schemas/${name}`;
 
-/** The schemas of a document by name. None contains another object. */
+/** The named schemas of a document. They refer to nested objects instead of containing them. */
 export class SchemaComponents {
   readonly schemas: Record<string, Json> = {};
-  /** Names of nested objects by content: equal ones share a component. */
+  /** Maps the content of a nested object to its name, so that equal objects share a component. */
   readonly #known = new Map<string, string>();
 
   /** Adds a schema of the registry, and its parts as `<name>.<part>`. */
@@ -90,7 +91,7 @@ export class SchemaComponents {
       this.schemas[name] = this.#parts(walk(schema, refOf) as Json, name);
       return;
     }
-    // It is one of its definitions, which refer to each other.
+    // The schema refers to one of its own definitions, which may refer to each other.
     const nameOf = (one: string): string => (one === schema["$ref"] ? name : `${name}.${one}`);
     for (const [one, definition] of Object.entries(definitions)) {
       const json = walk(definition, inner => refOf(nameOf(inner))) as Json;

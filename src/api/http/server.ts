@@ -1,6 +1,6 @@
 /**
- * One listener: fastify with the node's limits, checks and error responses for all routes. Every
- * error gets a response from the error table; stack traces are never sent.
+ * Creates the fastify instance of one listener, with the limits, checks and error responses that
+ * apply to all routes. Every error is mapped to the error table, and stack traces are never sent.
  */
 
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from "node:http";
@@ -18,7 +18,7 @@ import type { Failure } from "../../replica/coordinator/index.js";
 import { plainFailure, RequestError } from "../calls/failure.js";
 import { unknownOperation } from "../calls/validation.js";
 import type { ApiContext } from "../context.js";
-import { type Callers, isOfBrowser } from "./callers.js";
+import { type Callers, isFromBrowser } from "./callers.js";
 import { originIn, preflight, sharedWith } from "./cross-origin.js";
 import type { InFlightRequests } from "./in-flight.js";
 import { operationPath } from "./operations.js";
@@ -35,7 +35,7 @@ import { UPGRADE_OPTIONS } from "./upgrades.js";
 import { isVisit, showWebUi } from "./web-ui.js";
 
 export interface ServerTimes {
-  /** The time limit for a request's line and headers, from the connection or the first byte on. */
+  /** The time limit for the request line and headers, from the connection or the first byte. */
   readonly headersTimeoutMs: number;
   /**
    * The time limit for the whole request with its body. Does not include the wait for the response.
@@ -50,13 +50,13 @@ export interface ServerTimes {
 export const SERVER_TIMES: ServerTimes = {
   headersTimeoutMs: 10_000,
   requestTimeoutMs: 60_000,
-  // Load balancers keep idle connections for up to 600 s, and would otherwise use one that is being
-  // closed.
+  // Load balancers keep idle connections for up to 600 s. With a shorter timeout, they could reuse
+  // a connection that is being closed.
   keepAliveTimeoutMs: 620_000,
   sweepEveryMs: 2_000,
 };
 
-/** Why no request on this connection is served; null: they are. */
+/** Returns the error for all requests on a connection, or null if they are served. */
 export type ConnectionCheck = (socket: Socket) => Failure | null;
 
 const MAX_HEADER_BYTES = 16_384;
@@ -81,12 +81,12 @@ export function makeServer(
     keepAliveTimeout: times.keepAliveTimeoutMs,
     forceCloseConnections: "idle",
     exposeHeadRoutes: false,
-    // Our checks refuse requests while the node stops, with the error table's message.
+    // `addChecks` rejects requests during shutdown, with the error table's message.
     return503OnClosing: false,
     genReqId: () => context.nextRequestId(),
     rewriteUrl: request => routedUrl(request.method, request.url ?? "/"),
     routerOptions: { querystringParser: () => ({}) },
-    // Otherwise fastify loads its compilers for schemas at each start.
+    // Otherwise fastify would load its schema compilers at every start.
     schemaController: {
       compilersFactory: { buildValidator: noSchemas, buildSerializer: noSchemas },
     },
@@ -95,7 +95,7 @@ export function makeServer(
       headersTimeout: times.headersTimeoutMs,
       connectionsCheckingInterval: times.sweepEveryMs,
       maxHeaderSize: MAX_HEADER_BYTES,
-      // Node would respond 400 without a message; `unreadable` has one.
+      // Node would respond 400 without a message. `hostless` adds one.
       requireHostHeader: false,
       keepAlive: true,
       keepAliveInitialDelay: 15_000,
@@ -110,7 +110,7 @@ export function makeServer(
     rejectOnResponse(context, UNEXPECTED, response, sharing(callers, request.headers.origin)),
   );
   app.server.on("checkContinue", (request, response) => {
-    // A client that waits for "100 Continue" gets the refusal before it sends the body.
+    // A client that waits for "100 Continue" gets the error before it sends the body.
     if (Number(request.headers["content-length"]) > context.limits.maxRequestBytes)
       return rejectOnResponse(
         context,
@@ -138,7 +138,7 @@ function serveInShares({ input, logger }: ApiContext, server: Server): void {
   const listeners = server.listeners("request") as RequestListener[];
   // An error event without a listener would stop the process.
   function abort(this: ServerResponse, error: Error): void {
-    logger.error({ err: error }, "a bug in the node: a response failed, closing its connection");
+    logger.error({ err: error }, "internal error while sending a response; closing the connection");
     this.destroy();
   }
   server.removeAllListeners("request");
@@ -201,16 +201,16 @@ function addChecks(
       hostless(request.raw) ??
       unreadable(headers, upgrade, request.url);
     if (refusal !== null) {
-      // After an upgrade request Node leaves the socket to its handler. Here there is none.
+      // After an upgrade request, Node leaves the socket to the handler, so close it here.
       if (upgrade) reply.raw.once("finish", () => request.raw.socket.destroySoon());
       return sendFailure(context, reply, refusal);
     }
     const { method } = request;
-    // On its paths, etcd ignores such a body, and Patroni sends one.
+    // Only the native API rejects such a body. etcd ignores it, and Patroni sends one.
     if (BODYLESS.has(method) && hasBody(headers) && pathOf(request.originalUrl).startsWith("/v1/"))
       return sendFailure(context, reply, bodyless(method));
     if (hasBody(headers)) limitPieces(request.raw);
-    // An invalid Content-Type would be refused before the parser that accepts all.
+    // Fastify would reject an invalid Content-Type before it reaches the catch-all parser.
     if (request.raw.headers["content-type"] !== undefined || request.method !== "GET")
       request.raw.headers["content-type"] = "application/octet-stream";
     done();
@@ -225,26 +225,27 @@ function addChecks(
 }
 
 /**
- * Programs such as wget log in only after a challenge. For `Basic` browsers would ask their user,
- * and then send the password with every page.
+ * Programs such as wget send credentials only after a challenge. Browsers get no `Basic` challenge,
+ * because they would prompt the user and then attach the password to requests from any page.
  */
 const challengesFor = ({ headers }: FastifyRequest): string[] => [
-  ...(isOfBrowser(headers) ? [] : ['Basic realm="holdfast", charset="UTF-8"']),
+  ...(isFromBrowser(headers) ? [] : ['Basic realm="holdfast", charset="UTF-8"']),
   'Bearer realm="holdfast"',
 ];
 
-/** Kubernetes and load balancers request these, without a certificate. */
+/** Kubernetes and load balancers request these paths without a certificate. */
 const PROBES: ReadonlySet<string> = new Set(["/health", "/livez", "/readyz", "/version"]);
 
 const unserved = (url: string, refusal: Failure | null): Failure | null =>
   refusal?.code === "NOT_AUTHENTICATED" && PROBES.has(pathOf(url)) ? null : refusal;
 
-/** For text that is not ASCII this is less than its bytes: exact enough for a limit. */
+/** Underestimates the size of non-ASCII text, which is accurate enough for a limit. */
 const lengthOf = (payload: unknown): number =>
   typeof payload === "string" || payload instanceof Uint8Array ? payload.length : 0;
 
 /**
- * As defined by RFC 9112, section 6.3. If a part of the body is not read, the connection is closed.
+ * Whether the request has a body, as defined by RFC 9112, section 6.3. If part of a body is not
+ * read, the connection is closed.
  */
 const hasBody = (headers: Headers): boolean =>
   headers["transfer-encoding"] !== undefined ||
@@ -252,13 +253,13 @@ const hasBody = (headers: Headers): boolean =>
 
 const BODYLESS: ReadonlySet<string> = new Set(["GET", "HEAD", "DELETE"]);
 
-/** Conditions in a body that is not read would be ignored. */
+/** The body is rejected, because any conditions in it would be silently ignored. */
 const bodyless = (method: string): Failure => ({
   code: "INVALID_REQUEST",
   message: `unexpected body: a ${method} takes its parameters from the query`,
 });
 
-/** Set by Node, and absent from its own type declarations. */
+/** Node sets this property, but its type declarations omit it. */
 const isUpgrade = (request: IncomingMessage): boolean =>
   (request as IncomingMessage & { readonly upgrade?: boolean }).upgrade === true;
 
@@ -266,7 +267,7 @@ const isUpgrade = (request: IncomingMessage): boolean =>
 const sharing = (callers: Callers, origin: string | undefined): Readonly<Record<string, string>> =>
   origin !== undefined && callers.allows(origin) ? sharedWith(origin) : {};
 
-/** RFC 9112, section 3.2. */
+/** HTTP/1.1 requires a Host header (RFC 9112, section 3.2). */
 function hostless({ headers, httpVersion }: IncomingMessage): Failure | null {
   if (headers.host !== undefined || httpVersion === "1.0") return null;
   return { code: "INVALID_REQUEST", message: "missing Host header, which HTTP/1.1 requires" };
@@ -274,7 +275,7 @@ function hostless({ headers, httpVersion }: IncomingMessage): Failure | null {
 
 type Headers = Readonly<Record<string, string | string[] | undefined>>;
 
-/** Requests that Node interprets differently than their senders intended. */
+/** Rejects requests that Node would interpret differently from what the sender intended. */
 function unreadable(headers: Headers, upgrade: boolean, url: string): Failure | null {
   const { "content-encoding": encoding } = headers;
   if (encoding !== undefined && encoding !== "identity")
@@ -285,7 +286,7 @@ function unreadable(headers: Headers, upgrade: boolean, url: string): Failure | 
   if (!upgrade || /^\/(v1\/ws|v3(alpha|beta)?\/)/.test(url)) return null;
   return {
     code: "INVALID_REQUEST",
-    message: "no WebSocket at this path: only at /v1/ws and the paths of etcd's API",
+    message: "this path does not accept WebSockets; use /v1/ws or a path of etcd's API",
   };
 }
 
@@ -301,7 +302,7 @@ function addErrors(app: FastifyInstance, context: ApiContext): void {
 const METHODS = ["GET", "HEAD", "PUT", "POST", "DELETE"] as const;
 
 /**
- * The methods of a path. Paths of keys bypass the router; with a slash at the end they are appends.
+ * Returns the methods that a path supports. A key path supports POST only with a trailing slash.
  */
 function methodsOf(app: FastifyInstance, path: string): readonly string[] {
   return METHODS.filter(method => {
@@ -341,7 +342,7 @@ function notFound(
   return {
     code: "NOT_FOUND",
     message: known
-      ? `unknown path ${path.slice(0, 200)}: remove the slash at its end`
+      ? `unknown path ${path.slice(0, 200)}: remove the trailing slash`
       : `unknown path ${path.slice(0, 200)}; /v1/openapi.json lists all paths`,
   };
 }
@@ -350,7 +351,7 @@ function tooLarge(): Failure {
   return { ...plainFailure("BODY_TOO_LARGE"), details: { limitBytes: LIMITS.bodyBytes } };
 }
 
-/** Errors of fastify and of Node by their codes; all others are bugs. */
+/** Maps the error codes of fastify and Node to failures. Any other error is a bug. */
 const KNOWN: Readonly<Record<string, () => Failure>> = {
   FST_ERR_CTP_BODY_TOO_LARGE: tooLarge,
   FST_ERR_CTP_INVALID_CONTENT_LENGTH: () => ({
@@ -361,7 +362,7 @@ const KNOWN: Readonly<Record<string, () => Failure>> = {
     code: "INVALID_REQUEST",
     message: "invalid URL encoding in the path: % must be followed by two hex digits",
   }),
-  // The client disconnected while it sent the body. The response is not read, and this is no bug.
+  // The client disconnected while sending the body. This is not a bug, and gets no log entry.
   ECONNRESET: () => ({
     code: "INVALID_REQUEST",
     message: "the connection was closed before the request was complete",
@@ -398,14 +399,14 @@ const UNEXPECTED: Failure = {
 };
 const BROKEN: Failure = { code: "INVALID_REQUEST", message: "invalid HTTP/1.1 request" };
 
-/** Requests that Node could not parse: writes the response directly, and closes the connection. */
+/** Responds directly to a request that Node could not parse, and closes the connection. */
 function rejectUnparsable(
   context: ApiContext,
   callers: Callers,
   error: Error & { readonly code?: string; readonly rawPacket?: unknown },
   socket: Socket,
 ): void {
-  // After a refusal the rest of the request still arrives, and cannot be parsed either.
+  // The rest of a rejected request still arrives, and causes further parse errors.
   if (wasRejected(socket)) return;
   if (error.code === "ECONNRESET" || !socket.writable) return void socket.destroy();
   const shared = sharing(callers, originIn(error.rawPacket));

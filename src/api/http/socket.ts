@@ -1,4 +1,7 @@
-/** Error responses for requests that fastify never received, since Node or ws refused them. */
+/**
+ * Works with the sockets below fastify. Identifies their clients, and sends error responses for
+ * requests that Node or ws rejected before they reached fastify.
+ */
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
@@ -13,7 +16,7 @@ import type { ApiContext } from "../context.js";
 
 const sources = new WeakMap<Socket, ClientSource>();
 
-/** The client, for fair shares. */
+/** Returns the request's connection as a `ClientSource`, for fair scheduling. */
 export function sourceOf({ socket }: Pick<IncomingMessage, "socket">): ClientSource {
   const known = sources.get(socket);
   if (known !== undefined) return known;
@@ -27,7 +30,7 @@ export function sourceOf({ socket }: Pick<IncomingMessage, "socket">): ClientSou
   return source;
 }
 
-/** The same client on a connection that has become a WebSocket. */
+/** Creates the source for a connection that has been upgraded to a WebSocket. */
 export function webSocketSource(socket: WebSocket, request: IncomingMessage): ClientSource {
   const { address, certificate } = sourceOf(request);
   return new ClientSource({ address, certificate, connection: socket, readable: socket });
@@ -48,14 +51,14 @@ const errorBody = (context: ApiContext, failure: Failure): string =>
 
 const refused = new WeakSet<Duplex>();
 
-/** Whether {@link rejectOnSocket} has responded on it: it closes by itself. */
+/** Whether {@link rejectOnSocket} has responded on the socket and will close it. */
 export const wasRejected = (socket: Duplex): boolean => refused.has(socket);
 
 type Headers = Readonly<Record<string, string>>;
 
 /**
- * Writes an error response directly, and closes the connection after the client has: closing it
- * while data is still arriving would reset it and lose the response.
+ * Writes an error response directly to the socket, and waits for the client to close first. Closing
+ * while data is still arriving would reset the connection and lose the response.
  */
 export function rejectOnSocket(
   context: ApiContext,
@@ -82,7 +85,7 @@ export function rejectOnSocket(
   );
 }
 
-/** The same if Node has created a response. */
+/** Like {@link rejectOnSocket}, for a request that already has a response object. */
 export function rejectOnResponse(
   context: ApiContext,
   failure: Failure,
@@ -96,9 +99,8 @@ export function rejectOnResponse(
 
 /**
  * Call this when a request is answered before it has arrived completely. If Node then closes the
- * connection after the response, it waits until the client has sent the rest, within the request's
- * time limit. A client that sends 20 MB reads its 413 only afterwards, and a reset would discard
- * it.
+ * connection, the close waits until the client has sent the rest, within the request's time limit.
+ * A client that sends 20 MB reads its 413 only afterwards, and a reset would discard the response.
  */
 export function closeWhenReceived(request: IncomingMessage): void {
   const { socket } = request;

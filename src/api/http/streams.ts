@@ -1,7 +1,7 @@
 /**
- * Server-Sent Events for `watch.start` and `election.observe`. All events of one revision are one
- * message, with the revision as id, so that `Last-Event-ID` resumes after it. For a slow client the
- * stream is paused; one that reads nothing is disconnected, and resumes with its last id.
+ * Server-Sent Events for `watch.start` and `election.observe`. All events of one revision form one
+ * message with the revision as its id, so that `Last-Event-ID` resumes after it. The stream pauses
+ * for a slow client. A client that reads nothing is disconnected, and can resume from its last id.
  */
 import type { FastifyReply, FastifyRequest } from "fastify";
 import { OPERATION_KINDS, type OperationName, type PushedEvent } from "holdfast-protocol";
@@ -46,7 +46,7 @@ export class EventStreams {
   open(name: StreamName, params: Params, request: FastifyRequest, reply: FastifyReply): void {
     const whole = resumed(params, request);
     this.#unaryCalls.check(name, whole);
-    // Behind an unanswered request its events would have to be buffered.
+    // Behind an unanswered pipelined request, the events would have to be buffered.
     if (reply.raw.socket === null) throw notFirst();
     const stream = new EventStream(this.#context, name, whole, reply);
     this.#open.add(stream);
@@ -57,7 +57,7 @@ export class EventStreams {
     });
   }
 
-  /** Ends all streams: the clients reconnect to another node. */
+  /** Closes all streams, so that their clients reconnect to another node. */
   stop(): void {
     for (const stream of this.#open) stream.end();
   }
@@ -70,7 +70,7 @@ const notFirst = (): RequestError =>
       "a stream cannot be pipelined behind unanswered requests: wait for them, or use another connection",
   });
 
-/** A client that reconnects wants the events after the last id that it received. */
+/** Applies `Last-Event-ID`, so that a reconnecting client gets the events after that id. */
 function resumed(params: Params, request: FastifyRequest): Params {
   const last = request.headers["last-event-id"];
   if (last === undefined || last === "") return params;
@@ -94,7 +94,7 @@ class EventStream {
   readonly #beganMs: number;
   #begun = false;
   #closed = false;
-  /** Events that arrived while the backlog was held, not encoded yet. */
+  /** Events that arrived while the stream was paused. They are not encoded yet. */
   readonly #waiting = new Ring<PushedEvent>();
   #cancelKeepAlive: Cancel = () => {};
 
@@ -139,7 +139,7 @@ class EventStream {
 
   #answered(outcome: Outcome<StreamName>): void {
     const { clock, observe } = this.#context;
-    // A restart after a gap in the history is not another call.
+    // A restart after a gap in the history does not count as another call.
     if (this.#callId === 1) observe(this.#name, clock.monotonicMs() - this.#beganMs, outcome.ok);
     if (!outcome.ok) {
       this.#failed(outcome.failure);
@@ -149,7 +149,7 @@ class EventStream {
     const { from } = this.#params;
     if (!this.#begun) this.#begin();
     if (this.#callId > 1) this.#message("reset", revision, { revision });
-    // An observer's first message is the present leader, which was not known before.
+    // Only watches get an initial id. An observer still has to receive the current leader.
     else if (this.#name === "watch.start" && (from === undefined || from === 0))
       this.#write(`id: ${revision}\n\n`);
   }
@@ -168,7 +168,9 @@ class EventStream {
     this.#finish();
   }
 
-  /** The stream is closed only after the client has read the rest, which may never happen. */
+  /**
+   * Releases resources now, because `close` follows only if the client reads the remaining data.
+   */
   #finish(): void {
     this.#cancelKeepAlive();
     this.#waiting.clear();
@@ -176,14 +178,14 @@ class EventStream {
     this.#reply.raw.end();
   }
 
-  /** Nothing more may be written. */
+  /** Whether the stream no longer accepts writes. */
   get #isOver(): boolean {
     return this.#closed || this.#reply.raw.writableEnded;
   }
 
   /**
-   * The requested history is gone: notifies the client, which must read the state again, and
-   * continues from now.
+   * Restarts at the current revision because the requested history is gone. The client gets a
+   * `reset` event and must read the state again.
    */
   #restart(): void {
     const { from: _from, ...params } = this.#params;
@@ -266,7 +268,7 @@ class EventStream {
     else this.#write(`${head}data: ${body}\n\n`);
   }
 
-  /** Null if it cannot be encoded: that ends this stream, but must not stop the node. */
+  /** Returns null if encoding fails, which closes this stream but must not crash the node. */
   #encoded(data: object): string | null {
     try {
       return JSON.stringify(this.#context.jsonCodec.encode(data));

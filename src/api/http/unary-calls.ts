@@ -1,6 +1,6 @@
 /**
- * One HTTP request and its response around one call of the coordinator. When the client
- * disconnects, a queued lock request is cancelled, unless it has an Idempotency-Key.
+ * Runs one coordinator call for one HTTP request. When the client disconnects, a queued lock
+ * request is cancelled, unless it has an Idempotency-Key.
  */
 import { isUtf8 } from "node:buffer";
 import type { FastifyReply, FastifyRequest } from "fastify";
@@ -44,8 +44,8 @@ const isEventSource = ({ method, headers }: FastifyRequest): boolean =>
   method === "GET" && headers.accept === "text/event-stream";
 
 /**
- * An EventSource never reconnects after a status other than 200, but does so when a stream ends. So
- * for a temporary error it gets an empty stream.
+ * An EventSource reconnects when a stream closes, but never after a status other than 200. A
+ * temporary error is therefore sent as an empty stream.
  */
 function sendEmptyStream(reply: FastifyReply, code: ErrorCode): void {
   void reply
@@ -56,12 +56,12 @@ function sendEmptyStream(reply: FastifyReply, code: ErrorCode): void {
 
 declare module "fastify" {
   interface FastifyContextConfig {
-    /** Sends errors in the form of another API, such as etcd's. */
+    /** Sends errors in the format of another API, such as etcd's. */
     readonly sendFailure?: (reply: FastifyReply, failure: Failure) => void;
   }
 }
 
-/** Sends an error, with the data of the error table. */
+/** Sends an error response, with the status and properties from the error table. */
 export function sendFailure(context: ApiContext, reply: FastifyReply, failure: Failure): void {
   const { config } = reply.request.routeOptions;
   if (config?.sendFailure !== undefined) {
@@ -84,13 +84,13 @@ export function sendFailure(context: ApiContext, reply: FastifyReply, failure: F
 }
 
 /**
- * Responds to a request that failed because of a bug: the log has the error under the id that the
- * client gets.
+ * Responds to a request that failed because of a bug. The error is logged with the request id that
+ * the client receives.
  */
 export function sendBug(context: ApiContext, reply: FastifyReply, error: unknown): void {
   context.logger.error(
     { err: error, requestId: reply.request.id },
-    "a bug in the node: the request failed",
+    "internal error while handling a request",
   );
   if (!reply.sent) sendFailure(context, reply, plainFailure("INTERNAL"));
   // A response that has begun can only be aborted.
@@ -98,8 +98,8 @@ export function sendBug(context: ApiContext, reply: FastifyReply, error: unknown
 }
 
 /**
- * Runs code that creates a response within a callback of the coordinator: an exception must not
- * stop the node, which others use. A failed assertion must, and is thrown again.
+ * Runs code that creates a response inside a coordinator callback, where an exception must not
+ * crash the node. Failed assertions are rethrown, because they must stop the process.
  */
 export function answering(context: ApiContext, reply: FastifyReply, answer: () => void): void {
   try {
@@ -112,8 +112,8 @@ export function answering(context: ApiContext, reply: FastifyReply, answer: () =
 }
 
 /**
- * Starts a call. A refusal here counts as a failed call. A request with a body waits for its
- * connection's turn again, since the body arrived later and takes long to parse.
+ * Starts a call. A rejected request counts as a failed call in the metrics. A request with a body
+ * passes fair scheduling a second time, because the body arrives later and is slow to parse.
  */
 export function beginCall(
   context: ApiContext,
@@ -136,11 +136,11 @@ export function beginCall(
   else context.input.handle(sourceOf(request.raw), run);
 }
 
-/** The body of an operation: a JSON object, whatever its Content-Type; empty is `{}`. */
+/** Parses the body as a JSON object, regardless of its Content-Type. An empty body is `{}`. */
 export function jsonParams(context: ApiContext, request: FastifyRequest): Params {
   const body = request.body as Buffer | undefined;
   if (body === undefined || body.length === 0) return {};
-  // A lock request may wait for days, and keeps the HTTP request in memory.
+  // Releases the body, because a lock request may keep the HTTP request alive for days.
   request.body = undefined;
   if (!isUtf8(body))
     throw new RequestError({ code: "INVALID_JSON", message: "invalid UTF-8 in the body" });
@@ -183,7 +183,7 @@ function idempotencyKey(request: FastifyRequest): string | null {
 interface Wait {
   call: Call | null;
   readonly reply: FastifyReply;
-  /** Its client repeats the request, here or at another node, under its Idempotency-Key. */
+  /** Whether the client can retry, on any node, with its Idempotency-Key. */
   readonly keepsPosition: boolean;
 }
 
@@ -197,9 +197,9 @@ const waits = (name: OperationName): boolean =>
   isQueued(name) || OPERATION_TABLE[name].wait === "blocking";
 
 /**
- * Runs the calls that have one response. Those that cannot wait share a connection of the
- * coordinator, which has no limit: `inFlight` bounds each client, and the coordinator the whole
- * node.
+ * Runs the calls that have a single response. Calls that never wait share one coordinator
+ * connection without a request limit, because `inFlight` limits each client and the coordinator
+ * limits the whole node.
  */
 export class UnaryCalls {
   readonly #context: ApiContext;
@@ -216,9 +216,10 @@ export class UnaryCalls {
   }
 
   /**
-   * The node stops. Lock requests with an Idempotency-Key keep their position, and get
-   * `SHUTTING_DOWN` at once. Others are cancelled, and get a response when that is certain:
-   * granted, if the grant came first. A break responds with the time at which it will happen.
+   * Begins the shutdown. Lock requests with an Idempotency-Key keep their position and immediately
+   * get `SHUTTING_DOWN`. Other lock requests are cancelled and answered once the outcome is known,
+   * which is a grant if the grant came first. A break responds with the time at which it takes
+   * effect.
    */
   stop(): void {
     for (const { call, reply, keepsPosition } of this.#waits)
@@ -226,7 +227,7 @@ export class UnaryCalls {
       else call?.cancel();
   }
 
-  /** After `stop`, when the coordinator does not respond any more. */
+  /** Fails the remaining calls. Call this after `stop`, once the coordinator has stopped. */
   close(): void {
     for (const { reply } of this.#waits)
       if (!reply.sent) sendFailure(this.#context, reply, plainFailure("OUTCOME_UNKNOWN"));
@@ -261,8 +262,8 @@ export class UnaryCalls {
   }
 
   /**
-   * The same for responses that need several calls, so an Idempotency-Key is ignored. Rejects with
-   * {@link RequestError}; never settles if the client has disconnected.
+   * Like `run`, for responses that need several calls, so it ignores the Idempotency-Key. Rejects
+   * with {@link RequestError}, and never settles if the client has disconnected.
    */
   ask<Name extends OperationName>(
     name: Name,
@@ -278,7 +279,7 @@ export class UnaryCalls {
     });
   }
 
-  /** The remaining times of leases; null if no leader answered in time. */
+  /** Returns the remaining times of leases, or null if no leader responded in time. */
   leaseStatuses(leases: readonly string[]): Promise<readonly LeaseStatus[] | null> {
     return new Promise(resolve => this.#shared.leaseStatuses(leases, resolve));
   }
@@ -346,14 +347,14 @@ export class UnaryCalls {
     wait.call = connection.call(name, params as never, callContext, settled);
   }
 
-  /** Refuses the call if its client has too much unread data; else null. */
+  /** Returns a failure if the client has too much unread data, and otherwise null. */
   #rejectUnread(reply: FastifyReply): { readonly ok: false; readonly failure: Failure } | null {
     if (!this.#inFlight.isUnread(reply.raw)) return null;
     const { maxConnectionBacklogBytes } = this.#context.limits;
     return { ok: false, failure: responsesUnread(maxConnectionBacklogBytes) };
   }
 
-  /** When the node stops, a client gets that reason instead of CANCELLED. */
+  /** During shutdown, reports SHUTTING_DOWN instead of CANCELLED. */
   #shown(failure: Failure): Failure {
     const withdrawn = this.#inFlight.stopping && failure.code === "CANCELLED";
     return withdrawn ? plainFailure("SHUTTING_DOWN") : failure;
@@ -361,8 +362,8 @@ export class UnaryCalls {
 }
 
 /**
- * Whether the client still waits for a response: data written to a closed connection would count as
- * sent.
+ * Whether the client is still waiting for a response. Data written to a closed connection would
+ * otherwise count as sent.
  */
 const isAwaited = ({ sent, raw, request }: FastifyReply): boolean =>
   !sent && !raw.destroyed && !request.raw.socket.destroyed;
@@ -371,6 +372,6 @@ const pollWithoutKey = (): RequestError =>
   new RequestError({
     code: "INVALID_PARAMETER",
     message:
-      "pollMs needs an Idempotency-Key: repeated under the same key, the request keeps its position",
+      "pollMs needs an Idempotency-Key, so that the request keeps its queue position when it is sent again",
     details: { parameter: "pollMs" },
   });

@@ -18,9 +18,9 @@ const hasBody = ({ headers }: IncomingMessage): boolean =>
   headers["content-length"] !== undefined || headers["transfer-encoding"] !== undefined;
 
 /**
- * For Node's `createServer`. Node 26 parses the body of an upgrade itself, so it cannot be passed
- * back. There Node has to ignore the header of such a request. It then loses what a client has sent
- * behind it without waiting for its response, so older versions do not get this option.
+ * Options for Node's `createServer`. Node 26 parses the body of an upgrade request itself, so such
+ * a request cannot be passed back, and Node must ignore its Upgrade header instead. That loses any
+ * requests pipelined behind it, so older versions of Node do not get this option.
  */
 export const UPGRADE_OPTIONS =
   Number.parseInt(process.versions.node, 10) < 25
@@ -31,8 +31,8 @@ export const UPGRADE_OPTIONS =
       };
 
 /**
- * Returns an emitter for the WebSocket endpoint, in place of `server`, with the upgrades to
- * WebSocket. `http1` parses a connection as HTTP/1.1 again, without counting it as a new one.
+ * Returns an emitter that stands in for `server` and emits only WebSocket upgrades. `http1` parses
+ * a connection as HTTP/1.1 again, without counting it as a new connection.
  */
 export function webSocketUpgrades(
   server: Server,
@@ -42,7 +42,7 @@ export function webSocketUpgrades(
 ): Server {
   const endpoint = createServer();
   server.on("upgrade", (request: IncomingMessage, socket: Socket, head: Buffer) => {
-    // Node removes its listeners only from native sockets. On others they would accumulate.
+    // Node removes its listeners only from native sockets. On other sockets they would pile up.
     socket.removeAllListeners("pause").removeAllListeners("resume");
     afterEarlierRequests(request, input, inFlight, () => {
       if (isForWebSocket(request)) endpoint.emit("upgrade", request, socket, head);
@@ -56,9 +56,8 @@ export function webSocketUpgrades(
 }
 
 /**
- * The next owner of the socket knows nothing of the requests that are still queued or in flight,
- * so it has to wait for them. Meanwhile the socket has no reader, and data that flowed would be
- * lost.
+ * Waits for the requests that are still queued or in flight, because the socket's next owner knows
+ * nothing about them. The socket is paused meanwhile, since it has no reader and would lose data.
  */
 function afterEarlierRequests(
   request: IncomingMessage,
@@ -72,9 +71,9 @@ function afterEarlierRequests(
     inFlight.whenIdle(request, () => {
       source.pause("input", false);
       source.pause("upgrade", false);
-      // This is the state in which Node hands a socket over: it flows once it has a reader.
+      // Restores the state in which Node hands over a socket, which flows once it has a reader.
       Object.assign(request.socket, { readableFlowing: null });
-      // If the native parser was paused, the stream still waits for its last read. This ends it.
+      // If the native parser was paused, the stream still has a read pending. This completes it.
       request.socket.push("");
       takeOver();
     }),
@@ -83,7 +82,7 @@ function afterEarlierRequests(
 
 const HOP_BY_HOP: ReadonlySet<string> = new Set(["upgrade", "http2-settings"]);
 
-/** The request's original line and headers, without those that request another protocol. */
+/** Rebuilds the request line and headers, without the headers that request another protocol. */
 function plainHead({ method, url, httpVersion, rawHeaders }: IncomingMessage): string {
   let text = `${method} ${url} HTTP/${httpVersion}\r\n`;
   for (let at = 0; at + 1 < rawHeaders.length; at += 2) {
@@ -96,7 +95,7 @@ function plainHead({ method, url, httpVersion, rawHeaders }: IncomingMessage): s
   return `${text}\r\n`;
 }
 
-/** Never empty: HTTP/1.1 keeps a connection unless the header contains `close`. */
+/** Falls back to `keep-alive`, which is the default in HTTP/1.1, instead of an empty value. */
 function withoutUpgrade(connection: string): string {
   const tokens = connection.split(",").map(token => token.trim());
   const kept = tokens.filter(token => !HOP_BY_HOP.has(token.toLowerCase()));

@@ -1,7 +1,6 @@
 /**
- * The page for people at `/ui`: a program for browsers (src/ui) that the build has packed. It is
- * read once and served from memory. It holds no data: that comes over the WebSocket, with the
- * rights of who looks.
+ * Serves the web UI (src/ui) at `/ui`. The built files are read once and served from memory. They
+ * contain no cluster data. The UI loads that over the WebSocket, with the permissions of its user.
  */
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
@@ -16,7 +15,10 @@ import { sendFailure } from "./unary-calls.js";
 
 const PAGE = "/ui";
 
-/** Paths with their files and types. Names without a hash: during an upgrade nodes differ. */
+/**
+ * Maps paths to files and content types. The names contain no hash, because nodes serve different
+ * versions during an upgrade.
+ */
 const FILES: Readonly<Record<string, readonly [file: string, type: string]>> = {
   [PAGE]: ["page.html", "text/html; charset=utf-8"],
   [`${PAGE}/page.js`]: ["page.js", "text/javascript; charset=utf-8"],
@@ -25,7 +27,7 @@ const FILES: Readonly<Record<string, readonly [file: string, type: string]>> = {
   [`${PAGE}/licenses`]: ["LICENSES.md", "text/plain; charset=utf-8"],
 };
 
-/** Beside the bundle, or as seen from the compiler's output and from the sources. */
+/** The location of the files relative to the bundle, the compiler's output and the sources. */
 const FOLDERS = ["./ui/", "../../cjs/ui/", "../../../dist/cjs/ui/"];
 
 interface Packed {
@@ -34,10 +36,10 @@ interface Packed {
   plain: Buffer | null;
 }
 
-class PageFiles {
+class WebUiFiles {
   readonly #read = new Map<string, Packed>();
 
-  /** null: the page was not built. */
+  /** Returns null if the web UI was not built. */
   get(file: string): Packed | null {
     const known = this.#read.get(file);
     if (known !== undefined) return known;
@@ -54,8 +56,8 @@ class PageFiles {
 }
 
 /**
- * No inline code, no other site, and connections to this cluster only. A page that loses its node
- * goes on with another member.
+ * The Content Security Policy forbids inline code and other sites. It allows connections to all
+ * members, because the web UI fails over when its node is unreachable.
  */
 function policy({ coordinator }: ApiContext): string {
   const members = memberOrigins(coordinator.status().memberUrls ?? []).flatMap(origin => [
@@ -76,22 +78,22 @@ function policy({ coordinator }: ApiContext): string {
 }
 
 export function addWebUi(app: FastifyInstance, context: ApiContext): void {
-  const files = new PageFiles();
+  const files = new WebUiFiles();
   const serve = (request: FastifyRequest, reply: FastifyReply): void => {
     const [file, type] = FILES[pathOf(request.originalUrl)] ?? ["", ""];
     const packed = files.get(file);
     if (packed === null) {
-      const message = "this node was built without its page: run npm run build";
+      const message = "this node was built without the web UI; run npm run build";
       sendFailure(context, reply, { code: "NOT_FOUND", message });
       return;
     }
     void reply
       .header("content-type", type)
-      // Shown only after a question to the node: another version may run there by now.
+      // The browser must revalidate, because the node may have been upgraded.
       .header("cache-control", "no-cache")
       .header("etag", packed.etag)
       .header("x-content-type-options", "nosniff")
-      // Its URLs contain names of locks.
+      // The web UI's URLs contain lock names.
       .header("referrer-policy", "no-referrer")
       .header("content-security-policy", policy(context));
     addVary(reply, "accept-encoding");
@@ -104,12 +106,12 @@ export function addWebUi(app: FastifyInstance, context: ApiContext): void {
   for (const url of Object.keys(FILES)) app.route({ method: ["GET", "HEAD"], url, handler: serve });
 }
 
-/** A person who opens the node's address. Programs do not ask for HTML, and get the usual error. */
+/** Whether a browser has opened the node's address. Other clients do not ask for HTML. */
 export const isVisit = ({ method, originalUrl, headers }: FastifyRequest): boolean =>
   method === "GET" &&
   (pathOf(originalUrl) === "/" || pathOf(originalUrl) === `${PAGE}/`) &&
   /\btext\/html\b/.test(headers.accept ?? "");
 
-/** By a relative URL, since a proxy may have put the node below a path. */
+/** Redirects with a relative URL, because a proxy may serve the node under a path prefix. */
 export const showWebUi = ({ originalUrl }: FastifyRequest, reply: FastifyReply): void =>
   void reply.redirect(pathOf(originalUrl) === "/" ? "ui" : "../ui", 302);

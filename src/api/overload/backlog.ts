@@ -1,9 +1,9 @@
 /**
- * Limits the unsent data of one connection. Above the limit it is held: its owner encodes nothing
- * more and pauses its streams until the network has taken half. A slow client is only delayed; one
- * that reads nothing for a minute while held is disconnected. A single message may be larger than
- * the limit, so size alone does not mean that a client is slow. Used for WebSockets and event
- * streams.
+ * Limits the unsent data of a WebSocket or an event stream. Above the limit, the connection is
+ * held, which means that its owner stops encoding and pauses its streams until the backlog has
+ * fallen to half of the limit. A slow client is only delayed, but a client that reads nothing for a
+ * minute while held is disconnected. A single message may exceed the limit, so size alone does not
+ * mean that a client is slow.
  */
 import type { Cancel, Clock } from "../../base/ports.js";
 import type { ApiLimits } from "../limits.js";
@@ -12,11 +12,11 @@ import type { ApiLimits } from "../limits.js";
 export const STALLED_AFTER_MS = 60_000;
 
 export interface BacklogOwner {
-  /** Passed to the network and still in this process. */
+  /** Returns the bytes that were written to the socket but are still buffered in this process. */
   bufferedBytes(): number;
-  /** Stop sending, as far as possible. */
+  /** Stops sending, as far as possible. */
   hold(): void;
-  /** Continue sending, until the next `hold`. */
+  /** Resumes sending until the next `hold`. */
   resume(): void;
   /** Closes the connection. */
   cut(): void;
@@ -41,7 +41,7 @@ export class Backlog {
     return this.#held;
   }
 
-  /** Data was passed to the network. */
+  /** Call this after writing data to the socket. */
   sent(): void {
     if (this.#held || this.#ended) return;
     if (this.#owner.bufferedBytes() <= this.#limitBytes) return;
@@ -51,7 +51,7 @@ export class Backlog {
     this.#owner.hold();
   }
 
-  /** The network has taken some data. */
+  /** Call this when buffered data has been sent. */
   drained(): void {
     if (!this.#held || this.#ended) return;
     this.#movedAtMs = this.#clock.monotonicMs();
@@ -61,7 +61,7 @@ export class Backlog {
     this.#owner.resume();
   }
 
-  /** The connection has closed: no method is called any more. */
+  /** Call this when the connection has closed. The owner gets no further callbacks. */
   end(): void {
     this.#ended = true;
     this.#cancelTimer();

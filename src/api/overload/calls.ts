@@ -1,10 +1,10 @@
 /**
- * Passes all short calls to the coordinator. Cheap ones run at once; expensive ones when it is
- * their client's turn, so that they delay their own sender first.
+ * Passes all short calls to the coordinator. Cheap calls run immediately. Expensive calls are
+ * scheduled fairly among clients, so that they mainly delay their own sender.
  *
- * The writes of a connection reach the log in the order in which they were sent. So while one of
- * them waits for its turn, later ones wait behind it. Keep-alives never wait, nor do reads, except
- * for transactions, which see the writes that were sent before them.
+ * The writes of a connection reach the log in the order in which they were sent, so later writes
+ * wait behind a queued write. Keep-alives and cheap reads never wait, except for read-only
+ * transactions, which must see the writes that were sent before them.
  */
 import { OPERATION_TABLE, type OperationName, type ParamsOf } from "holdfast-protocol";
 import type { Clock } from "../../base/ports.js";
@@ -24,8 +24,8 @@ import { CallLimiter, type Ending } from "./limiter.js";
 /** The usual timeout of clients. */
 const READS_WAIT_MS = 30_000;
 /**
- * Shorter than that, so that the client still receives the error, and knows that nothing was
- * written.
+ * Shorter than the usual client timeout, so that the client still receives the error and knows that
+ * nothing was written.
  */
 const WRITES_WAIT_MS = 8_000;
 
@@ -33,7 +33,7 @@ const CHEAP_WRITE: Cost = { isRead: false, bytes: 0 };
 
 const overloaded = (what: string): Failure => ({
   code: "OVERLOADED",
-  message: `too many expensive ${what} of this client are queued; send fewer at a time`,
+  message: `too many expensive ${what} from this client are queued; send fewer at a time`,
 });
 
 /** A call that may not have started yet. */
@@ -56,7 +56,7 @@ const isOrdered = (name: OperationName): boolean => OPERATION_TABLE[name].retry 
 
 interface FairCallsOptions {
   readonly clock: Clock;
-  /** Without it every range counts as long. */
+  /** If absent, every range is assumed to be large. */
   readonly coordinator?: Pick<Coordinator, "keysIn">;
 }
 
@@ -81,7 +81,7 @@ export class FairCalls {
     });
   }
 
-  /** Like `connection.call`, when it is the turn of `source`. */
+  /** Like `connection.call`, but schedules expensive calls fairly. */
   call<Name extends OperationName>(
     source: Source,
     connection: Connection,
@@ -111,8 +111,8 @@ export class FairCalls {
   }
 
   /**
-   * A read for which there is no operation, when it is the turn of `source`. `start` must call
-   * `over` at its end.
+   * Schedules an expensive read that is not an operation. `start` must call `over` when the read
+   * has finished.
    */
   read(
     source: Source,
@@ -132,31 +132,33 @@ export class FairCalls {
     });
   }
 
-  /** A client has connected, and others may be waiting to. */
+  /** Notes that a client has connected, so more connections may be waiting to be accepted. */
   connected(): void {
     this.#reads.connected();
   }
 
-  /** The client has disconnected: its waiting calls are refused. */
+  /** Rejects the queued calls of a client that has disconnected. */
   disconnected(source: Source): void {
     this.#reads.rejectWaiting(source);
     this.#writes.rejectWaiting(source);
   }
 
-  /** The same if its connection to the coordinator is closed, which answers no call any more. */
+  /**
+   * Like `disconnected`, but also forgets running calls, which a closed connection never answers.
+   */
   connectionClosed(source: Source): void {
     this.disconnected(source);
     this.#reads.forgetRunning(source);
     this.#writes.forgetRunning(source);
   }
 
-  /** No further call is started. */
+  /** Discards all queued calls. */
   stop(): void {
     this.#reads.stop();
     this.#writes.stop();
   }
 }
 
-/** A write with an unknown outcome has used all of its time. */
+/** A write with an unknown outcome has run until its timeout, so its duration counts. */
 const endingOf = (outcome: Outcome): Ending =>
   outcome.ok || outcome.failure.code === "OUTCOME_UNKNOWN" ? "done" : "failed";

@@ -1,7 +1,7 @@
 /**
- * Finds expensive calls by their parameters and the size of their ranges: reads that may occupy the
- * node's only thread for milliseconds, and writes that take as long on every node's thread, disk or
- * network.
+ * Identifies expensive calls by their parameters and the size of their ranges. These are reads that
+ * may block the event loop for milliseconds, and writes that use as much CPU, disk or network time
+ * on every node.
  */
 import {
   OPERATION_NAMES,
@@ -14,16 +14,16 @@ import {
 import type { KeyRange } from "../../replica/coordinator/index.js";
 import type { Params } from "../calls/validation.js";
 
-/** Listing fewer records, or a transaction of fewer steps, costs little. */
+/** Listings and transactions up to these sizes are cheap. */
 const SMALL = 100;
 const FEW_STEPS = 16;
-/** A larger value delays small ones behind it on the way to disks and other nodes. */
+/** A larger value delays the small writes behind it on the way to disks and other nodes. */
 const LARGE_VALUE_BYTES = 16 * 1024;
 
 export interface Cost {
-  /** It changes nothing, whatever the state. */
+  /** Whether the call changes nothing, regardless of the state. */
   readonly isRead: boolean;
-  /** The size of the values in its parameters. */
+  /** The total size of the values in the call's parameters. */
   readonly bytes: number;
 }
 
@@ -31,11 +31,11 @@ export interface Cost {
 const COST_CLASSES = new Map(OPERATION_NAMES.map(name => [name, OPERATION_TABLE[name].cost]));
 const READ: Cost = { isRead: true, bytes: 0 };
 
-/** How many keys a range has. */
+/** Returns the number of keys in a range. */
 export type KeysIn = (range: KeyRange) => number;
 const MANY: KeysIn = () => Number.POSITIVE_INFINITY;
 
-/** Null: it is cheap. */
+/** Returns null if the call is cheap. */
 export function costOf(name: OperationName, params: Params, keysIn: KeysIn = MANY): Cost | null {
   switch (COST_CLASSES.get(name) ?? "cheap") {
     case "cheap":
@@ -47,12 +47,12 @@ export function costOf(name: OperationName, params: Params, keysIn: KeysIn = MAN
     }
     case "span":
       return isRange(params) ? { isRead: false, bytes: 0 } : null;
-    // To grant a chosen successor, these requeue all requests ahead of it.
+    // Yielding to a chosen successor requeues all requests ahead of it.
     case "successor":
       return params.toKey === undefined ? null : { isRead: false, bytes: 0 };
     case "push":
       return costOfPush(params as ParamsOf<"queue.push">);
-    // Without ids they change a thousand items.
+    // Without ids, these operations change up to a thousand items.
     case "items":
       return (params.ids as readonly number[] | undefined) === undefined
         ? { isRead: false, bytes: 0 }
@@ -86,12 +86,12 @@ function pushedBytes(push: ParamsOf<"queue.push">): number {
 const isRange = ({ prefix, rangeEnd, toEnd }: KeyRange): boolean =>
   prefix !== undefined || rangeEnd !== undefined || toEnd === true;
 
-/** Whether its work grows with the state, or its response with the clients' data. */
+/** Whether the listing's work grows with the state, or its response can be large. */
 const isLongListing = (params: Params): boolean => searches(params) || isLongPage(params);
 
 const isLongPage = ({ limit }: Params): boolean => typeof limit !== "number" || limit > SMALL;
 
-/** Whether it examines all entries, however few it returns. */
+/** Whether the call examines all entries, however few it returns. */
 const searches = (params: Params): boolean =>
   (params.sortBy !== undefined && params.sortBy !== "key") ||
   params.owner !== undefined ||
@@ -102,7 +102,7 @@ const searches = (params: Params): boolean =>
   params.minModRevision !== undefined ||
   params.maxModRevision !== undefined;
 
-/** etcd's clients list the queue of a lock when they enter it, and that is mostly short. */
+/** etcd clients list a lock's queue when they join it, and that queue is usually short. */
 const isLongRange = (params: Params, keysIn: KeysIn): boolean =>
   isLongPage(params) ||
   params.revision !== undefined ||

@@ -1,50 +1,49 @@
 /**
- * Limits how many expensive calls a node runs at a time. The others wait here, and clients take
- * turns: one that sends a thousand calls delays only itself.
+ * Limits how many expensive calls a node runs concurrently. Further calls are queued and served
+ * round-robin, so a client that sends a thousand calls delays only itself.
  *
- * The limit adapts to how long calls take. While they take little more than the fastest one, it
- * grows; when they take much longer, they have waited for others, and it is halved:
- *
- *     1,000 sorted reads of 25 ms     4, then 2 at a time: a keep-alive waits for one of them
- *     1,000 pages of 1 ms             4, 5, 6 … 100 at a time: none waits to speak of
+ * The limit adapts to latency. It grows while calls take little longer than the fastest call. When
+ * they take much longer, they have been waiting for each other, and the limit is halved:
+ * - For 1,000 sorted reads of 25 ms, it falls from 4 to 2, so a keep-alive waits for one read.
+ * - For 1,000 pages of 1 ms, it grows from 4 to 100, so hardly any call waits.
  */
 import type { Cancel, Clock } from "../../base/ports.js";
 import { FairQueue } from "../../transport/fairness/queue.js";
 import type { Source } from "../../transport/fairness/source.js";
 import { API_LIMITS } from "../limits.js";
 
-/** Many, since each may wait for a distant leader. */
+/** The limit is high, because each call may be waiting for a distant leader. */
 const MAX_RUNNING = 100;
 const MAX_RUNNING_BYTES = 16 * 1024 * 1024;
-/** A call that took this much longer than the fastest one has waited for others. */
+/** A call that took this much longer than the fastest call has waited for other calls. */
 const LATE_MS = 50;
 const SLIGHTLY_LATE_MS = 12;
 /** How often the fastest call is measured again, since the state grows and leaders change. */
 const MEASURE_EVERY_MS = 30_000;
 /**
- * The memory for waiting calls. When it is full, a call of the client with the most data there is
- * refused.
+ * The memory limit for queued calls. Above it, the newest call of the client with the most queued
+ * data is rejected.
  */
 const MAX_WAITING_BYTES = API_LIMITS.maxQueuedCallBytes;
 /** Counted for each call in addition to its values. */
 const CALL_BYTES = 4 * 1024;
 /**
- * Node accepts one connection in each iteration of its event loop. So while many clients connect,
- * some iterations must be free of expensive calls, but for no longer than this at a time.
+ * Node accepts one connection per event-loop iteration. While many clients are connecting,
+ * expensive calls therefore yield, but for no longer than this at a time.
  */
-const GIVE_WAY_MS = 100;
-const LOOK_AGAIN_MS = 1;
+const MAX_YIELD_MS = 100;
+const RECHECK_MS = 1;
 
-/** `failed`: it was refused, so its duration is not measured. */
+/** `failed` means that the call was rejected, so its duration says nothing about the load. */
 export type Ending = "done" | "failed";
 
 export interface LimitedCall {
   readonly source: Source;
-  /** The size of the values in its parameters. */
+  /** The total size of the values in the call's parameters. */
   readonly bytes: number;
-  /** Starts it; it must call `over` when it has its response. */
+  /** Starts the call, which must call `over` when it has its response. */
   start(over: (ending: Ending) => void): void;
-  /** It will not run: too many calls wait, or it has waited too long. */
+  /** Called instead of `start` if the queue is full or the call has waited too long. */
   refuse(): void;
 }
 
@@ -60,11 +59,11 @@ interface Running {
 
 export interface LimiterOptions {
   readonly clock: Clock;
-  /** How many run at a time until their duration is known. */
+  /** The initial concurrency limit, before any duration is known. */
   readonly firstRunning: number;
-  /** How long a call waits for its turn. */
+  /** How long a call may stay queued. */
   readonly maxWaitMs: number;
-  /** These calls occupy the node's only thread, so that new connections wait for them. */
+  /** Whether the calls block the event loop, which delays new connections. */
   readonly blocksThread: boolean;
 }
 
@@ -74,11 +73,11 @@ export class CallLimiter {
   readonly #queue = new FairQueue<Waiting>();
   readonly #running = new Set<Running>();
   #runningBytes = 0;
-  #mostRunning: number;
+  #maxRunning: number;
   /** The duration of a call on an idle node. */
   #quickestMs = Number.POSITIVE_INFINITY;
   #measuredMs = 0;
-  /** Earlier calls ran under a higher limit, so their duration does not count. */
+  /** Calls that started before this time ran under a higher limit, so they are not measured. */
   #boundSinceMs = 0;
   #startedMs = 0;
   #hasNewConnection = false;
@@ -87,11 +86,11 @@ export class CallLimiter {
   constructor(options: LimiterOptions) {
     this.#options = options;
     this.#clock = options.clock;
-    this.#mostRunning = options.firstRunning;
+    this.#maxRunning = options.firstRunning;
     this.#measuredMs = this.#clock.monotonicMs();
   }
 
-  /** A client has connected, and others may be waiting to. */
+  /** Notes that a client has connected, so more connections may be waiting to be accepted. */
   connected(): void {
     this.#hasNewConnection = this.#options.blocksThread;
   }
@@ -101,7 +100,7 @@ export class CallLimiter {
     return this.#queue.size > 0 && this.#queue.has(source);
   }
 
-  /** Runs the call at once, or when it is its client's turn. */
+  /** Runs the call immediately if there is room, and otherwise queues it. */
   run(call: LimitedCall): void {
     if (this.#queue.size === 0 && this.#hasRoom(call)) {
       this.#start(call);
@@ -120,14 +119,14 @@ export class CallLimiter {
     for (const { call } of this.#queue.drop(source)) call.refuse();
   }
 
-  /** Running calls of this connection will never report their end. */
+  /** Forgets the running calls of a connection, which will never report their completion. */
   forgetRunning({ connection }: Source): void {
     for (const running of this.#running)
       if (running.call.source.connection === connection) this.#end(running);
     this.#startNext();
   }
 
-  /** No further call is started. */
+  /** Discards all queued calls. */
   stop(): void {
     this.#queue.clear();
     this.#cancelLook?.();
@@ -136,7 +135,7 @@ export class CallLimiter {
   #hasRoom({ bytes }: LimitedCall): boolean {
     if (this.#running.size === 0) return true;
     const hasBytes = this.#runningBytes + bytes <= MAX_RUNNING_BYTES;
-    return this.#running.size < this.#mostRunning && hasBytes;
+    return this.#running.size < this.#maxRunning && hasBytes;
   }
 
   #start(call: LimitedCall): void {
@@ -151,7 +150,7 @@ export class CallLimiter {
     });
   }
 
-  /** False: it had ended already. */
+  /** Returns false if the call was no longer running. */
   #end(running: Running): boolean {
     if (!this.#running.delete(running)) return false;
     this.#runningBytes -= running.call.bytes;
@@ -169,21 +168,21 @@ export class CallLimiter {
     const tookMs = nowMs - startedMs;
     this.#quickestMs = Math.min(this.#quickestMs, tookMs);
     const lateMs = tookMs - this.#quickestMs;
-    // A failed call took no time: without a leader all calls must fail quickly.
+    // Failures raise the limit, because without a leader all queued calls must fail quickly.
     if (ending === "failed" || lateMs < SLIGHTLY_LATE_MS)
-      this.#mostRunning = Math.min(MAX_RUNNING, this.#mostRunning + 1);
-    else if (lateMs > LATE_MS) this.#allow(Math.max(1, this.#mostRunning >> 1), nowMs);
+      this.#maxRunning = Math.min(MAX_RUNNING, this.#maxRunning + 1);
+    else if (lateMs > LATE_MS) this.#allow(Math.max(1, this.#maxRunning >> 1), nowMs);
   }
 
-  #allow(mostRunning: number, nowMs: number): void {
-    this.#mostRunning = mostRunning;
+  #allow(maxRunning: number, nowMs: number): void {
+    this.#maxRunning = maxRunning;
     this.#boundSinceMs = nowMs;
   }
 
   #startNext(): void {
     if (this.#cancelLook !== null) return;
     for (let next = this.#queue.peek(); next !== undefined; next = this.#queue.peek()) {
-      if (!this.#hasRoom(next.call) || this.#givesWay()) return;
+      if (!this.#hasRoom(next.call) || this.#yieldsToAccepts()) return;
       this.#queue.take();
       const isTooLate = this.#clock.monotonicMs() - next.sinceMs > this.#options.maxWaitMs;
       if (isTooLate) next.call.refuse();
@@ -191,12 +190,12 @@ export class CallLimiter {
     }
   }
 
-  /** True: it will check again by itself. */
-  #givesWay(): boolean {
+  /** Returns true if calls should wait for new connections. A timer then tries again. */
+  #yieldsToAccepts(): boolean {
     const isNew = this.#hasNewConnection;
     this.#hasNewConnection = false;
-    if (!isNew || this.#clock.monotonicMs() - this.#startedMs > GIVE_WAY_MS) return false;
-    this.#cancelLook = this.#clock.after(LOOK_AGAIN_MS, () => {
+    if (!isNew || this.#clock.monotonicMs() - this.#startedMs > MAX_YIELD_MS) return false;
+    this.#cancelLook = this.#clock.after(RECHECK_MS, () => {
       this.#cancelLook = null;
       this.#startNext();
     });

@@ -32,7 +32,7 @@ const offered = (header: string | undefined): string[] =>
     .map(name => name.trim())
     .filter(name => name !== "");
 
-/** Offered by etcd's clients that send a token, which follows it. */
+/** etcd clients offer this subprotocol, followed by their token. */
 const TOKEN = "Bearer";
 
 const isOurs = (name: string): name is Subprotocol =>
@@ -69,7 +69,7 @@ export class WebSocketEndpoint {
     return this.#live.size;
   }
 
-  /** Adds the route to one listener; `upgrades` emits the upgrades that are for it. */
+  /** Adds the route to one listener. `upgrades` emits that listener's WebSocket upgrades. */
   register(app: FastifyInstance, upgrades: Server): void {
     void app.register(websocket, {
       options: {
@@ -81,13 +81,13 @@ export class WebSocketEndpoint {
       },
       // `stop` closes these connections, with a reason.
       preClose: (done: () => void) => done(),
-      // The client is being sent the reason (1009, 1002): closing the socket here would lose it.
+      // If ws is sending a close code (1009, 1002), terminating the socket would lose it.
       errorHandler: (_error, socket) => {
         if (socket.readyState === socket.OPEN) socket.terminate();
       },
     });
     void app.register(async scope => {
-      // ws would refuse an invalid handshake with its own message.
+      // ws would reject an invalid handshake with its own message.
       scope.websocketServer.on("wsClientError", (error, socket) => {
         const message = `invalid WebSocket handshake: ${error.message}`;
         rejectOnSocket(this.#context, { code: "INVALID_REQUEST", message }, socket);
@@ -110,13 +110,13 @@ export class WebSocketEndpoint {
     });
   }
 
-  /** Notifies all clients that the node stops, and closes their connections. */
+  /** Notifies all clients of the shutdown, and closes their connections. */
   stop(): void {
     this.#liveness.stop();
     for (const session of this.#live) session.stop();
   }
 
-  /** Before its data directory is open the node does not know its cluster id for the welcome. */
+  /** The welcome needs the cluster id, which is unknown until the data directory is open. */
   #rejectEarly(): void {
     if (this.#context.coordinator.status().state !== "starting") return;
     throw new RequestError({ code: "UNAVAILABLE", message: "the node is starting", details: {} });
@@ -147,7 +147,7 @@ export class WebSocketEndpoint {
         this.#receive(session, data as Buffer, isBinary, spelling);
       });
     });
-    // After the data sent before.
+    // The close is queued behind the messages that arrived before it.
     socket.on("close", () =>
       input.handle(source, () => {
         this.#live.delete(session);
@@ -191,7 +191,7 @@ function sinkOf(
 ): SessionSink {
   const send = (messages: readonly ServerMessage[]): void => {
     if (spelling === "json") socket.send(JSON.stringify(messages), sent);
-    // `ws` would write header and payload one by one.
+    // `ws` would write the header and the payload separately.
     else if (socket.readyState === socket.OPEN) stream.write(encodeFrame(messages), sent);
   };
   return {

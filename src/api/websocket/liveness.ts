@@ -1,13 +1,13 @@
 /**
- * Closes WebSockets whose clients have vanished: a silent one gets a ping, and is closed if the
- * next sweep finds no reply.
+ * Closes WebSockets whose clients are unreachable. A silent client gets a ping, and is disconnected
+ * if it has not replied by the next sweep.
  */
 import type { WebSocket } from "ws";
 import type { Cancel, Clock } from "../../base/ports.js";
 
 const SWEEP_EVERY_MS = 20_000;
 
-/** Must be set whenever something arrives from the client. */
+/** `isAlive` must be set whenever data arrives from the client. */
 export interface ClientActivity {
   isAlive: boolean;
 }
@@ -22,7 +22,7 @@ export class Liveness {
     this.#cancelSweep = this.#sweepLater();
   }
 
-  /** How many are open. */
+  /** The number of open WebSockets. */
   get size(): number {
     return this.#sockets.size;
   }

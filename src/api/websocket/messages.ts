@@ -1,4 +1,4 @@
-/** Checks the messages of clients, given as decoded values of any type. */
+/** Validates decoded client messages, which may be values of any type. */
 import { PROTOCOL_VERSION } from "holdfast-protocol";
 import { isLeaseId } from "../../base/ids.js";
 import type { ApiLimits } from "../limits.js";
@@ -10,7 +10,7 @@ export class MessageError extends Error {
 
 export interface Hello {
   readonly token: string | undefined;
-  /** 16 hex digits, or null: the client's requests have no identity. */
+  /** The client id as 16 hex digits, or null if the client's requests are not deduplicated. */
   readonly client: string | null;
   readonly leases: readonly string[];
 }
@@ -38,7 +38,7 @@ function onlyFields(message: Fields, known: readonly string[], what: string): vo
   for (const field of Object.keys(message))
     if (!known.includes(field))
       throw new MessageError(
-        `${what} has no field ${field.slice(0, 80)}; known are ${known.join(", ")}`,
+        `${what} has no field ${field.slice(0, 80)}; valid fields: ${known.join(", ")}`,
       );
 }
 

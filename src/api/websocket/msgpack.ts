@@ -30,17 +30,14 @@ export function decodeMsgpack(frame: Uint8Array): unknown {
   }
 }
 
-/**
- * Encodes `value`, which a `FieldCodec` with msgpack's spelling has converted. The result has its
- * own memory.
- */
+/** Encodes a value that a msgpack `FieldCodec` has converted. The result has its own memory. */
 export const encodeMsgpack = (value: unknown): Uint8Array => packr.pack(value);
 
 const FINAL_BINARY = 0x82;
 /** The longest header of a server's frame: two bytes, and eight for the length. */
 const HEADER_BYTES = 10;
 
-/** The same as a complete WebSocket frame of a server (RFC 6455). */
+/** Encodes `value` as a complete server-to-client WebSocket frame (RFC 6455). */
 export function encodeFrame(value: unknown): Uint8Array {
   const bytes = packr.pack(value, RESERVE_START_SPACE | HEADER_BYTES);
   const length = bytes.length - HEADER_BYTES;

@@ -52,13 +52,13 @@ import { greet } from "./welcome.js";
 
 /** Receives a session's messages. */
 export interface SessionSink {
-  /** One frame. Throws if the messages cannot be encoded. */
+  /** Sends the messages in one frame. Throws if they cannot be encoded. */
   send(messages: readonly ServerMessage[]): void;
-  /** Sent data that still waits for the network, in bytes. */
+  /** Returns the number of bytes that were sent but are still buffered. */
   bufferedBytes(): number;
-  /** Closes the connection after pending data. The session's `closed` still follows. */
+  /** Closes the connection after pending data. The session's `closed` method is called later. */
   close(code: number, reason: string): void;
-  /** The client; absent: frames keep arriving, and it shares with no other. */
+  /** If absent, the session cannot pause its input and is scheduled as a separate client. */
   readonly source?: ClientSource;
 }
 
@@ -71,9 +71,9 @@ export interface SessionContext {
   readonly endOfTurn: EndOfTurn;
   readonly limits: ApiLimits;
   readonly observe: ObserveCall;
-  /** Absent: this session shares with no other. */
+  /** If absent, the session creates its own scheduler for expensive calls. */
   readonly calls?: FairCalls;
-  /** Creates the id under which an error is in the log. */
+  /** Creates the id that identifies an error in the log. */
   nextRequestId(): string;
 }
 
@@ -100,7 +100,7 @@ interface Frame {
 const POLL_WITHOUT_CLIENT: Failure = {
   code: "INVALID_PARAMETER",
   message:
-    "pollMs needs a client in the hello: the request is repeated under that client and its number",
+    "pollMs needs a client in the hello, so that the request keeps its queue position when it is sent again",
   details: { parameter: "pollMs" },
 };
 
@@ -118,12 +118,12 @@ export class FrameSession {
   #outBytes = 0;
   #flushScheduled = false;
   #hello: Hello | null = null;
-  /** Messages that arrived before the caller was identified; null: it is. */
+  /** Messages that arrive while the caller is being identified, or null at other times. */
   #early: unknown[] | null = null;
   #low = 1;
   #open = true;
   readonly #backlog: Backlog;
-  /** Frames that are encoded and sent when the network has taken the previous ones. */
+  /** Frames that wait to be encoded and sent until the backlog has drained. */
   readonly #waiting = new Ring<Frame>();
   #waitingBytes = 0;
 
@@ -148,8 +148,8 @@ export class FrameSession {
   }
 
   /**
-   * Handles one decoded frame. If it is invalid, responds with the reason or closes the connection
-   * with it.
+   * Handles one decoded frame. An invalid request gets an error response, and an invalid message
+   * closes the connection.
    */
   receive(frame: unknown): void {
     if (!this.#open) return;
@@ -178,24 +178,24 @@ export class FrameSession {
   fail(failure: Failure, closeCode: number): void {
     if (!this.#open) return;
     this.#out.push(this.#error(0, failure));
-    // The last message does not wait for unread data.
+    // The last message is sent even if the client has a backlog.
     this.#send(this.#out);
     if (!this.#open) return;
     this.#end();
     this.#sink.close(closeCode, failure.code);
   }
 
-  /** The node stops: clients connect to another one. */
+  /** Closes the session for a shutdown, so that the client connects to another node. */
   stop(): void {
     this.fail(plainFailure("SHUTTING_DOWN"), CLOSE.goingAway);
   }
 
-  /** Some data was sent: the endpoint calls this after each frame. */
+  /** The endpoint calls this after each frame has been sent. */
   drained(): void {
     this.#backlog.drained();
   }
 
-  /** The connection is closed. Lock requests stay queued until their leases expire. */
+  /** Called when the connection has closed. Lock requests stay queued until their leases expire. */
   closed(): void {
     if (this.#open) this.#end();
   }
@@ -220,7 +220,7 @@ export class FrameSession {
       this.#identify(() => this.#onHello(hello));
       return;
     }
-    // Only once at a time: messages behind several identifications could overtake each other.
+    // Only one identification runs at a time, or queued messages could be reordered.
     if (this.#early === null && this.#isOutdated()) this.#identify(() => {});
     if (this.#early !== null) {
       this.#early.push(message);
@@ -246,8 +246,8 @@ export class FrameSession {
   }
 
   /**
-   * Identifies the caller, then calls `next`: at once, unless a password must be checked or another
-   * node must confirm it. Messages are queued meanwhile.
+   * Identifies the caller and then calls `next`. This is synchronous unless a password must be
+   * checked or another node must confirm the credentials. Messages are queued in the meantime.
    */
   #identify(next: () => void): void {
     const { certificate, address } = this.#source;
@@ -299,7 +299,7 @@ export class FrameSession {
     const { name } = operation;
     const settled = (outcome: Outcome): void => this.#onOutcome(operation, id, nowMs, outcome);
     const context = this.#callContext(id);
-    // Checked with the schema from which the type is derived.
+    // The parameters were validated against the schema from which their type is derived.
     return this.#fairCalls.call(
       this.#source,
       this.#connection,
@@ -348,7 +348,8 @@ export class FrameSession {
   }
 
   /**
-   * A read may be refused after it has run, since it changed nothing. Null: there is enough space.
+   * Returns a failure for a read whose response would exceed the backlog limit, and otherwise null.
+   * A read can be rejected after it has run, because it changed nothing.
    */
   #unreadFailure(operation: CheckedOperation, bytes: number): Failure | null {
     const { maxConnectionBacklogBytes: limitBytes } = this.#context.limits;
@@ -366,7 +367,7 @@ export class FrameSession {
 
   #refuse(id: number, failure: Failure): void {
     const error = this.#error(id, failure);
-    // Some details contain holders, or a whole record.
+    // Details can be large, because some contain holders or a whole record.
     this.#queue(error, failure.details === undefined ? 0 : this.#context.codec.encodedBytes);
   }
 
@@ -395,7 +396,7 @@ export class FrameSession {
       this.#outBytes = 0;
       this.#send(messages);
     } else if (this.#outBytes > EARLY_FLUSH_BYTES) {
-      // Reads are refused above the limit; what remains cannot be refused.
+      // Reads are already rejected above the limit, but other messages cannot be dropped.
       if (this.#unsentBytes > 2 * this.#context.limits.maxConnectionBacklogBytes) this.#cut();
       else this.#setAside();
     }

@@ -9,19 +9,19 @@ type Welcome = WelcomeMessage["welcome"];
 
 /**
  * The welcome waits this long for the status of the leases, and then omits it. The status needs a
- * linearizable read, which waits for the backlog of writes. The client's next keep-alive does not,
- * and reports ended leases too, so it must not be delayed.
+ * linearizable read, which waits for pending writes. The client's next keep-alive does not wait for
+ * them and also reports expired leases, so the welcome must not delay it.
  */
 const LEASES_WITHIN_MS = 50;
 
-interface ApiContext {
+interface WelcomeContext {
   readonly coordinator: Coordinator;
   readonly clock: Clock;
 }
 
-/** Calls `done` once; at once if the client names no leases. */
+/** Calls `done` exactly once, synchronously if the hello lists no leases. */
 export function greet(
-  { coordinator, clock }: ApiContext,
+  { coordinator, clock }: WelcomeContext,
   connection: Connection,
   hello: Hello,
   done: (welcome: Welcome) => void,

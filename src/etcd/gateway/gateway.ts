@@ -143,7 +143,7 @@ export class JsonGateway {
   #fail(call: GatewayCall, error: unknown): void {
     if (error instanceof AssertionError) throw error;
     if (!(error instanceof RpcError))
-      this.#context.logger.error({ err: error }, "a bug in the node: the call failed");
+      this.#context.logger.error({ err: error }, "internal error while handling a call");
     call.fail(error);
   }
 }

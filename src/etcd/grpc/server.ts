@@ -208,7 +208,7 @@ function one(
   let isBegun = false;
   return {
     message(request) {
-      if (isBegun) throw new RpcError(STATUS.internal, "too many requests: the method takes one");
+      if (isBegun) throw new RpcError(STATUS.internal, "too many requests: the method takes only one");
       isBegun = true;
       method.handle(request, call).then(answer).catch(failed);
     },

@@ -51,14 +51,14 @@ function rejectForeignPage({ headers }: FastifyRequest): void {
   const site = headers["sec-fetch-site"];
   if (site === "same-origin" || site === "none") return;
   // The `fetch` of Node names a mode, and no site.
-  const isOfPage =
+  const isFromPage =
     site !== undefined ||
     headers.origin !== undefined ||
     (headers["user-agent"] ?? "").startsWith("Mozilla/");
-  if (!isOfPage) return;
+  if (!isFromPage) return;
   throw new RequestError({
     code: "FORBIDDEN_ORIGIN",
-    message: "a GET of a browser may come from any page: make the token with curl, or with a POST",
+    message: "any website can make a browser send this GET; create the token with curl or with a POST",
     details: { origin: (headers.origin ?? headers.referer ?? "").slice(0, 255) },
   });
 }
@@ -69,7 +69,7 @@ function sizeIn({ originalUrl }: FastifyRequest): number {
   if (size >= 1 && size <= MAX_MEMBERS) return size;
   throw new RequestError({
     code: "INVALID_PARAMETER",
-    message: `size is the number of members, 1 to ${MAX_MEMBERS}`,
+    message: `size must be a number of members from 1 to ${MAX_MEMBERS}`,
     details: { parameter: "size" },
   });
 }

@@ -77,7 +77,7 @@ function ttlOf(form: Form): number | null {
   if ((form.get("ttl") ?? "") === "") return null;
   const seconds = count(form, "ttl", "ttlNotNumber");
   if (seconds * 1000 > LIMITS.leaseTtlMaxMs)
-    throw new V2Error("ttlNotNumber", `"ttl" is at most ${LIMITS.leaseTtlMaxMs / 1000}`);
+    throw new V2Error("ttlNotNumber", `"ttl" must be at most ${LIMITS.leaseTtlMaxMs / 1000}`);
   return seconds;
 }
 
@@ -85,7 +85,7 @@ function ttlOf(form: Form): number | null {
 function pathIn(text: string): string {
   const path = cleanPath(decoded(text.replaceAll("+", "%2B")));
   if (directoriesAbove(path).length >= MAX_DEPTH)
-    throw new V2Error("invalidField", `a path has at most ${MAX_DEPTH} segments`);
+    throw new V2Error("invalidField", `a path may have at most ${MAX_DEPTH} segments`);
   return path;
 }
 

@@ -140,7 +140,7 @@ export class V2Keys {
 function keyRequestIn({ method, originalUrl, body }: FastifyRequest): KeyRequest {
   const query = originalUrl.indexOf("?");
   const path = v2PathOf(originalUrl);
-  if (path === null) throw new Error(`${pathOf(originalUrl)} is no path of a key`);
+  if (path === null) throw new Error(`${pathOf(originalUrl)} is not the path of a key`);
   return keyRequestOf({
     method: method as V2Method,
     path,

@@ -91,7 +91,7 @@ function peerUrlsIn(context: ApiContext, request: FastifyRequest): string[] {
   if (isList) return withoutScheme(urls as string[]) as string[];
   throw new RequestError({
     code: "INVALID_PARAMETER",
-    message: 'the body names URLs, like {"peerURLs":["http://10.0.0.4:2380"]}',
+    message: 'the body must list peer URLs, for example {"peerURLs":["http://10.0.0.4:2380"]}',
     details: { parameter: "peerURLs" },
   });
 }

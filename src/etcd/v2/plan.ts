@@ -50,10 +50,10 @@ function parentsOf(path: string, facts: Facts | null): Parents {
   if (facts === null || facts.hasParent) return { above: [exists(parent)], before: [] };
   if (facts.fileAbove !== null) throw new V2Error("notDirectory", facts.fileAbove, facts.revision);
   const directories = directoriesAbove(path);
-  return { above: directories.map(isAbsent), before: directories.map(madeUnlessThere) };
+  return { above: directories.map(isAbsent), before: directories.map(createIfAbsent) };
 }
 
-const madeUnlessThere = (path: string): TxnOperation => {
+const createIfAbsent = (path: string): TxnOperation => {
   const key = directoryKey(path);
   return { txn: { compare: [isAbsent(key)], success: [{ put: { key, value: "" } }] } };
 };
@@ -213,7 +213,7 @@ const post: Planner = (request, facts) => {
 
 function belowNew(path: string, facts: Facts): Parents {
   const { above, before } = parentsOf(path, facts);
-  return { above: [...above, isAbsent(path)], before: [...before, madeUnlessThere(path)] };
+  return { above: [...above, isAbsent(path)], before: [...before, createIfAbsent(path)] };
 }
 
 /** Throws {@link V2Error}. */

@@ -18,7 +18,7 @@ import { expirationsOf } from "./read.js";
 
 const LINE_EVERY_MS = 30_000;
 /** The pause before the next look while a watch lags. */
-const LOOK_AGAIN_MS = 10;
+const RECHECK_MS = 10;
 /** The lowest revision of a change. */
 const FIRST_REVISION = 2;
 
@@ -164,7 +164,7 @@ export class KeyWait {
       if (this.#isOver || this.#backlog.held) return;
       this.#cancelLook();
       if ([...this.#changes.keys()].some(one => one <= delivered)) this.#askTimes(delivered);
-      else this.#cancelLook = this.#context.clock.after(LOOK_AGAIN_MS, () => this.#look());
+      else this.#cancelLook = this.#context.clock.after(RECHECK_MS, () => this.#look());
     });
   }
 

@@ -52,7 +52,7 @@ export async function write(backend: V2Backend, request: KeyRequest): Promise<Wr
       reach = narrower(reach, error);
     }
   }
-  throw new V2Error("internal", "the key changed again and again meanwhile", facts?.revision);
+  throw new V2Error("internal", "the key kept changing during the write; retry the request", facts?.revision);
 }
 
 async function lookAt(backend: V2Backend, path: string): Promise<Facts> {

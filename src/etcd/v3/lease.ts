@@ -82,11 +82,11 @@ export const leaseService = (backend: Backend): ReadonlyMap<string, Method> =>
  * The node's own ids have 63 bits. But many programs read etcd's JSON with parsers that round
  * integers above 2^53, and could then not renew their lease.
  */
-function drawLease(): string {
+function generateLeaseId(): string {
   const bytes = randomBytes(7);
   bytes.writeUInt8(bytes.readUInt8(0) & 0x1f, 0);
   const id = bytes.toString("hex").replace(/^0+/, "");
-  return id === "" ? drawLease() : id;
+  return id === "" ? generateLeaseId() : id;
 }
 
 /** `wanted`: the client's own id; null: any. */
@@ -97,7 +97,7 @@ async function grant(
   wanted: string | null,
 ): Promise<ResultOf<"lease.grant">> {
   for (;;) {
-    const lease = wanted ?? drawLease();
+    const lease = wanted ?? generateLeaseId();
     try {
       return await backend.ask(call, "lease.grant", { ttlMs, lease });
     } catch (error) {
@@ -157,13 +157,13 @@ const isNotFound = (error: unknown): boolean =>
 class KeepAlives implements RequestReader<Message<"LeaseRequest">> {
   readonly #backend: Backend;
   readonly #stream: RpcStream<Reply<"LeaseKeepAliveResponse">>;
-  readonly #underWay: RequestWindow;
+  readonly #inProgress: RequestWindow;
   #isEnding = false;
 
   constructor(backend: Backend, stream: RpcStream<Reply<"LeaseKeepAliveResponse">>) {
     this.#backend = backend;
     this.#stream = stream;
-    this.#underWay = new RequestWindow(stream);
+    this.#inProgress = new RequestWindow(stream);
   }
 
   message({ ID }: Message<"LeaseRequest">): void {
@@ -174,7 +174,7 @@ class KeepAlives implements RequestReader<Message<"LeaseRequest">> {
       this.#stream.send({ header, ID });
       return;
     }
-    this.#underWay.begin();
+    this.#inProgress.begin();
     this.#backend
       .ask(this.#stream, "lease.keepalive", { lease })
       .then(result => {
@@ -187,7 +187,7 @@ class KeepAlives implements RequestReader<Message<"LeaseRequest">> {
         else this.#stream.end(endOfStream(error));
       })
       .finally(() => {
-        this.#underWay.end();
+        this.#inProgress.end();
         this.#endIfDone();
       });
   }
@@ -198,6 +198,6 @@ class KeepAlives implements RequestReader<Message<"LeaseRequest">> {
   }
 
   #endIfDone(): void {
-    if (this.#isEnding && this.#underWay.size === 0) this.#stream.end();
+    if (this.#isEnding && this.#inProgress.size === 0) this.#stream.end();
   }
 }

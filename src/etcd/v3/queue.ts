@@ -47,7 +47,7 @@ export async function enter(
   id: Int64,
   value: string,
 ): Promise<Grant> {
-  if (name.length === 0) throw new RpcError(STATUS.unknown, "holdfast: missing name of the lock");
+  if (name.length === 0) throw new RpcError(STATUS.unknown, "holdfast: the lock name is missing");
   const lease = await leaseFor(backend, call, id);
   const key = `${byteString(name)}/${lease}`;
   const { succeeded, revision, results } = await backend.ask(call, "kv.txn", {

@@ -45,7 +45,7 @@ export const rangeStream = (backend: Backend): Method =>
     let isBegun = false;
     return {
       message(request) {
-        if (isBegun) throw new RpcError(STATUS.internal, "too many requests: the method takes one");
+        if (isBegun) throw new RpcError(STATUS.internal, "too many requests: the method takes only one");
         isBegun = true;
         const problem = problemOf(request);
         if (problem !== null) throw problem;
@@ -76,7 +76,7 @@ class RangeSender {
       (error: unknown) => {
         if (error instanceof AssertionError) throw error;
         if (error instanceof RpcError) return this.#stream.end(error);
-        this.#backend.context.logger.error({ err: error }, "a bug in the node: a range broke off");
+        this.#backend.context.logger.error({ err: error }, "internal error; the range stream was aborted");
         this.#stream.end(new RpcError(STATUS.internal, "internal error, see the node's log"));
       },
     );
@@ -94,7 +94,7 @@ class RangeSender {
       sent += page.records.length;
       const isLast = !page.more || sent >= limit;
       const last = { header, count: page.count, ...(page.more ? { more: true } : {}) };
-      await this.#sendWebUi(page.records, isLast ? last : {});
+      await this.#sendPage(page.records, isLast ? last : {});
       if (isLast) return;
       const after = page.records.at(-1)?.key ?? "";
       const left = limit - sent;
@@ -103,7 +103,7 @@ class RangeSender {
   }
 
   /** `last` goes with the page's last record. */
-  async #sendWebUi(records: Records, last: Reply<"RangeResponse">): Promise<void> {
+  async #sendPage(records: Records, last: Reply<"RangeResponse">): Promise<void> {
     let at = 0;
     do {
       const end = endOfPart(records, at);

@@ -151,7 +151,7 @@ class StepResponses {
       return { response_range: rangeReply(this.#header(false), step.range) };
     }
     if ("txn" in step) return { response_txn: { header: {}, ...this.of(step.txn) } };
-    throw new Error("etcd's transactions append nothing");
+    throw new Error("an etcd transaction cannot contain an append");
   }
 }
 

@@ -21,7 +21,7 @@ type Create = Message<"WatchCreateRequest">;
 const NO_WATCH = -1;
 const [NO_PUTS, NO_DELETES] = [0, 1];
 /** When progress is asked for again, if there is none to report: then twice as long, up to this. */
-const [PROGRESS_AGAIN_MS, PROGRESS_AT_LEAST_EVERY_MS] = [20, 5_000];
+const [PROGRESS_AGAIN_MS, MAX_PROGRESS_DELAY_MS] = [20, 5_000];
 
 interface Watch extends Receiver {
   readonly id: number;
@@ -48,14 +48,14 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
   readonly #numbers = new Map<number, number>();
   readonly #events: EventBatches<Watch>;
   /** Watches that begin, and requests for progress. */
-  readonly #underWay: RequestWindow;
+  readonly #inProgress: RequestWindow;
   #lastNumber = 0;
   #nextId = 0;
 
   constructor(backend: Backend, stream: RpcStream<Reply<"WatchResponse">>) {
     this.#backend = backend;
     this.#stream = stream;
-    this.#underWay = new RequestWindow(stream);
+    this.#inProgress = new RequestWindow(stream);
     this.#events = new EventBatches(({ id }, revision, response) =>
       this.#write(revision, id === 0 ? response : { watch_id: id, ...response }),
     );
@@ -73,20 +73,20 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
 
   /** Answered when all watches are up to date: right after its creation a watch is not yet. */
   #progress(againMs = PROGRESS_AGAIN_MS): void {
-    if (againMs === PROGRESS_AGAIN_MS) this.#underWay.begin();
+    if (againMs === PROGRESS_AGAIN_MS) this.#inProgress.begin();
     this.#connection.watchProgress(revision => {
       if (revision === null) {
         this.#askLater(againMs);
         return;
       }
-      this.#underWay.end();
+      this.#inProgress.end();
       this.#send(revision, { watch_id: NO_WATCH });
     });
   }
 
   #askLater(afterMs: number): void {
     const { clock } = this.#backend.context;
-    const next = Math.min(2 * afterMs, PROGRESS_AT_LEAST_EVERY_MS);
+    const next = Math.min(2 * afterMs, MAX_PROGRESS_DELAY_MS);
     clock.after(afterMs, () => {
       if (!this.#stream.isOver) this.#progress(next);
     });
@@ -126,9 +126,9 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
     const { caller } = this.#stream;
     const known = caller === null ? {} : { caller };
     const context = { id: number, splitsEvents: true, ...known };
-    this.#underWay.begin();
+    this.#inProgress.begin();
     const call = this.#connection.call("watch.start", params, context, outcome => {
-      this.#underWay.end();
+      this.#inProgress.end();
       if (outcome.ok) this.#send(start > 0 ? outcome.result.revision : revision, created(id));
       else this.#failed(number, id, outcome.failure);
     });

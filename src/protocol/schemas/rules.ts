@@ -24,20 +24,20 @@ interface Span {
   readonly toEnd?: unknown;
 }
 
-/** `path` is the path to the span within the parameters, with a dot at its end. */
+/** `path` locates the span within the parameters, and is empty or ends with a dot. */
 function spanProblem({ key, prefix, rangeEnd, toEnd }: Span, path: string): Problem | null {
   if (prefix !== undefined && key !== undefined)
     return invalid(`${path}prefix`, `give ${path}key or ${path}prefix, not both`);
   if (rangeEnd !== undefined && key === undefined)
-    return invalid(`${path}rangeEnd`, "rangeEnd requires key, where the range begins");
+    return invalid(`${path}rangeEnd`, "rangeEnd requires key, the start of the range");
   if (toEnd === true && (key === undefined || rangeEnd !== undefined))
-    return invalid(`${path}toEnd`, "toEnd requires key, and excludes rangeEnd");
+    return invalid(`${path}toEnd`, "toEnd requires key and cannot be combined with rangeEnd");
   return null;
 }
 
 function someSpanProblem(span: Span, path: string): Problem | null {
   if (span.key === undefined && span.prefix === undefined)
-    return invalid(`${path}key`, `give ${path}key or ${path}prefix; the empty prefix is all keys`);
+    return invalid(`${path}key`, `give ${path}key or ${path}prefix; an empty prefix matches all keys`);
   return spanProblem(span, path);
 }
 
@@ -61,33 +61,32 @@ function putProblem(put: Put, path: string): Problem | null {
   if (value !== undefined && keepValue === true)
     return invalid(`${path}keepValue`, "give value or keepValue, not both");
   if (keepLease === true && (lease !== undefined || ttlMs !== undefined))
-    return invalid(`${path}keepLease`, "give keepLease, or a lease or ttlMs, not both");
+    return invalid(`${path}keepLease`, "keepLease cannot be combined with lease or ttlMs");
   return null;
 }
 
 export const leaseRule: Rule = ({ lease, ttlMs }) => {
   if (lease === undefined && ttlMs === undefined)
-    return invalid("lease", "give lease, or ttlMs for a lease that belongs to the grant");
+    return invalid("lease", "give lease, or give ttlMs to create a lease for this grant");
   return expiring({ lease, ttlMs });
 };
 
 const polled: Rule = ({ pollMs, waitMs }) => {
   if (pollMs !== undefined && (waitMs === undefined || waitMs === 0))
-    return invalid("pollMs", "pollMs cuts a wait into pieces: give waitMs as well");
+    return invalid("pollMs", "pollMs requires waitMs, because it splits that wait into shorter polls");
   return null;
 };
 
 const remaining: Rule = ({ minRemainingMs, ttlMs }) => {
   if (typeof minRemainingMs === "number" && typeof ttlMs === "number" && minRemainingMs > ttlMs)
-    return invalid("minRemainingMs", "a lease never has more left than its ttlMs");
+    return invalid("minRemainingMs", "minRemainingMs must not exceed ttlMs");
   return null;
 };
 
 export const waitRule: Rule = params => leaseRule(params) ?? polled(params) ?? remaining(params);
 
 /**
- * The ways to hold a lock: exclusive, shared, with one of several permits, or several names at
- * once.
+ * Checks the kind of lock: exclusive, shared, a semaphore with permits, or several names together.
  */
 const held: Rule = ({ name, names, mode, permits }) => {
   if (name === undefined && names === undefined)
@@ -95,16 +94,16 @@ const held: Rule = ({ name, names, mode, permits }) => {
   if (name !== undefined && names !== undefined)
     return invalid("names", "give name or names, not both");
   if (mode !== undefined && permits !== undefined)
-    return invalid("permits", "give mode or permits, not both: a semaphore has no readers");
+    return invalid("permits", "give mode or permits, not both: a semaphore has no shared mode");
   const several = Array.isArray(names) && names.length > 1;
   if (several && permits !== undefined)
-    return invalid("permits", "several locks at once are exclusive: no permits with names");
+    return invalid("permits", "permits cannot be combined with several names: such locks are always exclusive");
   if (several && mode === "shared")
-    return invalid("mode", "several locks at once are exclusive: no shared mode with names");
+    return invalid("mode", "shared mode cannot be combined with several names: such locks are always exclusive");
   return null;
 };
 
-/** What the transactions around a nested one have used of the limits. */
+/** The part of the limits that the enclosing transactions have used. */
 interface Around {
   readonly depth: number;
   readonly compares: number;
@@ -123,11 +122,11 @@ function txnProblem(txn: TxnBranches, path: string, around: Around): Problem | n
     operations: around.operations + Math.max(success.length, failure.length),
   };
   if (used.depth > txnDepth)
-    return invalid(path, `transactions nest at most ${txnDepth} deep, ${path} is deeper`);
+    return invalid(path, `${path} exceeds the limit of ${txnDepth} levels of nested transactions`);
   if (used.compares > txnCompares)
-    return invalid(`${path}compare`, `a transaction has at most ${txnCompares} comparisons`);
+    return invalid(`${path}compare`, `a transaction may have at most ${txnCompares} comparisons`);
   if (used.operations > txnOperations)
-    return invalid(`${path}success`, `a branch has at most ${txnOperations} steps`);
+    return invalid(`${path}success`, `a branch may have at most ${txnOperations} steps`);
   for (const [at, one] of compare.entries()) {
     const found = someSpanProblem(one, `${path}compare[${at}].`);
     if (found !== null) return found;
@@ -156,13 +155,13 @@ function branchProblem(
   return null;
 }
 
-/** Rules of the options that only puts in transactions have. */
+/** Checks the options that a put has only within a transaction. */
 function stepPutProblem(
   put: { readonly key: string; readonly directory?: boolean; readonly ttlMs?: number },
   path: string,
 ): Problem | null {
   if (put.directory === true && !put.key.endsWith("/"))
-    return invalid(`${path}directory`, "the key of a directory ends in a slash");
+    return invalid(`${path}directory`, "the key of a directory must end in a slash");
   return expiring(put);
 }
 

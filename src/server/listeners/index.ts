@@ -42,24 +42,22 @@ export interface ListenOptions {
   readonly host: string;
   /** 0 selects a free port, reported in `addresses`. */
   readonly port: number;
-  /** Refuse requests without TLS. */
+  /** Whether requests without TLS are rejected. */
   readonly requiresTls?: boolean;
-  /** Serve other machines only while rights are enforced. */
+  /** Whether remote clients are served only while access control is enabled. */
   readonly requiresAccessControl?: boolean;
-  /** Serve only metrics and health. */
+  /** Whether the listener serves only metrics and health checks. */
   readonly onlyMetrics?: boolean;
 }
 
 export interface ApiOptions extends ApiContextOptions {
-  /** At least one. */
+  /** Must not be empty. */
   readonly listen: readonly ListenOptions[];
-  /** Absent: no listener has TLS. */
+  /** If absent, no listener supports TLS. */
   readonly tls?: ApiTls | undefined;
-  /** For `/metrics`. */
+  /** This and the next two options are reported in `/metrics`. See `MetricsSources`. */
   readonly certificateExpiries?: CertificateExpiries;
-  /** For `/metrics`: on the disk of the data directory; null: unknown. */
   readonly freeDiskBytes?: () => number | null;
-  /** For `/metrics`: how long the log's writes took until they were durable. */
   readonly diskSyncs?: Durations;
   readonly allowedOrigins: readonly string[];
   /**
@@ -68,11 +66,11 @@ export interface ApiOptions extends ApiContextOptions {
    */
   readonly allowedHosts: readonly string[];
   readonly times?: Partial<ServerTimes>;
-  /** Threads that own the clients' sockets. Absent: the main thread does. */
+  /** If absent, the main thread owns the client sockets. */
   readonly socketThreads?: SocketThreadOptions | undefined;
   /**
-   * The maximum number of sockets of all listeners together, whatever their protocol; further ones
-   * are closed at once. Null or absent: only `limits.maxConnections` of each listener applies.
+   * The maximum number of sockets across all listeners and protocols. Further connections are
+   * closed immediately. If null or absent, only each listener's `limits.maxConnections` applies.
    */
   readonly maxSockets?: number | null;
 }
@@ -81,25 +79,26 @@ export interface Api {
   /** The addresses, in the order of `listen`. */
   readonly addresses: readonly { readonly host: string; readonly port: number }[];
   /**
-   * Refuses new requests, notifies clients that the node stops, and gives requests in flight half
-   * a second to finish. The coordinator must still respond.
+   * Rejects new requests, notifies clients of the shutdown, and gives requests in flight half a
+   * second to finish. The coordinator must still be running.
    */
   drain(): Promise<void>;
   /**
-   * For later handshakes. `endConnections`: closes earlier connections over ten seconds. If the
-   * certificates are invalid, throws Node's error and changes nothing.
+   * Replaces the certificates for future handshakes. If `endConnections` is true, existing
+   * connections are closed over ten seconds. If the certificates are invalid, throws Node's error
+   * and changes nothing.
    */
   setCertificates(certificates: ApiTls["certificates"], endConnections: boolean): void;
-  /** Drains if not done yet, answers all remaining requests, closes all connections. */
+  /** Drains if necessary, responds to all remaining requests and closes all connections. */
   stop(): Promise<void>;
 }
 
-/** Refused connections may come by the thousand. */
+/** Rate-limits the warning, because thousands of connections may be rejected. */
 const WARN_EVERY_MS = 60_000;
 
 /**
- * Rejects with Node's error (`EADDRINUSE` and its like) when it cannot listen; nothing stays
- * open.
+ * If a listener cannot start, closes everything and rejects with Node's error, such as
+ * `EADDRINUSE`.
  */
 export async function startApi(options: ApiOptions): Promise<Api> {
   const latencies = new Latencies();
@@ -125,7 +124,7 @@ export async function startApi(options: ApiOptions): Promise<Api> {
   const etcd = new EtcdV3Api(context, inFlight);
   const http2 = http2Server(context);
   const acceptors: ClientTls[] = [];
-  const connected = callsOf(context);
+  const connected = trackConnection(context);
   const backups = new Set<object>();
   const apps = options.listen.map((listener, at) => {
     const checkConnection = connectionCheck(options, listener);
@@ -166,7 +165,7 @@ export async function startApi(options: ApiOptions): Promise<Api> {
   const endpoints = { unaryCalls, streams, sockets, etcd, etcdV2, metrics };
   const shutdown = new Shutdown({ ...endpoints, context, apps, open, inFlight, http2, threads });
   const addresses = await listenAll(apps, options.listen, context, shutdown);
-  const setCertificates = exchangeOn(acceptors);
+  const setCertificates = certificateSetter(acceptors);
   return { addresses, setCertificates, drain: () => shutdown.drain(), stop: () => shutdown.stop() };
 }
 
@@ -191,7 +190,7 @@ const http2Server = ({ clock, endOfTurn, limits, logger, disconnected }: ApiCont
     maxRequestBytes: limits.maxBufferedRequestBytes,
     maxUnsentBytes: 2 * limits.maxConnectionBacklogBytes,
     onClosed: disconnected,
-    onBug: err => logger.error({ err }, "a bug in the node: the call failed"),
+    onBug: err => logger.error({ err }, "internal error while handling a call"),
   });
 
 const socketThreads = async (
@@ -203,7 +202,7 @@ const socketThreads = async (
     ? null
     : SocketThreads.start(wanted, { clock, logger, tls: tls ?? null, maxSockets });
 
-/** Why no request on a connection is served; null: they are. */
+/** Creates the check that decides whether a listener serves a connection. */
 const connectionCheck =
   (
     { tls, coordinator }: Pick<ApiOptions, "tls" | "coordinator">,
@@ -217,7 +216,7 @@ const connectionCheck =
   };
 
 /** Notifies the context when a connection opens and closes. */
-const callsOf =
+const trackConnection =
   (context: ApiContext) =>
   (socket: Socket): void => {
     context.calls.connected();
@@ -225,14 +224,14 @@ const callsOf =
     socket.once("close", () => context.disconnected(source));
   };
 
-const exchangeOn =
+const certificateSetter =
   (acceptors: readonly ClientTls[]): Api["setCertificates"] =>
   (certificates, endConnections) => {
     for (const acceptor of acceptors) acceptor.setCertificates(certificates);
     if (endConnections) for (const acceptor of acceptors) acceptor.endConnections();
   };
 
-/** All open sockets, including upgraded ones, which Node does not count any more. */
+/** Tracks all open sockets, including upgraded ones, which Node no longer counts. */
 function openSockets(
   apps: readonly FastifyInstance[],
   shares: ClientShares,
@@ -247,7 +246,7 @@ function openSockets(
     const connections = shares.takenBy(client);
     logger.warn(
       { client, connections, open: open.size },
-      `connection limit: refused ${client}, which has ${connections} of ${open.size} open connections`,
+      `connection limit: rejected ${client}, which holds ${connections} of ${open.size} open connections`,
     );
   };
   for (const app of apps)
@@ -290,7 +289,7 @@ async function listen(
   const listenTextResolver = (address: string): string =>
     `Server listening at ${requiresTls ? address.replace(/^http:/, "https:") : address}`;
   await app.listen({ host, port: wantedPort, listenTextResolver });
-  // Without file descriptors an accept fails. That would end the process if nobody listened.
+  // An accept fails when file descriptors run out. Without a listener, that would crash the node.
   app.server.on("error", err => logger.error({ err }, "cannot accept a connection"));
   const address = app.server.address();
   const port = typeof address === "object" && address !== null ? address.port : wanted.port;

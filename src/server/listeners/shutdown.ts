@@ -1,6 +1,6 @@
 /**
- * Ends the API in order: new requests are refused, those in flight get half a second, and then all
- * connections are closed.
+ * Shuts the listeners down gracefully. New requests are rejected, requests in flight get half a
+ * second to finish, and then all connections are closed.
  */
 import type { Socket } from "node:net";
 import type { FastifyInstance } from "fastify";
@@ -15,12 +15,9 @@ import type { Metrics } from "../../metrics/metrics.js";
 import type { Http2Server } from "../../transport/http2/server.js";
 import type { SocketThreads } from "../../transport/sockets/index.js";
 
-/** The time limit for open calls, and after that for connections to close by themselves. */
+/** How long to wait for calls to finish, and then again for connections to close. */
 const CLOSE_WITHIN_MS = 500;
-/**
- * Requests that were already on their way when the node began to stop still get a response within
- * this time.
- */
+/** Requests that were in transit when the shutdown began still get a response during this time. */
 const LINGER_MS = 100;
 
 export interface ApiParts {

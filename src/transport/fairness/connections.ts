@@ -1,8 +1,8 @@
 /**
- * Divides a limited number of things, such as connections, among clients. The last tenth is
- * reserved for clients that have few: one that leaks them reaches its limit before others do.
+ * Divides a limited resource, such as connections, among clients. The last tenth is reserved for
+ * clients that hold little, so a client that leaks connections reaches its limit first.
  *
- * A client is an IP address. Behind a proxy all clients count as one, and get nine tenths together.
+ * A client is an IP address. All clients behind a proxy count as one and share nine tenths.
  */
 const RESERVED = 0.1;
 
@@ -15,7 +15,7 @@ export class ClientShares {
     this.#max = max;
   }
 
-  /** False if none is left, or none for a client that has so many; nothing is taken then. */
+  /** Takes one unit. Returns false if none is left, or if the client may not use the reserve. */
   take(client: string): boolean {
     const own = this.#taken.get(client) ?? 0;
     const isScarce = this.#total >= this.#max * (1 - RESERVED);

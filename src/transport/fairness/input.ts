@@ -1,16 +1,16 @@
 /**
- * Divides the event loop fairly among clients. A connection that sends a little is served at once.
- * If it sends much, the rest is queued, and nothing more is read from it until later iterations
- * have handled that, in turns with other such connections. So a keep-alive never waits behind ten
- * thousand requests of another client.
+ * Divides the event loop fairly among clients. A connection that sends little is served
+ * immediately. If a connection sends a lot, the excess is queued, and reading stops until later
+ * iterations have handled it, round-robin with other busy connections. A keep-alive therefore never
+ * waits behind ten thousand requests from another client.
  */
 import type { Clock, EndOfTurn } from "../../base/ports.js";
 import { FairQueue } from "./queue.js";
 import type { ClientSource, Source } from "./source.js";
 
-/** The time for all clients together in one iteration, after which further input is queued. */
+/** The time budget of all clients in one iteration. Further input is queued. */
 const ITERATION_MS = 5;
-/** The time, and the number of requests or frames, for one connection. */
+/** The budget of one connection in one iteration, in time and in requests or frames. */
 const SHARE_MS = 3;
 const SHARE = 32;
 
@@ -39,7 +39,7 @@ export class FairInput {
     this.#endOfTurn = endOfTurn;
   }
 
-  /** Runs `run` at once, or when it is its turn behind earlier input of the connection. */
+  /** Calls `run` immediately, or queues it behind the connection's earlier input. */
   handle(source: ClientSource, run: () => void): void {
     this.#schedule();
     if (this.#queue.has(source)) {
@@ -55,18 +55,18 @@ export class FairInput {
     this.#defer(source, run);
   }
 
-  /** Runs what takes no time: at once, or behind earlier input of the connection. */
+  /** Like `handle`, for work that is too cheap to count against the connection's budget. */
   follow(source: ClientSource, run: () => void): void {
     if (this.#queue.has(source)) this.#queue.push(source, { source, run });
     else run();
   }
 
-  /** How much input of the connection waits for its turn. */
+  /** Returns the number of queued items of the connection. */
   queuedOf(source: Source): number {
     return this.#queue.size === 0 ? 0 : this.#queue.lengthOf(source);
   }
 
-  /** The connection is closed: its queued input is discarded. */
+  /** Discards the queued input of a closed connection. */
   drop(source: Source): void {
     this.#queue.drop(source);
   }
@@ -98,7 +98,7 @@ export class FairInput {
     this.#endOfTurn.schedule(this.#nextIteration);
   }
 
-  /** Between two iterations: resets the shares and runs queued input. */
+  /** Runs between two iterations to reset the budgets and handle queued input. */
   #iterate(): void {
     this.#isScheduled = false;
     this.#shares = new Map();
@@ -109,7 +109,7 @@ export class FairInput {
       this.#run(work, this.#shares.get(work.source.connection));
       if (!this.#queue.has(work.source)) work.source.pause("input", false);
     }
-    // Input that comes next is served at once, however long this took.
+    // New input is served immediately, however long the queued input took.
     this.#tookMs = 0;
     if (this.#queue.size > 0) this.#schedule();
   }

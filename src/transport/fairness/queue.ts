@@ -1,7 +1,7 @@
 /**
- * A queue that takes turns: first among addresses, then among the connections of an address. So
- * neither many requests nor many connections get a client more than its share, and behind a proxy,
- * where all clients have one address, connections are still served in turns.
+ * A queue that serves addresses round-robin, and the connections of each address round-robin. A
+ * client cannot increase its share by sending more requests or opening more connections. Behind a
+ * proxy, where all clients have the same address, connections are still served fairly.
  */
 import { Ring } from "../../base/ring.js";
 import type { Source } from "./source.js";
@@ -26,7 +26,7 @@ class ConnectionQueue<Item> extends Turn {
 /** All waiting items of one address. */
 class AddressQueue<Item> extends Turn {
   readonly address: string;
-  /** None is empty. */
+  /** Contains only queues that are not empty. */
   readonly connections = new Map<object, ConnectionQueue<Item>>();
   readonly turns = new ConnectionQueue<Item>(this);
   bytes = 0;
@@ -38,7 +38,7 @@ class AddressQueue<Item> extends Turn {
 }
 
 export class FairQueue<Item> {
-  /** None is empty. */
+  /** Contains only queues that are not empty. */
   readonly #addresses = new Map<string, AddressQueue<Item>>();
   readonly #turns = new AddressQueue<Item>("");
   #size = 0;
@@ -48,7 +48,7 @@ export class FairQueue<Item> {
     return this.#size;
   }
 
-  /** The sum of the sizes given at the pushes. */
+  /** The total size of the queued items, as passed to `push`. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -82,14 +82,12 @@ export class FairQueue<Item> {
     return this.#addresses.get(address)?.connections.get(connection)?.items.length ?? 0;
   }
 
-  /** The next item, which stays. */
+  /** Returns the next item without removing it. */
   peek(): Item | undefined {
     return this.#turns.next.turns.next.items.peek()?.item;
   }
 
-  /**
-   * Removes and returns the next item; its connection and its address then go behind all others.
-   */
+  /** Removes and returns the next item, and moves its connection and address to the back. */
   take(): Item | undefined {
     const queue = this.#turns.next;
     const own = queue.turns.next;

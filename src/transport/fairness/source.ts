@@ -1,4 +1,4 @@
-/** A client's connection: whose share its requests use, and how its client is made to wait. */
+/** Identifies a client connection for fair scheduling, and applies backpressure to it. */
 
 export interface Source {
   readonly address: string;
@@ -7,9 +7,12 @@ export interface Source {
 }
 
 /**
- * `input`: earlier input waits for its turn. `responses`: they are not read. `identity`: it is
- * being checked. `service`: enough requests are in progress. `upgrade`: a change of protocol waits
- * for earlier responses.
+ * The reasons to stop reading from a connection:
+ * - `input`: earlier input is still queued.
+ * - `responses`: the client is not reading its responses.
+ * - `identity`: the client's credentials are being checked.
+ * - `service`: too many requests are in progress.
+ * - `upgrade`: a protocol upgrade is waiting for earlier responses.
  */
 export type PauseReason = "input" | "responses" | "identity" | "service" | "upgrade";
 
@@ -20,10 +23,10 @@ export interface Pausable {
 
 interface ClientOptions {
   readonly address: string;
-  /** The common name of the client's certificate, which a trusted CA has signed. */
+  /** The common name of the client's certificate, if a trusted CA signed it. */
   readonly certificate?: string | undefined;
   readonly connection: object;
-  /** What is paused; absent: each of its streams pauses itself. */
+  /** The stream to pause. Absent for HTTP/2, where each stream is paused separately. */
   readonly readable?: Pausable;
 }
 
@@ -41,7 +44,7 @@ export class ClientSource implements Source {
     this.#readable = readable;
   }
 
-  /** Nothing is read from the connection while there is at least one reason. */
+  /** Adds or removes a reason to pause. Reading resumes when no reason is left. */
   pause(reason: PauseReason, paused: boolean): void {
     if (paused) this.#reasons.add(reason);
     else if (!this.#reasons.delete(reason)) return;

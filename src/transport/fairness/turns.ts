@@ -1,13 +1,13 @@
 /**
- * The order in which clients have their turns: a circular linked list. A `Map` has the same order,
- * but keeps the slots of deleted entries for a while, and to find the first of 10,000 clients then
- * takes as long as serving them.
+ * A circular linked list that holds the round-robin order of clients. A `Map` would keep the same
+ * order, but it retains the slots of deleted entries for a while, so finding the first of 10,000
+ * clients would take as long as serving them.
  */
 export class Turn {
   #before: this = this;
   #after: this = this;
 
-  /** Goes behind all others of the list that begins after `head`; it must be in none. */
+  /** Appends this element to the list with the given head. The element must not be in a list. */
   join(head: this): void {
     this.#before = head.#before;
     this.#after = head;
@@ -22,12 +22,12 @@ export class Turn {
     this.#after = this;
   }
 
-  /** For a list's head: the head itself if the list is empty. */
+  /** On a list's head, returns the first element, or the head itself if the list is empty. */
   get next(): this {
     return this.#after;
   }
 
-  /** For a list's head: the head itself if the list is empty. */
+  /** On a list's head, returns the last element, or the head itself if the list is empty. */
   get last(): this {
     return this.#before;
   }

@@ -1,14 +1,15 @@
 /**
- * Limits frames that take time and bring no request further: pings, settings, resets, empty frames,
- * tiny windows. Clients send some for what they receive, so responses allow for more.
+ * Rate-limits frames that cost time without advancing a request: pings, settings, resets, empty
+ * frames and tiny window updates. Clients send some of these frames in reaction to responses, so
+ * sending a response adds credit.
  */
 import type { Clock } from "../../base/ports.js";
 import { ConnectionError, ERROR } from "./protocol.js";
 
-/** A client may cancel all its calls at once. */
+/** Large enough for a client to cancel all of its calls at the same time. */
 const MAX_CREDIT = 20_000;
 const MORE_EACH_MS = 1;
-/** For each response or message. */
+/** The credit for each response or message. */
 const MORE_EACH_WRITE = 4;
 /** A client may acknowledge each DATA frame twice: for its stream and for the connection. */
 const BYTES_FOR_ONE = 256;
@@ -23,7 +24,7 @@ export class Budget {
     this.#atMs = clock.monotonicMs();
   }
 
-  /** Throws when it is used up. */
+  /** Throws a {@link ConnectionError} when the credit is used up. */
   spend(count: number): void {
     this.#left -= count;
     if (this.#left >= 0) return;
@@ -38,7 +39,7 @@ export class Budget {
     this.#left = Math.min(MAX_CREDIT, this.#left + MORE_EACH_WRITE);
   }
 
-  /** Credit for data is given when it leaves, since a large response is worth more than the cap. */
+  /** Credits data as it is sent. Crediting a large response up front would exceed the cap. */
   sent(bytes: number): void {
     this.#left = Math.min(MAX_CREDIT, this.#left + bytes / BYTES_FOR_ONE);
   }

@@ -1,13 +1,13 @@
 /**
- * Limits the memory of all streams of a connection together. Windows cannot do that: they limit
- * neither a request that is read but incomplete, nor a response that its client does not read.
+ * Limits the total memory of a connection's streams. Flow control is not enough, because it limits
+ * neither an incomplete request that has been read nor a response that the client does not read.
  */
 import type { EndOfTurn } from "../../base/ports.js";
 import { Holdings } from "../holdings.js";
 import { ERROR } from "./protocol.js";
 import type { Http2Stream } from "./stream.js";
 
-/** The memory of a piece of a body besides its bytes. A client can send a body byte by byte. */
+/** The memory overhead of one piece of a body. A client can send a body byte by byte. */
 export const PIECE_BYTES = 256;
 /** The largest buffer that a small piece of a body may keep in memory. */
 const MAX_RETAINED_BYTES = 16 * 1024;
@@ -19,9 +19,9 @@ export const compact = (chunk: Buffer): Buffer =>
     : chunk;
 
 export interface BufferLimits {
-  /** Headers, and bodies that are incomplete or wait for their turn. */
+  /** The limit for headers and for bodies that are incomplete or queued. */
   readonly maxRequestBytes: number;
-  /** Responses that are not sent yet, apart from the largest. */
+  /** The limit for unsent responses, not counting the largest. */
   readonly maxUnsentBytes: number;
 }
 
@@ -43,8 +43,9 @@ export class StreamBuffers {
       sparesLargest: true,
       evict: stream => {
         stream.abandon();
-        // The reset is deferred, since a service does not expect its call to close while it writes.
-        // This code tells clients that the outcome is unknown, and etcd's resume their watches.
+        // The reset is deferred, because a service does not expect its call to close during a
+        // write. This error code tells clients that the outcome is unknown, and makes etcd clients
+        // resume their watches.
         endOfTurn.schedule(() => stream.reset(ERROR.internal));
       },
     });

@@ -1,6 +1,6 @@
 /**
- * The server's side of an HTTP/2 connection (RFC 9113): its streams and their windows. It ends the
- * connection if the client breaks the rules. Priorities are ignored, and nothing is pushed.
+ * The server side of an HTTP/2 connection (RFC 9113), with its streams and flow control. A protocol
+ * violation closes the connection. Priorities are ignored, and push is not supported.
  */
 import { AssertionError } from "../../base/assert.js";
 import type { Cancel, Clock, EndOfTurn } from "../../base/ports.js";
@@ -31,22 +31,22 @@ import { DISCARD, Http2Stream, type StreamOwner, type StreamReader } from "./str
 /** With HTTP/2's default of 64 KiB a large value takes several round trips. */
 const STREAM_WINDOW = 1024 * 1024;
 const CONNECTION_WINDOW = 4 * 1024 * 1024;
-/** How long a client may take to close the connection once the last frames have left. */
+/** How long a client may take to close the connection after the last frames were sent. */
 const LINGER_MS = 500;
 /**
- * How long it may take to read them after an orderly end. A node that stops closes all connections
- * sooner, whatever they speak (`src/server/listeners/shutdown.ts`).
+ * How long a client may take to read the last frames after a graceful close. A node that is
+ * shutting down closes all connections sooner (`src/server/listeners/shutdown.ts`).
  */
 const READ_WITHIN_MS = 5_000;
 /** The time limit for the preface and the first frame, as for the headers of HTTP/1.1. */
 const SETTINGS_WITHIN_MS = 10_000;
-/** How long a closing connection waits for the reply to its ping before it refuses requests. */
+/** How long a closing connection waits for the reply to its ping before it rejects new streams. */
 const ROUND_TRIP_WITHIN_MS = 250;
-/** The payloads of pings, which tell their replies apart. */
+/** Ping payloads, which identify the replies. */
 const PING = { liveness: 0, closing: 1 } as const;
-/** Streams that were reset here, whose clients may not know it yet. */
+/** How many streams reset by this server are remembered, since their frames may still arrive. */
 const MAX_RESET_STREAMS = 1_000;
-/** Streams whose windows a setting can change at the price of a frame. */
+/** Adjusting the windows of this many streams costs as much budget as one frame. */
 const STREAMS_FOR_ONE = 16;
 
 const TOO_LARGE = encodeHeaders([[":status", "431"]]);
@@ -56,10 +56,10 @@ export interface ConnectionOptions extends BufferLimits {
   readonly clock: Clock;
   readonly endOfTurn: EndOfTurn;
   readonly maxStreams: number;
-  /** Returns who takes the body. */
+  /** Returns the reader for the request's body. */
   readonly onRequest: (stream: Http2Stream, headers: Headers["values"]) => StreamReader;
   readonly onClosed: () => void;
-  /** Serving the connection has thrown an unexpected error, and it is being closed. */
+  /** Reports an unexpected error, after which the connection is closed. */
   readonly onBug: (error: unknown) => void;
 }
 
@@ -74,18 +74,18 @@ export class Http2Connection implements StreamOwner {
   readonly #streams = new Map<number, Http2Stream>();
   readonly #reset = new Set<number>();
   #hasSettings = false;
-  /** The newest request. */
+  /** The id of the newest stream. */
   #lastId = -1;
-  /** The client has used all numbers from here to the last one. */
+  /** The client has used every odd stream id from this one up to `#lastId`. */
   #usedFrom = 1;
-  /** Received since the connection's window was last widened. */
+  /** The bytes received since the last WINDOW_UPDATE for the connection. */
   #receivedBytes = 0;
   #whenAnswered: (() => void) | null = null;
-  /** Set once the client has been told to send no new requests. */
+  /** Set once the first GOAWAY has been sent. */
   #cancelRoundTrip: Cancel | null = null;
-  /** No more requests are accepted. */
+  /** Whether new requests are rejected. */
   #isClosing = false;
-  /** Nothing more is read. */
+  /** Whether incoming data is ignored. */
   #isDone = false;
   #isClosed = false;
   #cancelLinger: Cancel | null = null;
@@ -120,24 +120,24 @@ export class Http2Connection implements StreamOwner {
     socket.on("data", (chunk: Buffer) => {
       if (!this.#isDone) this.#receive(frames, chunk);
     });
-    // HTTP/1.1 allows clients to close their side first. In HTTP/2 such a client has disconnected.
+    // HTTP/1.1 allows a client to half-close, but in HTTP/2 that counts as a disconnect.
     for (const event of ["end", "error", "close"]) socket.on(event, () => this.destroy());
     this.#destroyAfter(SETTINGS_WITHIN_MS);
   }
 
   /**
-   * Tells the client to send no new requests, accepts those that are already on their way, and
-   * closes the connection when all are answered (RFC 9113, section 6.8).
+   * Tells the client to send no new requests, accepts the requests that are already in transit, and
+   * closes the connection when all have been answered (RFC 9113, section 6.8).
    */
   close(): void {
     if (this.#isClosing || this.#isDone || this.#cancelRoundTrip !== null) return;
     this.#sender.control(goAwayFrame(MAX_STREAM_ID, ERROR.none, ""));
     this.#sender.control(numbersFrame(FRAME.ping, 0, 0, PING.closing));
     const { clock } = this.#options;
-    this.#cancelRoundTrip = clock.after(ROUND_TRIP_WITHIN_MS, () => this.#refuseRequests());
+    this.#cancelRoundTrip = clock.after(ROUND_TRIP_WITHIN_MS, () => this.#rejectNewStreams());
   }
 
-  #refuseRequests(): void {
+  #rejectNewStreams(): void {
     this.#cancelRoundTrip?.();
     if (this.#isClosing || this.#isDone) return;
     this.#isClosing = true;
@@ -163,7 +163,7 @@ export class Http2Connection implements StreamOwner {
     this.#sender.control(numbersFrame(FRAME.ping, 0, 0, PING.liveness));
   }
 
-  /** Ends a stream at once. */
+  /** Resets a stream immediately. */
   reset(stream: Http2Stream, code: number): void {
     if (stream.isClosed) return;
     this.#sendReset(stream.id, code);
@@ -173,7 +173,7 @@ export class Http2Connection implements StreamOwner {
   #receive(frames: FrameReader, chunk: Buffer): void {
     try {
       if (this.#sender.isOverfull)
-        throw new ConnectionError(ERROR.enhanceYourCalm, "the client does not read");
+        throw new ConnectionError(ERROR.enhanceYourCalm, "the client is not reading its frames");
       frames.push(chunk);
     } catch (error) {
       if (error instanceof ConnectionError) this.#fail(error);
@@ -188,7 +188,7 @@ export class Http2Connection implements StreamOwner {
     this.destroy();
   }
 
-  /** Tells the client why, and ends everything. */
+  /** Closes all streams and the connection, and sends the reason to the client. */
   #fail({ code, message }: ConnectionError): void {
     if (this.#isDone) return;
     this.#isDone = true;
@@ -204,7 +204,7 @@ export class Http2Connection implements StreamOwner {
     }
   }
 
-  /** What still arrives is read and discarded: otherwise the client might lose the last frames. */
+  /** Incoming data is still read and discarded, or the client might lose the last frames. */
   #end(readWithinMs: number): void {
     const { socket } = this.#options;
     this.#destroyAfter(readWithinMs);
@@ -218,14 +218,14 @@ export class Http2Connection implements StreamOwner {
 
   #headers(id: number, block: Buffer, isLast: boolean, dependsOn: number): void {
     if (!this.#hasSettings) throw broken("the first frame must be SETTINGS");
-    // Also if nobody needs them, since they may change the table.
+    // Even unused headers must be decoded, because they may change the HPACK table.
     const headers = this.#decoder.decode(block);
     if (id > this.#lastId) this.#request(id, headers, isLast, dependsOn);
     else this.#trailers(id, headers, isLast);
   }
 
   #request(id: number, headers: Headers, isLast: boolean, dependsOn: number): void {
-    if (id % 2 === 0) throw broken("a client's stream has an even number");
+    if (id % 2 === 0) throw broken("client stream ids must be odd");
     if (id !== this.#lastId + 2) this.#usedFrom = id;
     this.#lastId = id;
     const { problem, values, contentLength } = headers;
@@ -266,7 +266,7 @@ export class Http2Connection implements StreamOwner {
   }
 
   #data(id: number, bytes: Buffer, size: number, isLast: boolean): void {
-    if (id > this.#lastId) throw broken("data before headers");
+    if (id > this.#lastId) throw broken("DATA on an idle stream");
     this.#widen(size);
     const stream = this.#streams.get(id);
     if (stream === undefined || stream.hasEnded) {
@@ -286,7 +286,7 @@ export class Http2Connection implements StreamOwner {
     if (stream.isReading) this.countRead(stream);
   }
 
-  /** The request is complete. */
+  /** Handles the end of a request. */
   #received(stream: Http2Stream): void {
     if (stream.isClosed) return;
     if (stream.missingBytes > 0) {
@@ -297,13 +297,13 @@ export class Http2Connection implements StreamOwner {
     stream.reader?.end();
   }
 
-  /** The response is complete. The client need not send the rest of its request. */
+  /** Handles the end of a response. The client need not send the rest of its request. */
   #responded(stream: Http2Stream): void {
     if (!stream.hasEnded) this.#sendReset(stream.id, ERROR.none);
     this.#forget(stream);
   }
 
-  /** Resets what the client has done wrong. */
+  /** Resets a stream because of a client error. */
   #reject(id: number, code: number, isComplete = false): void {
     this.#budget.spend(1);
     const stream = this.#streams.get(id);
@@ -311,7 +311,7 @@ export class Http2Connection implements StreamOwner {
     else this.reset(stream, code);
   }
 
-  /** `isComplete`: the client sends nothing more on it. */
+  /** `isComplete` means that the client will send no more frames on the stream. */
   #sendReset(id: number, code: number, isComplete = false): void {
     this.#sender.control(numbersFrame(FRAME.reset, id, code));
     if (isComplete) return;
@@ -334,7 +334,7 @@ export class Http2Connection implements StreamOwner {
     this.#endIfIdle();
   }
 
-  /** Lets the client send as much again as was read, once that is worth a frame. */
+  /** Returns consumed bytes to the stream's window, once they add up to half of the window. */
   countRead(stream: Http2Stream): void {
     const { unreadBytes } = stream;
     if (unreadBytes === 0) return;
@@ -346,7 +346,10 @@ export class Http2Connection implements StreamOwner {
     stream.readBytes = 0;
   }
 
-  /** On arrival, so that paused streams cannot block the others. `buffers` limits their memory. */
+  /**
+   * Replenishes the connection's window as data arrives, so that paused streams cannot block other
+   * streams. `buffers` limits their memory.
+   */
   #widen(bytes: number): void {
     this.#receivedBytes += bytes;
     if (this.#receivedBytes < CONNECTION_WINDOW / 2 || this.#isDone) return;
@@ -364,7 +367,7 @@ export class Http2Connection implements StreamOwner {
     else if (type === FRAME.ping) this.#ping(payload, isReply);
     else if (type === FRAME.windowUpdate) this.#windowUpdate(id, payload.readUInt32BE(0));
     else if (type === FRAME.reset) this.#cancelled(id);
-    else if (type === FRAME.goAway) this.#refuseRequests();
+    else if (type === FRAME.goAway) this.#rejectNewStreams();
     else if (type === FRAME.pushPromise) throw broken("a client cannot push");
     else if (type === FRAME.priority && (payload.readUInt32BE(0) & MAX_WINDOW) === id)
       throw broken("a stream depends on itself");
@@ -404,17 +407,17 @@ export class Http2Connection implements StreamOwner {
     else if (payload.readUInt32BE(4) !== PING.closing) {
       this.#whenAnswered?.();
       this.#whenAnswered = null;
-    } else if (this.#cancelRoundTrip !== null) this.#refuseRequests();
+    } else if (this.#cancelRoundTrip !== null) this.#rejectNewStreams();
   }
 
   #windowUpdate(id: number, given: number): void {
     const bytes = given & MAX_WINDOW;
     if (id === 0) {
-      if (bytes === 0) throw broken("a window is widened by nothing");
+      if (bytes === 0) throw broken("WINDOW_UPDATE with an increment of 0");
       this.#sender.widen(bytes);
       return;
     }
-    if (id > this.#lastId) throw broken("a window before headers");
+    if (id > this.#lastId) throw broken("WINDOW_UPDATE on an idle stream");
     const stream = this.#streams.get(id);
     if (stream === undefined) return;
     stream.sendWindow += bytes;
@@ -424,7 +427,7 @@ export class Http2Connection implements StreamOwner {
   }
 
   #cancelled(id: number): void {
-    if (id > this.#lastId) throw broken("a reset before headers");
+    if (id > this.#lastId) throw broken("RST_STREAM on an idle stream");
     this.#reset.delete(id);
     const stream = this.#streams.get(id);
     if (stream !== undefined) this.#forget(stream);

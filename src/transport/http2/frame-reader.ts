@@ -1,6 +1,6 @@
 /**
- * Splits what a client sends into frames, joins the parts of a block of headers, and removes
- * padding. Checks what can be checked without the connection's state.
+ * Splits a client's bytes into frames, joins the fragments of header blocks and removes padding.
+ * Performs the checks that do not need the connection's state.
  */
 import {
   ConnectionError,
@@ -12,21 +12,21 @@ import {
 } from "./protocol.js";
 
 const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
-/** Compressed, of one request. */
+/** The maximum compressed size of one header block. */
 const MAX_BLOCK_BYTES = 64 * 1024;
 const PRIORITY_BYTES = 5;
 
 export interface FrameHandler {
-  /** `dependsOn`: the stream that is named as more important; 0: none. */
+  /** `dependsOn` is the stream dependency from the priority fields, or 0 if there is none. */
   headers(id: number, block: Buffer, isLast: boolean, dependsOn: number): void;
-  /** `size`: with the padding. */
+  /** `size` includes the padding. */
   data(id: number, bytes: Buffer, size: number, isLast: boolean): void;
   other(type: number, flags: number, id: number, payload: Buffer): void;
-  /** Gets a frame that brings nothing. */
+  /** Called for a frame that carries no data. */
   empty(): void;
 }
 
-/** A block of headers, of which parts are missing. */
+/** An incomplete header block. */
 interface Block {
   readonly id: number;
   readonly isLast: boolean;
@@ -41,7 +41,7 @@ export class FrameReader {
   readonly #handler: FrameHandler;
   #isBegun = false;
   #block: Block | null = null;
-  /** The beginning of a frame, joined when `#needed` bytes are there. */
+  /** The parts of an incomplete frame. They are joined once `#needed` bytes have arrived. */
   #parts: Buffer[] = [];
   #partBytes = 0;
   #needed = PREFACE.length;
@@ -67,7 +67,7 @@ export class FrameReader {
     this.#partBytes = bytes.length - read;
   }
 
-  /** Returns how many bytes were complete frames. */
+  /** Handles all complete frames, and returns the number of bytes consumed. */
   #read(bytes: Buffer): number {
     let at = 0;
     if (!this.#isBegun) {
@@ -80,7 +80,7 @@ export class FrameReader {
       if (bytes.length - at < FRAME_HEADER_BYTES) return at;
       const size = bytes.readUIntBE(at, 3);
       if (size > DEFAULT_FRAME_BYTES)
-        throw new ConnectionError(ERROR.frameSize, `a frame of ${size} bytes`);
+        throw new ConnectionError(ERROR.frameSize, `a frame of ${size} bytes is too large`);
       this.#needed += size;
       if (bytes.length - at < this.#needed) return at;
       const begin = at + FRAME_HEADER_BYTES;
@@ -94,21 +94,21 @@ export class FrameReader {
     if (this.#block !== null)
       this.#continue(this.#block, type, flags, id, bytes.subarray(begin, end));
     else if (type === FRAME.data) {
-      if (id === 0) throw broken("data without a stream");
+      if (id === 0) throw broken("DATA on stream 0");
       const isLast = (flags & FLAG.endStream) !== 0;
       if (begin === end && !isLast) this.#handler.empty();
       this.#handler.data(id, unpadded(flags, bytes, begin, end), end - begin, isLast);
     } else if (type === FRAME.headers) {
-      if (id === 0) throw broken("headers without a stream");
+      if (id === 0) throw broken("HEADERS on stream 0");
       this.#headers(flags, id, unpadded(flags, bytes, begin, end));
-    } else if (type === FRAME.continuation) throw broken("a continuation of nothing");
+    } else if (type === FRAME.continuation) throw broken("CONTINUATION without HEADERS");
     else this.#handler.other(type, flags, id, bytes.subarray(begin, end));
   }
 
   #headers(flags: number, id: number, payload: Buffer): void {
     const hasPriority = (flags & FLAG.priority) !== 0;
     if (hasPriority && payload.length < PRIORITY_BYTES)
-      throw new ConnectionError(ERROR.frameSize, "headers without their priority");
+      throw new ConnectionError(ERROR.frameSize, "HEADERS is too short for its priority fields");
     const dependsOn = hasPriority ? payload.readUInt32BE(0) & 0x7fffffff : 0;
     const fragment = hasPriority ? payload.subarray(PRIORITY_BYTES) : payload;
     const isLast = (flags & FLAG.endStream) !== 0;
@@ -148,8 +148,8 @@ export function checkControlFrame(type: number, isReply: boolean, id: number, si
   const isOfConnection = type === FRAME.settings || type === FRAME.ping || type === FRAME.goAway;
   const isOfStream = type === FRAME.priority || type === FRAME.reset;
   if ((isOfConnection && id !== 0) || (isOfStream && id === 0))
-    throw broken(`a frame of type ${type} on stream ${id}`);
+    throw broken(`frame type ${type} is not allowed on stream ${id}`);
   const isSettings = type === FRAME.settings && (isReply ? size > 0 : size % 6 !== 0);
   if (isSettings || (SIZES[type] ?? size) !== size || (type === FRAME.goAway && size < 8))
-    throw new ConnectionError(ERROR.frameSize, `a frame of type ${type} with ${size} bytes`);
+    throw new ConnectionError(ERROR.frameSize, `invalid size ${size} for frame type ${type}`);
 }

@@ -1,21 +1,21 @@
-/** The headers of a request, and the rules for them (RFC 9113, sections 8.2 and 8.3). */
+/** Validates the headers of a request (RFC 9113, sections 8.2 and 8.3). */
 
 export interface HeaderField {
   readonly name: string;
   readonly value: string;
   readonly isValid: boolean;
-  /** As it counts in HPACK's table and in a list of headers. */
+  /** The size of the field as defined by HPACK. */
   readonly bytes: number;
 }
 
-/** Of one block, which can be that of many requests: it does not change. */
+/** A decoded header block. It is immutable, because many requests can share it. */
 export interface Headers {
-  /** Names in lower case, with those that begin with a colon. */
+  /** Keyed by lowercase name, including pseudo-headers. */
   readonly values: Readonly<Record<string, string>>;
-  /** `tooLarge`: nothing else is known of them. */
+  /** If set, the other properties hold no information. */
   readonly problem: "malformed" | "tooLarge" | null;
   readonly isTrailers: boolean;
-  /** Of the body; -1 if unknown. */
+  /** The declared length of the body, or -1 if it is unknown. */
   readonly contentLength: number;
   /** The decoded size of all fields. */
   readonly bytes: number;
@@ -23,7 +23,9 @@ export interface Headers {
 
 const FIELD_BYTES = 32;
 const NAME = /^:?[!#$%&'*+\-.^_`|~0-9a-z]+$/;
-/** What could begin another header, or be read differently by the next program. */
+/**
+ * Matches values that could inject another header or that other software might parse differently.
+ */
 const BAD_VALUE = /[\0\r\n]|^[ \t]|[ \t]$/;
 
 export const fieldOf = (name: string, value: string): HeaderField => ({
@@ -51,8 +53,8 @@ const failed = (problem: "malformed" | "tooLarge"): Headers => ({
 });
 
 /**
- * `fields`: null if there were too many. The authority can be any text: etcd's Go client 3.5.0
- * sends `#initially=[…]`, and etcdctl 3.4 a whole URL.
+ * `fields` is null if the header list was too large. The authority is not validated, because etcd's
+ * Go client 3.5.0 sends `#initially=[…]` and etcdctl 3.4 sends a whole URL.
  */
 export function readHeaders(fields: readonly HeaderField[] | null): Headers {
   if (fields === null) return failed("tooLarge");

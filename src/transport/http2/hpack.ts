@@ -1,7 +1,7 @@
 /**
- * Header compression (RFC 7541). The decoder knows what clients repeat: a block that it has seen
- * since its table last changed is not read again. The encoder compresses nothing but well-known
- * names, so it needs no table, and a block can be encoded once for all connections.
+ * Header compression (RFC 7541). The decoder caches blocks that clients repeat, until its dynamic
+ * table changes. The encoder uses only the static table, so a block can be encoded once for all
+ * connections.
  */
 
 import { fieldOf, type HeaderField, type Headers, readHeaders } from "./headers.js";
@@ -10,9 +10,9 @@ import { ConnectionError, ERROR } from "./protocol.js";
 import { STATIC_FIELDS } from "./static-table.js";
 
 const TABLE_BYTES = 4_096;
-/** Of one request, as they are counted in the table. The rest of a longer list is not kept. */
+/** The maximum decoded size of a request's headers. Fields beyond the limit are discarded. */
 export const MAX_HEADER_BYTES = 64 * 1024;
-/** Of blocks that are kept with their headers: clients repeat small ones. */
+/** Limits for the cache of decoded blocks. Clients repeat only small blocks. */
 const MAX_CACHED_BLOCKS = 64;
 const MAX_CACHED_BLOCK_BYTES = 256;
 const MAX_CACHED_HEADER_BYTES = 4 * 1024;
@@ -23,16 +23,16 @@ const invalid = (message: string): ConnectionError =>
   new ConnectionError(ERROR.compression, `invalid header compression: ${message}`);
 
 export class HeaderDecoder {
-  /** The newest is last. */
+  /** The dynamic table, with the newest entry last. */
   #entries: HeaderField[] = [];
   #bytes = 0;
-  #mostBytes = TABLE_BYTES;
+  #maxBytes = TABLE_BYTES;
   readonly #known = new Map<string, Headers>();
-  /** How often the table has changed. */
+  /** The number of changes to the dynamic table. */
   #changes = 0;
   #block: Buffer = Buffer.alloc(0);
   #at = 0;
-  /** Of the last block, decoded. */
+  /** The decoded size of the last block. */
   #listBytes = 0;
 
   decode(block: Buffer): Headers {
@@ -42,13 +42,13 @@ export class HeaderDecoder {
     const before = this.#changes;
     const headers = readHeaders(this.#fields(block));
     const isSmall = this.#listBytes <= MAX_CACHED_HEADER_BYTES;
-    // One that changes the table has to do so each time.
+    // A block that changes the table must be decoded every time.
     const isKept = isSmall && this.#changes === before && this.#known.size < MAX_CACHED_BLOCKS;
     if (key !== null && isKept) this.#known.set(key, headers);
     return headers;
   }
 
-  /** Null: the list is too long. Its rest is read all the same, since it may change the table. */
+  /** Returns null if the list is too large. The rest is still read, as it may change the table. */
   #fields(block: Buffer): HeaderField[] | null {
     this.#block = block;
     this.#at = 0;
@@ -63,16 +63,16 @@ export class HeaderDecoder {
     return this.#listBytes <= MAX_HEADER_BYTES ? fields : null;
   }
 
-  /** Null: an instruction for the table, which is allowed only before all fields. */
+  /** Returns null for a table size update, which is allowed only before the first field. */
   #field(isFirst: boolean): HeaderField | null {
     const first = this.#block[this.#at] as number;
     if (first >= 0x80) return this.#entry(this.#integer(0x7f));
     if (first >= 0x40) return this.#insert(this.#literal(0x3f));
     if (first < 0x20) return this.#literal(0x0f);
     const size = this.#integer(0x1f);
-    if (!isFirst) throw invalid("the size of the table changes behind a field");
-    if (size > TABLE_BYTES) throw invalid(`a table of ${size} bytes, of at most ${TABLE_BYTES}`);
-    this.#mostBytes = size;
+    if (!isFirst) throw invalid("table size update after a field");
+    if (size > TABLE_BYTES) throw invalid(`table size ${size} exceeds the limit of ${TABLE_BYTES}`);
+    this.#maxBytes = size;
     this.#shrink(0);
     return null;
   }
@@ -80,7 +80,7 @@ export class HeaderDecoder {
   #entry(index: number): HeaderField {
     const at = index - 1 - STATIC.length;
     const field = at < 0 ? STATIC[index - 1] : this.#entries[this.#entries.length - 1 - at];
-    if (field === undefined) throw invalid(`no entry ${index}`);
+    if (field === undefined) throw invalid(`the table has no entry ${index}`);
     return field;
   }
 
@@ -92,18 +92,18 @@ export class HeaderDecoder {
 
   #insert(field: HeaderField): HeaderField {
     this.#shrink(field.bytes);
-    if (field.bytes > this.#mostBytes) return field;
+    if (field.bytes > this.#maxBytes) return field;
     this.#entries.push(field);
     this.#bytes += field.bytes;
     return field;
   }
 
-  /** Makes room for `more` bytes. What was known has other numbers now. */
+  /** Makes room for `more` bytes. Clears the cache, because the entries' indexes change. */
   #shrink(more: number): void {
     this.#changes += 1;
     this.#known.clear();
     let gone = 0;
-    while (this.#bytes + more > this.#mostBytes && gone < this.#entries.length) {
+    while (this.#bytes + more > this.#maxBytes && gone < this.#entries.length) {
       this.#bytes -= this.#entries[gone]?.bytes ?? 0;
       gone += 1;
     }
@@ -126,11 +126,11 @@ export class HeaderDecoder {
     const length = this.#integer(0x7f);
     const begin = this.#at;
     this.#at += length;
-    if (this.#at > this.#block.length) throw invalid("a text is incomplete");
+    if (this.#at > this.#block.length) throw invalid("a string is truncated");
     if (!isHuffman) return this.#block.toString("latin1", begin, this.#at);
     const text = Buffer.allocUnsafe(maxDecodedBytes(length));
     const written = decodeHuffman(this.#block, begin, this.#at, text);
-    if (written < 0) throw invalid("a text has no valid Huffman code");
+    if (written < 0) throw invalid("a string has an invalid Huffman code");
     return text.toString("latin1", 0, written);
   }
 
@@ -144,7 +144,7 @@ export class HeaderDecoder {
 
 export type ResponseHeaders = readonly (readonly [name: string, value: string])[];
 
-/** As fields that change no table. Names are in lower case. */
+/** Encodes headers without using the dynamic table. Names must be lowercase. */
 export function encodeHeaders(headers: ResponseHeaders): Buffer {
   const parts: Buffer[] = [];
   for (const [name, value] of headers) {

@@ -1,7 +1,7 @@
 /**
- * Requests over HTTP/2 that are no gRPC. Proxies and browsers choose one version of HTTP for a
- * connection and use it for everything. Each such request is passed to the server for HTTP/1.1 over
- * a connection within the process, so that both versions have the same limits, checks and answers.
+ * Serves HTTP/2 requests that are not gRPC calls. Proxies and browsers choose one HTTP version for
+ * a connection and use it for everything. Each request is forwarded to the HTTP/1.1 server over an
+ * in-process connection, so that both versions have the same limits, checks and responses.
  */
 import {
   Agent,
@@ -19,7 +19,7 @@ import { MemorySocket } from "./memory-socket.js";
 import { ERROR } from "./protocol.js";
 import { DISCARD, type Http2Stream, type StreamReader } from "./stream.js";
 
-/** They are about one connection of HTTP/1.1, and HTTP/2 forbids them. */
+/** Connection-specific headers of HTTP/1.1, which HTTP/2 forbids. */
 const HOP_BY_HOP: ReadonlySet<string> = new Set([
   "connection",
   "keep-alive",
@@ -31,18 +31,18 @@ const HOP_BY_HOP: ReadonlySet<string> = new Set([
 const BAD_REQUEST = encodeHeaders([[":status", "400"]]);
 const CONTINUE = encodeHeaders([[":status", "100"]]);
 
-/** Idle ones that are kept. Most clients send a few requests at a time. */
+/** Most clients send only a few requests at a time. */
 const MAX_IDLE_CONNECTIONS = 32;
 
 /**
- * The connections within the process for the requests of one HTTP/2 connection. Each is used again,
- * since to open one takes the server longer than to answer a small request.
+ * The in-process connections for the requests of one HTTP/2 connection. They are reused, because
+ * opening a connection takes the server longer than answering a small request.
  */
 export class InnerConnections extends Agent {
   readonly #carrier: Socket;
   readonly #serve: (socket: Socket) => void;
 
-  /** `serve`: the listener for connections of the server for HTTP/1.1. */
+  /** `serve` is the HTTP/1.1 server's connection listener. */
   constructor(carrier: Socket, serve: (socket: Socket) => void) {
     super({ keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS });
     this.#carrier = carrier;
@@ -60,13 +60,13 @@ export class InnerConnections extends Agent {
     return client;
   }
 
-  /** The method of the superclass sets a timer and options of TCP. */
+  /** The inherited method would set a timer and TCP options. */
   override keepSocketAlive(): boolean {
     return true;
   }
 }
 
-/** These are rejected if they have a body, so an empty one must not be announced as chunked. */
+/** These methods are rejected with a body, so an empty body must not be announced as chunked. */
 const BODYLESS: ReadonlySet<string | undefined> = new Set(["GET", "HEAD", "DELETE"]);
 
 export function passToHttp1(
@@ -90,10 +90,10 @@ function begin(
   agent: InnerConnections,
 ): StreamReader {
   try {
-    // Without one it is the CONNECT of a proxy.
+    // Only a CONNECT request has no path.
     if (headers[":path"] !== undefined) return pass(stream, headers, agent);
   } catch {
-    // Node refuses to write such a path or header.
+    // Node throws if the path or a header is invalid in HTTP/1.1.
   }
   stream.respond(BAD_REQUEST);
   stream.end();

@@ -1,6 +1,6 @@
 /**
- * The Huffman code of HPACK (RFC 7541, appendix B). It is canonical: codes of the same length
- * follow each other in the order of their symbols, so the lengths alone define it.
+ * The Huffman code of HPACK (RFC 7541, appendix B). The code is canonical, which means that codes
+ * of equal length are consecutive in symbol order, so the lengths alone define it.
  */
 
 /** The length of each byte's code in bits, as a digit in base 36. */
@@ -11,16 +11,16 @@ const LENGTHS =
   "qqkjmnmpqqqrrqopjlqrrqrollqqsrrrkoklmllnmmppooqnqrqqrrrrrsrrrrrq";
 const SHORTEST = 5;
 const LONGEST = 30;
-/** Bits that are looked up at once; nearly all text has shorter codes. */
+/** The number of bits resolved by one table lookup. Nearly all text has shorter codes. */
 const QUICK_BITS = 8;
 
 /** Bytes in the order of their codes. */
 const SYMBOLS = new Uint8Array(256);
-/** For each length, the code after the last one, as the first bits of a 32-bit number. */
+/** For each length, the first unused code, left-aligned in 32 bits. */
 const ENDS = new Float64Array(LONGEST + 1);
-/** For each length, what leads from a code to its place in `SYMBOLS`. */
+/** For each length, the offset from a code to its index in `SYMBOLS`. */
 const OFFSETS = new Int32Array(LONGEST + 1);
-/** For the next bits, the byte and the length of its code; 0: it is longer. */
+/** Maps the next bits to a code length and a byte, or to 0 if the code is longer. */
 const QUICK = new Uint16Array(1 << QUICK_BITS);
 
 let code = 0;
@@ -42,14 +42,14 @@ for (let length = SHORTEST; length <= LONGEST; length += 1) {
 export const maxDecodedBytes = (encoded: number): number => Math.ceil((encoded * 8) / SHORTEST);
 
 /**
- * Decodes `bytes` from `begin` to `end` into `text`, which must have room; returns the length of
- * the text, or -1 if they are invalid.
+ * Decodes `bytes` from `begin` to `end` into `text`, which must be large enough. Returns the
+ * decoded length, or -1 if the input is invalid.
  */
 export function decodeHuffman(bytes: Buffer, begin: number, end: number, text: Buffer): number {
   const endBit = end * 8;
   let written = 0;
   let bit = begin * 8;
-  // Behind the end are ones, as in the padding.
+  // Bits past the end read as ones, like padding.
   const byteAt = (at: number): number => (at < end ? (bytes[at] as number) : 0xff);
   while (bit < endBit) {
     const at = bit >>> 3;
@@ -63,12 +63,12 @@ export function decodeHuffman(bytes: Buffer, begin: number, end: number, text: B
       const bits = ((four << skipped) | (byteAt(at + 4) >>> (8 - skipped))) >>> 0;
       length = QUICK_BITS + 1;
       while (length <= LONGEST && bits >= (ENDS[length] as number)) length += 1;
-      // Only ones: the padding, or the code that ends a text, which must not occur.
+      // A run of ones is either padding or the EOS symbol, which is not allowed.
       if (length > LONGEST) return endBit - bit < 8 ? written : -1;
       byte = SYMBOLS[(bits >>> (32 - length)) + (OFFSETS[length] as number)] as number;
     }
     bit += length;
-    // A padding that is not all ones.
+    // The padding contains a zero bit.
     if (bit > endBit) return -1;
     text[written] = byte;
     written += 1;

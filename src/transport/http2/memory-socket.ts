@@ -1,14 +1,14 @@
-/** A connection within the process: what is written at one end is read at the other. */
+/** One end of an in-process connection. Data written to one end is read from the other. */
 import { Duplex } from "node:stream";
 
 export class MemorySocket extends Duplex {
-  /** As of a TCP socket. */
+  /** These properties mimic a TCP or TLS socket. */
   remoteAddress: string | undefined;
   encrypted = false;
   /** Called when `incomingBytes` may have changed. */
   onIncoming: (() => void) | null = null;
   #other: MemorySocket = this;
-  /** Called when the other end wants more. */
+  /** Completes the pending write when the other end asks for more data. */
   #written: (() => void) | null = null;
 
   static pair(): readonly [MemorySocket, MemorySocket] {
@@ -29,14 +29,14 @@ export class MemorySocket extends Duplex {
     return hasRoom;
   }
 
-  /** Closes it after everything was written, as Node's HTTP server expects of a socket. */
+  /** Closes the socket after all data is written, as Node's HTTP server expects. */
   destroySoon(): void {
     if (this.writable) this.end();
     if (this.writableFinished) this.destroy();
     else this.once("finish", () => this.destroy());
   }
 
-  /** As of a TCP socket, for an agent that uses it again. */
+  /** An HTTP agent calls this when it reuses a socket. */
   ref(): this {
     return this;
   }
@@ -56,7 +56,7 @@ export class MemorySocket extends Duplex {
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
-    // What was written completely is still read there.
+    // After a graceful end, the other side can still read the remaining data.
     if (!this.writableFinished) process.nextTick(() => this.#other.destroy());
     else this.#other.#taken();
     done(error);

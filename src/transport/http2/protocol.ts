@@ -1,4 +1,4 @@
-/** The numbers of HTTP/2 (RFC 9113), and its errors. */
+/** Constants, errors and frame encoding of HTTP/2 (RFC 9113). */
 
 export const FRAME = {
   data: 0,
@@ -42,12 +42,12 @@ export const FRAME_HEADER_BYTES = 9;
 export const DEFAULT_WINDOW = 65_535;
 export const MAX_WINDOW = 2 ** 31 - 1;
 export const MAX_STREAM_ID = 2 ** 31 - 1;
-/** The default, which this server neither raises nor uses up where a client raises it. */
+/** The default maximum frame size. This server never sends or accepts larger frames. */
 export const DEFAULT_FRAME_BYTES = 16_384;
-/** What a client may raise it to. */
+/** The largest maximum frame size that a client may announce. */
 export const MAX_FRAME_BYTES = 2 ** 24 - 1;
 
-/** Ends the connection. */
+/** An error that closes the whole connection. */
 export class ConnectionError extends Error {
   override readonly name = "ConnectionError";
   readonly code: number;
@@ -64,7 +64,7 @@ function frameOf(type: number, flags: number, stream: number, payload: Buffer): 
   return frame;
 }
 
-/** A frame whose payload is numbers of 32 bits. */
+/** Creates a frame whose payload consists of 32-bit numbers. */
 export function numbersFrame(type: number, stream: number, ...numbers: readonly number[]): Buffer {
   const payload = Buffer.allocUnsafe(4 * numbers.length);
   for (const [at, number] of numbers.entries()) payload.writeUInt32BE(number, 4 * at);
@@ -82,7 +82,7 @@ export function settingsFrame(settings: readonly (readonly [id: number, value: n
   return frameOf(FRAME.settings, 0, 0, payload);
 }
 
-/** `last`: the newest request that may have been carried out. */
+/** `last` is the id of the newest stream that may have been processed. */
 export function goAwayFrame(last: number, code: number, why: string): Buffer {
   const payload = Buffer.alloc(8 + why.length);
   payload.writeUInt32BE(code, payload.writeUInt32BE(last, 0));
@@ -90,7 +90,7 @@ export function goAwayFrame(last: number, code: number, why: string): Buffer {
   return frameOf(FRAME.goAway, 0, 0, payload);
 }
 
-/** Returns where the payload begins. */
+/** Returns the offset of the payload. */
 export function writeFrameHeader(
   into: Buffer,
   at: number,

@@ -1,6 +1,6 @@
 /**
- * Everything that a connection sends: at the end of an event-loop iteration, in one write. Streams
- * take turns with a frame each, as far as their windows and the client's socket allow.
+ * Sends all output of a connection in one write at the end of the event-loop iteration. Streams are
+ * served round-robin, one frame at a time, as far as flow control and the socket allow.
  */
 import type { Duplex } from "node:stream";
 import { type EndOfTurn, STAGE } from "../../base/ports.js";
@@ -17,40 +17,40 @@ import {
 } from "./protocol.js";
 import type { Http2Stream } from "./stream.js";
 
-/** In the socket. Above it responses wait in their streams. */
+/** While the socket holds more unsent data than this, responses wait in their streams. */
 const MAX_UNSENT_BYTES = 256 * 1024;
-/** Only replies to pings and the like get here, of a client that does not read them. */
+/** Only control frames, such as replies to pings, reach this limit, if the client does not read. */
 const MAX_CONTROL_BYTES = 1024 * 1024;
-/** "The table for headers is empty", which a client may require after it has changed the limit. */
+/** A table size update to 0, which a client may require after it changes its table size limit. */
 const EMPTY_TABLE = Buffer.of(0x20);
 
-/** For all connections: it is filled and copied within one call. */
+/** Shared by all connections, which is safe because it is filled and copied synchronously. */
 const frames = Buffer.allocUnsafeSlow(64 * 1024);
 let length = 0;
 
-/** What is needed of a socket. */
+/** The part of a socket that a connection needs. */
 export type Carrier = Pick<Duplex, "on" | "write" | "cork" | "uncork" | "end" | "destroy">;
 
 export interface SenderOptions {
   readonly socket: Carrier;
   readonly endOfTurn: EndOfTurn;
-  /** A part of a response was queued. */
+  /** Called when part of a response is queued. */
   readonly onWrite: () => void;
-  /** A DATA frame with this many bytes is being sent. */
+  /** Called with the size of each DATA frame that is sent. */
   readonly onData: (bytes: number) => void;
-  /** The response is sent. */
+  /** Called when a response has been sent completely. */
   readonly onEnd: (stream: Http2Stream) => void;
-  /** A callback has thrown. Frames may have been lost, so the connection must be closed. */
+  /** Called when a callback throws. Frames may have been lost, so the connection must be closed. */
   readonly onError: (error: unknown) => void;
 }
 
 export class Sender {
   readonly #options: SenderOptions;
-  /** Of new streams. */
+  /** The send window of new streams. */
   initialWindow = DEFAULT_WINDOW;
   #window = DEFAULT_WINDOW;
   readonly #ready = new Set<Http2Stream>();
-  /** Those that wait for the connection's window. */
+  /** Streams that are waiting for the connection's window. */
   readonly #blocked = new Set<Http2Stream>();
   /** Whole frames that are not part of a response. */
   #control: Buffer[] = [];
@@ -72,7 +72,7 @@ export class Sender {
     this.#options = options;
   }
 
-  /** A stream has something to send. */
+  /** Schedules a stream that has data to send. */
   ready(stream: Http2Stream): void {
     if (stream.isClosed || stream.isAbandoned) return;
     this.#ready.add(stream);
@@ -84,14 +84,14 @@ export class Sender {
     this.ready(stream);
   }
 
-  /** Sends a frame before all data that waits. */
+  /** Sends a frame ahead of all queued data. */
   control(frame: Buffer): void {
     this.#control.push(frame);
     this.#controlBytes += frame.length;
     this.#schedule();
   }
 
-  /** The client causes replies and does not read them. */
+  /** Whether the client keeps triggering replies without reading them. */
   get isOverfull(): boolean {
     return this.#controlBytes + this.#unsentBytes > MAX_CONTROL_BYTES;
   }
@@ -101,7 +101,7 @@ export class Sender {
     this.#blocked.delete(stream);
   }
 
-  /** The client accepts more on the whole connection. */
+  /** Applies a WINDOW_UPDATE for the connection. */
   widen(bytes: number): void {
     this.#window += bytes;
     if (this.#window > MAX_WINDOW)
@@ -119,7 +119,7 @@ export class Sender {
     this.#schedule();
   }
 
-  /** Nothing more is sent. */
+  /** Stops sending permanently. */
   stop(): void {
     this.#isStopped = true;
     this.#ready.clear();
@@ -129,7 +129,7 @@ export class Sender {
   #flush(): void {
     this.#isScheduled = false;
     if (this.#isStopped) return;
-    // An error in another connection's callbacks must not leave its data to this one.
+    // If another connection's flush threw, its data must not leak into this connection.
     length = 0;
     const { socket } = this.#options;
     socket.cork();
@@ -166,7 +166,7 @@ export class Sender {
     return undefined;
   }
 
-  /** Headers, at most one frame of data, and what ends the response. */
+  /** Sends the stream's headers, at most one DATA frame and, if it is complete, its end. */
   #sendPart(stream: Http2Stream): void {
     const { head, trailers } = stream;
     const isLast = trailers !== null && trailers.length === 0;
@@ -182,7 +182,7 @@ export class Sender {
     if (stream.chunkBytes > 0) {
       const room = Math.min(stream.sendWindow, this.#window, DEFAULT_FRAME_BYTES);
       if (room <= 0) {
-        // If its own window is closed, it becomes ready when that opens.
+        // If the stream's own window is exhausted, its WINDOW_UPDATE makes it ready again.
         if (stream.sendWindow > 0) this.#blocked.add(stream);
         return;
       }

@@ -11,7 +11,7 @@ import type { Headers } from "./headers.js";
 import { InnerConnections, passToHttp1 } from "./http1-bridge.js";
 import type { Http2Stream, StreamReader } from "./stream.js";
 
-/** An unreachable client keeps its watches and queued lock requests for at most the sum of these. */
+/** An unreachable client keeps its watches and lock requests for at most the sum of these times. */
 const PING_EVERY_MS = 30_000;
 const PING_WITHIN_MS = 20_000;
 

@@ -1,4 +1,4 @@
-/** The fields that HPACK knows from the beginning (RFC 7541, appendix A), in their order. */
+/** The static table of HPACK (RFC 7541, appendix A), in index order. */
 const FIELDS = `
 :authority|:method GET|:method POST|:path /|:path /index.html|:scheme http|:scheme https|
 :status 200|:status 204|:status 206|:status 304|:status 400|:status 404|:status 500|

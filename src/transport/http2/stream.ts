@@ -1,32 +1,32 @@
-/** One request over HTTP/2 and its response: what is unsent and unread, and who reads. */
+/** The state of one HTTP/2 request and its response. */
 import type { StreamBuffers } from "./buffers.js";
 import type { Headers } from "./headers.js";
 import type { Sender } from "./sender.js";
 
-/** Takes the body of a request, and learns what becomes of the response. */
+/** Receives the body of a request and notifications about its response. */
 export interface StreamReader {
-  /** A part of the body: a view of a larger buffer. */
+  /** Receives part of the body, as a view of a larger buffer. */
   data(bytes: Buffer): void;
-  /** The request is complete. */
+  /** Called when the request is complete. */
   end(): void;
-  /** `write` had returned false, and everything has been sent since. */
+  /** Called after `write` returned false, once all queued data has been sent. */
   drained(): void;
-  /** Request and response are complete, or the stream was reset. */
+  /** Called when the request and the response are complete, or the stream was reset. */
   closed(): void;
   /**
-   * The connection holds too many bytes of requests, and this request must fail and release its
-   * memory. Without this method the stream is reset.
+   * Called when the connection holds too much request data. The request must fail and release its
+   * memory. If this method is absent, the stream is reset.
    */
   overflowed?(limitBytes: number): void;
 }
 
-/** Of a request that is answered whatever its body is. */
+/** The reader for a request whose body is ignored. */
 export const DISCARD: StreamReader = { data() {}, end() {}, drained() {}, closed() {} };
 
-/** The connection. */
+/** The connection of a stream. */
 export interface StreamOwner {
   readonly buffers: StreamBuffers;
-  /** The client may send as much again as was read. */
+  /** Returns the bytes that were read to the stream's receive window. */
   countRead(stream: Http2Stream): void;
   reset(stream: Http2Stream, code: number): void;
 }
@@ -43,28 +43,28 @@ export class Http2Stream {
 
   /** How many bytes the client may send. */
   receiveWindow: number;
-  /** Received bytes that do not count as read, since the reader is paused. */
+  /** Bytes that were received while the reader was paused. */
   unreadBytes = 0;
-  /** Read bytes that the client has not been told of. */
+  /** Bytes that were read but not yet returned to the client's window. */
   readBytes = 0;
-  /** What is missing of the body; -1: its length is unknown. */
+  /** The number of body bytes still expected, or -1 if the length is unknown. */
   missingBytes: number;
   isReading = true;
-  /** The request is complete. */
+  /** Whether the request is complete. */
   hasEnded = false;
 
   /** How many bytes the client accepts. */
   sendWindow: number;
-  /** Unsent headers, as a block. */
+  /** The encoded response headers, until they are sent. */
   head: Buffer | null = null;
   readonly chunks: Buffer[] = [];
   chunkBytes = 0;
-  /** Set: the response is complete, and ends with these unless they are empty. */
+  /** Set when the response is complete. An empty buffer means that there are no trailers. */
   trailers: Buffer | null = null;
   needsDrain = false;
-  /** Bytes of the response that wait with its producer. */
+  /** Response bytes that are still buffered by their producer. */
   #upstreamBytes = 0;
-  /** Nothing more is sent, and a reset follows. */
+  /** Whether the response was discarded and a reset is pending. */
   isAbandoned = false;
   isClosed = false;
 
@@ -84,13 +84,13 @@ export class Http2Stream {
     this.#headerBytes = headers.bytes;
   }
 
-  /** Begins the response with a block of headers, before anything else is written. */
+  /** Starts the response with an encoded header block. Must be called before `write`. */
   respond(head: Buffer): void {
     this.head = head;
     this.#sender.ready(this);
   }
 
-  /** False: much is unsent, and `drained` follows when everything has been sent. */
+  /** Returns false if the caller should wait for `drained` before writing more. */
   write(bytes: Buffer): boolean {
     if (this.isClosed) return true;
     if (this.isAbandoned) return false;
@@ -107,7 +107,7 @@ export class Http2Stream {
     if (!this.isClosed) this.#owner.buffers.requests.set(this, this.#headerBytes + bodyBytes);
   }
 
-  /** Reports how many bytes of the response exist that were not passed to `write` yet. */
+  /** Reports how many response bytes are buffered but not yet passed to `write`. */
   holdResponse(bytes: number): void {
     this.#upstreamBytes = bytes;
     this.countUnsent();
@@ -132,14 +132,14 @@ export class Http2Stream {
     this.#sender.ready(this);
   }
 
-  /** Pauses the client, which can still send what its window allows, or lets it continue. */
+  /** Pauses or resumes reading. A paused client can still send what its window allows. */
   read(isReading: boolean): void {
     if (this.isReading === isReading) return;
     this.isReading = isReading;
     if (isReading) this.#owner.countRead(this);
   }
 
-  /** Ends it without a complete response. */
+  /** Aborts the stream without completing the response. */
   reset(code: number): void {
     this.#owner.reset(this, code);
   }

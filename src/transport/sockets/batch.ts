@@ -1,28 +1,30 @@
 /**
- * What the main thread and a socket thread tell each other about connections: records, those of an
- * event-loop iteration in one message. The message's memory moves to the other thread.
+ * The records that the main thread and a socket thread exchange about connections. All records of
+ * one event-loop iteration form one message, whose memory is transferred to the other thread.
  */
 import type { ClientCertificate } from "../tls.js";
 
-/** Of a record: its kind, the connection, and the length of the bytes that follow. */
+/** A record's header holds its kind, the connection id and the length of the payload. */
 const HEAD_BYTES = 12;
 
 export const RECORD = {
-  /** To the main thread: a connection was accepted. JSON: {@link Accepted}. */
+  /** Tells the main thread that a connection was accepted. The payload is {@link Accepted}. */
   accepted: 1,
-  /** To the main thread: its TLS handshake is complete. JSON: {@link Secured}. */
+  /** Tells the main thread that a TLS handshake is complete. The payload is {@link Secured}. */
   secured: 2,
-  /** In both directions. */
+  /** Carries data, in either direction. */
   data: 3,
-  /** In both directions: no data follows. */
+  /** Marks the end of the data, in either direction. */
   end: 4,
-  /** In both directions, a number: so many bytes were passed on since the last report. */
+  /**
+   * Acknowledges a number of bytes that were consumed since the last report, in either direction.
+   */
   taken: 5,
-  /** To the main thread: everything before its `end` was sent. */
+  /** Tells the main thread that all data before its `end` was sent. */
   finished: 6,
-  /** To the socket thread: close the connection at once. */
+  /** Tells the socket thread to close the connection immediately. */
   destroy: 7,
-  /** To the main thread, and its last record: the connection is closed. JSON: {@link Closed}. */
+  /** The last record of a connection, sent to the main thread. The payload is {@link Closed}. */
   closed: 8,
 } as const;
 
@@ -30,7 +32,7 @@ export type RecordKind = (typeof RECORD)[keyof typeof RECORD];
 
 export interface Accepted {
   readonly listener: number;
-  /** The client's. */
+  /** The client's IP address. */
   readonly address: string;
 }
 
@@ -38,23 +40,23 @@ export interface Secured extends ClientCertificate {
   readonly listener: number;
 }
 
-/** Why it was closed; empty: nothing failed. */
+/** The error that closed a connection. Empty after a normal close. */
 export interface Closed {
   readonly code?: string | undefined;
   readonly message?: string;
 }
 
 /**
- * How many bytes of a connection may be on their way to the other thread, or wait there, before the
+ * How many bytes of a connection may be in transit to the other thread, or queued there, before the
  * sender pauses.
  */
 export const WINDOW_BYTES = 128 * 1024;
-/** Fewer are not reported as taken, since small requests would need a report each. */
+/** The smallest amount that is acknowledged, so that small requests do not each need a record. */
 export const REPORTED_BYTES = WINDOW_BYTES / 4;
 
 const NOTHING = new Uint8Array(0);
 const USUAL_BYTES = 64 * 1024;
-/** Memory beyond this is released after use. */
+/** A buffer that has grown beyond this size is released after use. */
 const KEPT_BYTES = 1024 * 1024;
 
 export class BatchWriter {
@@ -67,13 +69,13 @@ export class BatchWriter {
     this.#post = post;
   }
 
-  /** Copies `payload`, so its memory may be used again. */
+  /** Copies `payload`, so the caller may reuse its memory. */
   add(kind: RecordKind, connection: number, payload: Uint8Array = NOTHING): void {
     const at = this.#begin(kind, connection, payload.length);
     this.#memory.set(payload, at);
   }
 
-  /** One record with all of them. */
+  /** Adds one data record that contains all chunks. */
   addData(connection: number, chunks: readonly { readonly chunk: Uint8Array }[]): void {
     let bytes = 0;
     for (const { chunk } of chunks) bytes += chunk.length;
@@ -94,7 +96,7 @@ export class BatchWriter {
     this.add(kind, connection, payload);
   }
 
-  /** Where its payload begins. */
+  /** Writes a record's header, and returns the offset of its payload. */
   #begin(kind: RecordKind, connection: number, bytes: number): number {
     const at = this.#length;
     this.#length += HEAD_BYTES + bytes;

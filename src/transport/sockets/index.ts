@@ -1,7 +1,7 @@
 /**
- * Socket threads: they own the clients' sockets, so that the main thread spends no time on TLS and
- * system calls. The servers stay in the main thread and get connections as if they listened
- * themselves: `listen`, `address` and `close` of such a server act on the threads.
+ * Socket threads own the client sockets, so that the main thread spends no time on TLS and system
+ * calls. The servers stay in the main thread and receive connections as usual, but their `listen`,
+ * `address` and `close` methods act on the threads.
  */
 import type { Server } from "node:http";
 import type { AddressInfo, ListenOptions, Socket } from "node:net";
@@ -14,7 +14,7 @@ import { OpenSockets } from "./open-sockets.js";
 import { canSharePort, ownPort, shared } from "./shared-port.js";
 import { type Listening, type SocketReceiver, SocketThread } from "./socket-thread.js";
 
-/** What a new thread gets. */
+/** The data that is passed to a new thread. */
 export interface ThreadData {
   readonly counts: SharedArrayBuffer;
   readonly thread: number;
@@ -22,9 +22,9 @@ export interface ThreadData {
 }
 
 export interface SocketThreadOptions {
-  /** How many; at least one. */
+  /** The number of threads, at least 1. */
   readonly count: number;
-  /** Starts one that runs a `SocketServer`. */
+  /** Starts a worker that runs a `SocketServer`. */
   readonly start: (data: ThreadData) => Worker;
 }
 
@@ -32,16 +32,16 @@ interface Context {
   readonly clock: Clock;
   readonly logger: Pick<BaseLogger, "info" | "error">;
   readonly tls: ApiTls | null;
-  /** The limit of all threads together. */
+  /** The limit across all threads. */
   readonly maxSockets: number;
 }
 
 interface Listener {
   readonly server: Server;
-  /** Get the connections after their TLS handshake. */
+  /** Callbacks that receive connections after their TLS handshake. */
   readonly serveSecured: ((socket: Socket) => void)[];
   tls: ApiTls | null;
-  /** With the port that was chosen; null: it does not listen. */
+  /** Contains the actual port. Null while the server is not listening. */
   options: ListenOptions | null;
   address: AddressInfo | null;
 }
@@ -53,7 +53,7 @@ export class SocketThreads {
   readonly #context: Context;
   readonly #counts: SharedArrayBuffer;
   readonly #listeners: Listener[] = [];
-  /** By number; those that have ended and will be started again are absent. */
+  /** The running threads by number. A thread that is waiting to be restarted is absent. */
   readonly #threads = new Map<number, SocketThread>();
   #isStopping = false;
 
@@ -68,8 +68,8 @@ export class SocketThreads {
     const count = wanted.count > 1 && !(await canSharePort()) ? 1 : wanted.count;
     const message =
       count < wanted.count
-        ? `1 socket thread in place of ${wanted.count}: several need Linux and Node 22.12 or newer`
-        : "socket threads serve the connections of clients";
+        ? `using 1 socket thread instead of ${wanted.count}: more than one requires Linux and Node 22.12 or newer`
+        : "client connections are served by socket threads";
     context.logger.info({ threads: count }, message);
     return new SocketThreads({ ...wanted, count }, context);
   }
@@ -78,12 +78,12 @@ export class SocketThreads {
     return this.#options.count;
   }
 
-  /** Of all threads together. */
+  /** The total busy time of all threads. */
   get busySeconds(): number {
     return [...this.#threads.values()].reduce((sum, thread) => sum + thread.busySeconds, 0);
   }
 
-  /** `server` gets connections from the threads, and does not listen itself. */
+  /** Makes `server` receive its connections from the threads instead of listening itself. */
   serve(server: Server): ClientTls {
     const at = this.#listeners.length;
     const { tls } = this.#context;
@@ -101,9 +101,9 @@ export class SocketThreads {
     server.close = done => {
       one.options = null;
       const closing = [...this.#threads.values()].map(thread => thread.close(at));
-      // One that ends meanwhile has closed its connections, too.
+      // A thread that exits in the meantime has closed its connections too.
       void Promise.allSettled(closing).then(() => done?.());
-      // Closes idle connections, and ends the server's own timers.
+      // Closes idle connections and stops the server's own timers.
       return close.call(server);
     };
     return this.#tlsOf(at, one);
@@ -116,7 +116,7 @@ export class SocketThreads {
 
   #tlsOf(at: number, one: Listener): ClientTls {
     return {
-      // The thread does the handshake. Meanwhile nothing else listens for errors.
+      // The thread performs the handshake. Nothing else listens for errors until it is done.
       accept: socket => void socket.on("error", () => {}),
       onDecrypted: serve => void one.serveSecured.push(serve),
       setCertificates: certificates => {
@@ -156,7 +156,7 @@ export class SocketThreads {
       secured: (at, socket) => {
         for (const serve of this.#listeners[at]?.serveSecured ?? []) serve(socket);
       },
-      failed: err => logger.error({ err }, "a bug in the node: closing a client's connection"),
+      failed: err => logger.error({ err }, "internal error; closing the client connection"),
       ended: error => this.#ended(number, error),
     };
     const open = new OpenSockets(this.#counts, number, maxSockets);
@@ -165,12 +165,12 @@ export class SocketThreads {
     return thread;
   }
 
-  /** The clients of an ended thread connect again. */
+  /** Restarts a thread that has exited. Its clients have to reconnect. */
   #ended(number: number, error: Error): void {
     this.#threads.delete(number);
     if (this.#isStopping) return;
     const { clock, logger } = this.#context;
-    logger.error({ err: error }, "a socket thread has ended: its clients are disconnected");
+    logger.error({ err: error }, "a socket thread exited; its clients were disconnected");
     clock.after(RESTART_AFTER_MS, () => {
       if (!this.#isStopping) void this.#restart(number);
     });
@@ -181,9 +181,9 @@ export class SocketThreads {
     try {
       for (const [at, one] of this.#listeners.entries())
         if (one.options !== null) await thread.listen(at, this.#wanted(one, one.options));
-      this.#context.logger.info("the socket thread runs again");
+      this.#context.logger.info("the socket thread was restarted");
     } catch (error) {
-      // It is started again once it has ended.
+      // Terminating the thread schedules another restart.
       await thread.fail(error as Error);
     }
   }

@@ -1,9 +1,9 @@
 /**
- * How many sockets of clients are open in all socket threads, in memory that they share. Each has a
- * file descriptor, so a thread must keep the limit without asking the main thread.
+ * Counts the open client sockets of all socket threads in shared memory. Each socket uses a file
+ * descriptor, so a thread must enforce the limit without waiting for the main thread.
  *
- * A socket counts until the main thread has learnt that it is closed. So clients that connect and
- * disconnect quickly cannot fill its memory with notices.
+ * A socket counts until the main thread has learned that it is closed. Clients that connect and
+ * disconnect rapidly therefore cannot fill the main thread's memory with notifications.
  */
 export class OpenSockets {
   readonly #max: number;
@@ -17,7 +17,7 @@ export class OpenSockets {
     this.#max = max;
   }
 
-  /** Counts one more; false: that is beyond the limit. */
+  /** Counts another socket. Returns false if the total now exceeds the limit. */
   add(): boolean {
     Atomics.add(this.#counts, this.#thread, 1);
     let open = 0;
@@ -30,7 +30,7 @@ export class OpenSockets {
     Atomics.sub(this.#counts, this.#thread, 1);
   }
 
-  /** The thread has ended, and its sockets with it. */
+  /** Resets the count after the thread has exited, which closes its sockets. */
   clear(): void {
     Atomics.store(this.#counts, this.#thread, 0);
   }

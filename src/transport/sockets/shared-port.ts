@@ -1,8 +1,8 @@
 /**
- * Several threads can accept connections of one port if each has a listening socket of its own, to
- * which the kernel distributes them (SO_REUSEPORT). Node offers that from 22.12 on, and not on
- * macOS. A descriptor cannot be shared instead: each thread would close it, and the second close
- * could hit a file that was opened meanwhile.
+ * Several threads can accept connections on one port if each has its own listening socket
+ * (SO_REUSEPORT). Node supports this since 22.12, but not on macOS. Sharing one file descriptor is
+ * not an alternative, because each thread would close it, and the second close could hit a file
+ * that was opened in between.
  */
 import { once } from "node:events";
 import { type AddressInfo, createServer, type ListenOptions, type Server } from "node:net";
@@ -30,8 +30,8 @@ export async function canSharePort(): Promise<boolean> {
 }
 
 /**
- * The port of `options`, or a free one for port 0. Rejects with Node's error if another process has
- * it: a shared port would hide that, if the other one shares it as well.
+ * Returns the port of `options`, or a free port if it is 0. Rejects with Node's error if another
+ * process uses the port, which SO_REUSEPORT would hide if that process also sets the option.
  */
 export async function ownPort(options: ListenOptions): Promise<number> {
   const server = await listening(options);

@@ -1,6 +1,6 @@
 /**
- * What runs in a socket thread: it accepts the clients' connections, does their TLS handshakes,
- * encrypts, reads and writes. The main thread receives and gives plain bytes.
+ * The code of a socket thread. It accepts client connections, performs TLS handshakes, encrypts,
+ * reads and writes, and exchanges plaintext with the main thread.
  */
 import { createServer, type ListenOptions, type Server, type Socket } from "node:net";
 import type { SecureContextOptions, TLSSocket } from "node:tls";
@@ -19,7 +19,7 @@ import {
 } from "./batch.js";
 import type { OpenSockets } from "./open-sockets.js";
 
-/** Of the main thread, besides batches. Each gets a {@link ThreadReply}. */
+/** A command from the main thread. Each command gets a {@link ThreadReply}. */
 export type Order = { readonly order: number; readonly listener: number } & (
   | {
       readonly kind: "listen";
@@ -33,7 +33,7 @@ export type Order = { readonly order: number; readonly listener: number } & (
 
 export interface ThreadReply {
   readonly order: number;
-  /** Of `listen`. */
+  /** The bound address, in the reply to `listen`. */
   readonly address?: object | null;
   /** Node's error, with its own fields. */
   readonly error?: Readonly<Record<string, unknown>>;
@@ -47,17 +47,17 @@ interface Listener {
 interface Connection {
   readonly id: number;
   readonly socket: Socket;
-  /** What carries the data; null during a TLS handshake. */
+  /** The socket that carries the plaintext, or null during a TLS handshake. */
   carrier: Socket | null;
-  /** Sent to the main thread, which has not reported them as read. */
+  /** Bytes sent to the main thread that it has not acknowledged. */
   unreadBytes: number;
-  /** Taken by the system, and not yet reported to the main thread. */
+  /** Bytes written to the socket but not yet acknowledged to the main thread. */
   unreportedBytes: number;
 }
 
-/** The first byte of a TLS handshake. No HTTP begins with it. */
+/** The first byte of a TLS handshake. No HTTP request begins with it. */
 const HANDSHAKE = Buffer.of(0x16);
-/** How often the main thread learns of a connection beyond the limit, which it logs. */
+/** How often a connection beyond the limit is reported to the main thread, which logs it. */
 const REPORT_REFUSAL_EVERY_MS = 1_000;
 
 export class SocketServer {
@@ -67,7 +67,7 @@ export class SocketServer {
   readonly #batch: BatchWriter;
   readonly #listeners = new Map<number, Listener>();
   readonly #connections = new Map<number, Connection>();
-  /** Those in their TLS handshake, by both of their addresses. */
+  /** Connections whose TLS handshake is in progress, keyed by remote and local address. */
   readonly #handshakes = new Map<string, Connection>();
   #lastId = 0;
   #refusalReportedMs = Number.NEGATIVE_INFINITY;
@@ -92,7 +92,7 @@ export class SocketServer {
     }
     const { server, acceptor } = this.#listeners.get(order.listener) ?? {};
     if (order.kind === "close" && server?.listening === true) {
-      // When all its connections are closed.
+      // Replies when all connections of the server are closed.
       server.close(() => reply());
       return;
     }
@@ -116,7 +116,7 @@ export class SocketServer {
     const acceptor = tls === null ? null : new TlsAcceptor(tls, this.#clock);
     acceptor?.onDecrypted(socket => this.#secured(at, socket as TLSSocket));
     server.on("connection", socket => this.#accept(at, socket, acceptor));
-    // Also later: an accept can fail for want of file descriptors. Nobody waits for that reply.
+    // An accept can also fail later, when file descriptors run out. That reply is ignored.
     server.on("error", error => reply({ error: { ...error, message: error.message } }));
     server.listen(options, () => reply({ address: server.address() as object }));
     this.#listeners.set(at, { server, acceptor });
@@ -167,7 +167,7 @@ export class SocketServer {
       const addresses = addressesOf(socket);
       this.#handshakes.set(addresses, one);
       socket.once("close", () => this.#handshakes.delete(addresses));
-      // The main thread treats the connection as one with TLS from this byte on.
+      // This byte tells the main thread that the connection uses TLS.
       this.#batch.add(RECORD.data, id, HANDSHAKE);
       acceptor.accept(socket);
     });
@@ -175,7 +175,7 @@ export class SocketServer {
 
   #secured(listener: number, socket: TLSSocket): void {
     const one = this.#handshakes.get(addressesOf(socket));
-    // Without addresses it has just been closed.
+    // A socket that has just been closed has no addresses, so the lookup fails.
     if (one === undefined) return void socket.destroy();
     this.#batch.addJson(RECORD.secured, one.id, { listener, ...certificateOf(socket) });
     this.#carry(one, socket);

@@ -1,4 +1,4 @@
-/** One socket thread, as the main thread sees it. */
+/** The main thread's handle for one socket thread. */
 import type { AddressInfo, ListenOptions, Socket } from "node:net";
 import type { SecureContextOptions } from "node:tls";
 import type { Worker } from "node:worker_threads";
@@ -19,20 +19,20 @@ import type { OpenSockets } from "./open-sockets.js";
 import type { Order, ThreadReply } from "./socket-server.js";
 import { ThreadSocket } from "./thread-socket.js";
 
-/** What gets its connections. */
+/** Receives the connections and errors of a socket thread. */
 export interface SocketReceiver {
   accepted(listener: number, socket: Socket): void;
-  /** The same connection after its TLS handshake. */
+  /** Announces a connection again after its TLS handshake. */
   secured(listener: number, socket: Socket): void;
-  /** Serving a connection has thrown an error, and that connection is being closed. */
+  /** Reports an unexpected error, after which the affected connection is closed. */
   failed(error: unknown): void;
-  /** It has ended by itself, and all its connections with it. */
+  /** Called when the thread has exited unexpectedly, which closes all its connections. */
   ended(error: Error): void;
 }
 
 export interface Listening {
   readonly options: ListenOptions;
-  /** Of this listener, in one thread. */
+  /** The limit for this listener in each thread. */
   readonly maxConnections: number;
   readonly tls: ApiTls | null;
 }
@@ -50,7 +50,7 @@ export class SocketThread {
   readonly #receiver: SocketReceiver;
   readonly #batch: BatchWriter;
   readonly #sockets = new Map<number, ThreadSocket>();
-  /** Connections with TLS as they were before the handshake. */
+  /** For each TLS connection, the socket that was announced before the handshake. */
   readonly #carriers = new Map<number, ThreadSocket>();
   readonly #waiting = new Map<number, Waiting>();
   #lastOrder = 0;
@@ -72,7 +72,7 @@ export class SocketThread {
     worker.once("exit", code => this.#exited(this.#failure ?? new Error(`exit code ${code}`)));
   }
 
-  /** Seconds in which it was not idle. */
+  /** The time for which the thread has been busy. */
   get busySeconds(): number {
     return this.#worker.performance.eventLoopUtilization().active / 1_000;
   }
@@ -96,7 +96,7 @@ export class SocketThread {
     void this.#order({ kind: "endConnections", listener }).catch(ignore);
   }
 
-  /** Ends it as if it had ended by itself. */
+  /** Terminates the thread and reports the exit as unexpected. */
   async fail(error: Error): Promise<void> {
     this.#failure ??= error;
     await this.#worker.terminate();
@@ -127,7 +127,7 @@ export class SocketThread {
   #exited(error: Error): void {
     for (const { reject } of this.#waiting.values()) reject(error);
     this.#waiting.clear();
-    const reset = Object.assign(new Error("the socket thread has ended"), { code: "ECONNRESET" });
+    const reset = Object.assign(new Error("the socket thread exited"), { code: "ECONNRESET" });
     const sockets = [...this.#sockets.values(), ...this.#carriers.values()];
     this.#sockets.clear();
     this.#carriers.clear();
@@ -136,7 +136,7 @@ export class SocketThread {
     if (!this.#isStopping) this.#receiver.ended(error);
   }
 
-  /** A batch holds records of many connections, and an error must affect only its own. */
+  /** A batch holds records of many connections, and an error must affect only one connection. */
   readonly #take = (kind: RecordKind, id: number, payload: Buffer): void => {
     try {
       this.#dispatch(kind, id, payload);
@@ -151,7 +151,7 @@ export class SocketThread {
     const socket = this.#sockets.get(id);
     if (kind === RECORD.accepted) this.#accepted(id, jsonIn<Accepted>(payload));
     if (socket === undefined) return;
-    // A copy, since a small part would keep the memory of the whole batch.
+    // The payload is copied, because a small view would keep the whole batch in memory.
     if (kind === RECORD.data) socket.received(Buffer.from(payload));
     else if (kind === RECORD.taken) socket.sent(numberIn(payload));
     else if (kind === RECORD.end) socket.ended();
@@ -167,7 +167,7 @@ export class SocketThread {
   }
 
   #secured(id: number, carrier: ThreadSocket, { listener, ...certificate }: Secured): void {
-    // It was refused meanwhile.
+    // The connection was rejected during the handshake.
     if (carrier.destroyed) return;
     const socket = new ThreadSocket(id, carrier.remoteAddress, this.#batch, certificate);
     this.#carriers.set(id, carrier);
@@ -187,5 +187,7 @@ export class SocketThread {
 
 const ignore = (): void => {};
 
-/** It has all of a TCP socket that Node's servers, ws and this module use. */
+/**
+ * A `ThreadSocket` has every member of a TCP socket that Node's servers, ws and this module use.
+ */
 const asSocket = (socket: ThreadSocket): Socket => socket as unknown as Socket;

@@ -1,6 +1,6 @@
 /**
- * A client's connection in the main thread. Its socket is in a socket thread, which encrypts: here
- * are plain bytes.
+ * A client connection as seen by the main thread. The real socket is in a socket thread, which also
+ * handles TLS, so this stream carries plaintext.
  */
 import { Duplex } from "node:stream";
 import type { ClientCertificate } from "../tls.js";
@@ -10,19 +10,19 @@ type Done = (error?: Error | null) => void;
 
 export class ThreadSocket extends Duplex {
   readonly remoteAddress: string;
-  /** Null: without TLS, or before the handshake. */
+  /** Null without TLS, and before the handshake. */
   readonly secured: ClientCertificate | null;
   readonly #id: number;
   readonly #batch: BatchWriter;
-  /** Given to the thread and not yet to the system. */
+  /** Bytes passed to the thread that it has not yet written to the socket. */
   #unsentBytes = 0;
-  /** Waits until that is less than the window. */
+  /** The callback of a write that waits until `#unsentBytes` is below the window size. */
   #written: Done | null = null;
   #finished: Done | null = null;
   #closed: (() => void) | null = null;
-  /** Received, and its reader has not asked for more. */
+  /** Bytes that were received but not yet consumed by the reader. */
   #unreadBytes = 0;
-  /** Read, and not yet reported. */
+  /** Bytes that were consumed but not yet acknowledged to the thread. */
   #unreportedBytes = 0;
   #hasEnded = false;
   #isClosed = false;
@@ -38,7 +38,7 @@ export class ThreadSocket extends Duplex {
     batch: BatchWriter,
     secured: ClientCertificate | null = null,
   ) {
-    // As Node's: a connection with TLS ends when the client ends it.
+    // As in Node, a TLS connection closes when the client closes its side.
     super({ allowHalfOpen: secured === null });
     this.#id = id;
     this.remoteAddress = remoteAddress;
@@ -48,14 +48,14 @@ export class ThreadSocket extends Duplex {
     if (secured !== null) Object.assign(this, { encrypted: true });
   }
 
-  /** As of a TCP socket: closes it when everything was sent. */
+  /** Closes the connection after all data is sent, like the method of a TCP socket. */
   destroySoon(): void {
     if (this.writable) this.end();
     if (this.writableFinished) this.destroy();
     else this.once("finish", () => this.destroy());
   }
 
-  /** As of a TCP socket: emits `timeout` when nothing arrived or was sent for so long. 0: never. */
+  /** Emits `timeout` after `idleMs` without traffic, like a TCP socket. 0 disables the timeout. */
   setTimeout(idleMs: number, callback?: () => void): this {
     this.#activeAtMs = performance.now();
     this.#idleMs = idleMs;
@@ -67,7 +67,7 @@ export class ThreadSocket extends Duplex {
     return this;
   }
 
-  /** The thread has set the options of TCP. */
+  /** The thread has already set the TCP options, so these methods do nothing. */
   setNoDelay(): this {
     return this;
   }
@@ -84,7 +84,7 @@ export class ThreadSocket extends Duplex {
     return this;
   }
 
-  /** The client has sent this. */
+  /** Handles data from the client. */
   received(bytes: Buffer): void {
     if (this.destroyed) return;
     this.#activeAtMs = performance.now();
@@ -92,15 +92,15 @@ export class ThreadSocket extends Duplex {
     if (this.push(bytes)) this.#reportRead();
   }
 
-  /** The client sends no more. */
+  /** Handles the end of the client's data. */
   ended(): void {
     this.#hasEnded = true;
     this.push(null);
-    // Emits `end` even if nobody reads, as Node's sockets do.
+    // Emits `end` even without a reader, as Node's sockets do.
     this.read(0);
   }
 
-  /** The system has taken so many bytes more. */
+  /** Handles the thread's acknowledgement of written bytes. */
   sent(bytes: number): void {
     this.#activeAtMs = performance.now();
     this.#unsentBytes -= bytes;
@@ -110,16 +110,16 @@ export class ThreadSocket extends Duplex {
     written?.();
   }
 
-  /** Everything was sent. */
+  /** Called when all data has been sent. */
   finished(): void {
     this.#finished?.();
     this.#finished = null;
   }
 
-  /** The thread has closed it, or has ended. */
+  /** Called when the thread has closed the socket or has exited. */
   closedBy(error: Error | null): void {
     this.#isClosed = true;
-    // What arrived before an orderly end is still read.
+    // After a graceful close, the data that was already received can still be read.
     const isOrderly = error === null && this.#hasEnded && this.writableFinished;
     if (this.#closed !== null) this.#closed();
     else if (!isOrderly) this.destroy(error ?? undefined);
@@ -152,7 +152,7 @@ export class ThreadSocket extends Duplex {
     this.#written?.(error ?? new Error("the connection was closed"));
     this.#written = null;
     this.#closed = () => done(error);
-    // Until the thread has closed it, it has a file descriptor and counts as open.
+    // Until the thread closes the socket, it holds a file descriptor and counts as open.
     if (this.#isClosed) this.#closed();
     else this.#batch.add(RECORD.destroy, this.#id);
   }
