@@ -19,7 +19,7 @@ export class EtcdV2Api {
     this.#keys = new V2Keys(context, calls, inFlight);
   }
 
-  /** How many requests wait for an event. */
+  /** The number of requests that are waiting for an event. */
   get waits(): number {
     return this.#keys.size;
   }
@@ -31,7 +31,7 @@ export class EtcdV2Api {
     addDiscovery(app, this.#context, this.#calls);
   }
 
-  /** Ends the requests that wait. */
+  /** Closes the waiting requests. */
   stop(): void {
     this.#keys.stop();
   }

@@ -43,7 +43,7 @@ export class EtcdV3Api {
     });
   }
 
-  /** How many WebSockets are open. */
+  /** The number of open WebSockets. */
   get sockets(): number {
     return this.#gateway.sockets;
   }
@@ -57,13 +57,13 @@ export class EtcdV3Api {
     this.#gateway.register(app, this.#services);
   }
 
-  /** Ends waiting calls; resolves when all other gRPC calls are answered. */
+  /** Fails waiting calls, and resolves when all other gRPC calls have finished. */
   async drain(): Promise<void> {
     this.#gateway.stop();
     await this.#grpc.drain();
   }
 
-  /** Closes everything that is left. */
+  /** Fails all remaining calls and closes the backend. */
   stop(): void {
     this.#grpc.stop();
     this.#gateway.close();

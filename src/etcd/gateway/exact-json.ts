@@ -1,13 +1,16 @@
 /**
- * JSON with integers of 64 bits, such as the ids of leases. `JSON.parse` rounds them above 2^53,
- * and gives access to their digits only from Node 21 on. So long ones are put into quotes before,
- * behind a mark that tells them from texts. Libraries that parse every character themselves take
- * 20 times as long, which a body of 3 MB would make everybody feel.
+ * Parses JSON that contains 64-bit integers, such as lease ids. `JSON.parse` rounds integers above
+ * 2^53, and exposes their digits only from Node 21 on. Long integers are therefore quoted before
+ * parsing, with a marker that distinguishes them from strings. Parser libraries take 20 times as
+ * long, so a 3 MB body would noticeably delay all other clients.
  */
 
-/** In JSON and as text. No text of a client begins so, and if one did, it could only stand for a number. */
+/**
+ * The marker in its escaped and decoded forms. A client string that began with it would merely be
+ * treated as a number.
+ */
 const [MARK_IN_JSON, MARK] = ["\\u0000int64:", "\u0000int64:"];
-/** Shorter ones are exact. */
+/** Shorter integers are parsed exactly. */
 const LONG_INTEGER = /(?<![\d.eE+-])-?\d{16,}(?![\d.eE])/g;
 
 /** Throws a `SyntaxError`, as `JSON.parse` does. */
@@ -16,8 +19,8 @@ export function parseExactly(text: string): unknown {
 }
 
 /**
- * All values in a text, with nothing or white space between them: streams over HTTP/1.1 have their
- * requests one behind the other. Each is an object.
+ * Parses a sequence of JSON objects, separated by optional whitespace. Streaming methods receive
+ * their requests in this form over HTTP/1.1.
  */
 export function parseAll(text: string): readonly unknown[] {
   const values: unknown[] = [];
@@ -39,7 +42,7 @@ export function parseAll(text: string): readonly unknown[] {
   return values;
 }
 
-/** The digits of an integer that `parseExactly` has found; else null. */
+/** Returns the digits of an integer that `parseExactly` has marked, or null for other values. */
 export const exactInteger = (value: unknown): string | null =>
   typeof value === "string" && value.startsWith(MARK) ? value.slice(MARK.length) : null;
 
@@ -56,7 +59,7 @@ function marked(text: string): string {
   return parts.join("");
 }
 
-/** Behind the closing quote of a string that begins at `from`. */
+/** Returns the index after the closing quote of the string that begins at `from`. */
 function endOfString(text: string, from: number): number {
   for (let quote = text.indexOf('"', from + 1); quote >= 0; quote = text.indexOf('"', quote + 1)) {
     let backslashes = 0;

@@ -1,6 +1,5 @@
 /**
- * etcd's services as JSON over HTTP/1.1 and WebSockets, under the paths that its gateway has had in
- * its versions.
+ * Serves etcd's v3 services as JSON over HTTP and WebSockets, at the paths of etcd's gRPC gateway.
  */
 import type { IncomingMessage } from "node:http";
 // Adds `wsHandler` to the types of routes.
@@ -21,9 +20,9 @@ import { JsonCall } from "./http-call.js";
 import { JSON_PATHS } from "./paths.js";
 import { JsonSocketCall } from "./websocket-call.js";
 
-/** `routedUrl` replaces the roots of older versions by it. */
+/** `routedUrl` rewrites the prefixes of older etcd versions to this prefix. */
 const ROOT = "/v3/";
-/** Values are base64 here, which is a third longer. */
+/** Larger than the native limit, because base64 makes values a third longer. */
 const BODY_BYTES = 3 * 1024 * 1024;
 
 type AnyStream = StreamMethod<unknown, unknown>;
@@ -35,7 +34,7 @@ export class JsonGateway {
   readonly #stopped: RpcError;
   readonly #liveness: Liveness;
   readonly #calls = new Set<GatewayCall>();
-  /** Calls that may wait as long as their callers do. */
+  /** Calls that may wait indefinitely. */
   readonly #waiting = new Set<GatewayCall>();
 
   /** `stopped` is the error of calls in progress when the node stops. */
@@ -46,7 +45,7 @@ export class JsonGateway {
     this.#liveness = new Liveness(context.clock);
   }
 
-  /** How many WebSockets are open. */
+  /** The number of open WebSockets. */
   get sockets(): number {
     return this.#liveness.size;
   }
@@ -71,12 +70,12 @@ export class JsonGateway {
     }
   }
 
-  /** Ends the waiting calls. */
+  /** Fails the calls that may wait indefinitely. */
   stop(): void {
     for (const call of [...this.#waiting]) call.end(this.#stopped);
   }
 
-  /** Closes everything that is left. */
+  /** Fails all remaining calls. */
   close(): void {
     this.#liveness.stop();
     for (const call of [...this.#calls]) call.end(this.#stopped);
@@ -105,7 +104,7 @@ export class JsonGateway {
     }
   }
 
-  /** Each frame is a request of the connection's only call. */
+  /** A WebSocket carries one streaming call, and each frame is one request. */
   #serveSocket(method: AnyStream, socket: WebSocket, request: IncomingMessage): void {
     const client = this.#liveness.add(socket);
     const call = new JsonSocketCall(socket, request, method.response, client, this.#context);
@@ -157,14 +156,14 @@ function rejectGet(path: string, reply: FastifyReply): never {
   });
 }
 
-/** The body, whatever its Content-Type; an empty one is an empty object. */
+/** Decodes the body, regardless of its Content-Type. An empty body is an empty object. */
 const messageIn = (method: Method, body: Buffer | undefined): unknown =>
   decoding(() => {
     const json = body === undefined || body.length === 0 ? {} : parseExactly(body.toString("utf8"));
     return method.request.fromJson(json);
   });
 
-/** The same for a stream, which may have several. */
+/** Decodes the body of a streaming call, which may contain several messages. */
 const messagesIn = (method: Method, body: Buffer | undefined): readonly unknown[] =>
   decoding(() => {
     const values = parseAll(body?.toString("utf8") ?? "");

@@ -1,6 +1,6 @@
 /**
- * A call of a remote procedure over HTTP/1.1, as in grpc-gateway: one JSON object each way, or one
- * in each line if there are several responses.
+ * One RPC over HTTP/1.1, in the format of grpc-gateway. A unary call has one JSON object in each
+ * direction, and a stream sends one object per line.
  */
 import { type IncomingHttpHeaders, STATUS_CODES } from "node:http";
 import type { FastifyReply } from "fastify";
@@ -34,7 +34,7 @@ const HEADERS = {
 
 const PREFIX = "grpc-metadata-";
 
-/** The headers for the service. */
+/** Converts HTTP headers to gRPC metadata. */
 export const metadataOf = (headers: IncomingHttpHeaders): IncomingHttpHeaders =>
   Object.fromEntries(
     Object.entries(headers).map(([name, value]) => [
@@ -96,7 +96,7 @@ export class JsonCall implements RpcStream<unknown> {
     this.#reply.raw.on("drain", callback);
   }
 
-  /** There is one request, which has arrived. */
+  /** There is nothing to pause, because the whole request has already arrived. */
   pause(): void {}
 
   end(error?: RpcError): void {
@@ -110,7 +110,7 @@ export class JsonCall implements RpcStream<unknown> {
     this.#over();
   }
 
-  /** Ends it with an error of its service. */
+  /** Fails the call with an error that its service threw. */
   fail(error: unknown): void {
     this.end(rpcErrorOf(error));
   }
@@ -134,7 +134,8 @@ export class JsonCall implements RpcStream<unknown> {
     const { raw } = this.#reply;
     const text = `${JSON.stringify(line)}\n`;
     const hasRoom = raw.write(text);
-    // Behind an unanswered request nothing can be sent, and there may be thousands of such streams.
+    // A stream that is pipelined behind an unanswered request cannot send, so count its backlog.
+    // There may be thousands of such streams.
     if (raw.socket === null) this.#inFlight.given(raw, text.length);
     return hasRoom;
   }

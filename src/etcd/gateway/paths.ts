@@ -8,7 +8,7 @@ const AUTH = "etcdserverpb.Auth";
 const LOCK = "v3lockpb.Lock";
 const ELECTION = "v3electionpb.Election";
 
-/** Path, service, method. */
+/** Each entry is a path, a service and a method. */
 export const JSON_PATHS: readonly (readonly [string, string, string])[] = [
   ["kv/range", KV, "Range"],
   ["kv/put", KV, "Put"],

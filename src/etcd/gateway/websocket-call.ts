@@ -1,7 +1,4 @@
-/**
- * A stream of a remote procedure over a WebSocket, as in etcd's gateway: one JSON object in each
- * frame, for any number of requests.
- */
+/** One streaming RPC over a WebSocket, as in etcd's gateway. Each frame holds one JSON object. */
 import type { IncomingMessage } from "node:http";
 import type { WebSocket } from "ws";
 import type { ApiContext } from "../../api/context.js";
@@ -83,7 +80,7 @@ export class JsonSocketCall implements RpcStream<unknown> {
     this.#over();
   }
 
-  /** Ends it with an error of its service. */
+  /** Fails the call with an error that its service threw. */
   fail(error: unknown): void {
     this.end(rpcErrorOf(error));
   }

@@ -13,7 +13,7 @@ const HEADERS: ResponseHeaders = [
   ["content-type", "application/grpc"],
 ];
 const ENCODED_HEADERS = encodeHeaders(HEADERS);
-/** A client whose compression is unknown here learns what it can use. */
+/** These headers also tell a client with an unsupported compression what it can use instead. */
 const REFUSAL: ResponseHeaders = [...HEADERS, ["grpc-accept-encoding", "identity,gzip"]];
 const SUCCESS: ResponseHeaders = [["grpc-status", "0"]];
 const ENCODED_SUCCESS = encodeHeaders(SUCCESS);
@@ -61,12 +61,12 @@ export class Http2Call implements RpcStream<unknown> {
     else this.#whenOver.push(callback);
   }
 
-  /** `cancel` is called if the call ends before. */
+  /** Registers the deadline's timer, which is cancelled if the call finishes first. */
   expires(cancel: Cancel): void {
     this.#cancelDeadline = cancel;
   }
 
-  /** The response of a call that has exactly one. */
+  /** Sends the response of a unary call and finishes the call. */
   answer(response: unknown): void {
     if (this.#isOver) return;
     const body = frame(this.#responses.encode(response));
@@ -92,12 +92,12 @@ export class Http2Call implements RpcStream<unknown> {
     if (!paused) this.#whenReady();
   }
 
-  /** False: neither the service nor a client that reads no responses gets further requests. */
+  /** False while the service has paused the call or the client is not reading its responses. */
   get isReady(): boolean {
     return !this.#isPaused && !this.#stream.needsDrain;
   }
 
-  /** Called each time it may be ready again, and when the call is over. */
+  /** Registers a callback for whenever the call may be ready again, and for when it is over. */
   onReady(callback: () => void): void {
     this.#whenReady = callback;
   }
@@ -113,19 +113,19 @@ export class Http2Call implements RpcStream<unknown> {
     this.#over();
   }
 
-  /** Ends it with an error of its service. */
+  /** Fails the call with an error that its service threw. */
   fail(error: unknown): void {
     const isMeant = error instanceof RpcError;
     this.end(isMeant ? error : new RpcError(STATUS.internal, "internal error, see the node's log"));
   }
 
-  /** The client has read enough. */
+  /** Called when the queued responses have been sent. */
   drained(): void {
     this.#whenDrained();
     this.#whenReady();
   }
 
-  /** The stream is closed, by either side. */
+  /** Called when either side has closed the stream. */
   closed(): void {
     this.#over();
   }

@@ -9,10 +9,10 @@ const UNITS_MS: Readonly<Record<string, number>> = {
   n: 1e-6,
 };
 
-/** The maximum of a timer; a longer deadline counts as none. */
+/** The longest delay that a timer supports. A longer deadline is treated as no deadline. */
 const LONGEST_MS = 2 ** 31 - 1;
 
-/** Milliseconds; null for no limit; undefined for an invalid value. */
+/** Returns milliseconds, null if there is no deadline, or undefined if the value is invalid. */
 export function parseTimeout(header: string | undefined): number | null | undefined {
   if (header === undefined) return null;
   const found = /^(\d{1,8})([HMSmun])$/.exec(header);

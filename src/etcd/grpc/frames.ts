@@ -1,6 +1,6 @@
 /**
- * gRPC's messages in a stream of bytes: one byte for compression, four for the length, then the
- * message. They are independent of HTTP/2's frames.
+ * gRPC message framing. Each message is preceded by a one-byte compression flag and a four-byte
+ * length. Message boundaries are independent of HTTP/2 frames.
  */
 import { gunzipSync } from "node:zlib";
 import { compact, PIECE_BYTES } from "../../transport/http2/buffers.js";
@@ -9,7 +9,7 @@ import { RpcError, STATUS } from "./status.js";
 const PREFIX_BYTES = 5;
 const EMPTY = Buffer.alloc(0);
 
-/** A message with its prefix, not compressed. */
+/** Adds the prefix for an uncompressed message. */
 export function frame(message: Uint8Array): Buffer {
   const framed = Buffer.allocUnsafe(PREFIX_BYTES + message.length);
   framed[0] = 0;
@@ -25,22 +25,22 @@ export class MessageReader {
   #bytes: Buffer = EMPTY;
   /** Where the next message begins in `#bytes`. */
   #at = 0;
-  /** What has arrived since, joined only when a message needs it. */
+  /** Chunks that arrived after `#bytes`. They are joined only when a message needs them. */
   #more: Buffer[] = [];
   #moreBytes = 0;
 
-  /** `gzip`: the sender's compression; other encodings are refused before. */
+  /** `gzip` is whether the sender uses gzip. Other encodings have already been rejected. */
   constructor(limitBytes: number, gzip: boolean) {
     this.#limitBytes = limitBytes;
     this.#gzip = gzip;
   }
 
-  /** False if bytes are left: the stream must not end there. */
+  /** False if unconsumed bytes remain, in which case the stream must not end. */
   get isComplete(): boolean {
     return this.#heldBytes === 0;
   }
 
-  /** The memory of everything that has arrived and was not returned by `next`. */
+  /** The memory used by data that has arrived but was not yet returned by `next`. */
   get memoryBytes(): number {
     return this.#heldBytes + this.#more.length * PIECE_BYTES;
   }
@@ -67,7 +67,7 @@ export class MessageReader {
     this.#moreBytes += chunk.length;
   }
 
-  /** Call it after `push`: what is left of a chunk must not keep a much larger buffer in memory. */
+  /** Call this after `push`, so that a small remainder does not keep a large buffer in memory. */
   keep(): void {
     if (this.#heldBytes === 0) this.#bytes = EMPTY;
     else if (this.#more.length > 0) this.#more.push(compact(this.#more.pop() ?? EMPTY));
@@ -76,8 +76,8 @@ export class MessageReader {
   }
 
   /**
-   * The next message; null: it has not arrived completely. Throws {@link RpcError} for a message
-   * that is too large or cannot be read.
+   * Returns the next message, or null if it is incomplete. Throws {@link RpcError} if the message
+   * is too large or malformed.
    */
   next(): Buffer | null {
     if (!this.#has(PREFIX_BYTES)) return null;
@@ -91,7 +91,7 @@ export class MessageReader {
     return isCompressed ? this.#unpacked(message) : message;
   }
 
-  /** Whether so many bytes have arrived; then they are in `#bytes`. */
+  /** Whether `count` bytes have arrived. If so, makes them contiguous in `#bytes`. */
   #has(count: number): boolean {
     if (this.#heldBytes < count) return false;
     if (this.#bytes.length - this.#at < count) {

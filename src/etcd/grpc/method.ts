@@ -1,6 +1,6 @@
 /**
- * A remote procedure, independent of its transport: HTTP/2 (server.ts) or JSON over HTTP/1.1.
- * Services use only this interface.
+ * The interface between services and their transports, gRPC and the JSON gateway. Services depend
+ * only on these types.
  */
 import type { Caller } from "../../replica/coordinator/index.js";
 import type { ClientSource } from "../../transport/fairness/source.js";
@@ -20,40 +20,40 @@ export interface ResponseType<Message> {
 
 /** A call in progress, as its service sees it. */
 export interface RpcCall {
-  /** The client's headers, names in lower case. */
+  /** The client's headers, with lowercase names. */
   readonly metadata: Readonly<Record<string, string | string[] | undefined>>;
-  /** The client whose share of the node it uses. */
+  /** The client connection, for fair scheduling. */
   readonly source: ClientSource;
-  /** Who calls; null until that was found out, before the service gets the call. */
+  /** The authenticated caller. It is set before the service receives the call. */
   caller: Caller | null;
-  /** Answered, cancelled, past its deadline, or disconnected. */
+  /** Whether the call was answered, cancelled, timed out or disconnected. */
   readonly isOver: boolean;
-  /** Calls back once when the call is over, and at once if it is. */
+  /** Calls back once when the call is over, or immediately if it already is. */
   whenOver(callback: () => void): void;
 }
 
 /** A call with any number of responses. */
 export interface RpcStream<Response> extends RpcCall {
-  /** False: much data is unsent, and `onDrain` reports when it has been sent. */
+  /** Returns false if the caller should wait for `onDrain` before sending more. */
   send(response: Response): boolean;
-  /** Called each time unsent data has been sent. */
+  /** Registers a callback for each time the unsent data has drained. */
   onDrain(callback: () => void): void;
-  /** Stops or resumes the client's requests; a few may have arrived already. */
+  /** Pauses or resumes the client's requests. A few may already have arrived. */
   pause(paused: boolean): void;
-  /** The last call; without an error the status is success. */
+  /** Finishes the call, successfully unless an error is given. */
   end(error?: RpcError): void;
 }
 
-/** Takes the requests of a stream. */
+/** Receives the requests of a stream. */
 export interface RequestReader<Request> {
   message(request: Request): void;
-  /** The client sends no more, but still reads. */
+  /** Called when the client has finished sending. It can still receive responses. */
   end(): void;
 }
 
 export interface UnaryMethod<Request, Response> {
   readonly kind: "unary";
-  /** It may wait as long as its caller does, and is cancelled when the node stops. */
+  /** Whether the method may wait indefinitely. Such calls are cancelled when the node stops. */
   readonly waits?: boolean;
   readonly request: RequestType<Request>;
   readonly response: ResponseType<Response>;
@@ -71,5 +71,5 @@ export interface StreamMethod<Request, Response> {
 // biome-ignore lint/suspicious/noExplicitAny: a table holds methods of all messages.
 export type Method = UnaryMethod<any, any> | StreamMethod<any, any>;
 
-/** Methods by name, within services by their full name. */
+/** Maps full service names to their methods by name. */
 export type Services = ReadonlyMap<string, ReadonlyMap<string, Method>>;

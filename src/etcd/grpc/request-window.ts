@@ -1,11 +1,10 @@
 /**
- * Limits how many requests of one stream are in progress. Above that the stream is paused until
- * some are answered: a client that sends faster than the cluster answers waits, as at its own
- * socket.
+ * Limits how many requests of one stream are in progress. At the limit, the stream is paused until
+ * a request is answered, so a client cannot send faster than the cluster responds.
  */
 import type { RpcStream } from "./method.js";
 
-/** A cluster that answers within 5 ms then still serves 50,000 a second on one stream. */
+/** With a latency of 5 ms, this still allows 50,000 requests per second on one stream. */
 const MAX_PENDING = 256;
 
 export class RequestWindow {

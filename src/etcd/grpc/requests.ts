@@ -1,8 +1,8 @@
 /**
- * Passes the requests of one call to its service, one after the other. While one of them waits for
- * its turn, nothing more is read of this call, and HTTP/2's window makes its client wait. So a
- * client that sends a million requests at once has at most the window's bytes here. What
- * all calls of a connection hold together is limited as well (http2/buffers.ts).
+ * Passes the requests of one call to its service, in order. While a request is queued, the call's
+ * stream is not read, and HTTP/2 flow control stops the client. A client that sends a million
+ * requests therefore occupies at most one window of memory per call. The total for all calls of a
+ * connection is limited too (src/transport/http2/buffers.ts).
  */
 
 import type { FairInput } from "../../transport/fairness/input.js";
@@ -19,13 +19,13 @@ export interface RequestsOptions {
   readonly input: FairInput;
   readonly type: RequestType<unknown>;
   readonly service: RequestReader<unknown>;
-  /** Gets what the service, or the reader, throws. */
+  /** Receives errors thrown by the service or the reader. */
   readonly fail: (error: unknown) => void;
 }
 
 export class CallRequests implements StreamReader {
   readonly #options: RequestsOptions;
-  /** The message that waits for its turn. */
+  /** The message that is queued in `FairInput`. */
   #waiting: Buffer | null = null;
   #hasEnded = false;
 
@@ -36,7 +36,7 @@ export class CallRequests implements StreamReader {
 
   data(bytes: Buffer): void {
     const { call, reader } = this.#options;
-    // What still arrives for a call that is over is discarded.
+    // Data that arrives after the call is over is discarded.
     if (call.isOver) return;
     reader.push(bytes);
     this.#proceed();
@@ -91,7 +91,7 @@ export class CallRequests implements StreamReader {
     stream.read(call.isOver);
   }
 
-  /** At once, or later in its turn. */
+  /** Passes a message to the service, immediately or when fair scheduling allows. */
   #handle(message: Buffer): void {
     const { call, input, type, service, fail } = this.#options;
     let isLater = false;

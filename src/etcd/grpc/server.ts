@@ -13,7 +13,7 @@ import type { Method, RequestReader, Services, UnaryMethod } from "./method.js";
 import { CallRequests } from "./requests.js";
 import { RpcError, STATUS } from "./status.js";
 
-/** Not `application/grpc-web`, whose frames are different. */
+/** Excludes `application/grpc-web`, which uses different framing. */
 const GRPC = /^application\/grpc(?:$|[+;])/;
 const UNSUPPORTED_TYPE = encodeHeaders([[":status", "415"]]);
 
@@ -27,9 +27,9 @@ export interface GrpcOptions {
   readonly maxUnsentBytes: number;
   /** The paths of methods that change nothing and can have large responses. */
   readonly reads: ReadonlySet<string>;
-  /** The error of calls in progress when the node stops. */
+  /** The error for calls that are in progress when the node stops. */
   readonly stopped: RpcError;
-  /** The error of calls that arrive when it stops: they were not started. */
+  /** The error for calls that arrive during shutdown and are never started. */
   readonly refused: RpcError;
   /** Reports an unexpected error. The call fails with a generic error. */
   readonly onBug: (error: unknown, method: string) => void;
@@ -37,7 +37,7 @@ export interface GrpcOptions {
 
 interface Session extends Http2Client {
   readonly calls: Set<Http2Call>;
-  /** Why no call on it is served. */
+  /** If set, every call on the connection fails with this error. */
   readonly refusal: RpcError | null;
 }
 
@@ -45,7 +45,7 @@ export class GrpcServer {
   readonly #options: GrpcOptions;
   readonly #methods: ReadonlyMap<string, Method>;
   readonly #sessions = new Set<Session>();
-  /** Calls that may wait as long as their callers do. */
+  /** Calls that may wait indefinitely. */
   readonly #waiting = new Set<Http2Call>();
   #calls = 0;
   #isStopping = false;
@@ -71,7 +71,7 @@ export class GrpcServer {
     };
   }
 
-  /** Accepts no more calls, ends those that wait, and resolves when the others are answered. */
+  /** Rejects new calls, fails waiting calls, and resolves when all other calls have finished. */
   async drain(): Promise<void> {
     this.#isStopping = true;
     for (const call of [...this.#waiting]) call.end(this.#options.stopped);
@@ -143,7 +143,7 @@ export class GrpcServer {
     return new RpcError(STATUS.unimplemented, text);
   }
 
-  /** Why a call is refused; null: it is not. */
+  /** Returns the error for a call that must be rejected, and otherwise null. */
   #refusal({ calls, refusal }: Session, headers: Headers["values"]): RpcError | null {
     if (refusal !== null) return refusal;
     if (this.#isStopping) return this.#options.refused;
@@ -195,10 +195,10 @@ export class GrpcServer {
   }
 }
 
-/** For a refused call, which encodes nothing. */
+/** The response type of a call to an unknown method, which sends no messages. */
 const NONE = { encode: () => Buffer.alloc(0), toJson: () => ({}) };
 
-/** The reader of a call that has one request. */
+/** Creates the request reader for a unary call. */
 function one(
   method: UnaryMethod<unknown, unknown>,
   call: Http2Call,
@@ -208,7 +208,8 @@ function one(
   let isBegun = false;
   return {
     message(request) {
-      if (isBegun) throw new RpcError(STATUS.internal, "too many requests: the method takes only one");
+      if (isBegun)
+        throw new RpcError(STATUS.internal, "too many requests: the method takes only one");
       isBegun = true;
       method.handle(request, call).then(answer).catch(failed);
     },

@@ -1,4 +1,4 @@
-/** gRPC's status codes, and an error that ends a call with one of them. */
+/** gRPC status codes, and the error type that carries them. */
 
 export const STATUS = {
   ok: 0,
@@ -30,7 +30,7 @@ export class RpcError extends Error {
   }
 }
 
-/** A message as a header's value: what is not plain ASCII is percent-encoded UTF-8. */
+/** Encodes a status message as a header value, using percent-encoded UTF-8 where necessary. */
 export const encodeStatusMessage = (message: string): string =>
   message.replace(/[^ -$&-~]/gu, character => {
     const isLoneSurrogate = /^[\ud800-\udfff]$/u.test(character);

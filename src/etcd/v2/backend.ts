@@ -1,4 +1,4 @@
-/** The node's operations, as the v2 API calls them. Limits and rights apply as to other clients. */
+/** The v2 API's access to the node's operations. The usual limits and permissions apply. */
 import type { FastifyReply } from "fastify";
 import type { OperationName, ParamsOf, ResultOf } from "holdfast-protocol";
 import type { ApiContext } from "../../api/context.js";
@@ -8,12 +8,12 @@ import type { LeaseStatus } from "../../replica/coordinator/index.js";
 export interface V2Backend {
   /** Rejects with a `RequestError`. */
   ask<Name extends OperationName>(name: Name, params: ParamsOf<Name>): Promise<ResultOf<Name>>;
-  /** Null if no leader answered in time. */
+  /** Resolves to null if no leader responded in time. */
   leaseStatuses(leases: readonly string[]): Promise<readonly LeaseStatus[] | null>;
   wallMs(): number;
 }
 
-/** For the calls that one request needs. */
+/** Creates the backend for the calls of one request. */
 export const backendOf = (
   { clock }: ApiContext,
   calls: UnaryCalls,

@@ -1,7 +1,7 @@
 /**
- * `/new` creates a discovery token, by which the members of a new cluster find each other, as
- * etcd's discovery service does. The rest of that service is the v2 API on the keys below the
- * token. The size is stored under the key that v3 clients read as well.
+ * Serves `/new`, which creates a discovery token, like etcd's discovery service. The members of a
+ * new cluster then find each other through the v2 keys below that token. The cluster size is stored
+ * under the key that v3 clients read too.
  */
 import { randomBytes } from "node:crypto";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
@@ -44,13 +44,13 @@ export function addDiscovery(app: FastifyInstance, context: ApiContext, calls: U
 }
 
 /**
- * An image or a link on any page has the browser send a GET without an `Origin`, and each one
- * writes a key. A POST of a page always has one, which was checked before.
+ * An image or link on any website makes the browser send a GET without an `Origin`, and each such
+ * GET would write a key. A browser's POST always has an `Origin`, which has already been checked.
  */
 function rejectForeignPage({ headers }: FastifyRequest): void {
   const site = headers["sec-fetch-site"];
   if (site === "same-origin" || site === "none") return;
-  // The `fetch` of Node names a mode, and no site.
+  // Node's `fetch` sends Sec-Fetch-Mode but not Sec-Fetch-Site, so the mode is not checked.
   const isFromPage =
     site !== undefined ||
     headers.origin !== undefined ||
@@ -58,7 +58,8 @@ function rejectForeignPage({ headers }: FastifyRequest): void {
   if (!isFromPage) return;
   throw new RequestError({
     code: "FORBIDDEN_ORIGIN",
-    message: "any website can make a browser send this GET; create the token with curl or with a POST",
+    message:
+      "any website can make a browser send this GET; create the token with curl or with a POST",
     details: { origin: (headers.origin ?? headers.referer ?? "").slice(0, 255) },
   });
 }

@@ -3,7 +3,7 @@ import { ERRORS, type ErrorCode } from "holdfast-protocol";
 import type { Failure } from "../../replica/coordinator/index.js";
 import { textOf } from "../v3/values.js";
 
-/** `errorCode`, message and HTTP status. */
+/** Each entry is an `errorCode`, a message and an HTTP status. */
 const TABLE = {
   keyNotFound: [100, "Key not found", 404],
   compareFailed: [101, "Compare failed", 412],
@@ -32,10 +32,10 @@ export class V2Error extends Error {
   readonly errorCode: number;
   readonly httpStatus: number;
   readonly why: string;
-  /** The revision of the state that was read; 0 if none was. */
+  /** The revision of the state that was read, or 0 if nothing was read. */
   readonly index: number;
 
-  /** `why`: a byte string. */
+  /** `why` is a byte string. */
   constructor(name: V2ErrorName, why: string, index = 0, httpStatus?: number) {
     const [errorCode, message, status] = TABLE[name];
     super(message);

@@ -14,7 +14,7 @@ import { directoryKey, directoryOf, isHiddenBelow } from "./paths.js";
 
 const PUTS: readonly string[] = ["set", "create", "update", "compareAndSwap"];
 
-/** Other APIs do not record the action: sequenced keys count as created, all others as set. */
+/** Other APIs record no action, so sequenced keys count as created and all other keys as set. */
 function actionOf({ cause, key, modRevision }: WatchedChange): V2Action {
   if (cause !== undefined && PUTS.includes(cause)) return cause as V2Action;
   const isSequenced = key.endsWith(`/${String(modRevision).padStart(20, "0")}`);
@@ -32,14 +32,14 @@ export interface EventOptions {
   /** The watched path. */
   readonly path: string;
   /**
-   * Also report names that begin with `_`. etcd hides them from live events, but not from those
-   * that a wait finds in the history.
+   * Whether to report names that begin with `_`. etcd hides them from live events, but not from
+   * events that a wait finds in the history.
    */
   readonly showsHidden: boolean;
   readonly expirationOf: (lease: string | undefined) => Expiration;
 }
 
-/** Null if etcd has no event for the change. */
+/** Returns null if etcd has no event for the change. */
 function eventOf(
   change: WatchedChange,
   path: string,
@@ -53,7 +53,7 @@ function eventOf(
     const node = goneNode(path, directory !== null, modRevision, createRevision);
     return { action, node, ...prevNode };
   }
-  // A refresh wakes no watcher, and neither does a parent directory that a put created.
+  // As in etcd, refreshes and implicitly created parent directories produce no event.
   if (cause === "refresh" || (directory !== null && cause === undefined)) return null;
   const node = nodeOf(change, expirationOf(change.lease));
   return { action: actionOf(change), node, ...prevNode };
@@ -61,7 +61,7 @@ function eventOf(
 
 const pathOf = ({ key }: WatchedChange): string => directoryOf(key) ?? key;
 
-/** The keys of those directories that are not inside another one, sorted. */
+/** Returns the sorted keys of the changed directories that are not inside another of them. */
 function outermostDirectories(changes: readonly WatchedChange[]): readonly string[] {
   const keys = changes.map(({ key }) => key).filter(key => directoryOf(key) !== null);
   const outermost: string[] = [];
@@ -85,8 +85,8 @@ function isBelowAny(directories: readonly string[], key: string): boolean {
 }
 
 /**
- * The events of one revision. For a deleted directory there is one event, and none for the keys
- * below it. If a directory replaced a file, the file is its `prevNode`.
+ * Returns the events of one revision. A deleted directory produces one event, and the keys below it
+ * produce none. If a directory replaced a file, the file is its `prevNode`.
  */
 export function eventsOf(
   changes: readonly WatchedChange[],
@@ -110,7 +110,7 @@ export function eventsOf(
   return events.filter(event => event !== null);
 }
 
-/** The keys to watch: the path's own and its directory's, or with `recursive` all below it. */
+/** Returns the path's file key and its directory key or, with `recursive`, all keys below it. */
 export function watchedSpans(
   path: string,
   recursive: boolean,

@@ -1,4 +1,7 @@
-/** What is stored at the path of a write. A transaction whose comparisons failed returns it. */
+/**
+ * Describes the current state of a write's path. A transaction reads this state if its comparisons
+ * fail.
+ */
 import type { KeyRecord, TxnOperation, TxnStepResult } from "holdfast-protocol";
 import { directoriesAbove, directoryKey, ROOT } from "./paths.js";
 
@@ -7,17 +10,17 @@ type ListedRecord = Omit<KeyRecord, "value">;
 export interface Facts {
   readonly revision: number;
   readonly file: KeyRecord | null;
-  /** The directory's own record, or the first one below it; null if there is no directory. */
+  /** The directory's own record or the first record below it. Null if there is no directory. */
   readonly directory: ListedRecord | null;
-  /** No key is below the directory. */
+  /** Whether the directory contains no keys. */
   readonly isEmpty: boolean;
-  /** The parent directory has its own record, so it stays when its last key is deleted. */
+  /** Whether the parent directory has its own record, which keeps it alive when it is empty. */
   readonly hasParent: boolean;
-  /** The first of the path's parents that is a file; looked for only without `hasParent`. */
+  /** The topmost ancestor that is a file. It is looked up only if `hasParent` is false. */
   readonly fileAbove: string | null;
 }
 
-/** The key of the parent directory; null if that is the root, which always exists. */
+/** Returns the key of the parent directory, or null for the root, which always exists. */
 export function parentKey(path: string): string | null {
   const parent = directoriesAbove(path).at(-1);
   return parent === undefined ? null : directoryKey(parent);

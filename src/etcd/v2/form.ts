@@ -1,7 +1,7 @@
 /**
- * Parses requests to `/v2/keys`: the path, the query and, for PUT and POST, the form. If a
- * parameter is given twice, the first one counts; the form precedes the query. The checks run in
- * etcd's order, since clients see the first one that fails.
+ * Parses requests to `/v2/keys`, which consist of a path, a query and, for PUT and POST, a form. If
+ * a parameter is repeated, its first value is used, and the form takes precedence over the query.
+ * The checks run in etcd's order, because clients see only the first error.
  */
 import { LIMITS } from "holdfast-protocol";
 import { V2Error, type V2ErrorName } from "./errors.js";
@@ -15,21 +15,21 @@ export interface KeyRequest {
   readonly method: V2Method;
   readonly path: string;
   readonly value: string;
-  /** Null: none. A put then removes the key's present one. */
+  /** Null if no TTL is given, in which case a put removes the key's current TTL. */
   readonly ttlSeconds: number | null;
   readonly dir: boolean;
   readonly prevExist: boolean | null;
-  /** "": no condition. */
+  /** Empty if there is no such condition. */
   readonly prevValue: string;
-  /** 0: no condition. */
+  /** 0 if there is no such condition. */
   readonly prevIndex: number;
   readonly refresh: boolean;
   readonly noValueOnSuccess: boolean;
   readonly recursive: boolean;
-  /** Null: not given. */
+  /** Null if not given. */
   readonly quorum: boolean | null;
   readonly wait: boolean;
-  /** 0: from now on. */
+  /** 0 means that the wait starts at the current revision. */
   readonly waitIndex: number;
   readonly stream: boolean;
 }
@@ -58,7 +58,7 @@ function addFields(form: Map<string, string>, text: string): void {
 const TRUE: readonly string[] = ["1", "t", "T", "true", "TRUE", "True"];
 const FALSE: readonly string[] = ["0", "f", "F", "false", "FALSE", "False"];
 
-/** Null: not given. */
+/** Returns null if the flag is not given. */
 function flag(form: Form, name: string, why = `invalid value for "${name}"`): boolean | null {
   const text = form.get(name);
   if (text === undefined) return null;
@@ -81,7 +81,7 @@ function ttlOf(form: Form): number | null {
   return seconds;
 }
 
-/** `text`: the part of the URL after `/v2/keys`, percent-encoded. */
+/** `text` is the percent-encoded part of the path after `/v2/keys`. */
 function pathIn(text: string): string {
   const path = cleanPath(decoded(text.replaceAll("+", "%2B")));
   if (directoriesAbove(path).length >= MAX_DEPTH)
@@ -94,7 +94,7 @@ export interface RawRequest {
   readonly path: string;
   /** The part after `?`. */
   readonly query: string;
-  /** As a byte string. */
+  /** The body as a byte string. */
   readonly body: string;
 }
 

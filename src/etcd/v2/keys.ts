@@ -30,12 +30,12 @@ export class V2Keys {
     this.#inFlight = inFlight;
   }
 
-  /** How many requests wait for an event. */
+  /** The number of requests that are waiting for an event. */
   get size(): number {
     return this.#waits.size;
   }
 
-  /** Ends all waiting requests; their clients repeat them. */
+  /** Closes all waiting requests, which their clients then retry. */
   stop(): void {
     for (const wait of [...this.#waits]) wait.end();
   }
@@ -117,7 +117,7 @@ export class V2Keys {
       .send(`${JSON.stringify(error)}\n`);
   }
 
-  /** Zeros until the node has read its data, constant afterwards. */
+  /** The cluster id is all zeros until the node has read its data, and constant afterwards. */
   #clusterId(): string {
     if (/[^0]/.test(this.#knownId)) return this.#knownId;
     this.#knownId = this.#context.coordinator.status().clusterId;
@@ -130,7 +130,7 @@ export class V2Keys {
       "content-type": JSON_TYPE,
       "x-etcd-cluster-id": this.#clusterId(),
       "x-etcd-index": String(index),
-      // Clients only compare it, so the revision will do.
+      // Clients only compare this value, so the revision is sufficient.
       "x-raft-index": String(index),
       "x-raft-term": String(coordinator.position().term),
     };

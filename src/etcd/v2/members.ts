@@ -1,4 +1,4 @@
-/** `/v2/members` and `/v2/machines`, by which clients find the other nodes. */
+/** Serves `/v2/members` and `/v2/machines`, which clients use to discover the other nodes. */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { ERRORS, type ErrorCode, type ResultOf } from "holdfast-protocol";
 import { RequestError } from "../../api/calls/failure.js";
@@ -18,7 +18,7 @@ const memberOf = (member: Member): object => ({
   clientURLs: member.clientUrls,
 });
 
-/** Where etcd has other statuses than the node. */
+/** The errors for which etcd uses a different HTTP status than the native API. */
 const STATUS: Partial<Record<ErrorCode, number>> = { MEMBER_EXISTS: 409, NO_SUCH_MEMBER: 404 };
 
 const send = (reply: FastifyReply, status: number, body: object): void =>

@@ -37,7 +37,7 @@ export interface ShownRecord {
   readonly lease?: string;
 }
 
-/** Empty if the node has no time to live, or no leader could report it. */
+/** Empty if the v2 node has no TTL, or if no leader could report it. */
 export type Expiration = Pick<V2Node, "expiration" | "ttl">;
 
 /** etcd omits a `ttl` of 0. */
@@ -55,7 +55,7 @@ export const fileNode = (record: ShownRecord, expiration: Expiration = {}): V2No
   createdIndex: record.createRevision,
 });
 
-/** `record`: the directory's own, or else that of the first key below it. */
+/** `record` is the directory's own record, or else that of the first key below it. */
 export const directoryNode = (
   path: string,
   record: ShownRecord,

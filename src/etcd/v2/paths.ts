@@ -6,7 +6,7 @@
 
 export const ROOT = "/";
 
-/** The most segments of a path: each parent of a new key needs a step of the transaction. */
+/** The maximum number of path segments. Each parent of a new key needs a transaction step. */
 export const MAX_DEPTH = 64;
 
 /** Removes empty segments, `.` and `..`, as Go's `path.Clean` does. */
@@ -21,7 +21,7 @@ export function cleanPath(path: string): string {
 /** The directory's own key, which is also the prefix of all keys below it. */
 export const directoryKey = (path: string): string => (path === ROOT ? ROOT : `${path}/`);
 
-/** The directory that a key stands for; null if the key is a file. */
+/** Returns the directory that a key represents, or null if the key is a file. */
 export const directoryOf = (key: string): string | null =>
   key.length > 1 && key.endsWith("/") ? key.slice(0, -1) : null;
 

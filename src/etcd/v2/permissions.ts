@@ -1,21 +1,21 @@
 /**
- * Clients with rights on a few keys. A write also checks and creates parent directories. If the
- * client has no right to that, it does without: like in etcd, the right to write `/a/b/c` is enough
- * to write `/a/b/c`.
+ * Supports clients whose permissions cover only a few keys. A write normally also checks and
+ * creates parent directories. If the client may not do that, the write is retried without those
+ * steps, because in etcd the permission to write `/a/b/c` is enough to write that key.
  */
 import type { Compare, TxnOperation } from "holdfast-protocol";
 import { RequestError } from "../../api/calls/failure.js";
 import { factReads, parentKey } from "./facts.js";
 import type { Plan } from "./plan.js";
 
-/** What a write touches beside its path: all parents, the nearest one, or nothing. */
+/** The keys that a write touches: all ancestors, only the nearest parent, or only its own path. */
 const REACHES = ["parents", "parent", "path"] as const;
 export type Reach = (typeof REACHES)[number];
 
 export const isDenied = (error: unknown): boolean =>
   error instanceof RequestError && error.code === "PERMISSION_DENIED";
 
-/** The next smaller reach. Throws the error again if it is no missing right, or there is none. */
+/** Returns the next smaller reach after a permission error. Otherwise rethrows the error. */
 export function narrower(reach: Reach, error: unknown): Reach {
   const next = REACHES[REACHES.indexOf(reach) + 1];
   if (next === undefined || !isDenied(error)) throw error;
@@ -28,7 +28,7 @@ interface Limited {
   readonly failure: readonly TxnOperation[];
 }
 
-/** The plan as a transaction, without what is beyond the reach. */
+/** Converts the plan to a transaction that omits the keys outside `reach`. */
 export function limited(path: string, plan: Plan, reach: Reach): Limited {
   const { compare, above, before, steps } = plan;
   const reads = factReads(path);

@@ -1,7 +1,7 @@
 /**
- * Plans the writes of etcd's v2 API as transactions. The first attempt assumes the common case: a
- * file in an existing directory. Its comparisons check that. If one fails, the transaction returns
- * what is stored instead, which leads to an error or to another plan.
+ * Plans the writes of etcd's v2 API as transactions. The first attempt assumes the common case of a
+ * file in an existing directory, and verifies that with comparisons. If a comparison fails, the
+ * transaction returns the actual state, which leads to an error or to a new plan.
  */
 import type { Compare, PutCause, TxnOperation } from "holdfast-protocol";
 import { V2Error } from "./errors.js";
@@ -14,11 +14,11 @@ export interface Plan {
   readonly action: V2Action;
   readonly isDirectory: boolean;
   readonly compare: readonly Compare[];
-  /** Comparisons of the path's parents. */
+  /** Comparisons that check the path's parents. */
   readonly above: readonly Compare[];
-  /** Steps that create parent directories; they run first. */
+  /** Steps that create parent directories. They run first. */
   readonly before: readonly TxnOperation[];
-  /** The first result with a former record is the `prevNode`. */
+  /** The first previous record that these steps return becomes the `prevNode`. */
   readonly steps: readonly TxnOperation[];
 }
 
@@ -27,7 +27,7 @@ export type Planner = (request: KeyRequest, facts: Facts | null) => Plan;
 
 const exists = (key: string): Compare => ({ key, target: "version", op: ">", to: 0 });
 const isAbsent = (key: string): Compare => ({ key, target: "version", op: "=", to: 0 });
-/** Neither the directory's own key exists nor any below it. */
+/** Checks that neither the directory's own key nor any key below it exists. */
 const isNoDirectory = (path: string): Compare => ({
   prefix: directoryKey(path),
   target: "version",
@@ -115,7 +115,7 @@ const update: Planner = (request, facts) => {
   const { path, value } = request;
   if (facts !== null) checkFound(request, facts);
   const isDirectory = facts !== null && facts.file === null;
-  // Only the time to live of a directory can be changed.
+  // Only the TTL of a directory can be changed.
   if (isDirectory && value !== "") throw new V2Error("notFile", path, facts.revision);
   return {
     action: "update",

@@ -15,9 +15,9 @@ import { Tree } from "./tree.js";
 type Range = ResultOf<"kv.range">;
 type Consistency = Pick<ParamsOf<"kv.txn">, "consistency">;
 
-/** Pages are read at one revision, which the history may drop meanwhile. */
+/** All pages are read at one revision, which may be compacted in the meantime. */
 const ATTEMPTS = 5;
-/** For one level of a directory: keys that are deeper are skipped. */
+/** The page size for a non-recursive listing, which skips deeper keys between pages. */
 const PAGE = 1_000;
 
 export interface Found {
@@ -36,7 +36,7 @@ export async function read(backend: V2Backend, request: KeyRequest): Promise<Fou
   }
 }
 
-/** With `quorum=false` the node answers from its own state, which may be old. */
+/** With `quorum=false`, the node responds from its local state, which may be stale. */
 const consistencyOf = ({ quorum }: KeyRequest): Consistency =>
   quorum === false ? { consistency: "serializable" } : {};
 
@@ -65,7 +65,7 @@ async function readOnce(backend: V2Backend, request: KeyRequest): Promise<Found>
   return { node: directoryNode(path, head, times(own), nodes), revision };
 }
 
-/** The file at the path and what is below it; for clients with no right to that, only the file. */
+/** Reads the file at the path and the keys below it, or only the file if permission is denied. */
 async function firstPage(
   backend: V2Backend,
   path: string,
@@ -119,10 +119,10 @@ function behind(last: string, below: string): string {
   return slash < 0 ? `${last}\0` : endOf(last.slice(0, slash + 1));
 }
 
-/** The first key after all with this prefix, which ends in a slash. */
+/** Returns the first key after all keys with this prefix, which must end in a slash. */
 const endOf = (prefix: string): string => `${prefix.slice(0, -1)}0`;
 
-/** Asks for the remaining times of all leases at once. */
+/** Fetches the remaining times of all leases in one call. */
 async function expirations(
   backend: V2Backend,
   leases: readonly string[],
@@ -142,7 +142,7 @@ export function expirationsOf(
   };
 }
 
-/** The error names the first parent that is a file or does not exist. */
+/** Creates the error for a missing path, naming the first parent that is a file or is missing. */
 export async function missing(
   backend: V2Backend,
   path: string,

@@ -1,4 +1,4 @@
-/** `/v2/stats/self` and `/v2/stats/leader`, by which older monitoring finds the leader. */
+/** Serves `/v2/stats/self` and `/v2/stats/leader`, which older tools use to find the leader. */
 import type { FastifyInstance, FastifyReply } from "fastify";
 import type { ApiContext } from "../../api/context.js";
 import { formatNodeId } from "../../base/ids.js";

@@ -26,7 +26,7 @@ export class Tree {
     this.#recursive = recursive;
   }
 
-  /** In ascending order of keys: of `/a` and `/a/b` the first is shown, as a file. */
+  /** Records must be added in key order. If `/a` and `/a/b` both exist, `/a` is shown as a file. */
   add(record: ShownRecord): void {
     const rest = record.key.slice(directoryKey(this.#path).length);
     const names = rest.split("/");

@@ -1,8 +1,8 @@
 /**
- * `GET /v2/keys/…?wait=true`. The headers are sent at once and the event as the body, when it
- * happens; with `stream=true` there is an event on each line. Empty lines in between keep proxies
- * from closing the connection. Two watches of the node bring the changes, one of the key and one of
- * the keys below it. Events are sent in the order of their revisions, after both have reported.
+ * Serves `GET /v2/keys/…?wait=true`. The headers are sent immediately, and the event follows as the
+ * body. With `stream=true`, each line is one event. Blank lines keep proxies from closing an idle
+ * connection. The changes come from two watches, one on the key and one on the keys below it.
+ * Events are sent in revision order, once both watches have reached their revision.
  */
 import type { FastifyReply } from "fastify";
 import type { ParamsOf, PushedEvent, WatchedChange } from "holdfast-protocol";
@@ -17,9 +17,9 @@ import type { KeyRequest } from "./form.js";
 import { expirationsOf } from "./read.js";
 
 const LINE_EVERY_MS = 30_000;
-/** The pause before the next look while a watch lags. */
+/** The delay before checking again while a watch is lagging. */
 const RECHECK_MS = 10;
-/** The lowest revision of a change. */
+/** The lowest revision that a change can have. */
 const FIRST_REVISION = 2;
 
 export interface WaitOwner {
@@ -36,7 +36,7 @@ export class KeyWait {
   readonly #backlog: Backlog;
   /** Changes not sent yet, by revision. */
   readonly #changes = new Map<number, readonly WatchedChange[]>();
-  /** The revision at which the wait began; null before that. */
+  /** The revision at which the wait began, or null if it has not begun. */
   #beganAt: number | null = null;
   #isOver = false;
   #isLooking = false;
@@ -70,7 +70,7 @@ export class KeyWait {
     });
   }
 
-  /** Ends the wait when the node stops. After an empty response the client repeats the request. */
+  /** Closes the wait when the node stops. Clients retry after an empty response. */
   end(): void {
     if (this.#isOver) return;
     if (this.#beganAt === null)
@@ -153,7 +153,7 @@ export class KeyWait {
 
   /**
    * Sends the changes up to the revision that all watches have reached, even while they lag.
-   * Otherwise each wait would collect its own copy of the history.
+   * Otherwise each wait would accumulate its own copy of the history.
    */
   #look(): void {
     const isBusy = this.#beganAt === null || this.#isLooking || this.#isOver;

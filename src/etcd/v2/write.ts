@@ -18,7 +18,7 @@ import { limited, narrower, type Reach } from "./permissions.js";
 import { type Plan, plannerOf } from "./plan.js";
 import { missing } from "./read.js";
 
-/** The path may change between two attempts. */
+/** A write can need several attempts, because the path may change between them. */
 const ATTEMPTS = 10;
 
 type TxnResult = ResultOf<"kv.txn">;
@@ -52,7 +52,11 @@ export async function write(backend: V2Backend, request: KeyRequest): Promise<Wr
       reach = narrower(reach, error);
     }
   }
-  throw new V2Error("internal", "the key kept changing during the write; retry the request", facts?.revision);
+  throw new V2Error(
+    "internal",
+    "the key kept changing during the write; retry the request",
+    facts?.revision,
+  );
 }
 
 async function lookAt(backend: V2Backend, path: string): Promise<Facts> {
@@ -78,7 +82,7 @@ async function naming(backend: V2Backend, path: string, plan: () => Plan): Promi
   }
 }
 
-/** Null if there was nothing to delete. */
+/** Returns null if there was nothing to delete. */
 function outcomeOf(
   request: KeyRequest,
   plan: Plan,
@@ -122,7 +126,7 @@ function formerNode(record: Omit<KeyRecord, "value"> & { readonly value?: string
 
 type Former = Omit<KeyRecord, "value"> & { readonly value?: string };
 
-/** The former record, from the first step that returns one. */
+/** Returns the previous record from the first step that has one. */
 function formerIn(steps: readonly TxnStepResult[]): Former | null {
   for (const step of steps) {
     if ("put" in step && step.put.prev !== undefined) return step.put.prev;

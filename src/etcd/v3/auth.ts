@@ -1,6 +1,6 @@
 /**
- * `etcdserverpb.Auth`: etcd's view of the users and roles. Its permissions to read and write a
- * range are two of the verbs that a role may have there; a role with others shows only these.
+ * `etcdserverpb.Auth`, which presents users and roles in etcd's terms. etcd's permissions
+ * correspond to the verbs `read` and `write`. A role's other verbs are not shown.
  */
 import type { ParamsOf, ResultOf } from "holdfast-protocol";
 import type { Method, RpcCall } from "../grpc/method.js";
@@ -17,14 +17,14 @@ const PAGE = 10_000;
 type Permission = ResultOf<"role.get">["permissions"][number];
 type Verbs = ParamsOf<"role.grant">["verbs"];
 
-/** By etcd's numbers: READ, WRITE, READWRITE. */
+/** Indexed by etcd's permission types: READ, WRITE and READWRITE. */
 const VERBS: readonly Verbs[] = [["read"], ["write"], ["read", "write"]];
 const [READ, WRITE, READWRITE] = [0, 1, 2];
 
-/** The whole keyspace, as etcd shows it with the role root. */
+/** The whole keyspace, as etcd reports it for the root role. */
 const EVERYTHING = { permType: READWRITE, key: bytesOf(""), range_end: bytesOf("\0") };
 
-/** Null: neither to read nor to write. */
+/** Returns null if the permission allows neither reading nor writing. */
 function permissionOf({ verbs, ...range }: Permission): Reply<"Permission"> | null {
   const reads = verbs.includes("read");
   const writes = verbs.includes("write");
@@ -42,7 +42,7 @@ function boundsOf({ key = "", rangeEnd, toEnd, prefix }: Omit<Permission, "verbs
     : { key: bytesOf(key), range_end: bytesOf(rangeEnd) };
 }
 
-/** The first key behind all with this prefix. */
+/** Returns the first key after all keys with this prefix. */
 function after(prefix: string): string {
   const end = prefix.replace(/\xff+$/, "");
   return end === ""
@@ -50,7 +50,7 @@ function after(prefix: string): string {
     : end.slice(0, -1) + String.fromCharCode(end.charCodeAt(end.length - 1) + 1);
 }
 
-/** A service's method that is one operation, and answers with nothing but a header. */
+/** Creates a method that runs one operation and responds with only a header. */
 const plain = <Request extends MessageName>(
   backend: Backend,
   request: Request,
@@ -61,7 +61,7 @@ const plain = <Request extends MessageName>(
     return { header: backend.headerNow() };
   });
 
-/** The error of an operation, where etcd has another one in this place. */
+/** Replaces the error `from` with `to`, for methods where etcd reports a different error. */
 async function instead<T>(
   result: Promise<T>,
   from: () => RpcError,
@@ -79,7 +79,7 @@ const named = (name: string): string => {
   return byteText(name);
 };
 
-/** Text as the node holds it. */
+/** Converts text to the byte string of its UTF-8 encoding. */
 const byteText = (text: string): string => Buffer.from(text, "utf8").toString("latin1");
 
 async function enable(backend: Backend, call: RpcCall): Promise<void> {
@@ -88,7 +88,7 @@ async function enable(backend: Backend, call: RpcCall): Promise<void> {
   } catch (error) {
     const isUnready = error instanceof RpcError && error.message === ERRORS.noRootUser().message;
     if (!isUnready) throw error;
-    // etcdctl grants the role after the error that says that it is missing.
+    // If the root user exists, report the missing role instead. etcdctl then grants it.
     await backend.ask(call, "user.get", { user: ROOT }).catch(() => {
       throw error;
     });
@@ -128,7 +128,7 @@ export const authService = (backend: Backend): ReadonlyMap<string, Method> =>
       unary("Empty", "AuthStatusResponse", async (_request, call) => {
         const header = backend.headerNow();
         const { coordinator } = backend.context;
-        // Needs no login in etcd: scripts ask whether they need one.
+        // In etcd this needs no login, because scripts use it to find out whether to log in.
         if (call.caller !== null && coordinator.refusalOf(call.caller) !== null)
           return { header, enabled: true };
         const { mode, authRevision } = await backend.ask(call, "auth.status", {});
@@ -217,8 +217,9 @@ const userMethods = (backend: Backend): [string, Method][] => [
 ];
 
 /**
- * The role root is there from the start, may do everything, and stays. Scripts that set up etcd add
- * it, give it permissions and delete it, so that is accepted from those who may, without effect.
+ * The root role is built in, has all permissions and cannot be removed. Setup scripts for etcd add
+ * it, grant it permissions and delete it, so these requests succeed without effect for
+ * administrators.
  */
 async function administers(backend: Backend, call: RpcCall): Promise<void> {
   await backend.ask(call, "role.get", { role: ROOT });

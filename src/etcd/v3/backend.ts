@@ -1,7 +1,4 @@
-/**
- * The node as etcd's services use it: operations that return promises, and the header of each
- * response.
- */
+/** The v3 services' access to the node: operations that return promises, and response headers. */
 import type { OperationName, ParamsOf, ResultOf } from "holdfast-protocol";
 import type { ApiContext } from "../../api/context.js";
 import { formatNodeId } from "../../base/ids.js";
@@ -25,14 +22,19 @@ interface Identity {
   readonly member_id: Int64;
 }
 
-/** Each has its own identity for the node's requests, which allows some hundred at a time. */
+/**
+ * Each coordinator connection has its own request identity, which allows only a few hundred
+ * concurrent requests.
+ */
 const CONNECTIONS = 16;
 
 const contextOf = (caller: Caller | null): CallContext => (caller === null ? {} : { caller });
 
 export class Backend {
   readonly context: ApiContext;
-  /** Shared by clients, so that short-lived ones leave nothing in the replicated state. */
+  /**
+   * Clients share these connections, so short-lived clients add nothing to the replicated state.
+   */
   readonly #connections: readonly Connection[];
   readonly #ofClients = new WeakMap<object, Connection>();
   #next = 0;
@@ -53,18 +55,18 @@ export class Backend {
     return this.context.coordinator.position();
   }
 
-  /** For a response with a revision: that of its own change or read. */
+  /** The header for a response that read or wrote at `revision`. */
   header(revision: number): Reply<"ResponseHeader"> {
     const { cluster_id, member_id } = this.#readIdentity();
     return { cluster_id, member_id, revision, raft_term: this.position.term };
   }
 
-  /** For a response that is not about keys: this node's present revision. */
+  /** The header for a response that is not about keys. It has this node's current revision. */
   headerNow(): Reply<"ResponseHeader"> {
     return this.header(this.position.revision);
   }
 
-  /** For a response about the cluster. */
+  /** The header for a response about the cluster. It has no revision. */
   headerOfCluster(): Reply<"ResponseHeader"> {
     const { cluster_id, member_id } = this.#readIdentity();
     return { cluster_id, member_id, raft_term: this.position.term };
@@ -84,8 +86,8 @@ export class Backend {
   }
 
   /**
-   * The same for a call that may wait long. It gets a connection of its own, which is closed to end
-   * it.
+   * Like `ask`, for a call that may wait. The caller supplies a dedicated connection, and closes it
+   * to cancel the call.
    */
   askOn<Name extends OperationName>(
     { caller }: Pick<RpcCall, "caller">,
@@ -125,7 +127,7 @@ export class Backend {
     };
   }
 
-  /** Known once the node has read its data, and constant from then on. */
+  /** The ids are known once the node has read its data, and are constant from then on. */
   #readIdentity(): Identity {
     if (this.#identity !== null) return this.#identity;
     const { clusterId, nodeId } = this.status;
@@ -139,8 +141,8 @@ export class Backend {
 }
 
 /**
- * A node that is starting has executed nothing, and other nodes can: Go's client tries the next
- * one. The failure says so itself, since the node may have started by now.
+ * A node that is starting has executed nothing, so the Go client may retry on the next node. The
+ * flag is read from the failure, because the node may have finished starting since.
  */
 const errorOfCall = (failure: Failure): RpcError =>
   failure.details?.isStarting === true ? ERRORS.nothingDone() : errorOf(failure);

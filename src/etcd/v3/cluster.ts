@@ -27,13 +27,13 @@ const caughtUp = ({ context }: Backend): Promise<void> =>
     context.coordinator.probe(confirmed => (confirmed ? resolve() : reject(ERRORS.noLeader())));
   });
 
-/** The flags of members decide about TLS: the URL's scheme is ignored. */
+/** Normalizes URLs to `http:`, because the members' flags decide whether TLS is used. */
 export const withoutScheme = (urls: readonly string[]): readonly string[] =>
   urls.map(url => url.replace(/^https:/, "http:"));
 
 const PEER_URL = /^http:\/\/(?:\[[0-9a-f:.]+\]|[a-z0-9._-]+):\d{1,5}$/;
 
-/** What the pattern allows may still be no address, like port 99999. */
+/** A URL that matches the pattern can still be invalid, for example with port 99999. */
 const arePeerUrls = (urls: readonly string[]): boolean =>
   urls.length > 0 &&
   urls.length <= LIMITS.peerUrls &&
@@ -46,7 +46,7 @@ async function add(
 ): Promise<Reply<"MemberAddResponse">> {
   const peerUrls = withoutScheme(peerURLs);
   if (!arePeerUrls(peerUrls)) throw ERRORS.badUrls();
-  // Here every member begins as a learner, so that one that never runs costs no majority.
+  // Every member starts as a learner, so a member that never starts does not affect the quorum.
   const added = await backend.ask(call, "cluster.add", { peerUrls, promote: !isLearner });
   const members = added.members.map(memberOf);
   const member = added.members.findIndex(({ id }) => id === added.member);

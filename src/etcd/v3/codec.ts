@@ -42,10 +42,10 @@ const makeRoot = (): protobuf.Root =>
     },
   });
 
-/** Made for the first message, since it would delay each start. */
+/** Built on first use, to keep startup fast. */
 let root: protobuf.Root | null = null;
 
-/** One kind of message, received and sent. */
+/** Decodes and encodes one type of message. */
 export class MessageType<Name extends MessageName>
   implements RequestType<Message<Name>>, ResponseType<Reply<Name>>
 {
@@ -78,7 +78,7 @@ export class MessageType<Name extends MessageName>
     return this.#type.fromObject(spelt(this.#type, json) as object) as unknown as Message<Name>;
   }
 
-  /** Without the fields that have their default. */
+  /** Omits fields that have their default value. */
   toJson(message: Reply<Name>): object {
     const shown = this.#type.toObject(this.#type.fromObject(message as object), {
       longs: String,
@@ -99,7 +99,7 @@ const RANGES: ReadonlyMap<string, { readonly min: bigint; readonly max: bigint }
 const camelCase = (name: string): string =>
   name.replace(/_([a-z])/g, (_all, letter: string) => letter.toUpperCase());
 
-/** With the names of the table. */
+/** Checks a JSON object, and renames its fields to the spelling in the table of messages. */
 function spelt(type: protobuf.Type, json: unknown): unknown {
   if (typeof json !== "object" || json === null || Array.isArray(json))
     throw new TypeError(`${type.name}: object expected`);
@@ -118,7 +118,7 @@ function spelt(type: protobuf.Type, json: unknown): unknown {
   return found;
 }
 
-/** The library would convert a value of any type, and wrap integers that are too large. */
+/** protobufjs would coerce values of any type, and let large integers wrap around. */
 function checked({ name, type }: protobuf.Field, given: unknown): unknown {
   const exact = exactInteger(given);
   const value = exact ?? given;

@@ -1,8 +1,8 @@
-/** Streams that must wait for a decision before their service gets them. */
+/** Delays opening a stream until it has been admitted. */
 import type { RequestReader, RpcCall, StreamMethod } from "../grpc/method.js";
 import { RpcError } from "../grpc/status.js";
 
-/** Calls `next` or `refuse`, at once or later; or neither, if the call is over by then. */
+/** Calls `next` or `refuse`, possibly later. May call neither if the call is over by then. */
 export type Admit = (call: RpcCall, next: () => void, refuse: (error: RpcError) => void) => void;
 
 /** The stream is paused until it is admitted, and requests that arrive meanwhile are queued. */
@@ -49,7 +49,7 @@ export function deferringOpen(
   };
 }
 
-/** For callbacks without a caller that catches errors: the stream ends with the error. */
+/** Runs a callback that has no caller to catch its errors, and fails the stream on an error. */
 function endingWith(stream: { end(error?: RpcError): void }, run: () => void): void {
   try {
     run();

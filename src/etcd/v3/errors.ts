@@ -1,7 +1,8 @@
 /**
- * The node's failures as etcd's. Clients compare the texts, and some decide by the code whether to
- * repeat a write. So `unavailable` with another text than `noConnection` means that the write may
- * have happened, and `deadlineExceeded` is never sent before the client's own deadline.
+ * Maps the node's failures to etcd's errors. Clients compare the texts, and some use the code to
+ * decide whether to retry a write. `unavailable` with any text other than that of `nothingDone`
+ * means that the write may have been applied. `deadlineExceeded` is never sent before the client's
+ * own deadline.
  */
 import type { ErrorCode } from "holdfast-protocol";
 import type { Failure } from "../../replica/coordinator/index.js";
@@ -23,7 +24,7 @@ const {
 const error = (code: StatusCode, text: string) => (): RpcError =>
   new RpcError(code, `etcdserver: ${text}`);
 
-/** Each creates a new error. */
+/** Each function creates a new error. */
 export const ERRORS = {
   emptyKey: error(invalidArgument, "key is not provided"),
   keyNotFound: error(invalidArgument, "key not found"),
@@ -75,19 +76,19 @@ export const ERRORS = {
   timeout: error(unavailable, "request timed out"),
   stopped: error(unavailable, "server stopped"),
   /**
-   * The only text after which Go's client repeats a write, at the next node. So nothing may have
-   * been executed.
+   * The only text for which the Go client retries a write on the next node. Use it only if nothing
+   * was executed.
    */
   nothingDone: (): RpcError => new RpcError(unavailable, "there is no connection available"),
 } as const;
 
-/** For failures that etcd does not have. */
+/** Creates an error that has no equivalent in etcd. */
 export const holdfastError = (code: StatusCode, text: string): RpcError =>
   new RpcError(code, `holdfast: ${text}`);
 
 /**
  * The response would exceed a limit. The status is not FailedPrecondition, because older versions
- * of Go's client replace the text of such errors with "the client connection is closing".
+ * of the Go client replace the text of such errors with "the client connection is closing".
  */
 export class ResultTooLarge extends RpcError {
   constructor(text: string) {
@@ -132,17 +133,17 @@ const BY_CODE: Partial<Record<ErrorCode, () => RpcError>> = {
   NO_SUCH_ROLE: ERRORS.roleNotFound,
 };
 
-/** After the last of these Go's client logs in again, and after the first if it has a password. */
+/** The Go client logs in again after `invalidToken` and, if it has a password, `userEmpty`. */
 function notAuthenticated(reason: unknown): RpcError {
   if (reason === "missing") return ERRORS.userEmpty();
-  // Go's client would ask for a new token for seconds, and has none.
+  // Otherwise the Go client would spend seconds trying to renew a token that it does not have.
   if (reason === "certificate") return ERRORS.permissionDenied();
   return reason === "password" ? ERRORS.authFailed() : ERRORS.invalidToken();
 }
 
 /**
- * The error that ends a stream. After "no leader" Go's client never resumes its watches, which is
- * meant for clients that ask for it: see leader-required.ts.
+ * Returns the error with which to close a stream. The Go client never resumes its watches after "no
+ * leader", so only clients that ask for that error get it (leader-required.ts).
  */
 export function endOfStream(reason: unknown): RpcError {
   const isNamed = reason instanceof RpcError && reason.message !== ERRORS.noLeader().message;

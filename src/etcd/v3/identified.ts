@@ -1,7 +1,7 @@
 /**
- * Finds out who calls before a service gets the call. Clients send a token in their metadata, under
- * either of two names; over HTTP/1.1 it is the header `Authorization`, without a scheme, and from
- * pages the second of the WebSocket's subprotocols.
+ * Authenticates the caller before a service receives the call. gRPC clients send a token in the
+ * metadata, as `token` or `authorization`. Over HTTP/1.1, the token is the `Authorization` header
+ * without a scheme. Browsers send it as the second WebSocket subprotocol.
  */
 
 import { proofOf } from "../../api/calls/proof.js";
@@ -10,7 +10,7 @@ import type { Backend } from "./backend.js";
 import { type Admit, deferringOpen } from "./deferred-open.js";
 import { endOfStream, errorOf } from "./errors.js";
 
-/** These need no user: clients log in with them, and load balancers check the health. */
+/** These services allow anonymous callers, for logins and for load balancers' health checks. */
 const OPEN: ReadonlySet<string> = new Set(["etcdserverpb.Auth", "grpc.health.v1.Health"]);
 
 const textIn = (value: string | string[] | undefined): string | undefined =>
@@ -42,7 +42,7 @@ function unaryOf<T extends Extract<Method, { readonly kind: "unary" }>>(
         }
       };
       identify(call, next, error => settle(Promise.reject(error)));
-      // Mostly it is known at once who calls.
+      // The caller is usually identified synchronously.
       if (answer.now !== undefined) return answer.now;
       return new Promise(resolve => {
         answer.later = resolve;
@@ -51,13 +51,13 @@ function unaryOf<T extends Extract<Method, { readonly kind: "unary" }>>(
   };
 }
 
-/** Streams end with errors after which clients resume them. */
+/** Streams fail only with errors after which clients resume them. */
 const streamOf = (method: StreamMethod<unknown, unknown>, identify: Admit): Method =>
   deferringOpen(method, (call, next, refuse) =>
     identify(call, next, error => refuse(endOfStream(error))),
   );
 
-/** The same services, for callers that are known. */
+/** Wraps every method so that it authenticates its caller first. */
 export function identified(services: Services, { context: { coordinator } }: Backend): Services {
   const identify =
     (isOpen: boolean): Admit =>

@@ -1,4 +1,4 @@
-/** `Hash` and `HashKV`: hashes of this node's keys, by which clients compare the members. */
+/** `Hash` and `HashKV` hash this node's keys, so that clients can compare members. */
 import { crc32 } from "node:zlib";
 import type { Failure, KeyspaceCopy } from "../../replica/coordinator/index.js";
 import type { RpcCall } from "../grpc/method.js";
@@ -12,14 +12,14 @@ export interface KeyspaceHash {
 
 export class KeyspaceHashes {
   readonly #backend: Backend;
-  /** A connection makes one at a time, since each keeps in memory what is overwritten meanwhile. */
+  /** Each connection computes one hash at a time, because a hash retains overwritten data. */
   readonly #last = new WeakMap<object, Promise<unknown>>();
 
   constructor(backend: Backend) {
     this.#backend = backend;
   }
 
-  /** As of a revision; null: the present one. Only administrators may ask. */
+  /** Hashes the keys at `revision`, or at the current revision if null. For administrators only. */
   of(revision: number | null, call: RpcCall): Promise<KeyspaceHash> {
     const refused = this.#backend.context.coordinator.refusalOf(call.caller, true);
     if (refused !== null) throw errorOf(refused);
@@ -37,7 +37,7 @@ export class KeyspaceHashes {
     const { coordinator } = this.#backend.context;
     const copy = await settled<KeyspaceCopy>(done => coordinator.copyKeyspace(revision, done));
     for (let hash = 0; ; ) {
-      // Nobody reads the error.
+      // The call is over, so this error only stops the loop.
       if (call.isOver) throw ERRORS.stopped();
       const part = await settled<Uint8Array | null>(done => this.#next(copy, call, done));
       if (part === null) return { hash, copy };
@@ -45,7 +45,7 @@ export class KeyspaceHashes {
     }
   }
 
-  /** One slice, when it is this client's turn to read much. */
+  /** Reads the next slice, scheduled as an expensive read of this client. */
   #next(
     copy: KeyspaceCopy,
     { source }: RpcCall,

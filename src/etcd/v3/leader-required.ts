@@ -1,10 +1,10 @@
 /**
- * Clients may ask to be notified soon when the node has no leader: calls with `hasleader: true` in
- * their headers fail without a leader, and streams end after some time without one.
+ * Implements the `hasleader: true` metadata, with which a client asks to fail fast while the node
+ * has no leader. Unary calls fail immediately, and streams fail after some time without a leader.
  *
- * A new stream waits for a leader as long as an open one does. Go's client never resumes a watch
- * after "no leader", and it reconnects just when a node has restarted or an election is in
- * progress.
+ * A new stream waits for a leader just as long as an open stream does. The Go client never resumes
+ * a watch after "no leader", and it typically reconnects right after a restart or during an
+ * election.
  */
 import type { Cancel, Clock } from "../../base/ports.js";
 import type { Method, RpcCall, Services } from "../grpc/method.js";
@@ -26,12 +26,12 @@ interface Dependent {
   readonly end: (error: RpcError) => void;
 }
 
-/** Opens and ends the streams that need a leader. Its timer runs only while there are some. */
+/** Opens and fails the streams that require a leader. Its timer runs only while any exist. */
 class LeaderWatch {
   readonly #clock: Clock;
   readonly #hasLeader: () => boolean;
   readonly #streams = new Set<Dependent>();
-  /** Those that wait for a leader before they open. */
+  /** The streams that are waiting for a leader before they open. */
   readonly #waiting = new Set<Dependent>();
   #leaderSeenMs = Number.NEGATIVE_INFINITY;
   #cancel: Cancel | null = null;
@@ -75,7 +75,7 @@ class LeaderWatch {
   }
 }
 
-/** The same services with this rule. */
+/** Wraps every method so that it honours `hasleader`. */
 export function requiringLeader(services: Services, backend: Backend): Services {
   const hasLeader = (): boolean => backend.position.hasLeader;
   const watch = new LeaderWatch(backend.context.clock, hasLeader);

@@ -12,18 +12,18 @@ import type { Int64, Message, Reply } from "./messages.js";
 import { streaming, unary } from "./service.js";
 import { bytesOf, hexOf, int64, numberOf } from "./values.js";
 
-/** Clients check their leases every 500 ms, and would easily lose one of a second. */
+/** Clients check their leases every 500 ms, and would easily lose a one-second lease. */
 const SHORTEST_S = 2;
 const LONGEST_S = 9_000_000_000;
 const PAGE = 10_000;
 
-/** Null if no lease of the node can have this id. */
+/** Returns null if no lease can have this id. */
 function leaseOf(id: Int64): string | null {
   const hex = hexOf(id);
   return isLeaseId(hex) ? hex : null;
 }
 
-/** At least 1 for a live lease: 0 would tell the client that it has ended. */
+/** Returns at least 1, because 0 would tell the client that the lease has expired. */
 const secondsLeft = (remainingMs: number): number => Math.max(1, Math.floor(remainingMs / 1000));
 
 export const leaseService = (backend: Backend): ReadonlyMap<string, Method> =>
@@ -79,8 +79,8 @@ export const leaseService = (backend: Backend): ReadonlyMap<string, Method> =>
   ]);
 
 /**
- * The node's own ids have 63 bits. But many programs read etcd's JSON with parsers that round
- * integers above 2^53, and could then not renew their lease.
+ * Generates a 53-bit id, although lease ids may have 63 bits. Many programs parse etcd's JSON with
+ * parsers that round larger integers, and could then not renew their lease.
  */
 function generateLeaseId(): string {
   const bytes = randomBytes(7);
@@ -89,7 +89,7 @@ function generateLeaseId(): string {
   return id === "" ? generateLeaseId() : id;
 }
 
-/** `wanted`: the client's own id; null: any. */
+/** `wanted` is the id that the client chose, or null to generate one. */
 async function grant(
   backend: Backend,
   call: RpcCall,
@@ -101,7 +101,7 @@ async function grant(
     try {
       return await backend.ask(call, "lease.grant", { ttlMs, lease });
     } catch (error) {
-      // With a million leases, the maximum, one draw in 10^10 is taken.
+      // With the maximum of a million leases, one in 10^10 generated ids is already in use.
       const isTaken = error instanceof RpcError && error.message === ERRORS.leaseExists().message;
       if (wanted !== null || !isTaken) throw error;
     }
@@ -136,7 +136,7 @@ async function timeToLive(
   }
 }
 
-/** Rejects if the caller may not read one of the keys, whose name would tell enough. */
+/** Rejects if the caller may not read one of the keys, since even their names are sensitive. */
 async function mayRead(
   backend: Backend,
   keys: readonly string[],
@@ -167,7 +167,7 @@ class KeepAlives implements RequestReader<Message<"LeaseRequest">> {
   }
 
   message({ ID }: Message<"LeaseRequest">): void {
-    // The revision before the renewal: the lease was live then, and now has its full TTL.
+    // Uses the revision before the renewal, at which the lease was still alive.
     const header = this.#backend.headerNow();
     const lease = leaseOf(ID);
     if (lease === null) {
@@ -182,7 +182,7 @@ class KeepAlives implements RequestReader<Message<"LeaseRequest">> {
         this.#stream.send({ header, ID, TTL: Math.max(1, Math.floor(ttlMs / 1000)) });
       })
       .catch((error: unknown) => {
-        // A response without a TTL tells clients that the lease has ended.
+        // A response without a TTL tells the client that the lease no longer exists.
         if (isNotFound(error)) this.#stream.send({ header, ID });
         else this.#stream.end(endOfStream(error));
       })

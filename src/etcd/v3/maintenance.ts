@@ -8,7 +8,7 @@ import { KeyspaceHashes } from "./keyspace-hash.js";
 import { streaming, unary } from "./service.js";
 import { hexOf, int64, safeNumberOf } from "./values.js";
 
-/** The version of etcd whose API this is. Clients refuse a cluster that seems too old. */
+/** The etcd version whose API is implemented. Clients reject a cluster that appears too old. */
 export const ETCD_VERSION = "3.6.0";
 
 const CANCEL_DOWNGRADE = 2;
@@ -16,15 +16,15 @@ const CANCEL_DOWNGRADE = 2;
 const NEVER_COMPACTED = -1;
 
 const NO_SPACE = 1;
-/** With less free space a large value is refused. */
+/** With less free space than this, a large value is rejected. */
 const ROOM_BYTES = 2 * 1024 * 1024;
 
-/** An alarm follows from the state, and cannot be set or cleared. */
+/** The alarm is derived from the state, so clients cannot set or clear it. */
 const isFull = (counters: Readonly<Record<string, number>>): boolean =>
   (counters["state_state_bytes"] ?? 0) + ROOM_BYTES >
   (counters["state_max_state_bytes"] ?? Number.POSITIVE_INFINITY);
 
-/** False if unknown, since the status needs no rights. */
+/** Returns false if the role cannot be read, because Status must work without permissions. */
 async function isOwnRoleLearner(backend: Backend, call: RpcCall): Promise<boolean> {
   const own = formatNodeId(backend.status.nodeId);
   try {
@@ -44,7 +44,7 @@ export const maintenanceService = (backend: Backend): ReadonlyMap<string, Method
         const { status } = backend;
         const isLearner = await isOwnRoleLearner(backend, call);
         const { leader, commitIndex, appliedIndex, term, counters, revision } = status;
-        // Never 0: etcdctl divides by it.
+        // The size is never 0, because etcdctl divides by it.
         const bytes = Math.max(1, counters["state_state_bytes"] ?? 0);
         return {
           header: backend.header(revision),
@@ -90,7 +90,7 @@ export const maintenanceService = (backend: Backend): ReadonlyMap<string, Method
       "Downgrade",
       unary("DowngradeRequest", "DowngradeResponse", async ({ action }) => {
         if (action !== CANCEL_DOWNGRADE) throw ERRORS.badDowngrade();
-        // There is never one to cancel. That is no error in etcd 3.6 and later.
+        // No downgrade is ever in progress. Cancelling anyway succeeds in etcd 3.6 and later.
         return { header: backend.headerNow(), version: ETCD_VERSION.replace(/\.\d+$/, "") };
       }),
     ],

@@ -1,9 +1,10 @@
 /**
- * The messages of etcd's v3 API: fields with their numbers and types. The TypeScript types,
- * protobuf and JSON all follow from this table. Names are spelt as in etcd's JSON.
+ * The messages of etcd's v3 API, with the numbers and types of their fields. The TypeScript types,
+ * the protobuf encoding and the JSON encoding are all derived from this table. Names are spelled as
+ * in etcd's JSON.
  */
 
-/** Numbered from 0 in this order; the first is the value of an absent field. */
+/** Values are numbered from 0 in this order. The first value is the default. */
 export const ENUMS = {
   SortOrder: ["NONE", "ASCEND", "DESCEND"],
   SortTarget: ["KEY", "VERSION", "CREATE", "MOD", "VALUE"],
@@ -20,7 +21,7 @@ export const ENUMS = {
 
 type Scalar = "bytes" | "string" | "bool" | "int64" | "uint64" | "uint32" | "int32";
 type FieldType = Scalar | keyof typeof ENUMS | `.${string}`;
-/** With "many" the field holds a list. A type with a dot before it is a message of this table. */
+/** "many" marks a repeated field. A type with a leading dot names a message in this table. */
 export type Field = readonly [number, FieldType] | readonly [number, FieldType, "many"];
 
 const header = [1, ".ResponseHeader"] as const;
@@ -255,7 +256,7 @@ type Decoded<Type> = Type extends `.${infer Name extends MessageName}`
           ? Int64
           : number;
 
-/** A received message: absent fields have their default. */
+/** A received message. Absent fields have their default values. */
 export type Message<Name extends MessageName> = {
   readonly [F in keyof (typeof MESSAGES)[Name]]: (typeof MESSAGES)[Name][F] extends readonly [
     number,
@@ -274,7 +275,7 @@ type Encodable<Type> = Type extends `.${infer Name extends MessageName}`
     ? Int64 | number
     : Decoded<Type>;
 
-/** A message to send: fields may be left out. */
+/** A message to send. All fields are optional. */
 export type Reply<Name extends MessageName> = {
   readonly [F in keyof (typeof MESSAGES)[Name]]?:
     | ((typeof MESSAGES)[Name][F] extends readonly [number, infer Type, "many"]

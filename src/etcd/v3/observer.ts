@@ -11,7 +11,7 @@ type KeyRecord = Parameters<typeof keyValueOf>[0];
 
 type ListedRecord = ResultOf<"kv.range">["records"][number];
 
-/** `revision`: at that revision. */
+/** Finds the leader at `revision`, or the current leader if no revision is given. */
 export async function leaderOf(
   backend: Backend,
   call: Pick<RpcCall, "source" | "caller">,
@@ -27,7 +27,7 @@ export async function leaderOf(
   return { leader: found.records[0], revision: found.revision };
 }
 
-/** With more changes waiting to be handled, the node delivers no further ones. */
+/** The watch is paused while this many revisions are waiting to be handled. */
 const MAX_WAITING = 100;
 
 export class Observer {
@@ -35,12 +35,12 @@ export class Observer {
   readonly #stream: RpcStream<Reply<"LeaderResponse">>;
   readonly #name: string;
   readonly #connection: Connection;
-  /** The leader's key; "": there is no leader. */
+  /** The leader's key, or "" if there is no leader. */
   #leader = "";
-  /** Changes are handled one after the other: after some of them the state is read. */
+  /** Changes are handled sequentially, because some of them require reading the state. */
   #work: Promise<void> = Promise.resolve();
   #waiting = 0;
-  /** The client has not read what it was sent. */
+  /** Whether the client has unread responses. */
   #isUnread = false;
 
   constructor(backend: Backend, stream: RpcStream<Reply<"LeaderResponse">>, name: string) {
@@ -86,12 +86,12 @@ export class Observer {
     }
   }
 
-  /** Continues once all is handled and read. */
+  /** Resumes the watch once all changes are handled and the client has read the responses. */
   #resume(): void {
     if (this.#waiting === 0 && !this.#isUnread) this.#connection.resumeStreams();
   }
 
-  /** All changes of one revision. */
+  /** Handles all changes of one revision. */
   async #follow(changes: readonly WatchedChange[], revision: number): Promise<void> {
     if (this.#stream.isOver) return;
     const own = changes.filter(({ key }) => key === this.#leader).at(-1);

@@ -1,7 +1,7 @@
 /**
- * Read-only transactions whose result does not fit into one response of the node. The node decides
- * the comparisons, and the ranges of the chosen branches are then read in pages like any other
- * range, all at the revision of that decision.
+ * Runs read-only transactions whose result does not fit into one response of the node. The node
+ * evaluates the comparisons first. The ranges of the chosen branches are then read in pages, all at
+ * the revision of that evaluation.
  */
 import type { TxnBranches, TxnOperation, TxnResult, TxnStepResult } from "holdfast-protocol";
 import type { RpcCall } from "../grpc/method.js";

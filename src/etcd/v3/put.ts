@@ -11,7 +11,7 @@ type Put = Extract<TxnOperation, { readonly put: unknown }>["put"];
 
 const isLease = (id: Request["lease"]): boolean => id.low !== 0 || id.high !== 0;
 
-/** Why the request is invalid; null: it is valid. */
+/** Returns the error for an invalid request, and otherwise null. */
 export function putProblem(request: Request): RpcError | null {
   if (request.key.length === 0) return ERRORS.emptyKey();
   if (request.ignore_value && request.value.length > 0) return ERRORS.valueProvided();
@@ -25,7 +25,7 @@ export function putParams(request: Request): Put {
   const put: Mutable<Put> = { key: byteString(key) };
   if (ignore_value) put.keepValue = true;
   else put.value = byteString(value);
-  // No lease has a negative id, so the state refuses it, if the branch of a transaction is taken.
+  // A negative id matches no lease, so the put fails, but only if its branch is executed.
   if (isLease(lease)) put.lease = hexOf(lease);
   if (ignore_lease) put.keepLease = true;
   if (prev_kv) put.prev = true;

@@ -11,7 +11,7 @@ import { ERRORS } from "./errors.js";
 import type { Int64 } from "./messages.js";
 import { byteString, hexOf } from "./values.js";
 
-/** For a lease that the node creates for a caller without one. It is not renewed. */
+/** The TTL of the lease that is created for a caller without one. It is never renewed. */
 const OWN_LEASE_MS = 60_000;
 
 /** A granted request. */
@@ -25,8 +25,8 @@ export interface Grant {
 }
 
 /**
- * These services run on an internal client in etcd, which loses the codes of its errors. Errors
- * that say that the node cannot respond now keep their code.
+ * Removes an error's status code, because etcd runs these services on an internal client that loses
+ * the codes. `unavailable` and `unimplemented` are kept.
  */
 export function withoutCode(error: unknown): unknown {
   const isOfCaller =
@@ -37,8 +37,8 @@ export function withoutCode(error: unknown): unknown {
 }
 
 /**
- * Resolves when the request is granted. If the caller leaves before that, the request is removed;
- * if it has left by the time of the grant, the lock is released.
+ * Resolves when the request is granted. If the caller disconnects first, the request is removed, or
+ * the lock is released if it has just been granted.
  */
 export async function enter(
   backend: Backend,
@@ -77,8 +77,8 @@ async function granted(backend: Backend, call: RpcCall, key: string): Promise<vo
   const connection = backend.context.coordinator.connect(null);
   let isGranted = false;
   const wait = backend.askOn(call, connection, "lock.wait", { key, waitMs: -1 });
-  // Only now: the caller may have left already, and closing the connection removes the request of
-  // a wait that has begun.
+  // This must follow the call. The caller may already be gone, and closing the connection removes
+  // the lock request only if the wait has begun.
   call.whenOver(() => connection.close(!isGranted));
   try {
     await wait;

@@ -1,7 +1,7 @@
 /**
- * `RangeStream`: a range in parts, for clients that do not want to hold all of it. All parts are of
- * one revision. The last one has the header and the count, so a client that merges them has the
- * response of `Range`.
+ * `RangeStream` sends a range in parts, for clients that do not want to hold all of it in memory.
+ * All parts are read at one revision. The last part has the header and the count, so merging the
+ * parts yields the response of `Range`.
  */
 import type { ResultOf } from "holdfast-protocol";
 import { AssertionError } from "../../base/assert.js";
@@ -17,7 +17,9 @@ type Request = Message<"RangeRequest">;
 type Part = Reply<"RangeStreamResponse">;
 type Records = ResultOf<"kv.range">["records"];
 
-/** Encoding so many takes about a millisecond; most clients refuse messages above 4 MiB. */
+/**
+ * Encoding this many records takes about a millisecond. Most clients reject messages over 4 MiB.
+ */
 const PART_RECORDS = 1_000;
 const PART_BYTES = 1024 * 1024;
 
@@ -45,7 +47,8 @@ export const rangeStream = (backend: Backend): Method =>
     let isBegun = false;
     return {
       message(request) {
-        if (isBegun) throw new RpcError(STATUS.internal, "too many requests: the method takes only one");
+        if (isBegun)
+          throw new RpcError(STATUS.internal, "too many requests: the method takes only one");
         isBegun = true;
         const problem = problemOf(request);
         if (problem !== null) throw problem;
@@ -60,7 +63,7 @@ export const rangeStream = (backend: Backend): Method =>
 class RangeSender {
   readonly #backend: Backend;
   readonly #stream: RpcStream<Part>;
-  /** Continues when the client has read what was sent. */
+  /** Resumes sending when the client has read the previous parts. */
   #proceed: () => void = () => {};
 
   constructor(backend: Backend, stream: RpcStream<Part>) {
@@ -76,14 +79,17 @@ class RangeSender {
       (error: unknown) => {
         if (error instanceof AssertionError) throw error;
         if (error instanceof RpcError) return this.#stream.end(error);
-        this.#backend.context.logger.error({ err: error }, "internal error; the range stream was aborted");
+        this.#backend.context.logger.error(
+          { err: error },
+          "internal error; the range stream was aborted",
+        );
         this.#stream.end(new RpcError(STATUS.internal, "internal error, see the node's log"));
       },
     );
   }
 
   async #sendAll(request: Request): Promise<void> {
-    // Without an order the field to sort by has no meaning.
+    // Without a sort order, the sort field has no effect.
     const { sortBy: _field, ...params } = rangeParams(request);
     const limit = limitOf(request);
     const first = await firstPage(this.#backend, params, limit, this.#stream);
@@ -102,7 +108,7 @@ class RangeSender {
     }
   }
 
-  /** `last` goes with the page's last record. */
+  /** The fields of `last` are sent with the page's last record. */
   async #sendPage(records: Records, last: Reply<"RangeResponse">): Promise<void> {
     let at = 0;
     do {
@@ -123,7 +129,7 @@ class RangeSender {
   }
 }
 
-/** As many records as fit in one part, at least one. */
+/** Returns the end index of a part that holds as many records as fit, but at least one. */
 function endOfPart(records: Records, from: number): number {
   let bytes = 0;
   let at = from;

@@ -1,6 +1,6 @@
 /**
- * Ranges. The node responds in pages, and etcd's clients expect the whole range. So further pages
- * are read, all at one revision, until the client's limit or the end.
+ * Reads ranges. The node responds in pages, but etcd clients expect the whole range, so further
+ * pages are read at the same revision until the client's limit or the end of the range.
  */
 import type { ParamsOf, ResultOf } from "holdfast-protocol";
 import { LIMITS } from "holdfast-protocol";
@@ -22,7 +22,7 @@ const DESCEND = 2;
 /** The history may be compacted while pages are read. */
 const ATTEMPTS = 5;
 
-/** Why the request is invalid; null: it is valid. */
+/** Returns the error for an invalid request, and otherwise null. */
 export function rangeProblem({ key, sort_order, sort_target }: Request): RpcError | null {
   if (key.length === 0) return ERRORS.emptyKey();
   return sort_order > 2 || sort_target > 4 ? ERRORS.invalidSort() : null;
@@ -41,15 +41,15 @@ export function stepParams(request: Request): Mutable<Omit<Params, "consistency"
   for (const [name, field] of BOUNDS) {
     const bound = safeNumberOf(request[field]);
     if (bound === 0) continue;
-    // Below 0 the least excludes nothing, and the most everything.
+    // A negative minimum excludes nothing, and a negative maximum excludes everything.
     params[name] = Math.max(0, bound);
-    // etcd counts all keys of a range, whatever their revisions.
+    // etcd counts all keys of a range, regardless of the revision filters.
     params.countAll = true;
   }
   return params;
 }
 
-/** The same with its consistency. */
+/** Like `stepParams`, but includes the consistency. */
 export function rangeParams(request: Request): Params {
   const params = stepParams(request);
   return request.serializable ? { consistency: "serializable", ...params } : params;
@@ -62,7 +62,7 @@ const BOUNDS = [
   ["maxCreateRevision", "max_create_revision"],
 ] as const;
 
-/** 0 and less mean no limit. */
+/** A limit of 0 or less means no limit. */
 export const limitOf = ({ limit }: Request): number => {
   const max = numberOf(limit);
   return max > 0 ? max : Number.POSITIVE_INFINITY;
@@ -103,7 +103,7 @@ export function completeRange(
   if (isOneKey(params) || params.countOnly === true) return firstPage(backend, params, limit, call);
   const read = async (): Promise<Page> => {
     if (params.sortBy === undefined) return readOn(backend, params, limit, call);
-    // A sorted page cannot be continued: either it is sufficient, or everything is sorted here.
+    // A sorted page cannot be continued. If one page is not enough, the range is sorted here.
     if (limit <= LIMITS.rangeRecords) {
       const sorted = await firstPage(backend, params, limit, call);
       if (!sorted.more || sorted.records.length >= limit) return sorted;
@@ -113,7 +113,7 @@ export function completeRange(
   return params.revision === undefined ? retryingCompacted(read) : read();
 }
 
-/** Starts `read` again if the revision that it chose leaves the history before it has finished. */
+/** Retries `read` if the revision that it chose is compacted before it finishes. */
 export async function retryingCompacted<Result>(read: () => Promise<Result>): Promise<Result> {
   for (let attempt = 1; ; attempt += 1) {
     try {
@@ -136,7 +136,7 @@ export const firstPage = (
   return backend.ask(call, "kv.range", { limit: max, ...params });
 };
 
-/** The next page in the order of keys, of the same revision as the first. */
+/** Reads the next page in key order, at the revision of the first page. */
 export const nextPage = (
   backend: Backend,
   params: Params,

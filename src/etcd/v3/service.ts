@@ -18,7 +18,7 @@ export function unary<Request extends MessageName, Response extends MessageName>
   return { kind: "unary", request: received, response: sent, handle };
 }
 
-/** A method that may wait as long as its caller does. */
+/** Creates a unary method that may wait indefinitely. */
 export const waiting: typeof unary = (request, response, handle) => ({
   ...unary(request, response, handle),
   waits: true,

@@ -1,6 +1,6 @@
 /**
- * Checks that etcd makes before it runs a transaction: too many operations, and keys written twice,
- * also in a branch that is not taken.
+ * The checks that etcd performs before it runs a transaction. They reject too many operations and
+ * keys that are written twice, even in a branch that is not taken.
  */
 import type { RpcError } from "../grpc/status.js";
 import { ERRORS } from "./errors.js";
@@ -14,14 +14,14 @@ type Operation = Message<"RequestOp">;
 
 const MAX_OPERATIONS = 128;
 
-/** Null: it is valid. */
+/** Returns the error for an invalid transaction, and otherwise null. */
 export function txnProblem(txn: Txn): RpcError | null {
   const problem = partsProblem(txn, MAX_OPERATIONS);
   if (problem !== null) return problem;
   return isSound(txn.success) && isSound(txn.failure) ? null : ERRORS.duplicateKey();
 }
 
-/** Most transactions write one key, and that cannot be twice. */
+/** Whether no key is written twice. Most transactions write one key and skip the full check. */
 function isSound(branch: readonly Operation[]): boolean {
   let writes = 0;
   for (const { request_range, request_txn } of branch) {
@@ -30,7 +30,7 @@ function isSound(branch: readonly Operation[]): boolean {
   return writes < 2 || writesOf(branch) !== null;
 }
 
-/** A nested transaction may use what the outer one leaves of the limits. */
+/** Nested transactions share the limit with the transactions around them. */
 function partsProblem({ compare, success, failure }: Txn, max: number): RpcError | null {
   const longest = Math.max(compare.length, success.length, failure.length);
   if (longest > max) return ERRORS.tooManyOperations();
@@ -59,14 +59,14 @@ interface Writes {
 
 interface Range {
   readonly from: string;
-  /** The first key after it; null: there is none. */
+  /** The exclusive end of the range, or null if it is unbounded. */
   readonly to: string | null;
 }
 
-/** Ranges of keys. There may be thousands, with as many keys to look for. */
+/** A set of key ranges that stays fast with thousands of ranges and lookups. */
 class Ranges {
   readonly all: Range[] = [];
-  /** In order and apart from each other. */
+  /** The ranges, sorted and merged so that they do not overlap. */
   #ordered: readonly Range[] = [];
   #orderedOf = 0;
 
@@ -106,8 +106,7 @@ function united(ranges: readonly Range[]): readonly Range[] {
 }
 
 /**
- * Null if a key could be put twice, or put and deleted, whichever branches of nested transactions
- * are taken.
+ * Returns null if any choice of nested branches could put a key twice, or both put and delete it.
  */
 function writesOf(branch: readonly Operation[]): Writes | null {
   const puts = new Set<string>();

@@ -73,8 +73,9 @@ function compareOf(compare: Message<"Compare">): Compare {
 }
 
 /**
- * The node has no negative numbers. All versions, revisions and leases are greater, so the outcome
- * is known: Go's mutex compares with -1 once it is unlocked. None is greater than `HIGHEST`.
+ * The node does not support negative numbers, but the Go client's mutex compares with -1 once it is
+ * unlocked. All versions, revisions and leases are greater than a negative number, so the outcome
+ * is known. A comparison with `HIGHEST`, which no key reaches, produces the same outcome.
  */
 function numeric(
   target: "version" | "createRevision" | "modRevision",
@@ -103,15 +104,18 @@ function operationOf(operation: Message<"RequestOp">): TxnOperation {
     range.limit = 1;
     return { range };
   }
-  // Clients do not check for more than they have asked for, and a write cannot be undone. Without a
-  // limit the node refuses the transaction if the range does not fit into one response.
+  // Clients assume that they get all records they asked for, and a write cannot be undone. So
+  // `whole` makes the node reject the transaction if the range does not fit into one response.
   const limit = limitOf(request_range);
   range.whole = true;
   if (limit <= LIMITS.rangeRecords) range.limit = limit;
   return { range };
 }
 
-/** Inner headers contain only the revision: the old one up to the transaction's first change. */
+/**
+ * Converts the results of steps. Their headers contain only a revision, which is the old revision
+ * until the transaction's first change.
+ */
 class StepResponses {
   readonly #before: number;
   readonly #after: number;
@@ -155,7 +159,7 @@ class StepResponses {
   }
 }
 
-/** Whether it has written anything. */
+/** Whether the transaction wrote anything. */
 const changes = ({ results }: TxnResult): boolean =>
   results.some(
     step =>

@@ -1,6 +1,6 @@
 /**
- * Converts values between messages and the node, where keys and values are byte strings, revisions
- * numbers, ids of leases lowercase hex.
+ * Converts values between etcd's messages and the node. In the node, keys and values are byte
+ * strings, revisions are numbers, and lease ids are lowercase hex.
  */
 import protobuf from "protobufjs/light.js";
 import type { Mutable } from "../../base/mutable.js";
@@ -13,30 +13,32 @@ export const byteString = (bytes: Uint8Array): string =>
 
 export const bytesOf = (text: string): Uint8Array => Buffer.from(text, "latin1");
 
-/** The node has texts as byte strings of their UTF-8 form; messages have text. */
+/** Decodes a byte string as UTF-8 text. */
 export const textOf = (text: string): string => Buffer.from(text, "latin1").toString("utf8");
 
-/** Not exact beyond 2^53, but then greater than any valid number. */
+/** The result is inexact beyond 2^53, but is then still greater than any valid number. */
 export const numberOf = ({ high, low }: Int64): number => high * 2 ** 32 + (low >>> 0);
 
 export const HIGHEST = Number.MAX_SAFE_INTEGER;
 
-/** A version or revision that the node accepts: none is greater, so the result is the same. */
+/**
+ * Caps a version or revision at the node's maximum. No key reaches it, so results are unchanged.
+ */
 export const safeNumberOf = (given: Int64): number => Math.min(numberOf(given), HIGHEST);
 
-/** For a comparison: no key has the highest revision, so it replaces all that none can have. */
+/** Converts a revision for a comparison. Impossible values become `HIGHEST`, which no key has. */
 export function revisionOf(given: Int64): number {
   const revision = safeNumberOf(given);
   return revision < 0 ? HIGHEST : revision;
 }
 
-/** Of 64 bits, without leading zeros; "0" is zero. */
+/** Formats all 64 bits as hex without leading zeros. */
 export function hexOf({ high, low }: Int64): string {
   const lower = (low >>> 0).toString(16);
   return high === 0 ? lower : (high >>> 0).toString(16) + lower.padStart(8, "0");
 }
 
-/** From lowercase hex. */
+/** Parses lowercase hex. */
 export function int64(hex: string, unsigned = false): Int64 {
   const low = Number.parseInt(hex.slice(-8), 16);
   const high = hex.length > 8 ? Number.parseInt(hex.slice(0, -8), 16) : 0;
@@ -71,8 +73,9 @@ export type Span =
   | { readonly prefix: string };
 
 /**
- * etcd describes a range by its first key and its end: no end means that key alone, a zero byte all
- * keys from it on. Ranges that equal a prefix become one, since watching prefixes costs less.
+ * etcd describes a range by its first key and its end. An empty end selects only that key, and a
+ * zero byte selects all keys from it onwards. A range that equals a prefix is converted to that
+ * prefix, because prefixes are cheaper to watch.
  */
 export function spanOf({
   key,

@@ -1,7 +1,7 @@
 /**
- * Sends the events of one stream's watches. All events of one event-loop iteration become one
- * message for each watch, as far as they fit: a client that catches up gets thousands of revisions
- * at once.
+ * Batches the events of one stream's watches. The events of one event-loop iteration become one
+ * message per watch, size permitting, because a client that is catching up receives thousands of
+ * revisions at a time.
  */
 import type { WatchedChange } from "holdfast-protocol";
 import type { Reply } from "./messages.js";
@@ -10,8 +10,8 @@ import { bytesOf, keyValueOf } from "./values.js";
 type Event = Reply<"Event">;
 
 /**
- * As in etcd. A message has at least one revision, which is complete unless the client accepts
- * fragments.
+ * The same limit as in etcd. A message holds at least one revision, which is split only if the
+ * client accepts fragments.
  */
 const MESSAGE_BYTES = 1.5 * 1024 * 1024;
 /** Counted for each event in addition to its keys and values. */
@@ -42,7 +42,7 @@ export class EventBatches<Watch extends Receiver> {
     this.#send = send;
   }
 
-  /** All changes of one revision that a watch matches. */
+  /** Adds all changes of one revision that match a watch. */
   add(watch: Watch, revision: number, changes: readonly WatchedChange[]): void {
     // The node delivers all events of this iteration before the microtask runs.
     if (this.#batches.size === 0) queueMicrotask(() => this.flush());
@@ -90,7 +90,7 @@ const sizeOfEvent = ({ kv, prev_kv }: Event): number =>
   (prev_kv?.value?.length ?? 0) +
   2 * (kv?.key?.length ?? 0);
 
-/** One event is never split. */
+/** A single event is never split. */
 function fragmentsOf(events: readonly Event[]): readonly (readonly Event[])[] {
   const parts: Event[][] = [[]];
   let bytes = 0;

@@ -1,8 +1,8 @@
 /**
- * `etcdserverpb.Watch`: any number of watches over one stream, each with its own id.
+ * `etcdserverpb.Watch`, which multiplexes any number of watches over one stream.
  *
- * Clients resume after the revision in the last response's header. So that is the revision of the
- * events, and never the node's newest.
+ * Clients resume after the revision in the last response's header. The header must therefore carry
+ * the revision of the events, and never the node's newest revision.
  */
 import type { EndEvent, PushedEvent, WatchEvent } from "holdfast-protocol";
 import type { Call, Connection, Failure } from "../../replica/coordinator/index.js";
@@ -17,16 +17,18 @@ import { EventBatches, type Receiver } from "./watch-events.js";
 
 type Create = Message<"WatchCreateRequest">;
 
-/** For a response that belongs to no watch. */
+/** The watch id of a response that belongs to no watch. */
 const NO_WATCH = -1;
 const [NO_PUTS, NO_DELETES] = [0, 1];
-/** When progress is asked for again, if there is none to report: then twice as long, up to this. */
+/**
+ * While no progress can be reported, the check is retried with a delay that doubles up to a cap.
+ */
 const [PROGRESS_AGAIN_MS, MAX_PROGRESS_DELAY_MS] = [20, 5_000];
 
 interface Watch extends Receiver {
   readonly id: number;
   readonly call: Call;
-  /** Changes up to this revision are left out. */
+  /** Changes up to and including this revision are omitted. */
   readonly after: number;
   readonly progress: boolean;
 }
@@ -43,11 +45,11 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
   readonly #backend: Backend;
   readonly #stream: RpcStream<Reply<"WatchResponse">>;
   readonly #connection: Connection;
-  /** By the node's number for them. */
+  /** The watches, keyed by their call id in the coordinator. */
   readonly #watches = new Map<number, Watch>();
   readonly #numbers = new Map<number, number>();
   readonly #events: EventBatches<Watch>;
-  /** Watches that begin, and requests for progress. */
+  /** Counts watches that are starting and pending progress requests. */
   readonly #inProgress: RequestWindow;
   #lastNumber = 0;
   #nextId = 0;
@@ -71,7 +73,7 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
     else if (request.progress_request !== null) this.#progress();
   }
 
-  /** Answered when all watches are up to date: right after its creation a watch is not yet. */
+  /** Responds once all watches are up to date, which a newly created watch is not. */
   #progress(againMs = PROGRESS_AGAIN_MS): void {
     if (againMs === PROGRESS_AGAIN_MS) this.#inProgress.begin();
     this.#connection.watchProgress(revision => {
@@ -92,10 +94,12 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
     });
   }
 
-  /** The watches stay open: over HTTP/1.1 there is one request, and then the client only reads. */
+  /**
+   * The watches stay open, because over HTTP/1.1 a client sends one request and then only reads.
+   */
   end(): void {}
 
-  /** After all events so far. */
+  /** Sends a response after all pending events. */
   #send(revision: number, response: Reply<"WatchResponse">): void {
     this.#events.flush();
     this.#write(revision, response);
@@ -120,8 +124,8 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
     this.#lastNumber += 1;
     const number = this.#lastNumber;
     const start = safeNumberOf(request.start_revision);
-    // "From now on" means from this node's present revision, without asking the leader. So the
-    // watch starts at the last revision, which is then left out.
+    // Without a start revision, the watch begins at this node's current revision, without asking
+    // the leader. It is started at that revision, whose changes are then omitted.
     const params = { from: start > 0 ? start : revision, ...optionsOf(request), ...span };
     const { caller } = this.#stream;
     const known = caller === null ? {} : { caller };
@@ -200,8 +204,7 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
         canceled: true,
         cancel_reason: errorOf(error).message,
       });
-    // A client does not restart a watch that was cancelled, but it resumes all when the stream
-    // ends.
+    // A client does not restart a cancelled watch, but it resumes all watches if the stream fails.
     else this.#stream.end(endOfStream(isOfNode(error) ? errorOf(error) : null));
   }
 }
@@ -213,17 +216,17 @@ const created = (id: number): Reply<"WatchResponse"> => ({ created: true, ...nam
 /** Sent when the history no longer contains changes that a watch still needs. */
 function compacted(id: number, { details }: Failure): Reply<"WatchResponse"> {
   const { oldestRevision } = (details ?? {}) as { readonly oldestRevision?: number };
-  // 0 would look like an ordinary end.
+  // A compact revision of 0 would look like an ordinary cancellation.
   return { ...named(id), canceled: true, compact_revision: oldestRevision ?? 1 };
 }
 
-/** The client can resume the watch at another node, or later at this one. */
+/** Whether the client can resume the watch on another node, or later on this node. */
 const isOfNode = ({ code }: Failure): boolean =>
   code === "SHUTTING_DOWN" || code === "UNAVAILABLE" || code === "NO_QUORUM";
 
-/** Null if the range is empty. */
+/** Returns null if the range is empty. */
 function spanOfWatch({ key, range_end }: Create): Span | null {
-  // The least key is a zero byte.
+  // The smallest key is a single zero byte.
   const from = key.length === 0 ? bytesOf("\0") : key;
   const end = byteString(range_end);
   if (end !== "" && end !== "\0" && end <= byteString(from)) return null;
