@@ -45,7 +45,13 @@ export function errorResponses(name: OperationName, more: readonly ErrorCode[] =
   const write = keepsAnswers(name) ? WRITE_ERRORS : [];
   const { errors } = OPERATIONS[name];
   const byStatus = new Map<string, ErrorCode[]>();
-  for (const code of new Set([...errors, ...COMMON_ERRORS, ...write, ...TRANSPORT_ERRORS, ...more])) {
+  for (const code of new Set([
+    ...errors,
+    ...COMMON_ERRORS,
+    ...write,
+    ...TRANSPORT_ERRORS,
+    ...more,
+  ])) {
     const status = String(ERRORS[code].httpStatus);
     byStatus.set(status, [...(byStatus.get(status) ?? []), code]);
   }

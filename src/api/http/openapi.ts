@@ -84,10 +84,16 @@ function responsesOf(name: OperationName): Json {
     ? { "text/event-stream": { schema: { type: "string" } } }
     : json({ $ref: `#/components/schemas/${name}.result` });
   const responses: Json = {
-    "200": { description: stream ? "A stream of events, until the connection closes." : "Done.", content },
+    "200": {
+      description: stream ? "A stream of events, until the connection closes." : "Done.",
+      content,
+    },
   };
   if (OPERATION_TABLE[name].wait === "pollable")
-    responses["202"] = { description: "Still waiting. Send the request again with the same Idempotency-Key.", content };
+    responses["202"] = {
+      description: "Still waiting. Send the request again with the same Idempotency-Key.",
+      content,
+    };
   return { ...responses, ...errorResponses(name, ["INVALID_JSON"]) };
 }
 

@@ -74,7 +74,10 @@ function decodeBytes(text: string, what: string): string {
   if (!raw.includes("%")) return raw;
   return raw.replace(/%(.{0,2})/gs, (_all, digits: string) => {
     if (!/^[0-9a-fA-F]{2}$/.test(digits))
-      throw refuse(what, `% in the ${what} must be followed by two hex digits; write a literal % as %25`);
+      throw refuse(
+        what,
+        `% in the ${what} must be followed by two hex digits; write a literal % as %25`,
+      );
     return String.fromCharCode(Number.parseInt(digits, 16));
   });
 }

@@ -71,7 +71,10 @@ export function withPreconditions(headers: Conditions, params: Params, revision:
   if (match === undefined && noneMatch === undefined) return params;
   const { prevExist, prevRevision } = params;
   if (prevExist !== undefined || prevRevision !== undefined || (match && noneMatch))
-    throw invalid("If-Match", "give only one condition: If-Match, If-None-Match or a query parameter");
+    throw invalid(
+      "If-Match",
+      "give only one condition: If-Match, If-None-Match or a query parameter",
+    );
   if (noneMatch !== undefined) {
     if (noneMatch.trim() === "*") return { ...params, prevExist: false };
     throw invalid(

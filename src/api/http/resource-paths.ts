@@ -31,7 +31,12 @@ const guard = [
     schema: { type: "string" },
     description: "The name of a lock or the key of a grant that must be held.",
   },
-  { name: "token", in: "query", schema: { type: "integer" }, description: "The fencing token, if heldBy is a lock name." },
+  {
+    name: "token",
+    in: "query",
+    schema: { type: "integer" },
+    description: "The fencing token, if heldBy is a lock name.",
+  },
 ];
 
 /** Lists an operation's parameters as query parameters, except those in `without`. */
@@ -69,11 +74,15 @@ const keyPath = {
   },
   get: {
     operationId: "getKey",
-    summary: "Reads a key. Returns the record as JSON, or the raw value for Accept: application/octet-stream.",
+    summary:
+      "Reads a key. Returns the record as JSON, or the raw value for Accept: application/octet-stream.",
     parameters: [
       key,
       ...query("kv.get", ["key"]),
-      header("If-None-Match", "A revision in quotes. The status is 304 if the key is still at that revision."),
+      header(
+        "If-None-Match",
+        "A revision in quotes. The status is 304 if the key is still at that revision.",
+      ),
     ],
     responses: {
       "200": { description: "The record.", content: { ...content("kv.get.result"), ...raw } },

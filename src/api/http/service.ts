@@ -9,7 +9,8 @@ import { sendFailure, sendJson } from "./unary-calls.js";
 /** If a read takes longer than this, the node counts as unhealthy. */
 const PROBE_WITHIN_MS = 1000;
 const UNCONFIRMED = "no leader confirmed a read within 1 s";
-const BLOCKED = "the leader has not accepted this node's writes for several seconds; use another node";
+const BLOCKED =
+  "the leader has not accepted this node's writes for several seconds; use another node";
 
 /** Registers routes for both GET and HEAD, because some load balancers use HEAD. */
 export const getOn =

@@ -192,7 +192,7 @@ function isQueued(name: OperationName): boolean {
   return wait === "queued" || wait === "pollable";
 }
 
-/** Calls that may wait as long as their client, or a lease, lives. */
+/** Whether a call may wait for as long as its client is connected or a lease is alive. */
 const waits = (name: OperationName): boolean =>
   isQueued(name) || OPERATION_TABLE[name].wait === "blocking";
 

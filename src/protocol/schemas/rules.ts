@@ -37,7 +37,10 @@ function spanProblem({ key, prefix, rangeEnd, toEnd }: Span, path: string): Prob
 
 function someSpanProblem(span: Span, path: string): Problem | null {
   if (span.key === undefined && span.prefix === undefined)
-    return invalid(`${path}key`, `give ${path}key or ${path}prefix; an empty prefix matches all keys`);
+    return invalid(
+      `${path}key`,
+      `give ${path}key or ${path}prefix; an empty prefix matches all keys`,
+    );
   return spanProblem(span, path);
 }
 
@@ -73,7 +76,10 @@ export const leaseRule: Rule = ({ lease, ttlMs }) => {
 
 const polled: Rule = ({ pollMs, waitMs }) => {
   if (pollMs !== undefined && (waitMs === undefined || waitMs === 0))
-    return invalid("pollMs", "pollMs requires waitMs, because it splits that wait into shorter polls");
+    return invalid(
+      "pollMs",
+      "pollMs requires waitMs, because it splits that wait into shorter polls",
+    );
   return null;
 };
 
@@ -97,9 +103,15 @@ const held: Rule = ({ name, names, mode, permits }) => {
     return invalid("permits", "give mode or permits, not both: a semaphore has no shared mode");
   const several = Array.isArray(names) && names.length > 1;
   if (several && permits !== undefined)
-    return invalid("permits", "permits cannot be combined with several names: such locks are always exclusive");
+    return invalid(
+      "permits",
+      "permits cannot be combined with several names: such locks are always exclusive",
+    );
   if (several && mode === "shared")
-    return invalid("mode", "shared mode cannot be combined with several names: such locks are always exclusive");
+    return invalid(
+      "mode",
+      "shared mode cannot be combined with several names: such locks are always exclusive",
+    );
   return null;
 };
 
