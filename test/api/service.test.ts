@@ -412,7 +412,7 @@ describe("invalid HTTP", () => {
     const upgrade = await unaryCalls(
       "GET /version HTTP/1.1\r\nhost: localhost\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n",
     );
-    expect(upgrade).toMatch(/^HTTP\/1.1 400 [\s\S]*INVALID_REQUEST[\s\S]*only at \/v1\/ws/);
+    expect(upgrade).toMatch(/^HTTP\/1.1 400 [\s\S]*INVALID_REQUEST[\s\S]*use \/v1\/ws/);
     const encoded = await node.ask("PUT", "/v1/kv/a", {
       body: "x",
       headers: { "content-encoding": "gzip" },
