@@ -10,6 +10,7 @@ import type { Cancel } from "../base/ports.js";
 import {
   type BulkStream,
   fitsHello,
+  type HandshakeRefusal,
   type Joined,
   type JoinRequest,
   type PeerHost,
@@ -17,7 +18,6 @@ import {
   PeerLinks,
   type PeerNode,
   REFUSAL,
-  type Refusal,
   type UnknownPeer,
 } from "../peer/index.js";
 import type { Configuration, Message } from "../raft/message/index.js";
@@ -411,7 +411,7 @@ export class Links {
     return { ...identity, clientUrls: fitting };
   }
 
-  #admit(peer: PeerIdentity): Refusal | null {
+  #admit(peer: PeerIdentity): HandshakeRefusal | null {
     const verdict = this.#opened.admission.hello(peer.nodeId, peer.incarnation, peer.name);
     if (verdict === "unknown" && !this.#admitsUnknown(peer)) {
       const who = `node ${formatNodeId(peer.nodeId)} (${peer.name})`;
@@ -430,7 +430,7 @@ export class Links {
     return replaced(nameOf(this.#configuration, peer.nodeId));
   }
 
-  #joins(request: JoinRequest): Joined | Refusal {
+  #joins(request: JoinRequest): Joined | HandshakeRefusal {
     const { admission, identity, events } = this.#opened;
     const { name, peerUrls } = request;
     const node = admission.joins(request);
@@ -450,7 +450,7 @@ export class Links {
     if (this.#throttle.allows(message)) this.#options.note("warn", message, details);
   }
 
-  #refused(node: NodeId, by: "them" | "us", { reason, message }: Refusal): void {
+  #refused(node: NodeId, by: "them" | "us", { reason, message }: HandshakeRefusal): void {
     const who = nameOf(this.#configuration, node);
     this.#warn(`connection to ${who} rejected: ${message}`, { reason, by });
     if (by === "us") return;
@@ -465,18 +465,18 @@ export class Links {
   }
 }
 
-function olderCopy(who: string): Refusal {
+function olderCopy(who: string): HandshakeRefusal {
   const message = `member ${who} previously had a longer log, so its data directory is an older copy`;
   return { reason: REFUSAL.memberReplaced, message };
 }
 
 /** This rejection is not final, because the node can be restarted with a different name. */
-function nameTaken(name: string): Refusal {
+function nameTaken(name: string): HandshakeRefusal {
   const message = `the name ${name} belongs to another member; start this node with a different --name`;
   return { reason: REFUSAL.unknownMember, message };
 }
 
-function replaced(who: string): Refusal {
+function replaced(who: string): HandshakeRefusal {
   const message = `member ${who} previously ran with a different data directory`;
   return { reason: REFUSAL.memberReplaced, message };
 }

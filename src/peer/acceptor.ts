@@ -8,7 +8,7 @@ import type { Connection } from "../base/network.js";
 import type { Cancel } from "../base/ports.js";
 import { Channel, type ChannelOwner } from "./channel.js";
 import type { PeerContext } from "./context.js";
-import type { PeerIdentity, Refusal, UnknownPeer } from "./contract.js";
+import type { HandshakeRefusal, PeerIdentity, UnknownPeer } from "./contract.js";
 import { FRAME } from "./frame.js";
 import {
   checkHello,
@@ -23,7 +23,7 @@ import { decodeJoin, encodeJoined } from "./join.js";
 
 export interface AcceptorOwner {
   /** The final check, after the host's. It rejects nodes that are not among the current peers. */
-  checkPeer(identity: PeerIdentity): Refusal | null;
+  checkPeer(identity: PeerIdentity): HandshakeRefusal | null;
   /**
    * The peer was admitted and notified. The channel must be handed to its new owner immediately.
    */
@@ -147,7 +147,7 @@ class IncomingHandshake implements ChannelOwner {
     this.#owner.admitted(this.#channel, identity, purpose);
   }
 
-  #refuse(refusal: Refusal, identity: PeerIdentity | null): void {
+  #refuse(refusal: HandshakeRefusal, identity: PeerIdentity | null): void {
     if (!this.#leave()) return;
     this.#channel.send(FRAME.refused, [encodeRefusal(this.#context.ports.bytes, refusal)]);
     this.#channel.close();

@@ -8,7 +8,7 @@ import { assert } from "../base/assert.js";
 import { DecodeError, Reader, Writer } from "../base/codec.js";
 import type { Channel, ChannelOwner } from "./channel.js";
 import type { PeerContext } from "./context.js";
-import type { BulkStream, PeerNode, Refusal } from "./contract.js";
+import type { BulkStream, HandshakeRefusal, PeerNode } from "./contract.js";
 import { FRAME } from "./frame.js";
 import { PURPOSE } from "./hello.js";
 import { OutgoingHandshake, type OutgoingHandshakeOwner } from "./outgoing-handshake.js";
@@ -107,7 +107,7 @@ export class BulkSender implements BulkStream, OutgoingHandshakeOwner, ChannelOw
     this.#break();
   }
 
-  handshakeRefused(_by: "them" | "us", _refusal: Refusal): void {
+  handshakeRefused(_by: "them" | "us", _refusal: HandshakeRefusal): void {
     this.#isRefused = true; // the link to the same node notifies the host
     this.#break();
   }

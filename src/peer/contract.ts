@@ -43,7 +43,7 @@ export const REFUSAL = {
 } as const;
 export type RefusalReason = (typeof REFUSAL)[keyof typeof REFUSAL];
 
-export interface Refusal {
+export interface HandshakeRefusal {
   readonly reason: RefusalReason;
   /** The reason and the remedy, for the operator of the refused node. */
   readonly message: string;
@@ -131,14 +131,14 @@ export interface PeerHost {
   /** Sent with every ping, and before everything else on a connection. */
   logPosition(): LogPosition;
   /** Checks a peer's position. A refusal is sent to the peer, and nothing more is read from it. */
-  positionOf(peer: NodeId, position: LogPosition): Refusal | null;
+  positionOf(peer: NodeId, position: LogPosition): HandshakeRefusal | null;
   /**
    * Decides whether to admit a peer whose cluster and token match. `decide(null)` admits the peer.
    * Call `decide` at most once, now or later. Both sides make this check for each connection.
    */
-  admit(peer: PeerIdentity, decide: (refusal: Refusal | null) => void): void;
+  admit(peer: PeerIdentity, decide: (refusal: HandshakeRefusal | null) => void): void;
   /** A node that was added asks for its id; its token matches. */
-  joins(request: JoinRequest): Joined | Refusal;
+  joins(request: JoinRequest): Joined | HandshakeRefusal;
   /**
    * Receives a message that `from` addressed to this node. While the link is up, appends and commit
    * indexes arrive in the order sent. Other messages also keep their order among themselves, but
@@ -167,7 +167,7 @@ export interface PeerHost {
    * `node` refuses us, or we refuse it; reported once for each change of the reason. Attempts
    * continue at long intervals.
    */
-  refused(node: NodeId, by: "them" | "us", refusal: Refusal): void;
+  refused(node: NodeId, by: "them" | "us", refusal: HandshakeRefusal): void;
   unknownPeerRefused(peer: UnknownPeer): void;
 }
 

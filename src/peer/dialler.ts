@@ -6,7 +6,7 @@ import type { Address } from "../base/network.js";
 import type { Cancel } from "../base/ports.js";
 import type { Channel } from "./channel.js";
 import type { PeerContext } from "./context.js";
-import type { PeerNode, Refusal } from "./contract.js";
+import type { HandshakeRefusal, PeerNode } from "./contract.js";
 import { PURPOSE } from "./hello.js";
 import { OutgoingHandshake, type OutgoingHandshakeOwner } from "./outgoing-handshake.js";
 
@@ -30,7 +30,7 @@ export class Dialler implements OutgoingHandshakeOwner {
   #cancelPause: Cancel | null = null;
   #problem = "not dialled yet";
   #address: Address | null = null;
-  #refusal: Refusal | null = null;
+  #refusal: HandshakeRefusal | null = null;
 
   constructor(context: PeerContext, peer: PeerNode, owner: DiallerOwner) {
     this.#context = context;
@@ -98,7 +98,7 @@ export class Dialler implements OutgoingHandshakeOwner {
     this.#pause();
   }
 
-  handshakeRefused(by: "them" | "us", refusal: Refusal): void {
+  handshakeRefused(by: "them" | "us", refusal: HandshakeRefusal): void {
     this.#handshake = null;
     this.#problem = `${refusal.reason}: ${refusal.message}`;
     const isNews = this.#refusal?.reason !== refusal.reason;

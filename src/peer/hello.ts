@@ -7,10 +7,10 @@ import { DecodeError, Reader, Writer } from "../base/codec.js";
 import { isCount, type NodeId, nodeId } from "../base/ids.js";
 import type { Bytes } from "../base/ports.js";
 import {
+  type HandshakeRefusal,
   PEER_LIMITS,
   type PeerIdentity,
   REFUSAL,
-  type Refusal,
   type RefusalReason,
 } from "./contract.js";
 
@@ -78,7 +78,7 @@ export function decodeAccepted(bytes: Bytes, payload: Uint8Array): PeerIdentity 
   return identity;
 }
 
-export function encodeRefusal(bytes: Bytes, refusal: Refusal): Uint8Array {
+export function encodeRefusal(bytes: Bytes, refusal: HandshakeRefusal): Uint8Array {
   const writer = new Writer(bytes);
   writer.string(refusal.reason);
   writer.string(bytes.utf8Encode(refusal.message).slice(0, MAX_TEXT_BYTES / 2));
@@ -86,7 +86,7 @@ export function encodeRefusal(bytes: Bytes, refusal: Refusal): Uint8Array {
 }
 
 /** Returns a refusal with a known reason, or throws DecodeError. */
-export function decodeRefusal(bytes: Bytes, payload: Uint8Array): Refusal {
+export function decodeRefusal(bytes: Bytes, payload: Uint8Array): HandshakeRefusal {
   const reader = new Reader(bytes, payload);
   const reason = reader.string("refusal.reason", 64);
   if (!isReason(reason)) throw reader.error("refusal.reason", `${reason} is unknown`);
@@ -98,7 +98,7 @@ export function decodeRefusal(bytes: Bytes, payload: Uint8Array): Refusal {
 /**
  * Returns a refusal if the version, the cluster or the addressed node is wrong, and otherwise null.
  */
-export function checkHello(hello: Hello, own: PeerIdentity): Refusal | null {
+export function checkHello(hello: Hello, own: PeerIdentity): HandshakeRefusal | null {
   if (!hello.understood) return unknownVersion(hello.version);
   const mismatch = checkCluster(hello.identity, own);
   if (mismatch !== null) return mismatch;
@@ -109,21 +109,21 @@ export function checkHello(hello: Hello, own: PeerIdentity): Refusal | null {
   return { reason: REFUSAL.wrongNode, message };
 }
 
-export function unknownVersion(version: number): Refusal {
+export function unknownVersion(version: number): HandshakeRefusal {
   const message = `peer protocol ${version} is not supported (this node speaks ${PEER_VERSION}); upgrade this node`;
   return { reason: REFUSAL.versionTooNew, message };
 }
 
 type Tokened = Pick<PeerIdentity, "name" | "clusterToken">;
 
-export function checkToken(theirs: Tokened, own: Tokened): Refusal | null {
+export function checkToken(theirs: Tokened, own: Tokened): HandshakeRefusal | null {
   if (theirs.clusterToken === own.clusterToken) return null;
   const message = `${theirs.name} has a different cluster token from ${own.name}`;
   return { reason: REFUSAL.tokenMismatch, message };
 }
 
 /** The checks of `checkHello` that apply to both sides. */
-export function checkCluster(theirs: PeerIdentity, own: PeerIdentity): Refusal | null {
+export function checkCluster(theirs: PeerIdentity, own: PeerIdentity): HandshakeRefusal | null {
   const mismatch = checkToken(theirs, own);
   if (mismatch !== null) return mismatch;
   if (theirs.clusterId !== own.clusterId) {

@@ -12,7 +12,7 @@ import type { Address, Connection } from "../base/network.js";
 import type { Bytes, Cancel } from "../base/ports.js";
 import { Channel, type ChannelOwner } from "./channel.js";
 import type { PeerContext } from "./context.js";
-import { type Joined, type JoinRequest, REFUSAL, type Refusal } from "./contract.js";
+import { type HandshakeRefusal, type Joined, type JoinRequest, REFUSAL } from "./contract.js";
 import { FRAME } from "./frame.js";
 import { decodeRefusal, readHead, readText, readUrls, writeHead, writeUrls } from "./hello.js";
 
@@ -78,7 +78,7 @@ export function decodeJoined(bytes: Bytes, payload: Uint8Array): Joined {
  * that member may be behind the others.
  */
 interface PendingRefusal {
-  readonly refusal: Refusal;
+  readonly refusal: HandshakeRefusal;
   /**
    * The attempt at which the refusal becomes final, after every address has been tried twice more.
    */
@@ -88,7 +88,7 @@ interface PendingRefusal {
 export interface JoiningOwner {
   joined(joined: Joined): void;
   /** Called when no other member would reply differently, or no such member can be reached. */
-  refused(refusal: Refusal): void;
+  refused(refusal: HandshakeRefusal): void;
   /**
    * Called when the reason for failing to join through one of the addresses changes. Attempts
    * continue.
@@ -188,7 +188,7 @@ export class Joining implements ChannelOwner {
     this.#owner.joined(joined);
   }
 
-  #refused(refusal: Refusal): void {
+  #refused(refusal: HandshakeRefusal): void {
     if (this.#over) return;
     const { reason, message } = refusal;
     if (reason === REFUSAL.versionTooNew && !this.#isOlder) {
@@ -209,7 +209,7 @@ export class Joining implements ChannelOwner {
     this.#again(message);
   }
 
-  #refuse(refusal: Refusal): void {
+  #refuse(refusal: HandshakeRefusal): void {
     this.stop();
     this.#owner.refused(refusal);
   }

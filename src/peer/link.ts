@@ -17,7 +17,7 @@ import {
 } from "../raft/message/index.js";
 import type { Channel, ChannelOwner } from "./channel.js";
 import type { PeerContext } from "./context.js";
-import type { PeerNode, PeerStatus, Refusal } from "./contract.js";
+import type { HandshakeRefusal, PeerNode, PeerStatus } from "./contract.js";
 import { Dialler, type DiallerOwner } from "./dialler.js";
 import { FRAME, readU32 } from "./frame.js";
 import { decodeRefusal, encodeRefusal } from "./hello.js";
@@ -195,7 +195,7 @@ export class Link implements DiallerOwner {
    * Sends the refusal over this same connection, because another process with the same id, to which
    * the refusal does not apply, may also be connecting.
    */
-  #refuse(channel: Channel, refusal: Refusal): void {
+  #refuse(channel: Channel, refusal: HandshakeRefusal): void {
     channel.send(FRAME.refused, [encodeRefusal(this.#context.ports.bytes, refusal)]);
     channel.close();
     this.#lost(true, refusal.message);

@@ -15,6 +15,7 @@ import { type Channel, Flusher } from "./channel.js";
 import type { PeerContext } from "./context.js";
 import {
   type BulkAttempt,
+  type HandshakeRefusal,
   type JoinRequest,
   PEER_LIMITS,
   PEER_TIMING,
@@ -26,7 +27,6 @@ import {
   type PeerStatus,
   type PeerTiming,
   REFUSAL,
-  type Refusal,
 } from "./contract.js";
 import { PURPOSE, type Purpose } from "./hello.js";
 import { Joining, type JoiningOwner } from "./join.js";
@@ -200,7 +200,7 @@ export class PeerLinks implements AcceptorOwner {
     this.#closeListeners(done);
   }
 
-  checkPeer(identity: PeerIdentity): Refusal | null {
+  checkPeer(identity: PeerIdentity): HandshakeRefusal | null {
     if (this.#links.has(identity.nodeId)) return null;
     const own = this.#context.host.identity();
     const message = `${identity.name} is not among the peers of ${own.name}`;

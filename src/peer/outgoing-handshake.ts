@@ -8,7 +8,7 @@ import type { Address, Connection } from "../base/network.js";
 import type { Cancel } from "../base/ports.js";
 import { Channel, type ChannelOwner } from "./channel.js";
 import type { PeerContext } from "./context.js";
-import { type PeerIdentity, type PeerNode, REFUSAL, type Refusal } from "./contract.js";
+import { type HandshakeRefusal, type PeerIdentity, type PeerNode, REFUSAL } from "./contract.js";
 import { FRAME } from "./frame.js";
 import { checkCluster, decodeAccepted, decodeRefusal, encodeHello, type Purpose } from "./hello.js";
 
@@ -17,7 +17,7 @@ export interface OutgoingHandshakeOwner {
   handshakeDone(channel: Channel): void;
   handshakeFailed(problem: string): void;
   /** One of the two sides has refused the other. */
-  handshakeRefused(by: "them" | "us", refusal: Refusal): void;
+  handshakeRefused(by: "them" | "us", refusal: HandshakeRefusal): void;
 }
 
 export class OutgoingHandshake implements ChannelOwner {
@@ -104,7 +104,7 @@ export class OutgoingHandshake implements ChannelOwner {
     });
   }
 
-  #checkNode(identity: PeerIdentity): Refusal | null {
+  #checkNode(identity: PeerIdentity): HandshakeRefusal | null {
     if (identity.nodeId === this.#peer.id) return null;
     const message = `${identity.name} answered at the address of ${this.#peer.name}`;
     return { reason: REFUSAL.wrongNode, message };
@@ -114,7 +114,7 @@ export class OutgoingHandshake implements ChannelOwner {
     if (this.#finish() && this.#channel !== null) this.#owner.handshakeDone(this.#channel);
   }
 
-  #refused(by: "them" | "us", refusal: Refusal): void {
+  #refused(by: "them" | "us", refusal: HandshakeRefusal): void {
     if (!this.#finish()) return;
     this.#channel?.drop();
     this.#owner.handshakeRefused(by, refusal);

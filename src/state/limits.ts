@@ -1,11 +1,12 @@
 /**
- * The limits that decide what applying a command does. They are part of the replicated state: set
- * when a cluster's state is created, and changed only through the log.
+ * The limits that affect the results of commands. They are part of the replicated state: they are
+ * set when a cluster's state is created and change only through the log. Their names are stored in
+ * snapshots and must not change.
  *
- * A new state begins with the limits of the first release in every version, since nodes of several
- * versions may start a cluster together. Limits that a later version has raised apply from the
- * first entry of a format that only such versions write. So whoever raises one that is taken from
- * the clients' `LIMITS` writes its former number here.
+ * Every version creates a new state with the limits of the first release, because nodes of
+ * different versions may start a cluster together. A raised limit applies from the first entry of a
+ * format that only newer versions write. If you raise a value in the clients' `LIMITS` that is used
+ * here, first copy its old value to this file.
  */
 import { LIMITS } from "holdfast-protocol";
 
@@ -17,7 +18,7 @@ const FIRST_RELEASE = {
   maxTtlMs: 86_400_000,
 } as const;
 
-/** The same ones since format 3: numbers of that format, whatever `LIMITS` says later. */
+/** The raised values since format 3. They belong to that format, even if `LIMITS` changes. */
 const SINCE_FORMAT_3: Record<keyof typeof FIRST_RELEASE, number> = {
   maxValueBytes: 1_572_864,
   maxKeysPerCommand: 100_000,
@@ -36,10 +37,10 @@ export const STATE_LIMITS = {
   maxLockDelayMs: LIMITS.lockDelayMaxMs,
   maxHoldLimitMs: LIMITS.holdMaxMs,
   maxGraceMs: LIMITS.graceMaxMs,
-  /** Lock requests in the wait-for graph. */
+  /** The maximum number of lock requests in the wait-for graph. */
   maxEntangledEntries: 10_000,
   maxMovesPerCommand: 1_000,
-  /** Of which the outcome is remembered; older ones are closed. */
+  /** The number of runs per job whose outcome is remembered. Older runs count as closed. */
   slotsPerJob: 1_024,
   maxLabels: LIMITS.labels,
   maxLabelNameBytes: LIMITS.labelNameBytes,
@@ -52,7 +53,7 @@ export const STATE_LIMITS = {
   minTtlMs: LIMITS.ttlMinMs,
   endedLeasesKept: 10_000,
   endedLeaseKeptMs: 600_000,
-  /** Grants and waits. */
+  /** The number of ended grants and waits that are remembered. */
   endedEntriesKept: 32_768,
   endedEntryKeptMs: 600_000,
   recentPerLine: 16,
@@ -71,10 +72,7 @@ export const STATE_LIMITS = {
 
 export type StateLimits = { readonly [Name in keyof typeof STATE_LIMITS]: number };
 
-/**
- * The limits with the values that format 3 has raised. A limit that was configured differently
- * stays.
- */
+/** Applies the limits that format 3 raised, except those that were configured to other values. */
 export function raised(limits: StateLimits): StateLimits {
   const next: { -readonly [Name in keyof StateLimits]: number } = { ...limits };
   for (const name of Object.keys(FIRST_RELEASE) as (keyof typeof FIRST_RELEASE)[]) {
@@ -86,8 +84,8 @@ export function raised(limits: StateLimits): StateLimits {
 const DAY_MS = 86_400_000;
 
 /**
- * Since format 4 the end of a grant is remembered for a day, so that one can see who had the lock
- * of a nightly job. `endedEntriesKept` bounds them as before.
+ * Since format 4, ended grants are remembered for a day, so that an operator can see who held the
+ * lock of a nightly job. `endedEntriesKept` still limits their number.
  */
 export function rememberedForDay(limits: StateLimits): StateLimits {
   if (limits.endedEntryKeptMs !== STATE_LIMITS.endedEntryKeptMs) return limits;

@@ -1,7 +1,7 @@
 /**
- * The state machine: applies log entries and serves reads. The modules beside it implement the
- * commands. This one defines their order and what surrounds each: deduplication before, grants
- * after.
+ * The state machine applies log entries. The feature folders implement the commands. This file
+ * defines their order and the steps around each command: deduplication and the permission check
+ * before it, and granting waiters after it.
  */
 
 import { assert } from "../base/assert.js";
@@ -51,7 +51,7 @@ export class StateMachine {
   readonly #isLive: (result: CommandResult) => boolean;
   #stop: StateStop | null = null;
 
-  /** An empty state with these limits; or, for a loader, the `state` it has built. */
+  /** Creates an empty state with these limits, or wraps a `state` that the loader has built. */
   constructor(bytes: Bytes, limits: StateLimits = STATE_LIMITS, state?: ReplicatedState) {
     this.#bytes = bytes;
     const held = state ?? new ReplicatedState(bytes, limits);
@@ -73,7 +73,7 @@ export class StateMachine {
   get appliedIndex(): number {
     return this.#state.appliedIndex;
   }
-  /** Is 1 if nothing was ever written. */
+  /** The current revision. It is 1 if nothing was ever written. */
   get revision(): number {
     return this.#state.revision;
   }
@@ -96,8 +96,8 @@ export class StateMachine {
   }
 
   /**
-   * Applies one committed entry. An empty payload only advances the index. A stop is returned before
-   * anything has changed, and every later call returns it again.
+   * Applies one committed entry. An empty payload only advances the index. A stop is returned
+   * before anything has changed, and every later call returns it again.
    *
    * @throws CommandFailure if a bug is hit
    */
@@ -122,7 +122,7 @@ export class StateMachine {
     return null;
   }
 
-  /** @throws CommandFailure after any error: the state may be half changed */
+  /** @throws CommandFailure after any error, which may leave the state partly modified */
   #applyAll(index: number): void {
     const state = this.#state;
     const entry = this.#entry;
@@ -144,13 +144,13 @@ export class StateMachine {
 
   #moveTime(clusterTimeMs: number, wallTimeMs: number): void {
     const state = this.#state;
-    // Greater times (which no leader's clock reaches) would make deadlines inexact.
+    // Larger values, which no real clock reaches, would make deadline arithmetic inexact.
     const timeMs = Math.min(clusterTimeMs, MAX_CLUSTER_TIME_MS);
     if (timeMs > state.clusterTimeMs) state.clusterTimeMs = timeMs;
     state.wallTimeMs = wallTimeMs;
   }
 
-  /** Forgets what was kept for a time. */
+  /** Drops ended leases, ended requests and stored responses whose retention has passed. */
   #forget(): void {
     const state = this.#state;
     const { limits, clusterTimeMs: now } = state;
@@ -185,9 +185,9 @@ export class StateMachine {
   }
 
   /**
-   * The command's result, or that of its first execution. Refusals are stored too. Example: a
-   * client is refused with `STATE_FULL` and gives up. A second copy of its command, sent through
-   * another node, arrives later, when there is space. It must not be executed.
+   * Executes the command, or returns the result of its first execution. Refusals are stored too.
+   * For example, a client receives `STATE_FULL` and gives up. If a second copy of its command
+   * arrives through another node when there is space again, that copy must not be executed.
    */
   #once(command: Command): CommandResult {
     const { client, idempotencyKey } = this.#entry;
@@ -224,7 +224,7 @@ export class StateMachine {
     return result;
   }
 
-  /** Updates a stored result: that of an acquire becomes the present status of its request. */
+  /** Refreshes a stored result. A retried acquire receives the current status of its request. */
   #presentResult(first: CommandResult): CommandResult {
     const key = requestKeyOf(first);
     return key === "" ? first : requestStatus(this.#state, key);
@@ -315,13 +315,16 @@ export class StateMachine {
   }
 }
 
-/** A claim that found no item changed nothing, and its node asks again under the same identity. */
+/** Whether a claim found no item, and its node will retry under the same request identity. */
 function asksAgain(command: Command, result: CommandResult): command is CommandOf<"queue.claim"> {
   if (command.kind !== "queue.claim" || result.kind !== "claimed") return false;
   return command.asksAgain && result.count === 0;
 }
 
-/** Reserves the place of its response, however many requests its client makes while it waits. */
+/**
+ * A placeholder that reserves the response's slot, however many other requests the client makes
+ * while the claim waits.
+ */
 const openClaim = ({ lease }: CommandOf<"queue.claim">): ClaimedResult => ({
   kind: "claimed",
   token: 0,

@@ -1,7 +1,7 @@
 /**
  * The events that `apply` reports, as method calls in order. The objects belong to the state; they
- * never change and may be kept. Implemented by the replica and by tests. Methods may read from the
- * machine, but must not call `apply`.
+ * are immutable and may be kept. The replica and tests implement this interface. Its methods may
+ * read from the machine, but must not call `apply`.
  */
 import type { CommandResult, EndReason } from "./command/result.js";
 import type { Blame } from "./lock/ended.js";
@@ -14,9 +14,9 @@ export interface LeaseView {
   readonly ttlMs: number;
   readonly owner: string;
   readonly labels: Readonly<Record<string, string>>;
-  /** A private lease: the key of the lock request that it belongs to; else "". */
+  /** For a private lease, the key or claim that owns it. Otherwise "". */
   readonly belongsTo: string;
-  /** The number of the user who made it; 0: nobody that was known. */
+  /** The id of the user who created the lease, or 0 for an unauthenticated caller. */
   readonly user: number;
 }
 
@@ -27,13 +27,13 @@ export interface RequestEnd {
   readonly token: number;
   readonly lease: string;
   readonly reason: EndReason;
-  /** The revision that removed it. */
+  /** The revision that removed the request. */
   readonly revision: number;
-  /** How long it held or waited, in cluster time. */
+  /** How long the request held the lock or waited, in cluster time. */
   readonly heldMs: number;
-  /** Who ended it, if another client did. */
+  /** Who broke the lock, if it was broken. */
   readonly blame?: Blame;
-  /** It was broken, since its user has lost the right to it. */
+  /** Set if the lock was broken because its user lost the permission for it. */
   readonly isDenied?: true;
 }
 
@@ -56,7 +56,7 @@ export interface Move {
   readonly lease: string;
 }
 
-/** A claim on an item of a work queue has ended before its lease, and not by its worker. */
+/** A claim on a work queue item was taken from its worker while the lease was still live. */
 export interface ClaimEnd {
   readonly queue: string;
   readonly token: number;
@@ -71,21 +71,21 @@ export interface MachineOutput {
   wrote(change: Change): void;
   leaseGranted(lease: LeaseView): void;
   leaseEnded(lease: LeaseView, reason: EndReason): void;
-  /** A request is granted, at its creation or after waiting. */
+  /** A request was granted, either immediately or after waiting. */
   granted(grant: Grant): void;
   /** A grant has ended, for whatever reason. */
   grantEnded(end: RequestEnd): void;
   /** A request left its queue without having been granted. */
   waitEnded(end: RequestEnd): void;
   yieldAsked(ask: YieldAsk): void;
-  /** After `waitEnded` of the old key, with reason `moved`. */
+  /** Follows the `waitEnded` event of the old key, whose reason is `moved`. */
   moved(move: Move): void;
   /** Items of this work queue can be claimed now. */
   itemsClaimable(queue: string): void;
   claimEnded(end: ClaimEnd): void;
   /**
-   * These may do less than before, so what they have open is to be checked again. `from`: numbers
-   * of users and tokens; null: perhaps everybody.
+   * These callers may have lost permissions, so their open streams and waits must be rechecked.
+   * `from` lists user and token ids, or is null if any caller may be affected.
    */
   permissionsRevoked(from: readonly number[] | null): void;
 }
@@ -106,7 +106,7 @@ export const SILENT: MachineOutput = {
   permissionsRevoked() {},
 };
 
-/** This program cannot apply further entries: the process must log why and stop. */
+/** This program cannot apply further entries. The process must log the reason and exit. */
 export interface StateStop {
   readonly code: "STATE_FORMAT_TOO_NEW";
   readonly message: string;

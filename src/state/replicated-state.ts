@@ -1,6 +1,6 @@
 /**
- * All data of the state machine: what belongs to the state and is part of a snapshot, and the
- * indexes over it, which a loader rebuilds. It has no rules; those are in the modules beside it.
+ * All data of the state machine: the replicated state, which snapshots contain, and the indexes
+ * over it, which the snapshot loader rebuilds. The rules are in the feature folders.
  */
 import { assert } from "../base/assert.js";
 import { DeadlineHeap } from "../base/deadline-heap.js";
@@ -30,9 +30,9 @@ import { History } from "./watch/history.js";
 import { WorkQueues } from "./work-queue/work-queues.js";
 
 export class ReplicatedState {
-  // State.
+  // The replicated state.
   limits: StateLimits;
-  /** The newest format of the log entries applied so far; every member reads it. */
+  /** The newest log entry format applied so far. Every member can read it. */
   entryFormat = FIRST_ENTRY_FORMAT;
   appliedIndex = 0;
   revision = 1;
@@ -43,30 +43,30 @@ export class ReplicatedState {
   readonly endedLeases = new EndedLeases();
   readonly endedRequests = new EndedRequests();
   readonly history = new History();
-  /** The revision of the last `kv.compact`; 0: there was none. */
+  /** The revision of the last `kv.compact`, or 0. */
   compactRevision = 0;
   readonly dedup = new DedupTable();
-  /** Configured lock settings, by queue name. */
+  /** Configured lock settings, by lock name. */
   readonly lockSettings = new KeyMap<LockSettings>();
   readonly slots = new Slots();
   readonly quietTime = new QuietTime();
   readonly workQueues = new WorkQueues();
   readonly access = new Access();
-  /** The commands that were skipped, in the order of the log: `skipping.ts`. */
+  /** The commands that were skipped, in log order. See `skipping.ts`. */
   skipped: readonly string[] = [];
   postponed = NOTHING_POSTPONED;
-  /** What is left to delete below directories, oldest first. */
+  /** The directories that remain to be cleared, oldest first. */
   readonly clearings = new SnapshotQueue<Clearing>();
 
-  // Indexes over it.
+  // Indexes over the replicated state.
   readonly leaseKeys = new LeaseKeys();
   readonly lockQueues = new LockQueues();
   readonly waitGraph = new WaitGraph();
   /** Keys of requests that have a deadline. */
   readonly deadlines = new DeadlineHeap<string>();
-  /** Requeued requests: the present key, by the first one. */
+  /** Maps the original key of each requeued request to its current key. */
   readonly moved = new Map<string, string>();
-  /** Of records, leases and stored responses; the history has its own count. */
+  /** The size of records, leases, lock settings and clearings. Other tables count their own. */
   bytes = 0;
 
   readonly applying = new ApplyContext();
@@ -80,19 +80,19 @@ export class ReplicatedState {
     this.keys = new SequencedKeys(bytes);
   }
 
-  /** A copy was restored, and clients may still hold what it does not know: nothing is granted. */
+  /** Whether the quiet time after a restore is in progress, during which nothing is granted. */
   get isQuiet(): boolean {
     return this.quietTime.untilMs > this.clusterTimeMs;
   }
 
-  /** Called for an entry of a newer format than before, which shows that every member reads it. */
+  /** Called for the first entry of a newer format, which proves that every member can read it. */
   upgrade(format: number): void {
     if (this.entryFormat < 3 && format >= 3) this.limits = raised(this.limits);
     if (this.entryFormat < 4 && format >= 4) this.limits = rememberedForDay(this.limits);
     this.entryFormat = format;
   }
 
-  /** The present entry's time, shared by all that the entry does. */
+  /** The time of the current entry, as one object that all its changes share. */
   get now(): Timestamp {
     const { clusterTimeMs, wallTimeMs } = this;
     const now = this.#now;
@@ -101,19 +101,19 @@ export class ReplicatedState {
     return this.#now;
   }
 
-  /** Begins a write: every change until the next call belongs to this revision. */
+  /** Begins a write. Every change until the next call belongs to the returned revision. */
   beginWrite(): number {
     this.revision++;
     this.applying.sub = 0;
     return this.revision;
   }
 
-  /** The present key of a request, given its first or present one. */
+  /** Returns the current key of a request, given its original or current key. */
   movedKey(key: string): string {
     return this.moved.size === 0 ? key : (this.moved.get(key) ?? key);
   }
 
-  /** Keys of all requests of a multi-lock, in their order; empty for any other request. */
+  /** Returns the keys of a multi-lock's requests in order, or an empty list for a single lock. */
   groupOf({ request }: KvRecord): readonly string[] {
     const group = request === null ? NO_GROUP : request.extra.group;
     const [first] = group;
@@ -126,12 +126,12 @@ export class ReplicatedState {
     return leading.request.extra.group;
   }
 
-  /** The locks that a group of requests is for. */
+  /** Returns the lock names of a group of requests. */
   namesOf(group: readonly string[]): string[] {
     return group.map(key => this.kv.get(key)?.request?.name ?? "");
   }
 
-  /** The configured settings of the queue of that name. */
+  /** Returns the configured settings of a lock. */
   settingsOf(name: string): LockSettings | undefined {
     return this.lockSettings.size === 0 ? undefined : this.lockSettings.get(name);
   }

@@ -1,4 +1,4 @@
-/** What follows when a command, or what was due, has changed the state. */
+/** The work that follows each command, and each deadline, that changed the state. */
 import { endOwnLeasesLeft } from "./kv/remove.js";
 import { settleQueues } from "./lock/admit.js";
 import type { ReplicatedState } from "./replicated-state.js";

@@ -1,28 +1,28 @@
 /**
- * The way out when applying a committed command throws. All nodes apply the same log, so all would
- * end, and end again at each start. The error therefore names the command, and operators can have
- * every member skip exactly that one:
+ * Recovers from a committed command that throws when it is applied. All nodes apply the same log,
+ * so all of them would crash, and would crash again on every restart. The error therefore
+ * identifies the command, and operators can make every member skip exactly that command:
  *
  *     entry 70 has three commands, and the second throws on n1, n2 and n3
- *     each ends with "70.2.5f3a9c01": entry, position, checksum of the command
- *     started with that id, each refuses the second command, and applies the other two
+ *     each node exits with "70.2.5f3a9c01" (entry, position, checksum of the command)
+ *     restarted with that id, each node rejects the second command and applies the other two
  *
- * What was skipped is part of the state: members compare it (`src/replica/skipping/`),
- * and a snapshot brings it to those that never saw the entry.
+ * The list of skipped commands is part of the state. Members compare it (see
+ * `src/replica/skipping/`), and snapshots carry it to members that never saw the entry.
  */
 import type { Command } from "./command/command.js";
 import { type Refusal, refuse } from "./command/result.js";
 import type { ReplicatedState } from "./replicated-state.js";
 import { StateDigest } from "./snapshot/digest.js";
 
-/** Applying a command has thrown. The state may be half changed: the process must end at once. */
+/** Applying a command threw. The state may be partly modified, so the process must exit. */
 export class CommandFailure extends Error {
   override readonly name = "CommandFailure";
   /** The log entry's index. */
   readonly index: number;
-  /** The kind of the command, or what else the entry was doing. */
+  /** The kind of the command, or a description of what else the entry was doing. */
   readonly kind: string;
-  /** What `skip` takes. */
+  /** The id to pass to `StateMachine.skip`. */
   readonly id: string;
 
   constructor(index: number, kind: string, id: string, cause: unknown) {
@@ -33,28 +33,30 @@ export class CommandFailure extends Error {
   }
 }
 
-/** Of an id, after something that throws although it is skipped: nothing at all is done with it. */
+/**
+ * The id suffix for a command that throws even when skipped. Such a command is ignored entirely.
+ */
 const UNRECORDED = ".unrecorded";
 const ID_FORM = /^([1-9][0-9]{0,15})\.([0-9]{1,6})\.[0-9a-f]{8}(\.unrecorded)?$/;
 const SINCE_FORMAT = 4;
-/** So many are remembered, the newest: operators skip one in years. */
+/** The number of most recent skips that are remembered. In practice, skips are years apart. */
 export const MAX_SKIPPED = 1_000;
 /**
- * What the cluster does by itself would be tried again at once, and throw again. So it waits for so
- * long: the time to remove what it belongs to.
+ * The cluster issues some commands itself, and would retry a skipped one immediately and crash
+ * again. Such work is postponed for this long, so that an operator can remove its cause.
  */
 const POSTPONED_MS = 3_600_000;
 
-/** What must wait, until which cluster time; usually nothing. Part of the state. Immutable. */
+/** The cluster times until which automatic work is postponed. It is immutable and replicated. */
 export interface Postponed {
-  /** To end what is due. */
+  /** Postpones the processing of deadlines. */
   readonly deadlinesMs: number;
-  /** To forget what was kept for a time. */
+  /** Postpones dropping data whose retention has passed. */
   readonly forgettingMs: number;
-  /** To expire these leases. */
+  /** Postpones the expiry of `leases`. */
   readonly expiryMs: number;
   readonly leases: ReadonlySet<string>;
-  /** To change the replicated limits. */
+  /** Postpones changes to the replicated limits. */
   readonly limitsMs: number;
 }
 
@@ -66,7 +68,7 @@ export const NOTHING_POSTPONED: Postponed = {
   limitsMs: 0,
 };
 
-/** The log entry that an id names; null: it is no id. */
+/** Returns the log index in a skip id, or null if the id is malformed. */
 export function entryOfSkipped(id: string): number | null {
   const found = ID_FORM.exec(id);
   return found === null ? null : Number(found[1]);
@@ -94,18 +96,18 @@ function postponeExpiry(state: ReplicatedState, leases: readonly string[]): void
   state.postponed = { ...postponed, expiryMs, leases: new Set([...before, ...leases]) };
 }
 
-/** Follows the commands of one entry after the other, and knows which are to be skipped. */
+/** Tracks the position within the current entry, and decides which commands are skipped. */
 export class Skipping {
   readonly #bytesOf: () => Uint8Array;
   readonly #byEntry = new Map<number, Set<string>>();
   #ids: ReadonlySet<string> | null = null;
   #index = 0;
-  /** 0: what the entry does before its first command. */
+  /** Position 0 is the work that an entry does before its first command. */
   #position = 0;
-  /** The present command is refused instead of executed. */
+  /** Whether the current command is rejected instead of executed. */
   isRefused = false;
 
-  /** `bytesOf`: of the present command, or at position 0 of the entry. */
+  /** `bytesOf` returns the current command's bytes, or the whole entry at position 0. */
   constructor(bytesOf: () => Uint8Array) {
     this.#bytesOf = bytesOf;
   }
@@ -120,7 +122,7 @@ export class Skipping {
     }
   }
 
-  /** An entry begins. */
+  /** Called at the start of each entry. */
   begin(index: number, state: ReplicatedState): void {
     this.#index = index;
     this.#position = 0;
@@ -140,7 +142,7 @@ export class Skipping {
     }
   }
 
-  /** The next command of the entry begins. Returns whether anything is to be done with it. */
+  /** Moves to the next command. Returns false if the command must be ignored entirely. */
   next(state: ReplicatedState): boolean {
     this.#position++;
     if (this.#ids === null) return true;
@@ -152,7 +154,7 @@ export class Skipping {
     return !isUnrecorded;
   }
 
-  /** The error to be thrown for what was thrown by the present step. */
+  /** Wraps an error that the current step threw. */
   failure(kind: string, cause: unknown): CommandFailure {
     const id = this.#id() + (this.isRefused ? UNRECORDED : "");
     const what = this.#position === 0 ? "what is due" : kind;
@@ -166,7 +168,10 @@ export class Skipping {
   }
 }
 
-/** Programs that cannot skip a command stop at the next entry, since their state differs. */
+/**
+ * Records a skip. It also raises the format, so that older programs, which cannot skip and would
+ * diverge, stop at the next entry.
+ */
 function note(state: ReplicatedState, id: string): void {
   if (state.entryFormat < SINCE_FORMAT) state.upgrade(SINCE_FORMAT);
   state.skipped = [...state.skipped, id].slice(-MAX_SKIPPED);

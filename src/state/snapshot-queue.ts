@@ -1,11 +1,11 @@
 /**
- * A FIFO queue in chunks that are only appended to. An iterator over its present content is created
- * without copying an item, and is not affected by later changes. For data that is remembered in
- * order of time: history, ended leases, ended requests.
+ * A FIFO queue made of append-only chunks. An iterator over its current content copies no items and
+ * is not affected by later changes. It holds data that is kept in time order: the history, ended
+ * leases and ended requests.
  *
- * A chunk is freed as a whole, so removed items stay in memory until the last item of their chunk
- * is removed. Therefore chunks are limited in bytes as well as in items: of 256 values of 1 MiB
- * that are removed one by one, only a few are still in memory.
+ * A chunk is freed as a whole, so a removed item stays in memory until the rest of its chunk is
+ * removed. Chunks are therefore limited in bytes as well as in items. If 256 values of 1 MiB are
+ * removed one by one, only a few of them remain in memory at any time.
  */
 const CHUNK_ITEMS = 256;
 const CHUNK_BYTES = 1024 * 1024;
@@ -16,12 +16,12 @@ class Chunk<T> {
   bytes = 0;
   next: Chunk<T> | null = null;
 
-  /** Allocated in full, since an array that grows is copied again and again. */
+  /** The array is allocated at full size, because a growing array is copied repeatedly. */
   constructor(items = new Array<T>(CHUNK_ITEMS)) {
     this.items = items;
   }
 
-  /** The same items, and nothing behind them. */
+  /** Returns a chunk with the same items and no link to the next chunk. */
   alone(): Chunk<T> {
     const chunk = new Chunk<T>(this.items);
     chunk.length = this.length;
@@ -46,9 +46,9 @@ export class SnapshotQueueIterator<T> {
   }
 
   /**
-   * The same iterator for one that is kept while the queue goes on, such as that of a snapshot. It
-   * does not hold what is added to the queue and removed meanwhile. Takes time proportional to the
-   * number of chunks.
+   * Returns an equivalent iterator that is safe to keep for a long time, as a snapshot does. It
+   * does not retain items that are added to the queue later. Takes time proportional to the number
+   * of chunks.
    */
   toKeep(): SnapshotQueueIterator<T> {
     if (this.#chunk === null) return this;
@@ -82,7 +82,7 @@ export class SnapshotQueueIterator<T> {
 export class SnapshotQueue<T> {
   #head = new Chunk<T>();
   #tail: Chunk<T> = this.#head;
-  /** How many items of the first chunk are removed. */
+  /** The number of items that have been removed from the first chunk. */
   #gone = 0;
   #size = 0;
 
@@ -90,7 +90,7 @@ export class SnapshotQueue<T> {
     return this.#size;
   }
 
-  /** `bytes`: how much memory the item keeps, if that can be much. */
+  /** Pass the item's size as `bytes` if it can retain a lot of memory. */
   push(item: T, bytes = 0): void {
     let tail = this.#tail;
     if (tail.isFull) {
@@ -103,7 +103,7 @@ export class SnapshotQueue<T> {
     this.#size++;
   }
 
-  /** The oldest item; undefined if empty. */
+  /** Returns the oldest item, or undefined if the queue is empty. */
   first(): T | undefined {
     this.#skipSpentChunk();
     return this.#head.items[this.#gone];
@@ -118,7 +118,7 @@ export class SnapshotQueue<T> {
     return item;
   }
 
-  /** An iterator over all present items, to be kept as long as you like. */
+  /** Returns an iterator over all current items, which is safe to keep for a long time. */
   walk(): SnapshotQueueIterator<T> {
     this.#skipSpentChunk();
     return new SnapshotQueueIterator(this.#head, this.#gone, this.#size).toKeep();

@@ -1,6 +1,6 @@
 /**
- * A point in time by both clocks of a log entry. All changes of one entry share one object: numbers
- * of this size take memory of their own, and a lock request has four of them.
+ * A point in time on both clocks of a log entry. All changes of one entry share one object, because
+ * numbers this large are heap-allocated and a lock request has four of them.
  */
 export class Timestamp {
   /** Cluster time. */
@@ -14,5 +14,5 @@ export class Timestamp {
   }
 }
 
-/** For what has not happened yet. */
+/** The timestamp of something that has not happened yet. */
 export const NEVER = new Timestamp(0, 0);

@@ -1,27 +1,25 @@
 /**
- * How much work log entries may hold. All nodes apply the same entry at the same time and answer
- * nobody meanwhile, not even keep-alives. So one entry must not take much longer than 10 ms.
+ * The work budget of a log entry. All nodes apply the same entry at the same time and serve no
+ * requests meanwhile, not even keep-alives, so one entry must not take much longer than 10 ms.
  *
- * The node that receives a command estimates its work and writes it before the command; the leader
- * begins a new entry where the estimates would exceed `ENTRY_WORK`. What a command really does is
- * counted while the entry is applied: beyond `MAX_WORK`, later commands of the entry are refused.
- * That happens only if the estimates were far off. See
+ * The node that receives a command estimates its work and encodes the estimate before the command.
+ * The leader starts a new entry when the estimates would exceed `ENTRY_WORK`. The actual work is
+ * counted while the entry is applied, and once it exceeds `MAX_WORK`, later commands of the entry
+ * are rejected. That happens only if the estimates were far off. See
  * docs/internals/adr/0010-work-budget-of-a-log-entry.md.
  */
 
 /**
- * What steps of a command cost, in units of one record that a range read looks at: about 0.25 µs.
- * Like `MAX_WORK` and `FREE_WORK` these are part of the entry format, since every node must refuse
- * the same commands.
+ * The cost of each kind of step. One unit is one record examined by a range read, about 0.25 µs.
+ * Like `MAX_WORK` and `FREE_WORK`, these values are part of the entry format, because every node
+ * must reject the same commands.
  */
 export const WORK = { record: 1, change: 20, move: 50, endedKey: 40, yieldRequest: 12 } as const;
 
-/**
- * What the leader puts into one entry; a command that exceeds it alone has an entry of its own.
- */
+/** The work that the leader puts into one entry. A larger command gets an entry of its own. */
 export const ENTRY_WORK = 40_000;
 
-/** A command that begins below it is done to its end. */
+/** A command that starts while the entry's work is below this limit always runs to completion. */
 export const MAX_WORK = 60_000;
 
 /** A command that needs no more than this is never refused because of others in its entry. */

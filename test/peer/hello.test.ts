@@ -14,7 +14,7 @@ import {
   encodeRefusal,
   PURPOSE,
 } from "../../src/peer/hello.js";
-import { REFUSAL, type Refusal } from "../../src/peer/index.js";
+import { type HandshakeRefusal, REFUSAL } from "../../src/peer/index.js";
 import { nodeBytes, nodeChecksum } from "../../src/server/ports/index.js";
 import { linkedPair, memory, type RecordingNode } from "./recording-node.js";
 
@@ -76,7 +76,7 @@ describe("a hello", () => {
       const { loop, node } = memory();
       const a = node(1);
       const b = node(2);
-      const refusal: Refusal = { reason, message: "remove it and add it again" };
+      const refusal: HandshakeRefusal = { reason, message: "remove it and add it again" };
       a.onAdmit = (_, decide) => decide(refusal);
       a.start([b]);
       b.start([a]);
@@ -127,7 +127,7 @@ describe("a hello", () => {
     const { loop, node } = memory();
     const a = node(1);
     const b = node(2);
-    const deciding: ((refusal: Refusal | null) => void)[] = [];
+    const deciding: ((refusal: HandshakeRefusal | null) => void)[] = [];
     a.onAdmit = (_, decide) => deciding.push(decide);
     a.start([b]);
     b.start([a]);

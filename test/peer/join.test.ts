@@ -7,7 +7,12 @@ import { describe, expect, test } from "vitest";
 import { DecodeError } from "../../src/base/codec.js";
 import { nodeId } from "../../src/base/ids.js";
 import type { Address } from "../../src/base/network.js";
-import { type Joined, type JoinRequest, REFUSAL, type Refusal } from "../../src/peer/index.js";
+import {
+  type HandshakeRefusal,
+  type Joined,
+  type JoinRequest,
+  REFUSAL,
+} from "../../src/peer/index.js";
 import {
   decodeJoin,
   decodeJoined,
@@ -34,7 +39,7 @@ const ANSWER: Joined = {
 function ask(node: RecordingNode, addresses: readonly Address[], request = ASKED) {
   const told: string[] = [];
   let joined: Joined | null = null;
-  let refusal: Refusal | null = null;
+  let refusal: HandshakeRefusal | null = null;
   const stop = node.links.join(addresses, request, {
     joined: answer => {
       joined = answer;
@@ -131,7 +136,7 @@ describe("a node that was added", () => {
     member.onJoin = () => ({ reason: REFUSAL.memberReplaced, message: "known with another one" });
     const { refusal, joined } = ask(node(2), [member.address], { ...ASKED, ...change });
     expect(loop.runUntil(() => refusal() !== null, 5_000)).toBe(true);
-    expect((refusal() as Refusal | null)?.reason).toBe(reason);
+    expect((refusal() as HandshakeRefusal | null)?.reason).toBe(reason);
     const { length: asked } = member.unknownPeers;
     loop.advance(10_000);
     expect(member.unknownPeers).toHaveLength(asked);

@@ -5,6 +5,7 @@ import type { Bytes, Clock, EndOfTurn } from "../../src/base/ports.js";
 import { SeededRandom } from "../../src/base/random.js";
 import {
   type BulkSink,
+  type HandshakeRefusal,
   type Joined,
   type JoinRequest,
   type LogPosition,
@@ -15,7 +16,6 @@ import {
   type PeerLimits,
   PeerLinks,
   REFUSAL,
-  type Refusal,
   type UnknownPeer,
 } from "../../src/peer/index.js";
 import type { Message } from "../../src/raft/message/index.js";
@@ -46,10 +46,12 @@ export class RecordingNode implements PeerHost {
   /** What it says in its pings; a test may change it. */
   position: LogPosition = { process: 1, batches: 0 };
   readonly positions: LogPosition[] = [];
-  refusesPosition: Refusal | null = null;
-  onAdmit: (peer: PeerIdentity, decide: (refusal: Refusal | null) => void) => void = (_, decide) =>
-    decide(null);
-  onJoin: (request: JoinRequest) => Joined | Refusal = ({ name }) => ({
+  refusesPosition: HandshakeRefusal | null = null;
+  onAdmit: (peer: PeerIdentity, decide: (refusal: HandshakeRefusal | null) => void) => void = (
+    _,
+    decide,
+  ) => decide(null);
+  onJoin: (request: JoinRequest) => Joined | HandshakeRefusal = ({ name }) => ({
     reason: REFUSAL.unknownMember,
     message: `no member ${name} is known`,
   });
@@ -86,7 +88,7 @@ export class RecordingNode implements PeerHost {
     return this.position;
   }
 
-  positionOf(_: NodeId, position: LogPosition): Refusal | null {
+  positionOf(_: NodeId, position: LogPosition): HandshakeRefusal | null {
     this.positions.push(position);
     return this.refusesPosition;
   }
@@ -106,11 +108,11 @@ export class RecordingNode implements PeerHost {
   identity(): PeerIdentity {
     return this.says;
   }
-  admit(peer: PeerIdentity, decide: (refusal: Refusal | null) => void): void {
+  admit(peer: PeerIdentity, decide: (refusal: HandshakeRefusal | null) => void): void {
     this.admitted.push(peer);
     this.onAdmit(peer, decide);
   }
-  joins(request: JoinRequest): Joined | Refusal {
+  joins(request: JoinRequest): Joined | HandshakeRefusal {
     return this.onJoin(request);
   }
 
@@ -135,7 +137,7 @@ export class RecordingNode implements PeerHost {
   linkDown(node: NodeId, startedByUs: boolean): void {
     this.events.push(`down ${node} by ${startedByUs ? "us" : "them"}`);
   }
-  refused(node: NodeId, by: "them" | "us", refusal: Refusal): void {
+  refused(node: NodeId, by: "them" | "us", refusal: HandshakeRefusal): void {
     this.events.push(`refused ${node} by ${by}: ${refusal.reason}`);
   }
   unknownPeerRefused(peer: UnknownPeer): void {

@@ -10,7 +10,8 @@ export interface Rules<T> {
   /**
    * Whether the command may use the reserved part of the deduplication tables (see
    * `dedup/retention.ts`). It is false for bulk writes of keys, items and sequences, so that they
-   * cannot crowd out locks and leases. The value affects results and must never change once released.
+   * cannot crowd out locks and leases. The value affects results and must never change once
+   * released.
    */
   readonly dedupReserve: boolean;
   /**
@@ -86,7 +87,7 @@ export class Codec<Table extends Declarations> {
   read(from: Reader, number: number, decoding: Decoding): Declared<Table> {
     const declared = this.#byNumber[number];
     if (declared === undefined || declared.since > decoding.format)
-      throw from.error("command", `has number ${number}, which this format does not know`);
+      throw from.error("command", `has number ${number}, which is unknown to this format`);
     const command = declared.fields.read(from, declared.kind, decoding, 0);
     command.kind = declared.kind;
     return command;

@@ -79,7 +79,10 @@ const grantOr = <T extends AnyGuard = never>(
   read: (from, name, { format }) => {
     const guard = readAnyGuard(from);
     if (isGrant(guard) || isOther(guard, format)) return guard as GrantRef | T;
-    throw from.error(name, guard === undefined ? "is missing" : "names something else");
+    throw from.error(
+      name,
+      guard === undefined ? "is missing" : "is of a kind that this command does not accept",
+    );
   },
 });
 

@@ -29,7 +29,7 @@ export function writeValue(into: Writer, value: unknown): void {
   } else if (typeof value === "object") {
     writeObject(into, value);
   } else {
-    throw new AssertionError(`an answer holds a ${typeof value}`);
+    throw new AssertionError(`a stored response cannot contain a ${typeof value}`);
   }
 }
 

@@ -33,7 +33,8 @@ export const put: Field<PutCommand> = {
   },
   read: (from, _name, decoding) => {
     const flags = from.u8("flags");
-    if ((flags & BOTH) === BOTH) throw from.error("flags", "want a key that exists and does not");
+    if ((flags & BOTH) === BOTH)
+      throw from.error("flags", "require the key both to exist and not to exist");
     if (decoding.format < 3 && flags >= WRITE_FLAG.privateLease)
       throw from.error("flags", `${flags} has bits unknown to this format`);
     const key = from.string("key", MAX_STRING_BYTES);
@@ -58,7 +59,8 @@ function readOptions(
   if ((flags & WRITE_FLAG.heldBy) !== 0) command.heldBy = guard.read(from, "grant", decoding, 0);
   if ((flags & WRITE_FLAG.prev) !== 0) command.prev = true;
   if ((flags & WRITE_FLAG.privateLease) === 0) return command;
-  if (command.lease !== undefined) throw from.error("flags", "want two leases");
+  if (command.lease !== undefined)
+    throw from.error("flags", "specify both an existing and a private lease");
   const ttlMs = from.count("ttlMs");
   decoding.end = from.offset;
   command.lease = { id: from.string("lease", MAX_STRING_BYTES), ttlMs };

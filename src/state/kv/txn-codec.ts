@@ -192,7 +192,7 @@ function readCompare(from: Reader, decoding: Decoding): Compare {
   if (target === undefined) throw from.error("target", "is unknown to this format");
   if (op === undefined) throw from.error("operator", "is unknown to this format");
   if (target === "heldBy") {
-    if (op === "<" || op === ">") throw from.error("operator", "does not compare grants");
+    if (op === "<" || op === ">") throw from.error("operator", "cannot be used to compare grants");
     return { target, op, grant: grant.read(from, "grant", decoding, 0) };
   }
   const span = readSpan(from);
@@ -228,7 +228,8 @@ function readRichPut(from: Reader, leases: LeasesToCome): PutStep {
   const cause = (flags & RICH_FLAG.cause) === 0 ? null : PUT_CAUSES[from.u8("cause")];
   if (cause === undefined) throw from.error("cause", "is unknown to this format");
   const put = readPutStep(from);
-  if (lease !== null && put.lease !== undefined) throw from.error("lease", "is one of two");
+  if (lease !== null && put.lease !== undefined)
+    throw from.error("lease", "is given as both an existing and a private lease");
   return {
     ...put,
     ...((flags & KEEP_FLAG.value) === 0 ? {} : { keepValue: true }),
@@ -245,12 +246,13 @@ function readAppendStep(
   leases: LeasesToCome,
 ): Extract<TxnStep, { readonly op: "append" }> {
   if (tag !== STEP_TAG.append && tag !== STEP_TAG.leasedAppend)
-    throw from.error("step", "has a number and is no append");
+    throw from.error("step", "has a sequence but is not an append");
   const made = tag === STEP_TAG.append ? null : readLeaseToCome(from, leases);
   const prefix = from.string("prefix", MAX_STRING_BYTES);
   const value = from.string("value", MAX_STRING_BYTES);
   const named = from.string("lease", MAX_STRING_BYTES);
-  if (made !== null && named !== "") throw from.error("lease", "is one of two");
+  if (made !== null && named !== "")
+    throw from.error("lease", "is given as both an existing and a private lease");
   const lease = made ?? named;
   return { op: "append", prefix, value, ...(lease === "" ? {} : { lease }) };
 }

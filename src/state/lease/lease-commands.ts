@@ -1,7 +1,4 @@
-/**
- * `lease.grant`, `lease.revoke`, `lease.expire`. The end of a lease is one write for all its
- * keys.
- */
+/** Applies the lease commands. Ending a lease deletes all its keys in one write. */
 
 import { isLeaseId } from "../../base/ids.js";
 import type { CommandOf, Labels, PrivateLease } from "../command/command.js";
@@ -31,7 +28,7 @@ export function applyLeaseGrant(
   return { kind: "leaseGranted", lease: id, ttlMs };
 }
 
-/** A lease that is made by this command. It exists after `addLease`. */
+/** Builds a lease for the current command. The lease exists only after `addLease`. */
 export function newLease(
   { applying, appliedIndex }: ReplicatedState,
   { id, ttlMs }: PrivateLease,
@@ -48,7 +45,7 @@ export function addLease(state: ReplicatedState, lease: Lease): void {
   state.applying.out.leaseGranted(lease);
 }
 
-/** `more`: the number of other leases that are created with it. */
+/** `more` is the number of other leases that the same command creates. */
 export function checkNewLease(
   state: ReplicatedState,
   id: string,
@@ -63,7 +60,7 @@ export function checkNewLease(
   return null;
 }
 
-/** Owner and labels are shown to people and must be short. */
+/** Checks the sizes of the informational owner and labels. */
 export function checkShown(state: ReplicatedState, owner: string, labels: Labels): Refusal | null {
   const { maxOwnerBytes, maxLabels, maxLabelNameBytes, maxLabelValueBytes } = state.limits;
   if (owner.length > maxOwnerBytes) return invalid("owner");
@@ -93,10 +90,11 @@ export function applyLeaseRevoke(
 }
 
 /**
- * Ends the given leases, in order, except those renewed since this was proposed. Ends as many as
- * one command's keys and the entry's work allow, and always at least one; `leaseEnded` reports
- * which. The leader proposes the others again. Heads are admitted only when all of them are gone,
- * so that no lock is granted on a lease that is about to end.
+ * Expires the given leases in order, except those that were renewed after the command was proposed.
+ * It ends at least one lease, and then as many as the limits on keys and work allow. The
+ * `leaseEnded` events report which ones, and the leader proposes the rest again. Waiters are
+ * granted only after all these leases have ended, so no lock is granted on a lease that is about to
+ * end.
  */
 export function applyLeaseExpire(
   state: ReplicatedState,
@@ -116,7 +114,7 @@ export function applyLeaseExpire(
   return { kind: "leasesExpired", count };
 }
 
-/** Since format 4 one command deletes a limited number of keys below directories. */
+/** Counts a lease's keys. Keys below directories count only before format 4, which limits them. */
 const foreseenKeys = (state: ReplicatedState, lease: string): number =>
   state.leaseKeys.count(lease) +
   (state.applying.format >= 4 ? 0 : keysBelowDirectories(state, lease));

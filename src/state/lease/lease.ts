@@ -1,6 +1,6 @@
 /**
- * Leases, their keys, and how they ended. Their timers are not here: the leader has those. Which
- * keys a lease has follows from the records, so it is an index, not state.
+ * Leases, their keys, and the record of how they ended. Lease timers are not replicated; they run
+ * on the leader. The keys of a lease are an index that is derived from the records.
  */
 
 import type { EndReason } from "../command/result.js";
@@ -16,8 +16,9 @@ export class Lease implements LeaseView {
   readonly belongsTo: string;
   readonly user: number;
   /**
-   * The log index of the command that last gave the lease its full TTL: its own grant, or that of
-   * the lock request that owns it. An expiry proposed before that does not end it.
+   * The log index of the command that last gave the lease its full TTL, either by granting the
+   * lease or by granting the lock request that owns it. An expiry that was proposed earlier has no
+   * effect.
    */
   readonly sinceIndex: number;
 
@@ -31,12 +32,12 @@ export class Lease implements LeaseView {
     this.user = fields.user;
   }
 
-  /** What its lock requests show if they have no labels of their own; null: nothing. */
+  /** The labels shown for lock requests that have no labels of their own, or null. */
   get shownLabels(): Lease["labels"] | null {
     return Object.keys(this.labels).length === 0 ? null : this.labels;
   }
 
-  /** The same lease: given its full time again at `sinceIndex`, or owned by another request. */
+  /** Returns a copy that was renewed at `sinceIndex` or belongs to another request. */
   with(changes: { readonly belongsTo?: string; readonly sinceIndex?: number }): Lease {
     return new Lease({
       id: this.id,
@@ -62,7 +63,9 @@ export class EndedLease {
   }
 }
 
-/** Which keys are attached to which lease. Most leases have one key: those need no set. */
+/**
+ * The keys attached to each lease. Most leases have a single key, which is stored without a set.
+ */
 export class LeaseKeys {
   readonly #keys = new Map<string, string | Set<string>>();
 
@@ -88,14 +91,14 @@ export class LeaseKeys {
     }
   }
 
-  /** In order of bytes, not in the order of their creation. */
+  /** Returns the lease's keys in byte order. */
   sorted(lease: string): string[] {
     const keys = this.#keys.get(lease);
     if (keys === undefined) return [];
     return typeof keys === "string" ? [keys] : [...keys].sort();
   }
 
-  /** Those that may be lock requests: mostly few, where services have a thousand keys on a lease. */
+  /** Returns the keys that may be lock requests. They are few even if the lease has many keys. */
   requests(lease: string): string[] {
     const keys = this.#keys.get(lease) ?? [];
     const found: string[] = [];

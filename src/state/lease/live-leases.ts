@@ -8,9 +8,9 @@ const ownerKey = (user: number, id: string): string => `${user} ${id}`;
 export class LiveLeases {
   readonly #byId = new Map<string, Lease>();
   readonly #inOrder = new KeyMap<Lease>();
-  /** Ids by `ownerKey`, of leases that a user made. */
+  /** The ids of the leases that users created, by `ownerKey`. */
   readonly #ofUsers = new KeyMap<string>();
-  /** The result of the last lookup: a command looks its lease up several times. */
+  /** The result of the last lookup, because a command looks up its lease several times. */
   #last: Lease | null = null;
 
   get size(): number {
@@ -31,7 +31,7 @@ export class LiveLeases {
 
   set(id: string, lease: Lease): void {
     this.#last = null;
-    // A lease keeps its user.
+    // The user of a lease never changes.
     if (lease.user > 0 && !this.#byId.has(id)) this.#ofUsers.set(ownerKey(lease.user, id), id);
     this.#byId.set(id, lease);
     this.#inOrder.set(id, lease);
@@ -45,7 +45,7 @@ export class LiveLeases {
     this.#inOrder.delete(id);
   }
 
-  /** The first ids from `from` on of leases that this user made, in order. */
+  /** Returns the ids of up to `limit` of this user's leases, in order and starting at `from`. */
   ownedBy(user: number, from: string, limit: number): string[] {
     const found: string[] = [];
     this.#ofUsers.scan(ownerKey(user, from), `${user}!`, (_key, id) => {
@@ -55,7 +55,7 @@ export class LiveLeases {
     return found;
   }
 
-  /** The numbers of all who have made one that lives. */
+  /** Returns the ids of all users who own a live lease. */
   owners(): number[] {
     const found: number[] = [];
     for (let from: string | null = ""; from !== null; ) {
@@ -75,7 +75,7 @@ export class LiveLeases {
     this.#inOrder.scan(from, to, visit);
   }
 
-  /** A copy of the present leases, in O(1). */
+  /** Returns a copy of the current leases in O(1). */
   clone(): KeyMap<Lease> {
     return this.#inOrder.clone();
   }

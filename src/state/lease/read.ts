@@ -1,4 +1,4 @@
-/** Lists leases, and the keys of one, as far as a response may hold them. */
+/** Reads of leases and their keys. */
 
 import { ByteBudget } from "../byte-budget.js";
 import type { EndReason } from "../command/result.js";
@@ -18,16 +18,16 @@ export interface LeaseList {
 }
 
 export interface LeaseKeyList {
-  /** The first keys, in order of bytes. */
+  /** The first keys, in byte order. */
   readonly keys: readonly string[];
   readonly keyCount: number;
 }
 
-/** Bytes counted for a lease or key in a list, beside its texts. */
+/** The fixed size that each lease or key adds to a response, apart from its strings. */
 const LEASE_BYTES = 96;
 const KEY_BYTES = 4;
 
-/** At most `limit` leases after `after`, in order of id; at least one if there is any. */
+/** Lists up to `limit` leases after `after` in order of id, as far as they fit in a response. */
 export function listLeases(state: ReadonlyState, after: string, limit: number): LeaseList {
   const leases: LeaseDetails[] = [];
   let more = false;
@@ -44,7 +44,7 @@ function shownBytes({ id, owner, labels }: Lease): number {
   return LEASE_BYTES + id.length + owner.length + labelBytes(labels);
 }
 
-/** The first keys of a lease in order of bytes, and their total number. */
+/** Returns as many of a lease's keys as fit in a response, in byte order, and their total count. */
 export function listLeaseKeys(state: ReadonlyState, id: string): LeaseKeyList {
   const budget = new ByteBudget(state.limits.maxRangeBytes);
   const all = state.leaseKeys.sorted(id);

@@ -1,4 +1,4 @@
-/** Leases, live and ended, in a snapshot. */
+/** Stores live and ended leases in a snapshot. */
 
 import type { Reader, Writer } from "../../base/codec.js";
 import { END_REASONS } from "../command/result.js";

@@ -5,5 +5,5 @@ import * as shape from "../command/shape.js";
 
 export const reason = shape.oneOf(...END_REASONS);
 
-/** Present when it had ended before. */
+/** Set if the lease or request had already ended before the command. */
 export const ended = shape.optional(shape.record({ reason }));

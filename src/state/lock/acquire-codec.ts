@@ -1,6 +1,4 @@
-/**
- * `lock.acquire` in the log, by hand: it is one of the commands that a busy cluster applies most.
- */
+/** The codec of `lock.acquire`. It is written by hand, because acquires are on the hot path. */
 
 import type { Labels, PrivateLease } from "../command/command.js";
 import { type Field, MAX_LIST_ITEMS, MAX_STRING_BYTES } from "../command/field.js";
@@ -14,18 +12,18 @@ export interface AcquireCommand {
   readonly name: string;
   /** An existing lease, or the private one to create. */
   readonly lease: string | PrivateLease;
-  /** The request's value: an election's proclamation. Default "". */
+  /** The value of the request's key, such as an election's proclamation. The default is "". */
   readonly value?: string;
   readonly owner?: string;
   readonly labels?: Labels;
   readonly actor?: string;
-  /** Default exclusive. Shared: a reader. Permit: one of a semaphore's `permits`. */
+  /** Exclusive by default. `shared` is a read lock, and `permit` takes one semaphore permit. */
   readonly mode?: LockMode;
-  /** With mode permit only: how many may hold at once. All requests must give the same number. */
+  /** The size of the semaphore, in mode `permit` only. All requests must give the same number. */
   readonly permits?: number;
-  /** Acquire all of these or none; `name` is the first of them. Not for semaphores. */
+  /** Acquires all of these locks or none. `name` must be the first. Only for exclusive locks. */
   readonly names?: readonly string[];
-  /** False: if it cannot be granted at once, refuse with `LOCK_HELD` and write nothing. */
+  /** If false, a request that cannot be granted immediately fails with `LOCK_HELD`. */
   readonly wait: boolean;
 }
 

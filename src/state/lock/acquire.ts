@@ -1,6 +1,6 @@
 /**
- * `lock.acquire`: enters one queue, or several at once. A request that is not granted at once
- * waits; admit.ts grants it when it is next.
+ * Applies `lock.acquire`, which joins one or several lock queues. A request that cannot be granted
+ * immediately waits until `admit.ts` grants it.
  */
 
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
@@ -77,7 +77,7 @@ function checkNames(state: ReplicatedState, command: AcquireCommand): Refusal | 
   return new Set(names).size === names.length ? null : invalid("names");
 }
 
-/** There is no reentrancy: the second request of a thread would wait for its first one forever. */
+/** Locks are not reentrant. A thread's second request would wait for its first request forever. */
 function checkAgain(
   state: ReplicatedState,
   command: AcquireCommand,
@@ -108,7 +108,7 @@ function checkAllSettings(
   return null;
 }
 
-/** Whether a request that enters these queues now would be granted in all of them at once. */
+/** Whether a new request would be granted immediately in all of these queues. */
 function holdAtOnce(
   state: ReplicatedState,
   { mode = "exclusive" }: AcquireCommand,

@@ -1,9 +1,9 @@
 /**
- * Grants requests, at the end of each command, in the queues that it has changed. Granted requests
- * are always a prefix of their queue: in a lock the first one and, if that is a reader, all readers
- * that directly follow it; in a semaphore the first `permits`. A request for several names is
- * granted when it is next in all of its queues; until then it blocks the requests behind it in
- * each.
+ * Grants waiting requests at the end of each command, in the queues that the command changed. The
+ * granted requests are always a prefix of their queue. In a lock, that is the first request and, if
+ * it is a reader, all readers that directly follow it. In a semaphore, it is the first `permits`
+ * requests. A multi-lock is granted when it is next in all of its queues, and until then it blocks
+ * the requests behind it in each queue.
  */
 import { assert } from "../../base/assert.js";
 import { missingPermission } from "../access/held-permissions.js";
@@ -24,7 +24,7 @@ import type { Grant, GrantPart } from "./views.js";
 /** Grants all requests that are next, queue by queue, in the order in which the queues changed. */
 export function settleQueues(state: ReplicatedState): void {
   const { touched } = state.applying;
-  // A grant in several queues adds the others to the list, also those that were handled before.
+  // Granting a multi-lock adds its other queues to the list, even if they were already handled.
   for (let i = 0; i < touched.length; i++) {
     const queue = touched[i];
     assert(queue !== undefined, "a list has no holes");
@@ -37,7 +37,7 @@ export function settleQueues(state: ReplicatedState): void {
 
 /** Grants the first waiting request, if the lock allows another holder. */
 function admitNext(state: ReplicatedState, queue: LockQueue): boolean {
-  // The common case: an exclusive lock that is held. No request need be examined.
+  // Usually the lock is exclusive and held, so no request needs to be examined.
   if (queue.granted > 0 && queue.isExclusive) return false;
   const key = queue.keyAt(queue.granted);
   if (key === undefined) return false;
@@ -57,7 +57,7 @@ function admitNext(state: ReplicatedState, queue: LockQueue): boolean {
   return admitGroup(state, group);
 }
 
-/** Whether the user who asked may still have these locks, or has just lost the right. */
+/** Whether the request's user still has permission for these locks. */
 function isStillAllowed(
   state: ReplicatedState,
   { lease }: KvRecord,
@@ -68,7 +68,7 @@ function isStillAllowed(
   return missingPermission(state, lease, NEED.lock, names) === null;
 }
 
-/** Whether a request of this mode may hold beside the present holders of the queue. */
+/** Whether a request of this mode may hold the lock together with its current holders. */
 export function mayHold(state: ReplicatedState, queue: LockQueue, mode: LockMode): boolean {
   if (state.isQuiet) return false;
   if (mode === "permit") return queue.granted < permitsOf(state, queue);
@@ -79,8 +79,8 @@ export function mayHold(state: ReplicatedState, queue: LockQueue, mode: LockMode
 }
 
 /**
- * Grants a multi-lock in all its queues or in none: it must be the first waiter in each, and each
- * must allow another holder.
+ * Grants a multi-lock in all its queues or in none. It must be the first waiter in each queue, and
+ * each lock must allow another holder.
  */
 function admitGroup(state: ReplicatedState, group: readonly string[]): boolean {
   for (const key of group) {
@@ -128,7 +128,7 @@ function hold(
   const { revision: grantRevision, now: grantedAt } = state;
   const holding = record.with({ request: request.with({ grantRevision, grantedAt, extra }) });
   state.kv.set(record.key, holding);
-  // A grant may add a few bytes to a full state: a request that has been queued is never refused.
+  // A grant may add a few bytes to a full state, because a queued request is never rejected.
   if (extra !== request.extra) state.bytes += recordBytes(holding) - recordBytes(record);
   queue.granted++;
   state.waitGraph.hold(holding);
@@ -137,7 +137,7 @@ function hold(
   return holding as EntryRecord;
 }
 
-/** How long a grant in these queues may be held: the shortest of their `maxHoldMs`; 0: no limit. */
+/** Returns the shortest `maxHoldMs` of these locks, or 0 if none of them has a limit. */
 export function shortestHold(state: ReplicatedState, names: readonly string[]): number {
   let shortest = 0;
   for (const name of names) {
@@ -148,8 +148,8 @@ export function shortestHold(state: ReplicatedState, names: readonly string[]): 
 }
 
 /**
- * The token and deadline of a new grant. All parts of a multi-lock end with the first of them: they
- * have the same `maxHoldMs`.
+ * Sets the token and deadline of a new grant. All parts of a multi-lock get the same `maxHoldMs`,
+ * because they end together.
  */
 export function extraOfGrant(
   state: ReplicatedState,
@@ -166,15 +166,15 @@ export function extraOfGrant(
 }
 
 /**
- * The token that the present readers share; 0: there are none. A reader that joins them uses their
- * token, not its own greater one, which would fence them out.
+ * Returns the token that the current readers share, or 0 if there are no readers. A reader that
+ * joins them uses their token, because its own higher token would fence them out.
  */
 function runFence(state: ReplicatedState, queue: LockQueue): number {
   const head = queue.granted === 0 ? undefined : queue.keyAt(0);
   return head === undefined ? 0 : tokenOf(recordIn(state, head));
 }
 
-/** The fencing token of a request. While it waits: the one it would have if no readers hold. */
+/** The fencing token of a request. For a waiter, it is the token that it would get on its own. */
 export function tokenOf(record: KvRecord): number {
   const fence = record.request?.extra.fence ?? 0;
   return fence > 0 ? fence : record.createRevision;
@@ -189,8 +189,8 @@ function recordIn(state: ReadonlyState, key: string): EntryRecord {
 }
 
 /**
- * A grant renews the lock's private lease. An expiry of that lease which was proposed before, and
- * comes after the grant in the log, has no effect any more.
+ * Granting a lock renews its private lease. An expiry that was proposed earlier, but follows the
+ * grant in the log, then has no effect.
  */
 function renew(state: ReplicatedState, id: string): void {
   const lease = state.leases.get(id);

@@ -1,4 +1,6 @@
-/** `lock.configure`: changes the settings of a lock or semaphore while it is in use. */
+/**
+ * Applies `lock.configure`, which changes the settings of a lock or semaphore even while in use.
+ */
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
 import { checkName, checkRoom, invalid } from "../kv/check.js";
@@ -13,8 +15,8 @@ import {
 } from "./settings.js";
 
 /**
- * Absent settings stay, 0 removes one. Raising `permits` grants waiting requests at once; lowering
- * it revokes nothing. `maxHoldMs` applies to grants made from now on.
+ * Omitted settings are kept, and 0 removes a setting. Raising `permits` grants waiting requests
+ * immediately; lowering it revokes nothing. `maxHoldMs` applies only to later grants.
  */
 export function applyLockConfigure(
   state: ReplicatedState,

@@ -1,19 +1,19 @@
 /**
- * Deadlines in cluster time: `maxHoldMs` of a grant, the deadline of a break, and the lock delay
- * after an expired holder. Cluster time is paused while there is no leader, so these may end late,
- * never early.
+ * Enforces the deadlines of locks: a grant's `maxHoldMs`, the deadline of a break, and the lock
+ * delay after a holder's lease expired. They use cluster time, which pauses while there is no
+ * leader, so they may fire late but never early.
  */
 import { assert } from "../../base/assert.js";
 import type { Removal } from "../kv/removal.js";
 import { removeRecord } from "../kv/remove.js";
 import type { ReplicatedState } from "../replicated-state.js";
 
-/** Ends what is due, each by a write of its own. */
+/** Removes the requests whose deadline has passed, each in its own write. */
 export function endOverdue(state: ReplicatedState): void {
   const { applying, deadlines, clusterTimeMs, limits } = state;
   for (let ends = 0; ends < limits.maxMovesPerCommand; ends++) {
     if (deadlines.nextDeadline() > clusterTimeMs) return;
-    // Others may have gone with the last one.
+    // The cascade of the previous request may have used up the budget.
     if (applying.format >= 4 && applying.isSpent) return;
     const key = deadlines.nextId();
     const record = key === undefined ? undefined : state.kv.get(key);

@@ -1,15 +1,16 @@
 /**
- * Deadlock detection: whether a new request would wait, directly or indirectly, for itself.
+ * Detects whether a new request would wait for itself, directly or indirectly.
  *
- * Example: t1 holds `a`, t2 holds `b`, t1 waits for `b`. Now t2 asks for `a`: it would wait for
- * t1, which waits for t2. The request is refused with `DEADLOCK`, and nobody else is disturbed.
+ * For example, t1 holds `a`, t2 holds `b`, and t1 waits for `b`. If t2 now asks for `a`, it would
+ * wait for t1, which waits for t2. That request fails with `DEADLOCK`, and no other request is
+ * affected.
  *
- * The result is exact: every deadlock is found, and nothing else is refused. A request in a lock
- * waits for all ahead of it, except a reader for readers; in a semaphore it waits until fewer than
- * `permits` of those ahead are left. The search first assumes that every waiter is stuck, then
- * removes, one after the other, those whose waits can end. If the new request is still stuck at the
- * end, it would complete a deadlock. Only waiters of the wait-for graph are examined
- * (`wait-graph.ts`).
+ * The result is exact: every deadlock is found, and no other request is rejected. In a lock, a
+ * request waits for all requests ahead of it, except that readers do not wait for readers. In a
+ * semaphore, it waits until fewer than `permits` requests are ahead of it. The search first assumes
+ * that every waiter is stuck, and then repeatedly removes the waiters whose waits can end. If the
+ * new request is still stuck at the end, it would complete a deadlock. Only the waiters in the
+ * wait-for graph are examined (see `wait-graph.ts`).
  */
 import { assert } from "../../base/assert.js";
 import { type Refusal, refuse } from "../command/result.js";
@@ -23,18 +24,19 @@ import { type QueuedRequest, threadOf } from "./wait-graph.js";
 const MAX_SHOWN = 16;
 
 /**
- * How many queued requests deadlock detection examines for all commands of one log entry. When this
- * is used up, later requests of the entry that need a search are refused; a search that has begun
- * is finished. Otherwise a thousand requests within one large wait-for graph, each searching all of
- * it, would stop the state machine for minutes.
+ * The number of queued requests that deadlock detection may examine in one log entry. Once it is
+ * used up, later requests in the entry that need a search are rejected, but a search in progress is
+ * finished. Without this limit, a thousand requests that each search one large wait-for graph would
+ * block the state machine for minutes.
  */
 const MAX_LOOKS = 20_000;
-/** Not counted in each search. Most searches need no more. */
+/** Each search may examine this many requests without being counted, which is usually enough. */
 const FREE_LOOKS = 8;
 
 /**
- * `DEADLOCK` with its members if this request, last in all its queues, would complete one.
- * `isFree`: it would be granted at once, so it cannot; but it may add its thread to the graph.
+ * Returns `DEADLOCK`, with the members of the cycle, if this request would complete a deadlock by
+ * joining its queues. `isFree` means that it would be granted immediately. Such a request cannot
+ * deadlock, but it may still add its thread to the graph.
  */
 export function checkDeadlock(
   state: ReplicatedState,
@@ -50,10 +52,10 @@ export function checkDeadlock(
   const full = checkGraphRoom(state, state.waitGraph.growth(id, names.length, !isFree));
   if (isFree || full !== null) return full;
   const queuedRequests = state.waitGraph.of(id);
-  // The common case: nobody in the graph waits for this thread, so no wait can lead back to it.
+  // Usually no waiter in the graph waits for this thread, so no cycle is possible.
   if (!queuedRequests.some(isBlocking)) return null;
   if (state.applying.deadlockLooks >= MAX_LOOKS) return refuse("STATE_FULL", { looks: MAX_LOOKS });
-  // A thread that only holds is not in the graph yet. This search treats it as if it were.
+  // A thread that only holds locks is not in the graph yet, so add it for this search.
   const loose = state.waitGraph.isInGraph(id) ? [] : queuedRequests.filter(isBlocking);
   for (const queued of loose) queued.queue.addEdge(queued);
   const search = new Search(state, id);
@@ -80,7 +82,7 @@ function checkGraphRoom(state: ReplicatedState, more: number): Refusal | null {
 /** One wait of a waiter: the queue, and how many requests are ahead. */
 interface Wait {
   readonly searched: SearchedQueue;
-  /** Only this many requests, the first in the queue, can keep it waiting. */
+  /** The number of graph requests at the front of the queue that can block this wait. */
   readonly behind: number;
   readonly node: Node;
 }
@@ -89,24 +91,22 @@ interface Wait {
 interface Node {
   readonly id: string;
   readonly waits: Wait[];
-  /** How many of its waits may never end. */
+  /** The number of its waits that may never end. */
   pending: number;
 }
 
 /** A queue in this search. */
 interface SearchedQueue {
   readonly queue: LockQueue;
-  /**
-   * How many stuck requests ahead keep a request waiting: 1 in a lock, `permits` in a semaphore.
-   */
+  /** How many stuck requests it takes to block a wait: 1 in a lock, `permits` in a semaphore. */
   readonly threshold: number;
-  /** The first requests of waiters in the graph, as many as were examined. */
+  /** The queue's requests that are in the graph, as far as they have been examined. */
   readonly queuedRequests: QueuedRequest[];
   readonly nodes: (Node | null)[];
   /** The index in `queuedRequests`, by key. */
   readonly positions: Map<string, number>;
   readonly waits: Wait[];
-  /** The position of the `threshold`th stuck request. All requests before it can be granted. */
+  /** The position of stuck request number `threshold`. All requests before it can be granted. */
   stuckAt: number;
   /** The waits before this index, in order of `behind`, are known to end. */
   nextWait: number;
@@ -117,9 +117,9 @@ interface Member {
   readonly lease: string;
   readonly actor: string;
   readonly owner?: string;
-  /** The key of its request that the previous member waits for. */
+  /** The key of the member's request that blocks the previous member. */
   readonly key: string;
-  /** The queue in which it waits itself; absent for the last member, the requester. */
+  /** The lock that the member waits for. It is absent for the last member, the requester. */
   readonly waitsFor?: string;
 }
 
@@ -146,13 +146,13 @@ class Search {
     this.#nodes.set(id, this.#asker);
   }
 
-  /** Adds a wait of the requester, as the last one in this queue. */
+  /** Adds the requester's wait at the end of this lock's queue. */
   want(name: string, mode: LockMode): void {
     const queue = this.#state.lockQueues.get(name);
     if (queue !== undefined) this.#addWait(this.#asker, queue, queue.size, mode);
   }
 
-  /** null: there is no deadlock. */
+  /** Returns the deadlock, or null if there is none. */
   deadlock(): Deadlock | null {
     this.#open.push(this.#asker);
     for (let node = this.#open.pop(); node !== undefined; node = this.#open.pop())
@@ -203,7 +203,7 @@ class Search {
     }
   }
 
-  /** null: it waits for nobody, so it will release what it holds. */
+  /** Returns null for a thread that is not waiting, since it will eventually release its locks. */
   #nodeOf(id: string): Node | null {
     const known = this.#nodes.get(id);
     if (known !== undefined)
@@ -221,12 +221,10 @@ class Search {
     return node;
   }
 
-  /**
-   * Removes, one after the other, every waiter whose waits can end once the removed ones are done.
-   */
+  /** Repeatedly removes the waiters whose waits can end once the removed waiters have finished. */
   #free(): void {
     const freed: Node[] = [];
-    // All waiters count as stuck at first, so this must be complete before any is removed.
+    // All waiters start as stuck, so every position must be computed before any waiter is removed.
     for (const searched of this.#searched.values()) {
       searched.waits.sort((a, b) => a.behind - b.behind);
       searched.stuckAt = this.#stuckFrom(searched, 0, searched.threshold);
@@ -243,7 +241,7 @@ class Search {
     }
   }
 
-  /** The position of the `count`th stuck request from `from` on; the end if there are fewer. */
+  /** Returns the position of stuck request number `count` from `from`, or the end of the list. */
   #stuckFrom(searched: SearchedQueue, from: number, count: number): number {
     let left = count;
     let at = from;
@@ -262,10 +260,7 @@ class Search {
     }
   }
 
-  /**
-   * The shortest path from the requester back to itself, over stuck waiters: a breadth-first
-   * search.
-   */
+  /** Finds the shortest cycle of stuck waiters through the requester by breadth-first search. */
   #shortest(): Deadlock | null {
     const from = new Map<Node, { readonly node: Node; readonly queued: QueuedRequest }>();
     const looked = new Map<SearchedQueue, number>();

@@ -1,4 +1,4 @@
-/** Commands about lock queues and the requests in them. */
+/** Commands of locks, semaphores and elections. */
 
 import { existingLease, firstRefusal } from "../access/permission-checks.js";
 import { NEED } from "../access/verbs.js";
@@ -47,7 +47,7 @@ export const LOCK = {
     permission: ({ grant }, permissions) => permissions.grant(NEED.break, grant),
     work: grantWork,
   }),
-  /** Changes a queue's settings. Absent ones stay as they are; 0 removes one. */
+  /** Changes a lock's settings. Omitted settings are kept, and 0 removes a setting. */
   "lock.configure": command(
     19,
     2,
@@ -63,14 +63,14 @@ export const LOCK = {
       permission: ({ name }, permissions) => permissions.name(NEED.configure, name),
     },
   ),
-  /** Progress that a holder reports, for people. */
+  /** Stores a holder's progress report, which is only informational. */
   "lock.annotate": command(20, 2, struct({ grant, progress: byteString }), {
     dedupReserve: true,
     permission: ({ grant }, permissions) => permissions.grant(NEED.write, grant),
   }),
   /**
-   * Requests holders to release; ends no grant. `grant`: one, or all holders of the queue. `to`:
-   * the key of a request that waits in the same queue and is to be granted next.
+   * Asks holders to release, without ending any grant. `grant` names one holder or all holders of a
+   * lock. `to` is the key of a waiter for the same lock that should be granted next.
    */
   "lock.yield": command(
     21,
@@ -95,8 +95,9 @@ export const LOCK = {
     },
   ),
   /**
-   * Ends the grant of another client. `afterMs`: the holder is requested to release and has this
-   * long to do so; absent: the grant ends at once. The node measures it anew on each retry.
+   * Ends another client's grant. With `afterMs`, the holder is asked to release and has that long
+   * to comply; otherwise the grant ends immediately. The node recalculates `afterMs` for each
+   * retry.
    */
   "lock.break": command(
     22,
@@ -115,8 +116,8 @@ export const LOCK = {
     },
   ),
   /**
-   * Releases a lock to a chosen waiter, which is granted next, before all ahead of it. `to`: the
-   * key of its request.
+   * Releases a lock to a chosen waiter, ahead of all other waiters. `to` is the key of that
+   * waiter's request.
    */
   "lock.handOver": command(23, 2, struct({ grant, to: byteString }), {
     dedupReserve: true,
@@ -134,7 +135,7 @@ export const LOCK = {
 
 export const LOCK_RESULTS = {
   granted: { grant: grantView },
-  /** The request is queued. A repeated request gets the same key. */
+  /** The request is queued. A retry receives the same key. */
   waiting: {
     name: shape.text,
     key: shape.text,
@@ -142,15 +143,16 @@ export const LOCK_RESULTS = {
     ttlMs: shape.count,
     /** The position in the queue; 1 is next. */
     position: shape.count,
-    /** The cluster's time when it entered the queue. */
+    /** The cluster time at which the request joined the queue. */
     enteredMs: shape.count,
   },
   /**
-   * The result of a repeated acquire or of a cancel whose lock request has ended. `granted`: it had
-   * been held. Reason `forgotten`: its end is no longer remembered.
+   * The result of a retried acquire, or of a cancel, whose lock request has already ended.
+   * `granted` tells whether it was ever held. The reason is `forgotten` if the end is no longer
+   * remembered.
    */
   entryEnded: { key: shape.text, reason, granted: shape.flag },
-  /** `position`: how many were ahead of it. */
+  /** `position` is the position that the request had in the queue. */
   cancelled: { key: shape.text, position: shape.count, holders: shape.list(lockRequestView) },
   released: { released: shape.flag, ended },
   proclaimed: { key: shape.text, token: shape.count, revision: shape.count },
@@ -160,7 +162,7 @@ export const LOCK_RESULTS = {
   yieldAsked: { keys: shape.list(shape.text) },
   broken: {
     broken: shape.flag,
-    /** Present while the holder still has time to release; then the grant is broken. */
+    /** Set while the holder still has time to release before the lock is broken. */
     pending: shape.optional(shape.record({ key: shape.text, endsMs: shape.count })),
     ended,
   },

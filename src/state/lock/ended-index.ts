@@ -1,8 +1,8 @@
 /**
- * Finds ended requests by name and token. They are added and forgotten in the same order, so they
- * are in a ring buffer, and those with the same hash form a chain of numbers. Numbers below
- * `#oldest` have left the ring and end a chain, so forgetting one costs nothing. With a map of
- * their keys a release took twice the time.
+ * Finds ended requests by name and token. Requests are added and forgotten in the same order, so
+ * they are stored in a ring buffer, and requests with the same hash form a chain of sequence
+ * numbers. A number below `#oldest` has left the ring and terminates its chain, so forgetting a
+ * request costs nothing. A map keyed by the requests' keys made a release twice as slow.
  */
 import { assert } from "../../base/assert.js";
 import type { EndedRequest } from "./ended.js";
@@ -12,13 +12,13 @@ const FIRST_CAPACITY = 64;
 export class EndedIndex {
   /** A power of two, at least the number of requests remembered. */
   #capacity = FIRST_CAPACITY;
-  /** By number, modulo the capacity. */
+  /** The requests, indexed by sequence number modulo the capacity. */
   #ring = emptyRing(FIRST_CAPACITY);
   /** The number of the newest request with this hash of its token. */
   #newest = new Float64Array(FIRST_CAPACITY);
   /** The number of the next older request in the same chain. */
   #older = new Float64Array(FIRST_CAPACITY);
-  // Numbers begin at 1, so that the 0 of an empty chain is older than all.
+  // Sequence numbers start at 1, so that the 0 of an empty chain is below `#oldest`.
   #oldest = 1;
   #next = 1;
 
@@ -32,7 +32,7 @@ export class EndedIndex {
     this.#newest[chain] = number;
   }
 
-  /** Forgets the oldest. */
+  /** Forgets the oldest request. */
   shift(): void {
     assert(this.#oldest < this.#next, "only what is remembered is forgotten");
     this.#ring[this.#oldest & (this.#capacity - 1)] = null;

@@ -1,6 +1,6 @@
 /**
- * Remembers how requests left their queues, limited in number and time. A late release, a repeated
- * acquire and `inspect` use it to report what became of a grant.
+ * Remembers for a limited time how a limited number of requests left their queues. A late release,
+ * a retried acquire and `lock.inspect` use this to report what happened to a grant.
  */
 import type { EndReason } from "../command/result.js";
 import type { LockMode } from "../kv/record.js";
@@ -10,13 +10,13 @@ import type { Timestamp } from "../timestamp.js";
 import { EndedIndex } from "./ended-index.js";
 import type { LockQueue } from "./lock-queue.js";
 
-/** Who ended another client's grant, and why, as the client stated it; for people. */
+/** Who broke a lock and why, as stated by the client that broke it. It is only informational. */
 export interface Blame {
   readonly by: string;
   readonly why: string;
 }
 
-/** Fields that few ended requests have, stored apart to keep the others small. */
+/** Fields that few ended requests use. They are stored separately to save memory. */
 interface EndedExtra {
   readonly mode: LockMode;
   readonly fence: number;
@@ -34,9 +34,9 @@ export interface EndedRequestFields extends EndedExtra {
   readonly lease: string;
   readonly owner: string;
   readonly reason: EndReason;
-  /** False: it was never granted. */
+  /** False if the request was never granted. */
   readonly held: boolean;
-  /** When it was granted or, if it never was, entered the queue. The wall time is not stored. */
+  /** When the request was granted, or else when it was queued. The wall time is not stored. */
   readonly since: Timestamp;
   readonly ended: Timestamp;
 }
@@ -52,7 +52,7 @@ export class EndedRequest implements EndedRequestFields {
   readonly since: Timestamp;
   readonly ended: Timestamp;
   readonly #extra: EndedExtra;
-  /** The queue that lists it among its recent ones, or did: an index, not state. */
+  /** The queue that lists or listed this request as recent. It is an index, not state. */
   queue: LockQueue | null = null;
 
   constructor(fields: EndedRequestFields) {
@@ -73,24 +73,24 @@ export class EndedRequest implements EndedRequestFields {
   get mode(): LockMode {
     return this.#extra.mode;
   }
-  /** The token of a shared grant; 0: it is the create revision. */
+  /** The token of a shared grant, or 0 if the token is the create revision. */
   get fence(): number {
     return this.#extra.fence;
   }
-  /** Who ended it, if another client did. */
+  /** Who broke the lock, if it was broken. */
   get blame(): Blame | null {
     return this.#extra.blame;
   }
-  /** The key under which it first entered the queue; "": this one. */
+  /** The request's original key if it was requeued, otherwise "". */
   get was(): string {
     return this.#extra.was;
   }
-  /** With reason `moved`: the key under which it was queued again. */
+  /** The request's new key, if the reason is `moved`. */
   get movedTo(): string {
     return this.#extra.movedTo;
   }
 
-  /** It was a reader, so others may have the same token. */
+  /** Whether the request was a reader, in which case other requests may have the same token. */
   get isShared(): boolean {
     return this.mode === "shared";
   }
@@ -108,11 +108,11 @@ export class EndedRequest implements EndedRequestFields {
 
 export class EndedRequests {
   readonly #queue = new SnapshotQueue<EndedRequest>();
-  /** By name and token, if those make up the key. */
+  /** All requests by name and token, which also finds a sequenced key. */
   readonly #byToken = new EndedIndex();
-  /** All others, by key. */
+  /** The requests whose key is not sequenced, by key. */
   readonly #byOtherKey = new Map<string, EndedRequest>();
-  /** Requeued ones, by their first key. */
+  /** Requeued requests by their original key. */
   readonly #byFirstKey = new Map<string, EndedRequest>();
   /**
    * The greatest token that was forgotten. For tokens up to it, "never" and "forgotten" cannot be
@@ -164,7 +164,7 @@ export class EndedRequests {
   }
 }
 
-/** The last segment of other keys is their lease's id, which is shorter. */
+/** Any other request key ends in a lease id, which is shorter than a sequence number. */
 function hasSequencedKey(ended: EndedRequest): boolean {
   return ended.key.length === ended.name.length + 1 + DIGITS;
 }

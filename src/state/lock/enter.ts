@@ -1,4 +1,4 @@
-/** How requests enter their queues: those of `lock.acquire`, and the claim of a scheduled run. */
+/** Adds requests to lock queues, for `lock.acquire` and for the claim of a scheduled run. */
 import { assert } from "../../base/assert.js";
 import type { Refusal } from "../command/result.js";
 import { checkRoom } from "../kv/check.js";
@@ -18,16 +18,16 @@ import { extraOfGrant, grantOf, shortestHold } from "./admit.js";
 import type { GrantedResult, WaitingResult } from "./declarations.js";
 import { presentOf } from "./grant-status.js";
 
-/** What the command says of its requests. */
+/** The parts of the command that are stored in its requests. */
 type Asked = Pick<AcquireCommand, "lease" | "owner" | "labels" | "actor" | "mode" | "value">;
 
 interface Entering {
-  /** One request is made for each. */
+  /** One request is created for each name. */
   readonly names: readonly string[];
-  /** All are granted as they are created. */
+  /** Whether all requests are granted as soon as they are created. */
   readonly isFree: boolean;
   readonly options: LockRequestOptions;
-  /** Bytes of the state that must be free beyond what is written now. */
+  /** The number of bytes that must be free in addition to what is written now. */
   readonly reserved?: number;
 }
 
@@ -42,7 +42,7 @@ export function enter(
   const keys = names.map(name => state.keys.of(name, state.revision + 1));
   const made = typeof lease === "string" ? null : newLease(state, lease, keys[0] ?? "", asked);
   const maxHoldMs = isFree && state.lockSettings.size > 0 ? shortestHold(state, names) : 0;
-  // Only the first request stores all keys: storing them on each would take O(n²) memory.
+  // Only the first request stores all keys. Storing them in each would take O(n²) memory.
   const first = keys.length === 1 ? NO_GROUP : keys.slice(0, 1);
   const records = keys.map((key, sub) => {
     const group = sub === 0 && keys.length > 1 ? keys : first;
@@ -60,7 +60,7 @@ export function enter(
   assert(leading !== undefined, "a request has a name");
   const result = presentOf(state, leading, requestOf(leading));
   if (result.kind === "granted") {
-    // One for each queue, in order. The first is the command's result.
+    // Report one grant for each queue, in order. The first is the command's result.
     state.applying.out.granted(result.grant);
     for (let i = 1; i < records.length; i++) {
       const record = records[i] as KvRecord;
@@ -96,7 +96,7 @@ function newRequest(
     owner: owner === "" ? (state.leases.get(id)?.owner ?? "") : owner,
     labels: labels ?? state.leases.get(id)?.shownLabels ?? null,
     actor,
-    // When it is removed, its lease ends, and with that all other requests of the group.
+    // Removing the first request ends its lease, and with it the rest of the multi-lock.
     ownsLease: typeof lease !== "string" && sub === 0,
     entered: now,
     grantRevision: isFree ? revision : 0,

@@ -8,7 +8,6 @@ import { findRequest } from "./grant-status.js";
 
 type OfGrant = { readonly grant: GrantRef };
 
-/** The end of one grant. */
 export const grantWork = ({ grant }: OfGrant, state: ReadonlyState): number =>
   endWork(state, findRequest(state, grant));
 

@@ -17,10 +17,10 @@ import type { EntryEndedResult, GrantedResult, WaitingResult } from "./declarati
 import type { EndedRequest } from "./ended.js";
 import type { AskedView, LockRequestView } from "./views.js";
 
-/** Part of the results of commands: changing it makes replicas of different versions diverge. */
+/** These limits affect the results of commands. Changing them would make replicas diverge. */
 const HOLDERS_SHOWN = 16;
 const HOLDERS_SHOWN_BYTES = 32_768;
-/** Bytes counted for a request in a response, beside its texts. */
+/** The fixed size that each request adds to a response, apart from its strings. */
 const ENTRY_BYTES = 96;
 
 /** The last segment of a request that is named by its lease. */
@@ -30,9 +30,9 @@ export type GrantLookup =
   | { readonly held: KvRecord; readonly request: LockRequest }
   | {
       readonly held: null;
-      /** `ambiguous`: by name and token only, and readers may share that token. */
+      /** `ambiguous` means that the grant was named by a token that several readers may share. */
       readonly reason: EndReason | "waiting" | "never" | "ambiguous";
-      /** The token of the present holder. */
+      /** The token of the current holder. */
       readonly currentToken: number | undefined;
       /** The request, while it waits. */
       readonly waiting: KvRecord | null;
@@ -54,7 +54,7 @@ export function named(grant: GrantRef): Readonly<Record<string, unknown>> {
   return "key" in grant ? { key: grant.key } : { name: grant.name, token: grant.token };
 }
 
-/** Finds a queued or granted request. A reader's is found by its key only. */
+/** Finds a waiting or granted request. A reader's request can be found only by its key. */
 export function findRequest(state: ReadonlyState, grant: GrantRef): ActiveRequest | undefined {
   const record = recordOf(state, grant);
   if (!isActiveRequest(record)) return undefined;
@@ -86,16 +86,14 @@ export function grantStatus(state: ReadonlyState, grant: GrantRef): GrantLookup 
   return { held: null, reason, currentToken, waiting: null, ended };
 }
 
-/**
- * A reader's create revision may be the token of a group of readers, of which some may still hold.
- */
+/** A reader's create revision may be the shared token of other readers that still hold the lock. */
 function isAmbiguous(state: ReadonlyState, grant: GrantRef, ended: EndedRequest | null): boolean {
   if ("key" in grant) return false;
   if (ended !== null) return ended.isShared;
   return recordOf(state, grant)?.request?.mode === "shared";
 }
 
-/** The head of a queue, if its lease lives. In an exclusive queue it is the holder. */
+/** Returns the first request of a queue if it is active. It is normally the holder. */
 export function headRecord(state: ReadonlyState, name: string): ActiveRequest | undefined {
   const key = state.lockQueues.get(name)?.keyAt(0);
   const record = key === undefined ? undefined : state.kv.get(key);
@@ -104,7 +102,7 @@ export function headRecord(state: ReadonlyState, name: string): ActiveRequest | 
 
 function currentTokenOf(state: ReadonlyState, name: string): number | undefined {
   const queue = state.lockQueues.get(name);
-  // Behind a reader in its lock delay, other readers may hold.
+  // If the first reader is in its lock delay, readers behind it may still hold the lock.
   for (let at = 0; queue !== undefined && at < Math.min(queue.granted, HOLDERS_SHOWN); at++) {
     const key = queue.keyAt(at);
     const record = key === undefined ? undefined : state.kv.get(key);
@@ -119,8 +117,8 @@ function endedOf(state: ReadonlyState, grant: GrantRef): EndedRequest | undefine
 }
 
 /**
- * For a request that is neither active nor remembered: `forgotten` if one with that token may have
- * been forgotten, otherwise `never`.
+ * Explains a request that is neither active nor remembered. Returns `forgotten` if a request with
+ * that token may have been forgotten, and `never` otherwise.
  */
 function absentReason(state: ReadonlyState, grant: GrantRef): "forgotten" | "never" {
   const { forgottenToken } = state.endedRequests;
@@ -135,14 +133,15 @@ function absentReason(state: ReadonlyState, grant: GrantRef): "forgotten" | "nev
   return LEASE_ID.test(key.slice(lastSegment(key))) && forgottenToken > 0 ? "forgotten" : "never";
 }
 
-/** The queue name in a request's key; "" if the key cannot belong to a request. */
+/** Returns the lock name in a request's key, or "" if the key cannot belong to a request. */
 export function lockNameOf(key: string): string {
   return key.slice(0, Math.max(lastSegment(key) - 1, 0));
 }
 
 /**
- * Finds a request by any key that it ever had. Returns its present key or, if it has ended, one
- * under which its end is remembered. Its first key is found however often it was requeued.
+ * Resolves any key that a request ever had to its current key or, if the request has ended, to a
+ * key under which its end is remembered. The original key works no matter how often the request was
+ * requeued.
  */
 export function currentKey(state: ReadonlyState, key: string): string {
   const present = state.movedKey(key);
@@ -151,7 +150,9 @@ export function currentKey(state: ReadonlyState, key: string): string {
   return ended?.reason === "moved" && ended.was !== "" ? state.movedKey(ended.was) : present;
 }
 
-/** The status of a request by its key: the response to a repeated acquire. */
+/**
+ * Returns the current status of a request by key. This is also the response to a retried acquire.
+ */
 export function requestStatus(
   state: ReadonlyState,
   key: string,
@@ -178,8 +179,8 @@ export function presentOf(
 }
 
 /**
- * The position of a waiting request: 1 is next. Of a request for several names, the greatest of
- * its positions.
+ * Returns the position of a waiting request, where 1 is next. For a multi-lock, this is the highest
+ * of its positions.
  */
 export function positionOf(state: ReadonlyState, record: KvRecord, request: LockRequest): number {
   const { extra, name } = request;
@@ -187,7 +188,7 @@ export function positionOf(state: ReadonlyState, record: KvRecord, request: Lock
   return deepestPosition(state, record, request).position;
 }
 
-/** Like `positionOf`, with the queue in which that position is; of several, one that is held. */
+/** Like `positionOf`, but also names the lock. Ties go to a lock that is currently held. */
 export function deepestPosition(
   state: ReadonlyState,
   record: KvRecord,
@@ -252,7 +253,7 @@ function endView(record: KvRecord, deadlineMs: number) {
 
 export const holdersBudget = (): ByteBudget => new ByteBudget(HOLDERS_SHOWN_BYTES);
 
-/** The first holders, for a refusal. */
+/** Returns the first holders of a lock, as shown in errors and listings. */
 export function holderViews(
   state: ReadonlyState,
   name: string,
@@ -262,7 +263,7 @@ export function holderViews(
   return requestViews(state, name, 0, Math.min(granted, HOLDERS_SHOWN), budget);
 }
 
-/** Requests of a queue from `position` on, as many as the limits allow. */
+/** Returns the requests of a queue starting at `position`, as many as the limits allow. */
 export function requestViews(
   state: ReadonlyState,
   name: string,
@@ -280,7 +281,7 @@ export function requestViews(
   return views;
 }
 
-/** Without its value, which lists of a queue omit. */
+/** The size of a request in a response. Its value is not counted, because listings omit it. */
 function shownBytes({ key, lease }: KvRecord, request: LockRequest): number {
   const { owner, labels, actor, extra } = request;
   const { progress, asked } = extra;

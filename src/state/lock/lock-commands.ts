@@ -1,6 +1,7 @@
 /**
- * `lock.cancel`, `lock.release`, `lock.annotate`, `election.proclaim`: commands on a client's own
- * requests. The next grant is made in admit.ts when the command ends.
+ * Applies the commands that act on a client's own requests: `lock.cancel`, `lock.release`,
+ * `lock.handOver`, `lock.annotate` and `election.proclaim`. `admit.ts` grants the next waiter when
+ * the command finishes.
  */
 import { assert } from "../../base/assert.js";
 import type { CommandOf, GrantRef } from "../command/command.js";
@@ -62,7 +63,7 @@ export function applyRelease(
   if (record?.request.granted === true) {
     const plan = successor(state, record, to);
     if (plan !== null && "code" in plan) return plan;
-    // First, so that the end of this grant and the next grant have the same revision.
+    // Requeue first, so that this release and the next grant have the same revision.
     if (plan !== null) requeueBefore(state, plan);
     state.beginWrite();
     removeRecord(state, record, { cause: "released" });
@@ -80,8 +81,8 @@ export function applyRelease(
 }
 
 /**
- * The chosen successor. If the holder names one that cannot be next, the release is refused. If a
- * yield request named it and it cannot be next, the first waiting request is granted.
+ * Plans the handover to a chosen successor. If the holder names a successor that cannot be next,
+ * the release is rejected. If a yield request named it, the first waiter is granted instead.
  */
 function successor(
   state: ReplicatedState,
@@ -89,8 +90,8 @@ function successor(
   to: string,
 ): RequeuePlan | Refusal | null {
   if (to !== "") return planRequeue(state, record, to);
-  // The common case. A yield request is stored on all parts of a multi-lock, so checking one is
-  // enough.
+  // Usually nobody asked. A yield request is stored in every part of a multi-lock, so checking one
+  // part is enough.
   if (record.request.extra.asked === null) return null;
   for (const part of requestsOf(state, record)) {
     const wanted = part.request.extra.asked?.to ?? "";
@@ -139,7 +140,9 @@ export function applyProclaim(
   return { kind: "proclaimed", key: prev.key, token: prev.createRevision, revision };
 }
 
-/** The head, if it is held on this lease; else a reference that matches no grant. */
+/**
+ * Returns the first request if it is on this lease, otherwise a reference that matches no grant.
+ */
 function headOfLease(
   state: ReplicatedState,
   by: { readonly name: string; readonly lease: string },

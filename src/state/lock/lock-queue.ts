@@ -1,7 +1,8 @@
 /**
- * A lock queue: the requests directly below a name, in order of (create revision, sub, key). An
- * index over the records, rebuilt by a loader; finds rank and position in O(log n). Most queues are
- * empty or have one request: those need no tree. `admit.ts` decides which requests are granted.
+ * A lock queue contains the requests directly below a name, in order of (create revision, sub,
+ * key). It is an index over the records, which the snapshot loader rebuilds, and it finds ranks and
+ * positions in O(log n). Most queues have at most one request and need no tree. `admit.ts` decides
+ * which requests are granted.
  */
 import { assert } from "../../base/assert.js";
 import { CountedTree } from "../../base/counted-tree.js";
@@ -34,43 +35,43 @@ export function queuePositionOf(record: KvRecord): QueuePosition {
 
 export class LockQueue {
   readonly name: string;
-  // The single request's position, while there is no tree; key "" when there is none.
+  // The position of the only request while there is no tree. The key is "" if the queue is empty.
   #onlyKey = "";
   #onlyRevision = 0;
   #onlySub = 0;
   #tree: CountedTree<QueuePosition, null> | null = null;
   /** Keys of requests that name an actor, by lease and actor. */
   #actors: Map<string, string> | null = null;
-  /** Positions of shared requests; null while there are none. */
+  /** The positions of shared requests, or null if there are none. */
   #readers: CountedTree<QueuePosition, null> | null = null;
-  /** Requests of waiters in the wait-for graph (wait-graph.ts); null while there are none. */
+  /** The requests that are in the wait-for graph (`wait-graph.ts`), or null if there are none. */
   #queuedRequests: CountedTree<QueuePosition, QueuedRequest> | null = null;
-  /** How many are granted. They are the first ones in the queue. */
+  /** The number of granted requests. They are always at the front of the queue. */
   granted = 0;
-  /** How many are readers or permits. */
+  /** The number of requests in mode `shared` or `permit`. */
   #sharing = 0;
-  /** The last requests that left the queue: a ring buffer, full or starting at index 0. */
+  /** A ring buffer of the grants that ended last. It is either full or starts at index 0. */
   readonly #recent: EndedRequest[] = [];
   #oldest = 0;
-  /** The queue has changed, and is checked for grants when the command ends. */
+  /** Whether the queue has changed and must be checked for grants when the command finishes. */
   touched = false;
 
   constructor(name: string) {
     this.name = name;
   }
 
-  /** How many requests that left are remembered here. */
+  /** The number of ended grants that the queue remembers. */
   get shown(): number {
     return this.#recent.length;
   }
 
-  /** The last requests that left, newest first. */
+  /** Returns the most recently ended grants, newest first. */
   recent(): EndedRequest[] {
     const ring = this.#recent;
     return [...ring.slice(this.#oldest), ...ring.slice(0, this.#oldest)].reverse();
   }
 
-  /** Remembers a request that left; replaces the oldest if there are `most` already. */
+  /** Remembers an ended grant. It replaces the oldest if there are already `maximum`. */
   show(ended: EndedRequest, maximum: number): void {
     const ring = this.#recent;
     if (maximum < 1) return;
@@ -85,7 +86,8 @@ export class LockQueue {
   }
 
   /**
-   * Removes `ended`, the oldest remembered request of all queues. True if it was still listed here.
+   * Forgets `ended`, which is the oldest ended request of all queues. Returns true if this queue
+   * still listed it.
    */
   hide(ended: EndedRequest): boolean {
     const ring = this.#recent;
@@ -96,7 +98,7 @@ export class LockQueue {
     return true;
   }
 
-  /** All requests are exclusive. */
+  /** Whether all requests are exclusive. */
   get isExclusive(): boolean {
     return this.#sharing === 0;
   }
@@ -112,13 +114,13 @@ export class LockQueue {
     return position === 0 && this.#onlyKey !== "" ? this.#onlyKey : undefined;
   }
 
-  /** How many requests were created at this revision or earlier. They are the first ones. */
+  /** Counts the requests created at or before this revision, which are at the front. */
   createdUpTo(revision: number): number {
     if (this.#tree !== null) return this.#tree.rank(new QueuePosition(revision + 1, 0, ""));
     return this.#onlyKey !== "" && this.#onlyRevision <= revision ? 1 : 0;
   }
 
-  /** How many requests are ahead of this one, which must be in the queue. */
+  /** Counts the requests ahead of a request that is in this queue. */
   rank(record: KvRecord): number {
     return this.#tree === null ? 0 : this.#tree.rank(queuePositionOf(record));
   }
@@ -132,7 +134,7 @@ export class LockQueue {
     return position?.revision === token ? position.key : undefined;
   }
 
-  /** Keys from `position` on, at most `limit`. */
+  /** Returns up to `limit` keys, starting at `position`. */
   keys(position: number, limit: number): string[] {
     const found: string[] = [];
     if (this.#tree === null) {
@@ -146,14 +148,14 @@ export class LockQueue {
   }
 
   /**
-   * How many of the first `rank` requests a reader behind them must wait for: all up to the last
-   * one that is no reader.
+   * Counts how many of the first `rank` requests block a reader behind them. These are all requests
+   * up to and including the last one that is not a reader.
    */
   readersWaitBehind(rank: number): number {
     const readers = this.#readers;
     if (readers === null) return rank;
     if (this.#tree === null) return 0;
-    // The number of readers among the first n grows with each n once only readers follow.
+    // Binary search for the first position that is followed only by readers.
     let low = 0;
     let high = rank;
     const before = this.#readersBefore(readers, rank);
@@ -178,7 +180,7 @@ export class LockQueue {
     return rank === 0 ? 0 : this.#queuedRequests.size;
   }
 
-  /** Whether a waiter of the wait-for graph is behind it. */
+  /** Whether a waiter of the wait-for graph is behind this position. */
   isBlockingQueued(position: QueuePosition): boolean {
     const queuedRequests = this.#queuedRequests;
     if (queuedRequests === null) return false;
@@ -187,7 +189,7 @@ export class LockQueue {
     );
   }
 
-  /** Those with index `from` (inclusive) to `to` (exclusive). */
+  /** Returns the queue's requests in the wait-for graph whose index is in [from, to). */
   queuedRequests(from: number, to: number): QueuedRequest[] {
     const found: QueuedRequest[] = [];
     if (this.#queuedRequests === null || from >= to) return found;
@@ -245,7 +247,7 @@ export class LockQueue {
     return tree;
   }
 
-  /** Removes the request from its actor; it stays in the queue. */
+  /** Removes the request from the index of actors, but leaves it in the queue. */
   quit(record: KvRecord): void {
     const actor = record.request?.actor ?? "";
     if (actor === "" || this.#actors === null) return;

@@ -7,17 +7,17 @@ import { LockQueue } from "./lock-queue.js";
 export class LockQueues {
   readonly #byName = new Map<string, LockQueue>();
   readonly #inOrder = new KeyMap<LockQueue>();
-  /** The result of the last lookup: a command looks its queue up several times. */
+  /** The result of the last lookup, because a command looks up its queue several times. */
   #last: LockQueue | null = null;
   #requests = 0;
   #occupied = 0;
 
-  /** Requests in all queues. */
+  /** The total number of requests in all queues. */
   get requests(): number {
     return this.#requests;
   }
 
-  /** Queues with a request in them. The others are kept only for their recent grants. */
+  /** The number of non-empty queues. Empty queues are kept only for their recent grants. */
   get occupied(): number {
     return this.#occupied;
   }
@@ -40,7 +40,7 @@ export class LockQueues {
     return queue;
   }
 
-  /** Adds the request to the queue of that name, which is returned. */
+  /** Adds the request to the named queue and returns that queue. */
   enter(record: KvRecord, name: string): LockQueue {
     const queue = this.getOrMake(name);
     if (queue.size === 0) this.#occupied++;
@@ -55,7 +55,7 @@ export class LockQueues {
     if (queue.size === 0) this.#occupied--;
   }
 
-  /** For a loader: a request that left its queue earlier. */
+  /** Restores an ended request from a snapshot. */
   remember(ended: EndedRequest, recentPerLine: number): void {
     if (ended.held) this.getOrMake(ended.name).show(ended, recentPerLine);
   }

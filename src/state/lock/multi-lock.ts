@@ -1,6 +1,6 @@
 /**
- * Metadata of a multi-lock grant (progress, yield requests, deadline) is stored on each of its
- * requests, one in each queue; these functions update all of them.
+ * The metadata of a multi-lock (progress, yield requests, deadline) is stored in each of its
+ * requests. These functions update all of those requests together.
  */
 import { assert } from "../../base/assert.js";
 import type { Refusal } from "../command/result.js";
@@ -14,7 +14,7 @@ import {
 } from "../kv/record.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 
-/** The requests of a multi-lock, in their order; for any other request, the request itself. */
+/** Returns the requests of a multi-lock in order, or just the request itself for a single lock. */
 export function requestsOf(state: ReadonlyState, record: ActiveRequest): readonly ActiveRequest[] {
   const group = state.groupOf(record);
   if (group.length === 0) return [record];
@@ -26,8 +26,8 @@ export function requestsOf(state: ReadonlyState, record: ActiveRequest): readonl
 }
 
 /**
- * Changes the metadata of all requests of these grants, or of none if there is no space for it.
- * `isNamed`: true for the request that the client named.
+ * Updates the metadata of all requests of these grants, or of none if the state has no room.
+ * `isNamed` is true for the request that the client named.
  */
 export function updateAll(
   state: ReplicatedState,

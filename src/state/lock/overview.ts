@@ -1,20 +1,23 @@
-/** Reads over many lock queues, for lists and the diagnosis: a bounded step at a time. */
+/** Reads many lock queues in bounded steps, for listings and diagnosis. */
 import { isActiveRequest, type KvRecord } from "../kv/record.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import type { LockQueue } from "./lock-queue.js";
 
-/** The state's own records: never change them. */
+/** A summary of one lock. It contains the state's own records, which must not be modified. */
 export interface LockFacts {
   readonly name: string;
   readonly holderCount: number;
   readonly waiterCount: number;
-  /** The first that holds it; undefined: nobody does, or only a lock delay keeps it closed. */
+  /** The first holder. It is undefined if the lock is free or only in its lock delay. */
   readonly holder: KvRecord | undefined;
-  /** The first in the queue, which has waited longest. */
+  /** The first waiter, which has waited longest. */
   readonly waiter: KvRecord | undefined;
 }
 
-/** An end of a request for a lock is remembered for a while: then the queue is visited, too. */
+/**
+ * Visits up to `limit` queues after `after`, including empty queues that remember recent grants.
+ * Returns the last name if there may be more queues.
+ */
 export function scanLocks(
   state: ReadonlyState,
   after: string,
@@ -53,10 +56,10 @@ function factsOf(state: ReadonlyState, name: string, queue: LockQueue | undefine
   };
 }
 
-/** From so many remembered grants on one can say what is usual. */
+/** The number of remembered grants that is needed to estimate the usual hold time. */
 const MIN_SAMPLES = 3;
 
-/** How long the longest of its last grants was held; null: too few are remembered. */
+/** Returns the longest hold time among recent grants, or null if too few are remembered. */
 export function usualHoldMs(state: ReadonlyState, name: string): number | null {
   const held = (state.lockQueues.get(name)?.recent() ?? []).filter(one => one.held);
   if (held.length < MIN_SAMPLES) return null;

@@ -1,4 +1,4 @@
-/** Reads of lock queues, in O(log n) plus the size of the response. */
+/** Reads of lock queues. Each takes O(log n) time plus the size of its response. */
 
 import { prefixEnd } from "../../base/byte-string.js";
 import { ByteBudget } from "../byte-budget.js";
@@ -22,7 +22,7 @@ import { type QueuePosition, queuePositionOf } from "./lock-queue.js";
 import { ruleViewOf } from "./settings.js";
 import type { LockRequestView, RuleView } from "./views.js";
 
-/** The status of a grant. `request` is present only while it is held. */
+/** The status of a grant. `request` is included only while the grant is held. */
 export type GrantStatus =
   | {
       readonly held: true;
@@ -32,12 +32,14 @@ export type GrantStatus =
     }
   | {
       readonly held: false;
-      /** `waiting`: it is queued; `never`: there was no such grant. */
-      /** `ambiguous`: by name and token only, and readers may share that token. */
+      /**
+       * `waiting` means that the request is still queued, `never` that no such grant existed, and
+       * `ambiguous` that the grant was named by a token that several readers may share.
+       */
       readonly reason: EndReason | "waiting" | "never" | "ambiguous";
-      /** Of the present holder, if that queue is held exclusively. */
+      /** The token of the current holder, if there is one. */
       readonly currentToken?: number;
-      /** Who ended it and why, if another client did. */
+      /** Who broke the lock and why, if it was broken. */
       readonly blame?: { readonly by: string; readonly why: string };
     };
 
@@ -48,13 +50,13 @@ export interface PastEntry {
   readonly lease: string;
   readonly owner: string;
   readonly reason: EndReason;
-  /** False: it only waited. */
+  /** False if the request was never granted. */
   readonly held: boolean;
-  /** When it was granted or, if it never was, when it entered the queue. */
+  /** When the request was granted, or else when it was queued. */
   readonly sinceMs: number;
   readonly endedMs: number;
   readonly endedWallMs: number;
-  /** Who ended it and why, if another client did. */
+  /** Who broke the lock and why, if it was broken. */
   readonly blame?: Blame;
 }
 
@@ -63,15 +65,15 @@ export interface LockQueueView {
   readonly rule: RuleView;
   /** The first holders. */
   readonly holders: readonly LockRequestView[];
-  /** The number of all holders. */
+  /** The total number of holders. */
   readonly holderCount: number;
   /** The first waiters, in order. */
   readonly waiters: readonly LockRequestView[];
-  /** The number of all waiters. */
+  /** The total number of waiters. */
   readonly waiterCount: number;
-  /** Newest first. */
+  /** Recently ended grants, newest first. */
   readonly recent: readonly PastEntry[];
-  /** Keys directly below the name that are no lock requests: the first few, by a bounded search. */
+  /** A sample of the keys directly below the name that are not lock requests. */
   readonly ignored: readonly string[];
 }
 
@@ -85,16 +87,16 @@ export interface LockQueueList {
     readonly waiterCount: number;
   }[];
   readonly more: boolean;
-  /** With `more`: the last name that was examined. */
+  /** The last name that was examined. It is set only if `more` is true. */
   readonly next?: string;
 }
 
 const MAX_IGNORED = 32;
-/** Bytes counted for a queue, an ended request or a key in a response, beside its texts. */
+/** The fixed size that each queue, ended request or key adds to a response. */
 const QUEUE_BYTES = 128;
 const PAST_BYTES = 96;
 const KEY_BYTES = 4;
-/** How many keys are examined for stray ones, in each place where they can be. */
+/** The number of keys that are examined in each range that may contain stray keys. */
 const MAX_SEARCHED = 256;
 
 export function checkGrant(state: ReadonlyState, grant: GrantRef): GrantStatus {
@@ -113,7 +115,7 @@ export function checkGrant(state: ReadonlyState, grant: GrantRef): GrantStatus {
   return { held: true, name: request.name, request: requestViewOf(held, request), ttlMs };
 }
 
-/** As much as fits in a response: first holders, then waiters, ended requests and stray keys. */
+/** Fills the response with holders, then waiters, ended requests and stray keys, while they fit. */
 export function inspectLock(state: ReadonlyState, name: string, maxWaiters: number): LockQueueView {
   const queue = state.lockQueues.get(name);
   const size = queue?.size ?? 0;
@@ -131,7 +133,7 @@ export function inspectLock(state: ReadonlyState, name: string, maxWaiters: numb
   };
 }
 
-/** In the order of the queue. */
+/** Maps the leases of the first `limit` requests to their first position, in queue order. */
 export function leasesInQueue(
   state: ReadonlyState,
   name: string,
@@ -168,8 +170,8 @@ function pastRequest(ended: EndedRequest): PastEntry {
 }
 
 /**
- * Keys directly below the name that are no lock requests. Sequenced keys begin with four zeros, so
- * others are searched before and after them, and among a few of them.
+ * Finds keys directly below the name that are not lock requests. Sequenced keys start with four
+ * zeros, so the search samples the ranges before, among and after those keys.
  */
 function strays(state: ReadonlyState, name: string): string[] {
   const found: string[] = [];
@@ -190,10 +192,13 @@ function searchStrays(state: ReadonlyState, from: string, to: string, found: str
   });
 }
 
-/** The most queues, or holders in them, that one read examines. */
+/** The maximum number of queues and holders that one read examines. */
 const MAX_EXAMINED = 10_000;
 
-/** With an owner: only queues in which it holds. Always at least one queue, whatever its size. */
+/**
+ * Lists non-empty lock queues by name. With `owner`, it lists only the locks that this owner holds.
+ * The first queue is always included, whatever its size.
+ */
 export function listLocks(
   state: ReadonlyState,
   prefix: string,

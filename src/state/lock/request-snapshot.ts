@@ -30,7 +30,7 @@ export function writeLockRequest(into: Writer, request: LockRequest): void {
   writeExtra(into, request.extra);
 }
 
-/** `timed`, since format 4: it is known when the progress changed. */
+/** `timed` (since format 4) means that the time of the last progress change follows. */
 const EXTRA = { none: 0, foreign: 1, some: 2, timed: 3 } as const;
 
 function writeExtra(into: Writer, extra: LockRequestOptions): void {

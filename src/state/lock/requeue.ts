@@ -1,15 +1,15 @@
 /**
- * Releasing to a chosen successor: a waiting request is granted next, before those ahead of it.
+ * Hands a lock over to a chosen waiter, ahead of the other waiters.
  *
- * The order of a queue is that of create revisions, and fencing tokens follow it. So those ahead
- * cannot just be skipped: a later grant to them would have a smaller token than the one before.
- * Instead they enter the queue again at its end, in their order, each with a new key and token.
- * Example: 5 holds, 6, 7 and 8 wait, and 5 releases to 8. Then 6 and 7 become 9 and 10, and the
- * grants are 8, 9, 10.
+ * A queue is ordered by create revision, and so are fencing tokens. The waiters ahead cannot simply
+ * be skipped, because a later grant to one of them would have a lower token than the grant before
+ * it. Instead they are requeued at the end, in order, each with a new key and token. For example, 5
+ * holds the lock, 6, 7 and 8 wait, and 5 hands over to 8. Then 6 and 7 become 9 and 10, and the
+ * lock is granted to 8, 9 and 10.
  *
- * Some requests cannot be requeued, and then the release is refused: those of a waiter that is in
- * several queues, since at the end of this one it might complete a deadlock; and plain keys, since
- * their client (etcd's lock recipe) identifies its position by its create revision.
+ * The release is rejected if a request cannot be requeued. A waiter that is in several queues might
+ * complete a deadlock at the end of this queue. A plain key cannot move, because its client (etcd's
+ * lock recipe) identifies its position by its create revision.
  */
 import { assert } from "../../base/assert.js";
 import { type Refusal, refuse } from "../command/result.js";
@@ -27,13 +27,13 @@ import { waiterOf } from "./wait-graph.js";
 
 /** A successor that can be granted next. */
 export interface RequeuePlan {
-  /** Keys of the requests that enter the queue again, in order. */
+  /** The keys of the requests to requeue, in order. */
   readonly ahead: readonly string[];
 }
 
 /**
- * Whether the request `to` can be next after `leaver`: it must wait in the same queue, and all
- * requests ahead of it must allow requeueing.
+ * Plans to grant the request `to` directly after `leaver`. It must be waiting in the same queue,
+ * and all waiters ahead of it must be movable.
  */
 export function planRequeue(
   state: ReplicatedState,
@@ -69,7 +69,7 @@ function isMovable(state: ReplicatedState, record: ActiveRequest): boolean {
   return waiter === "" || state.waitGraph.of(waiter).length === 1;
 }
 
-/** Carries out the plan, while the lock is still held. Each request gets a write of its own. */
+/** Carries out the plan while the lock is still held. Each request moves in its own write. */
 export function requeueBefore(state: ReplicatedState, { ahead }: RequeuePlan): void {
   for (const key of ahead) {
     const record = state.kv.get(key);
@@ -89,7 +89,7 @@ function requeueOne(state: ReplicatedState, record: ActiveRequest): void {
   state.applying.out.moved({ name, key: oldKey, newKey: key, newToken: revision, lease });
 }
 
-/** The request as it enters its queue again, at the end. */
+/** Builds the record with which the request rejoins the end of its queue. */
 function entered(
   { request, key: oldKey, value, lease, tag }: ActiveRequest,
   key: string,

@@ -1,7 +1,7 @@
 /**
- * Lock settings: how many may hold at once, for how long, and the lock delay after a holder whose
- * lease expired. Whether a queue is a lock or a semaphore follows from its requests. Configured
- * settings are stored apart from the queue and outlive it.
+ * The settings of a lock: the number of permits, the maximum hold time and the lock delay. Whether
+ * a queue is a lock or a semaphore otherwise follows from its requests. Configured settings are
+ * stored separately from the queue and outlive it.
  */
 import { type Refusal, refuse } from "../command/result.js";
 import type { LockMode, LockRequest } from "../kv/record.js";
@@ -9,16 +9,16 @@ import type { ReadonlyState } from "../replicated-state.js";
 import type { LockQueue } from "./lock-queue.js";
 import type { RuleView } from "./views.js";
 
-/** What was configured for a queue. Immutable; part of the state. */
+/** The configured settings of a lock. They are immutable and part of the replicated state. */
 export interface LockSettings {
   readonly name: string;
-  /** How many may hold at once; 0: not configured. */
+  /** The number of concurrent holders, or 0 if it is not configured. */
   readonly permits: number;
-  /** The number of permits before it was configured. Clients that still send it are accepted. */
+  /** The number of permits before it was configured. Clients may still send this number. */
   readonly declared: number;
-  /** The lock delay: for this time after a holder's lease expired nothing is granted. */
+  /** How long nothing is granted after a holder's lease has expired. */
   readonly lockDelayMs: number;
-  /** The longest time for which a grant may be held; 0: no limit. */
+  /** The maximum time for which a grant may be held, or 0 for no limit. */
   readonly maxHoldMs: number;
 }
 
@@ -29,7 +29,7 @@ export function settingsBytes(rule: LockSettings): number {
   return RULE_BYTES + rule.name.length;
 }
 
-/** How many may hold at once in a semaphore; 0: it is a lock, or not determined yet. */
+/** Returns a semaphore's number of permits, or 0 for a lock or an undetermined queue. */
 export function permitsOf(state: ReadonlyState, queue: LockQueue): number {
   const configured = state.settingsOf(queue.name)?.permits ?? 0;
   if (configured > 0) return configured;
@@ -45,7 +45,7 @@ export function headRequest(state: ReadonlyState, queue: LockQueue): LockRequest
 const mismatch = (name: string, inForce: number, rule: LockSettings | undefined): Refusal =>
   refuse("RULE_MISMATCH", { name, rule: ruleView(inForce, rule) });
 
-/** `RULE_MISMATCH` when a request of this mode does not fit the queue of that name. */
+/** Returns `RULE_MISMATCH` if a request of this mode is incompatible with the named queue. */
 export function checkSettings(
   state: ReadonlyState,
   name: string,
@@ -73,7 +73,7 @@ export function ruleView(permits: number, rule: LockSettings | undefined): RuleV
   };
 }
 
-/** The settings of a queue, as shown. */
+/** Returns the effective settings of a lock, as shown in responses. */
 export function ruleViewOf(state: ReadonlyState, name: string): RuleView {
   const rule = state.settingsOf(name);
   const queue = state.lockQueues.get(name);

@@ -1,6 +1,6 @@
 /**
- * Lock settings and ended lock requests in a snapshot. Live requests are part of their keys
- * (format.ts).
+ * Stores lock settings and ended lock requests in a snapshot. Live requests are stored with their
+ * keys (see `request-snapshot.ts`).
  */
 
 import type { Reader, Writer } from "../../base/codec.js";

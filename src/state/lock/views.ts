@@ -5,28 +5,26 @@ const grantPart = shape.record({ name: shape.text, key: shape.text });
 
 export type GrantPart = shape.Of<typeof grantPart>;
 
-/** A granted request. Times are cluster time unless they say `Wall`. */
+/** A granted request. Times are cluster time unless their name contains `Wall`. */
 export const grantView = shape.record({
   name: shape.text,
   key: shape.text,
   token: shape.count,
   lease: shape.text,
   ttlMs: shape.count,
-  /** The state's revision when it was granted. */
+  /** The revision at which the request was granted. */
   revision: shape.count,
   waitedMs: shape.count,
-  /**
-   * For a request for several names: one part for each, in their order. All have the same token.
-   */
+  /** For a multi-lock, one part for each name, in order. All parts have the same token. */
   parts: shape.optional(shape.list(grantPart)),
 });
 
 export type Grant = shape.Of<typeof grantView>;
 
-/** A queue's settings, as shown. */
+/** The settings of a lock, as shown in responses. */
 export const ruleView = shape.record({
   kind: shape.oneOf("lock", "semaphore"),
-  /** Of a semaphore: how many may hold at once. */
+  /** The number of concurrent holders of a semaphore. */
   permits: shape.optional(shape.count),
   lockDelayMs: shape.optional(shape.count),
   maxHoldMs: shape.optional(shape.count),
@@ -39,13 +37,13 @@ const askedView = shape.record({
   why: shape.text,
   untilMs: shape.count,
   to: shape.optional(shape.text),
-  /** The grant is broken at that time. */
+  /** Whether the lock is broken at `untilMs`. */
   breaks: shape.optional(shape.flag),
 });
 
 export type AskedView = shape.Of<typeof askedView>;
 
-/** A lock request, as shown to people. */
+/** A lock request, as shown in responses. */
 export const lockRequestView = shape.record({
   key: shape.text,
   token: shape.count,
@@ -54,25 +52,25 @@ export const lockRequestView = shape.record({
   labels: shape.optional(shape.labels),
   actor: shape.optional(shape.text),
   value: shape.text,
-  /** Cluster time since which it holds or, if not granted yet, waits. */
+  /** The cluster time at which the request was granted, or else at which it was queued. */
   sinceMs: shape.count,
-  /** The same by the leader's wall clock, milliseconds since 1970. */
+  /** The same moment on the leader's wall clock, in milliseconds since 1970. */
   sinceWallMs: shape.count,
-  /** True: the lease belongs to this request and ends with it. */
+  /** Whether the lease belongs to this request and ends with it. */
   privateLease: shape.flag,
-  /** Absent: exclusive. */
+  /** Absent for an exclusive request. */
   mode: shape.optional(shape.oneOf("shared", "permit")),
   progress: shape.optional(shape.text),
-  /** Cluster time when that last changed. */
+  /** The cluster time at which `progress` last changed. */
   progressMs: shape.optional(shape.count),
-  /** The holder was asked to release it. */
+  /** Set if the holder has been asked to release. */
   asked: shape.optional(askedView),
   /**
-   * Its lease has expired. During the lock delay it stays in the queue until this cluster time, so
-   * that nothing else is granted before.
+   * Set if the request's lease has expired. The request stays in the queue until this cluster time,
+   * when the lock delay ends, so that nothing else is granted earlier.
    */
   shutUntilMs: shape.optional(shape.count),
-  /** Cluster time at which its grant ends, even if its lease lives on. */
+  /** The cluster time at which the grant ends, even if its lease is still live. */
   endsMs: shape.optional(shape.count),
 });
 

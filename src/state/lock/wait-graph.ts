@@ -1,16 +1,16 @@
 /**
- * The wait-for graph, reduced to what can be part of a deadlock. Its nodes are *waiters*: threads
- * that give an actor name (identified by lease and actor), and requests for several names at once.
- * Its edges follow from the queues: a waiter waits for those ahead of it.
+ * The wait-for graph, reduced to the waiters that can be part of a deadlock. A waiter is either a
+ * thread, identified by lease and actor name, or a multi-lock request. The edges follow from the
+ * queues, because a waiter waits for the requests ahead of it.
  *
- * Only a waiter with two requests or more, of which at least one waits, can be part of a deadlock:
- * it holds or blocks one queue while it waits in another. Example: thread t holds `a` and waits
- * for `b`: it is in the graph. Thread u waits for `b` only: it is not, since nobody waits for it.
- * So only the requests of such waiters are entered into their queues (`addEdge`), and their number
- * is limited (`maxEntangledEntries`).
+ * A waiter can be part of a deadlock only if it has at least two requests and one of them is
+ * waiting, so that it holds or blocks one lock while it waits for another. For example, a thread
+ * that holds `a` and waits for `b` is in the graph. A thread that only waits for `b` is not,
+ * because it blocks no other lock. Only the requests of waiters in the graph are registered with
+ * their queues (`addEdge`), and their number is limited by `maxEntangledEntries`.
  *
- * This is an index over the requests. A loader rebuilds it, so it must depend only on which
- * requests exist, not on the order in which they were made.
+ * The graph is an index that the snapshot loader rebuilds, so it must depend only on which requests
+ * exist and not on the order in which they were added.
  */
 import { assert } from "../../base/assert.js";
 import type { KvRecord } from "../kv/record.js";
@@ -23,24 +23,27 @@ import {
 
 /** A request of a waiter that may be in several queues. */
 export interface QueuedRequest {
-  /** Of the thread, or of the request for several names. */
+  /** The id of the thread or multi-lock. */
   readonly id: string;
   readonly key: string;
   readonly queue: LockQueue;
   readonly position: QueuePosition;
 }
 
-/** All requests of a thread, or of a request for several names. */
+/** All requests of one thread or multi-lock. */
 interface Waiter {
-  /** By position. */
+  /** Sorted by position. */
   readonly queuedRequests: QueuedRequest[];
-  /** How many of them are not granted. */
+  /** The number of these requests that are not granted. */
   waits: number;
 }
 
 const NOBODY: readonly QueuedRequest[] = [];
 
-/** "" for a request without an actor and for one name, which can be in no deadlock. */
+/**
+ * Returns the id of the request's waiter. It is "" for a single lock without an actor, which cannot
+ * be part of a deadlock.
+ */
 export function waiterOf({ lease, request }: KvRecord): string {
   if (request === null) return "";
   if (request.actor !== "") return threadOf(lease, request.actor);
@@ -58,7 +61,7 @@ function isInGraph({ queuedRequests, waits }: Waiter): boolean {
 
 export class WaitGraph {
   readonly #byId = new Map<string, Waiter>();
-  /** How many requests the waiters in the graph have. */
+  /** The total number of requests of the waiters in the graph. */
   #size = 0;
 
   get size(): number {
@@ -74,7 +77,7 @@ export class WaitGraph {
     return waiter !== undefined && isInGraph(waiter);
   }
 
-  /** By how many requests the graph would grow if `id` added this many, waiting or granted. */
+  /** Returns how much the graph would grow if waiter `id` added this many requests. */
   growth(id: string, requests: number, isWait: boolean): number {
     const waiter = this.#byId.get(id);
     if (waiter === undefined) return isWait && requests > 1 ? requests : 0;
@@ -94,14 +97,14 @@ export class WaitGraph {
     }
     const { queuedRequests } = waiter;
     const wasInGraph = isInGraph(waiter);
-    // In order of position, also when a loader adds them in another order: searches rely on it.
+    // Searches rely on the order by position, even if the loader adds requests in another order.
     queuedRequests.splice(placeAmong(queuedRequests, queued.position), 0, queued);
     waiter.waits += waits;
     if (wasInGraph) this.#addEdge(queued);
     else if (isInGraph(waiter)) for (const one of queuedRequests) this.#addEdge(one);
   }
 
-  /** A waiting request has been granted. */
+  /** Records that a waiting request has been granted. */
   hold(record: KvRecord): void {
     const id = waiterOf(record);
     if (id === "") return;
@@ -140,7 +143,7 @@ export class WaitGraph {
   }
 }
 
-/** How many of them are before `position`. */
+/** Counts the requests before `position`. */
 function placeAmong(queuedRequests: readonly QueuedRequest[], position: QueuePosition): number {
   let low = 0;
   let high = queuedRequests.length;

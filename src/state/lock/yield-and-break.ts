@@ -1,6 +1,6 @@
 /**
- * Taking a lock from its holder: `lock.yield` asks it to release, `lock.break` ends the grant, at
- * once or at a deadline.
+ * Takes a lock from its holder. `lock.yield` asks the holder to release, and `lock.break` ends the
+ * grant either immediately or at a deadline.
  */
 
 import { overBudget } from "../apply-context.js";
@@ -15,7 +15,7 @@ import type { Blame } from "./ended.js";
 import { currentKey, grantStatus, named, notHeld } from "./grant-status.js";
 import { requestsOf, updateAll } from "./multi-lock.js";
 
-/** Asks one holder, or all holders of the queue, to release. Ends no grant. */
+/** Asks one holder, or all holders of a lock, to release. It does not end any grant. */
 export function applyYield(
   state: ReplicatedState,
   command: CommandOf<"lock.yield">,
@@ -35,7 +35,7 @@ export function applyYield(
   if (busy !== null) return busy;
   const untilMs = state.clusterTimeMs + graceMs;
   const full = updateAll(state, asked, (extra, isNamed) =>
-    // A pending break keeps its deadline: asking again does not extend it.
+    // A pending break keeps its deadline; a later yield request does not extend it.
     extra.asked?.breaks === true
       ? extra
       : { ...extra, asked: { by, why, untilMs, to: isNamed ? to : "", breaks: false } },
@@ -45,7 +45,7 @@ export function applyYield(
   return { kind: "yieldAsked", keys: asked.map(({ key }) => key) };
 }
 
-/** Reports how long the holder has to release: at most until its grant ends anyway. */
+/** Reports how long the holder has to release, capped by the grant's own deadline. */
 function reportYield(
   state: ReplicatedState,
   { key, lease, request }: ActiveRequest,
@@ -60,8 +60,8 @@ function reportYield(
 }
 
 /**
- * Tells the holder that its grant will end then, as far as there is space for it also a holder that
- * is not connected now.
+ * Notifies the holder that its grant will end at `untilMs`. If the state has room, the notice is
+ * also stored, so that a holder that is currently disconnected sees it later.
  */
 export function giveNotice(
   state: ReplicatedState,
@@ -70,13 +70,13 @@ export function giveNotice(
   untilMs: number,
 ): void {
   const asked = { by, why, untilMs, to: "", breaks: false };
-  // A break that is pending stays in force.
+  // A pending break stays in force.
   if (record.request.extra.asked?.breaks !== true)
     updateAll(state, [record], extra => ({ ...extra, asked }));
   reportYield(state, record, by, why, untilMs);
 }
 
-/** The grant stays after all. */
+/** Withdraws the notice from `giveNotice`, because the grant is kept after all. */
 export function forgetNotice(state: ReplicatedState, record: ActiveRequest, by: string): void {
   if (record.request.extra.asked?.by !== by) return;
   updateAll(state, [record], extra => compactExtra({ ...extra, asked: null }));
@@ -123,9 +123,10 @@ function checkSaid(state: ReplicatedState, by: string, why: string): Refusal | n
 }
 
 /**
- * Ends a grant at once, or after `afterMs` if the holder has not released by then; or ends the lock
- * delay after an expired holder. Who did it and why is remembered. The former holder may still be
- * working: resources that check fencing tokens refuse it once they have seen the next one.
+ * Ends a grant, either immediately or after `afterMs` if the holder has not released by then. It
+ * can also cut a lock delay short. Who broke the lock and why is remembered. The former holder may
+ * still be working; resources that check fencing tokens reject it once they have seen the next
+ * token.
  */
 export function applyBreak(
   state: ReplicatedState,
@@ -160,7 +161,7 @@ export function applyBreak(
   return { kind: "broken", broken: false, ended: { reason } };
 }
 
-/** If two breaks are pending, the earlier deadline counts, and its requester is remembered. */
+/** If a break is already pending, the earlier deadline wins and its requester is remembered. */
 function scheduleBreak(
   state: ReplicatedState,
   record: ActiveRequest,
@@ -185,7 +186,7 @@ function scheduleBreak(
   return { kind: "broken", broken: false, pending: { key, endsMs } };
 }
 
-/** The request of a grant whose lease has expired, while the lock delay lasts. */
+/** Finds the request of a grant that is in its lock delay. */
 function requestInLockDelay(state: ReplicatedState, grant: GrantRef) {
   const key =
     "key" in grant ? grant.key : state.lockQueues.get(grant.name)?.keyOfToken(grant.token);

@@ -23,18 +23,21 @@ import { WORK } from "../work.js";
 import { applySlotClaim, applySlotFinish, applySlotForget } from "./slot-commands.js";
 
 export const SLOT = {
-  /** Claims one run of a job. At most one client holds the claim at a time, and none afterwards. */
+  /**
+   * Claims one run of a job. At most one client holds the claim, and a closed run is not claimed
+   * again.
+   */
   "slot.claim": command(
     28,
     2,
     struct({
       flags,
       onAbandon: either(2, "reclaim", "close"),
-      /** Claims also a run that has ended, unless it is done. Its former outcome is forgotten. */
+      /** Also claims a closed run, unless it is `done`. The previous outcome is discarded. */
       retry: option(8, 3),
       job: byteString,
       slot: count,
-      /** Refuse if the wall clock is later than the slot by more than this. */
+      /** Rejects the claim if the wall clock is more than this far past the slot. */
       lateMs: flagged(4, count),
       owner: byteStringOrNone,
       labels,
@@ -47,8 +50,8 @@ export const SLOT = {
     },
   ),
   /**
-   * Ends a claim with an outcome. The run is over then, unless it is unused: the work never began,
-   * so the run can be claimed again. `note`: shown to people.
+   * Ends a claim with an outcome, which closes the run. The outcome `unused` means that the work
+   * never began, so the run can be claimed again. `note` is only informational.
    */
   "slot.finish": command(
     29,
@@ -64,7 +67,7 @@ export const SLOT = {
       work: grantWork,
     },
   ),
-  /** Forgets a job with all runs that are over. They could be claimed again. */
+  /** Discards a job and its closed runs, which can then be claimed again. */
   "slot.forget": command(30, 3, struct({ job: byteString }), {
     dedupReserve: true,
     permission: ({ job }, permissions) => permissions.name(NEED.write, job),

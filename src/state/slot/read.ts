@@ -1,4 +1,4 @@
-/** The known runs of a job: those claimed now, and those that are over and still remembered. */
+/** Lists jobs and their runs, both the claimed runs and the closed runs that are remembered. */
 import { ByteBudget } from "../byte-budget.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import { type ClosedSlot, Slots } from "./slots.js";
@@ -6,25 +6,25 @@ import { type ClosedSlot, Slots } from "./slots.js";
 /** What is remembered of one run of a job. */
 export interface SlotRun {
   readonly slot: number;
-  /** running: it is claimed, and its holder works on it. */
+  /** `running` means that the run is currently claimed. */
   readonly state: "running" | "done" | "failed" | "abandoned";
-  /** The note given with its outcome; "" if there was none. */
+  /** The note that was given with the outcome, or "". */
   readonly note: string;
   /** The progress that its holder has reported. */
   readonly progress: string;
   readonly token: number;
   readonly owner: string;
-  /** How long it was claimed, or has been so far; absent when that is forgotten. */
+  /** How long the run was claimed, or has been so far. It is absent if that is unknown. */
   readonly heldMs?: number;
-  /** The leader's wall clock when it ended. */
+  /** When the run ended, on the leader's wall clock. */
   readonly endedWallMs?: number;
 }
 
 export interface JobView {
   readonly name: string;
-  /** How many runs that are over are remembered. */
+  /** The number of closed runs that are remembered. */
   readonly runs: number;
-  /** That of the last slot; null: none is remembered. */
+  /** The closed run with the highest slot, or null. */
   readonly last: ClosedSlot | null;
 }
 
@@ -34,18 +34,18 @@ export interface JobList {
 }
 
 export interface SlotRunList {
-  /** The last slot first. */
+  /** The runs, highest slot first. */
   readonly runs: readonly SlotRun[];
   readonly more: boolean;
-  /** All runs of slots below it are over and forgotten. */
+  /** All runs with lower slots are closed and no longer remembered. */
   readonly floor: number;
 }
 
-/** How many queues are examined for claims that are held now. */
+/** The maximum number of lock queues that are examined for current claims. */
 const MAX_EXAMINED = 10_000;
 const RUN_BYTES = 128;
 
-/** The greatest slot first; only those below `before`, if given. */
+/** Lists runs, highest slot first. If `before` is given, only lower slots are listed. */
 export function listSlotRuns(
   state: ReadonlyState,
   job: string,
@@ -106,15 +106,13 @@ function closedRun(state: ReadonlyState, closed: ClosedSlot): SlotRun {
   return { slot, state: outcome, note, progress: "", token, owner, endedWallMs, ...held };
 }
 
-/**
- * For runs that ended before the duration was stored: takes it from the remembered ended requests.
- */
+/** Before format 3 the duration was not stored, so this looks it up in the ended requests. */
 function heldBefore(state: ReadonlyState, { job, slot, token }: ClosedSlot): { heldMs?: number } {
   const ended = state.endedRequests.byToken(Slots.queueOf(job, slot), token);
   return ended === undefined ? {} : { heldMs: Math.max(0, ended.endedMs - ended.sinceMs) };
 }
 
-/** In order of their slots. */
+/** Returns the currently claimed runs in order of slot. */
 function claimedRuns(state: ReadonlyState, job: string, before: number): SlotRun[] {
   const runs: SlotRun[] = [];
   let looked = 0;

@@ -1,7 +1,7 @@
 /**
- * `slot.claim` and `slot.finish`. A claim is the only request of a queue of its own, so it has a
- * lease and a fencing token and is shown like any other grant. In addition its outcome is
- * remembered.
+ * Applies the commands of scheduled runs. A claim is the only request in a lock queue of its own,
+ * so it has a lease and a fencing token and is shown like any other grant. In addition, its outcome
+ * is remembered.
  */
 import type { CommandOf, GrantRef } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
@@ -30,7 +30,7 @@ export function applySlotClaim(
     names: [Slots.queueOf(job, slot)],
     isFree: true,
     options: { ...DEFAULTS, claim: { job, slot, onAbandon } },
-    // Space for the outcome: the end of a claim is never refused.
+    // Reserve space for the outcome, because finishing a run is never rejected.
     reserved: state.slots.growth(job, state.limits.maxProgressBytes),
   });
   if (result.kind === "granted" && command.retry === true) state.slots.reopen(job, slot);
@@ -52,7 +52,7 @@ function checkClaim(state: ReplicatedState, command: CommandOf<"slot.claim">): R
   return unfit ?? checkSettings(state, Slots.queueOf(job, slot), "exclusive", 0);
 }
 
-/** Whether this run may be claimed now. Lateness is measured by the wall clock only. */
+/** Checks that the run may be claimed now. Lateness is measured only on the wall clock. */
 function checkOpen(
   state: ReplicatedState,
   { job, slot, lateMs, retry = false }: CommandOf<"slot.claim">,
@@ -112,7 +112,7 @@ export function applySlotForget(
   return { kind: "itemsChanged", count: state.slots.forget(job), more: false };
 }
 
-/** The run that this claim has closed, found by its key or its name and token. */
+/** Finds the run that this claim closed, by the claim's key or by its name and token. */
 function closedBy(state: ReplicatedState, grant: GrantRef): ClosedSlot | undefined {
   const key = "key" in grant ? grant.key : `${grant.name}/${twentyDigits(grant.token)}`;
   if (!isSequencedForm(key)) return undefined;

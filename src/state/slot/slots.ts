@@ -1,6 +1,7 @@
 /**
- * Runs of jobs that are over, and their outcomes: for each job the latest runs, and a floor below
- * which every run is over. A run that is claimed now is a request in a queue (`lock/`), not here.
+ * The closed runs of jobs and their outcomes. Each job keeps its latest runs and a floor below
+ * which every run counts as closed. A run that is currently claimed is a lock request instead (see
+ * `lock/`).
  */
 import { KeyMap } from "../kv/key-map.js";
 import { twentyDigits } from "../kv/sequence.js";
@@ -13,7 +14,7 @@ export interface ClaimOutcome {
   readonly note: string;
 }
 
-/** One run that is over. Immutable. */
+/** A closed run. It is immutable. */
 export interface ClosedSlot {
   readonly job: string;
   readonly slot: number;
@@ -22,16 +23,16 @@ export interface ClosedSlot {
   /** The fencing token of its claim. */
   readonly token: number;
   readonly owner: string;
-  /** The leader's wall clock. */
+  /** When the run ended, on the leader's wall clock. */
   readonly endedWallMs: number;
-  /** How long it was claimed, in cluster time; null: it ended before log entry format 3. */
+  /** How long the run was claimed, in cluster time, or null if it ended before format 3. */
   readonly heldMs: number | null;
 }
 
-/** What is remembered of a job. Immutable. */
+/** The immutable summary of a job. */
 export interface SlotJob {
   readonly name: string;
-  /** All runs below it are over. */
+  /** All runs with lower slots count as closed. */
   readonly floor: number;
   /** How many runs are remembered. */
   readonly closed: number;
@@ -42,7 +43,7 @@ const SLOT_BYTES = 240;
 
 export class Slots {
   readonly jobs = new KeyMap<SlotJob>();
-  /** By job and slot, in this order. */
+  /** Closed runs, sorted by job and then by slot. */
   readonly closed = new KeyMap<ClosedSlot>();
   bytes = 0;
 
@@ -59,7 +60,7 @@ export class Slots {
     return this.closed.get(keyOf(job, slot));
   }
 
-  /** Visits the job's runs below slot `before` (null: all), the last slot first. */
+  /** Visits the job's runs below `before` (all runs if it is null), highest slot first. */
   eachBackward(job: string, before: number | null, visit: (closed: ClosedSlot) => boolean): void {
     const end = keyOf(job, before ?? Number.MAX_SAFE_INTEGER);
     this.closed.scanBackward(keyOf(job, 0), end, (_key, closed) => visit(closed));
@@ -71,7 +72,7 @@ export class Slots {
     return this.jobs.get(job) === undefined ? own + JOB_BYTES + job.length : own;
   }
 
-  /** Remembers a run that is over, and forgets the job's oldest if there are too many. */
+  /** Records a closed run, and drops the job's oldest runs if there are more than `limit`. */
   close(ended: ClosedSlot, limit: number): void {
     const { job, slot } = ended;
     const known = this.jobs.get(job);
@@ -90,7 +91,7 @@ export class Slots {
     this.setJob({ name: job, floor, closed });
   }
 
-  /** It may be claimed again. */
+  /** Removes a closed run, so that it can be claimed again. */
   reopen(job: string, slot: number): void {
     const known = this.jobs.get(job);
     const closed = this.find(job, slot);
@@ -100,7 +101,7 @@ export class Slots {
     this.setJob({ ...known, closed: known.closed - 1 });
   }
 
-  /** Forgets a job with all runs that are over. Returns their number. */
+  /** Removes a job and its closed runs. Returns the number of runs. */
   forget(job: string): number {
     const known = this.jobs.get(job);
     if (known === undefined) return 0;
@@ -113,7 +114,7 @@ export class Slots {
     return known.closed;
   }
 
-  /** Also used by a loader. */
+  /** Stores a run without updating its job. The snapshot loader uses this too. */
   add(ended: ClosedSlot): void {
     this.closed.set(keyOf(ended.job, ended.slot), ended);
     this.bytes += slotBytes(ended);
@@ -139,8 +140,8 @@ function slotBytes({ job, note, owner }: ClosedSlot): number {
 }
 
 /**
- * All keys of a job are adjacent, whatever bytes its name contains: each begins with the name's
- * length.
+ * Each key starts with the length of the job's name, so the keys of one job are adjacent whatever
+ * bytes the name contains.
  */
 function keyOf(job: string, slot: number): string {
   return `${twentyDigits(job.length)}${job}${twentyDigits(slot)}`;

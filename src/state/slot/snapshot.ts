@@ -1,4 +1,4 @@
-/** Jobs and their closed runs in a snapshot. Claimed runs are lock requests. */
+/** Stores jobs and their closed runs in a snapshot. Claimed runs are lock requests. */
 
 import type { Reader, Writer } from "../../base/codec.js";
 import { ITEM, readText, readWord, writeWord } from "../snapshot/format.js";
@@ -26,7 +26,7 @@ function writeClosedSlot(into: Writer, slot: ClosedSlot, format: number): void {
   into.count(slot.token);
   into.string(slot.owner);
   into.count(slot.endedWallMs);
-  // 0: not known.
+  // The duration is stored plus one, so that 0 can mean unknown.
   if (format >= 3) into.count(slot.heldMs === null ? 0 : slot.heldMs + 1);
 }
 

@@ -1,6 +1,7 @@
 /**
- * The snapshot format: items in one canonical order, each prefixed by its length. The first is the
- * header, the last has their number. Shared by the stream and the loader.
+ * The snapshot format is a sequence of length-prefixed items in a canonical order. The first item
+ * is the header, and the last item holds the number of items. Each feature encodes its own items in
+ * its `snapshot.ts`.
  */
 import type { Reader, Writer } from "../../base/codec.js";
 import type { Labels } from "../command/command.js";
@@ -39,7 +40,7 @@ export const ITEM = {
   user: 21,
   role: 22,
   apiToken: 23,
-  /** Since format 4, if the cluster has skipped a command: `skipping.ts`. */
+  /** Since format 4, and only if the cluster has skipped a command (see `skipping.ts`). */
   skipped: 24,
   /** Since format 4. */
   clearing: 25,

@@ -1,6 +1,6 @@
 /**
- * Builds a machine from the canonical bytes, given in pieces of any size. Indexes (queues, keys of
- * leases, byte counts) are built along the way, and the queues at the end.
+ * Builds a state machine from snapshot bytes, which may arrive in slices of any size. Each section
+ * rebuilds its indexes while its items are read, or after the last item.
  */
 
 import { DecodeError, Reader } from "../../base/codec.js";
@@ -83,7 +83,7 @@ export class SnapshotLoader {
     const length = reader.count("item", 0x4000_0000);
     if (all.length - headEnd < length) return -1;
     reader.reset(all, headEnd, headEnd + length);
-    if (this.#ended) throw reader.error("snapshot", "goes on after its end");
+    if (this.#ended) throw reader.error("snapshot", "has data after its last item");
     this.#readItem(reader);
     if (this.#stop === null) reader.end("item");
     this.#items++;
@@ -100,12 +100,14 @@ export class SnapshotLoader {
   }
 
   #readEnd(from: Reader): void {
-    if (from.count("items") !== this.#items) throw from.error("snapshot", "lacks items");
+    if (from.count("items") !== this.#items)
+      throw from.error("snapshot", "has the wrong number of items");
     this.#ended = true;
   }
 
   #readHeader(from: Reader): void {
-    if (from.string("magic", 16) !== STATE_MAGIC) throw from.error("magic", "is not a state's");
+    if (from.string("magic", 16) !== STATE_MAGIC)
+      throw from.error("magic", "does not identify a state snapshot");
     const format = from.count("format");
     if (format < FIRST_ENTRY_FORMAT) throw from.error("format", `${format} was never released`);
     this.#state.entryFormat = format;
@@ -135,7 +137,7 @@ export class SnapshotLoader {
   }
 }
 
-/** Where the length at `at` ends; -1 if it is not complete yet. */
+/** Returns the end of the length prefix at `at`, or -1 if the prefix is incomplete. */
 function lengthEnd(all: Uint8Array, at: number): number {
   for (let i = at; i < all.length && i < at + MAX_FRAME_BYTES; i++) {
     if ((all[i] as number) < 0x80) return i + 1;

@@ -45,7 +45,7 @@ export class ItemWriter {
     return this.#out.length;
   }
 
-  /** A single item, if there is one. */
+  /** Writes a single item if `exists` is true. */
   one(exists: boolean, tag: number, write: (into: Writer) => void): Part {
     return () => {
       if (!exists) return true;
@@ -55,7 +55,7 @@ export class ItemWriter {
     };
   }
 
-  /** All values that `live` has now, in order of their keys. */
+  /** Writes the values that `live` contains now, in key order. */
   all<T>(live: LiveMap<T>, tag: number, write: Write<T>): Part {
     return this.scan(live, value => {
       write(this.item, value);

@@ -1,7 +1,7 @@
 /**
- * Writes the state as of one moment as canonical bytes, in slices. Creating it takes a few clones
- * in constant time. Each slice takes time proportional to its size, and entries are applied in
- * between.
+ * Streams the state as of one moment as canonical bytes. Creating the stream takes only a few
+ * constant-time clones. Each slice takes time proportional to its size, and entries can be applied
+ * between slices.
  */
 
 import { Writer } from "../../base/codec.js";
@@ -12,19 +12,16 @@ import { ITEM, STATE_MAGIC } from "./format.js";
 import { ItemWriter, type Part } from "./section.js";
 import { SECTIONS } from "./table.js";
 
-/** The state as of one moment. Keeps it in memory until dropped. */
+/** The state as of one moment. That state stays in memory while the view exists. */
 export interface StateView {
   readonly appliedIndex: number;
-  /**
-   * The next part of the canonical bytes, at most `maxBytes` (1 or more) of it; null after the
-   * last.
-   */
+  /** Returns the next slice of at most `maxBytes` (at least 1) bytes, or null at the end. */
   next(maxBytes: number): Uint8Array | null;
 }
 
 export class SnapshotStream implements StateView {
   readonly appliedIndex: number;
-  /** What is not written yet, in order. Each part keeps its data in memory until it is removed. */
+  /** The parts that remain to be written. Each retains its data until it is removed. */
   readonly #parts: Part[];
   readonly #out: Writer;
   /** Bytes that are encoded but not returned yet. */

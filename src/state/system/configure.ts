@@ -1,4 +1,4 @@
-/** `system.configure`: replicated limits, set by nodes through the log. */
+/** Applies `system.configure`, by which nodes change the replicated limits through the log. */
 import type { CommandOf } from "../command/command.js";
 import type { CommandResult } from "../command/result.js";
 import type { ReplicatedState } from "../replicated-state.js";

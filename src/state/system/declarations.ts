@@ -7,7 +7,7 @@ import { applyConfigure } from "./configure.js";
 import { applyRestore } from "./restore.js";
 
 export const SYSTEM = {
-  /** Sets replicated limits. Absent ones stay as they are. */
+  /** Sets replicated limits. Omitted limits are unchanged. */
   "system.configure": command(
     32,
     2,
@@ -20,21 +20,23 @@ export const SYSTEM = {
     { dedupReserve: true, permission: onlyNodes },
   ),
   /**
-   * The state is a copy that may lack the last things the cluster did: see `restore.ts`. Only the
-   * restore of a backup and `--force-new-cluster` make it, as the first entry after that copy.
+   * Declares that the state is a copy that may lack the cluster's latest changes (see
+   * `restore.ts`). Only restoring a backup and `--force-new-cluster` write this command, as the
+   * first entry after the copy.
    */
   "system.restore": command(
     33,
     3,
     struct({
-      /** For so long nothing is granted, in cluster time. */
+      /** How long nothing is granted, in cluster time. */
       quietMs: count,
       flags,
-      /** Sequences continue where the copy has them, and may give out numbers a second time. */
+      /** Sequences continue from the copy's values, and may issue some numbers a second time. */
       keepsSequences: either<boolean>(1, false, true),
       /**
-       * `quietMs` is the least: it lasts as long as the longest lease that holds something, and as
-       * an earlier quiet time. Otherwise it is what an operator has chosen.
+       * Treats `quietMs` as a minimum, and extends the quiet time to cover the longest lease that
+       * holds something and any earlier quiet time. Without it, the operator's value is used as
+       * given.
        */
       coversLeases: option(2),
     }),

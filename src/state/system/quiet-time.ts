@@ -1,32 +1,33 @@
 /**
- * The time after a restore in which nothing is granted. Clients of the cluster that was lost may
- * hold a lock that the copy does not know, until their leases have run out by their own clocks:
+ * The quiet time is the period after a restore in which nothing is granted. Clients of the lost
+ * cluster may hold locks that the copy does not know about, until their leases expire by their own
+ * clocks:
  *
  *     12:00  the backup is taken; nobody holds "a"
- *     12:01  client 1 gets "a", for 30 s at a time, and renews that
- *     12:10  the cluster is lost; client 1 works on until 12:10:30
- *     12:10  the backup is restored; client 2 asks for "a", and gets it after the quiet time
+ *     12:01  client 1 acquires "a" with a TTL of 30 s and keeps renewing it
+ *     12:10  the cluster is lost; client 1 keeps working until 12:10:30
+ *     12:10  the backup is restored; client 2 asks for "a" and gets it after the quiet time
  *
- * Requests are queued meanwhile, and leases are renewed. When it is over, the queues are looked
- * through, as many as one log entry may.
+ * During the quiet time, requests are queued and leases are renewed as usual. Afterwards the lock
+ * queues are checked for grants, a limited number in each log entry.
  */
 import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
 import { announce } from "../work-queue/changes.js";
 
-/** Lock queues that one entry looks at. */
+/** The number of lock queues that one entry checks. */
 const MAX_QUEUES = 2_000;
 
 export class QuietTime {
-  /** In cluster time; 0: there is none, or all queues have been looked at since. */
+  /** The cluster time at which the quiet time ends. It returns to 0 once all queues are checked. */
   untilMs = 0;
-  /** Lock queues with lesser names have been looked at. */
+  /** Lock queues with lower names have been checked. */
   settledTo = "";
 }
 
 /**
- * The TTL of the longest lease on which a lock or an item is held. Those that were taken after the
- * copy are assumed to have leases like those in it.
+ * Returns the longest TTL of any lease that holds a lock or an item. Locks acquired after the copy
+ * was taken are assumed to have similar leases.
  */
 export function longestHoldMs(state: ReplicatedState): number {
   const holds = (key: string): boolean => state.kv.get(key)?.request?.granted === true;
@@ -40,7 +41,7 @@ export function longestHoldMs(state: ReplicatedState): number {
   return longestMs;
 }
 
-/** The time is over. Grants what waited, when the queues touched here are settled. */
+/** Ends the quiet time. It marks the queues with waiters, so that `settle` grants them. */
 export function endQuietTime(state: ReplicatedState): void {
   const { applying, lockQueues, quietTime, workQueues } = state;
   let looked = 0;

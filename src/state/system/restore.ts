@@ -1,13 +1,15 @@
 /**
- * `system.restore`: the state is a copy, and the cluster that it is of may have done more since.
- * What that has given out must not be given out again:
+ * Applies `system.restore`. The state is a copy, and the original cluster may have continued after
+ * the copy was taken. Nothing that the original cluster issued may be issued again.
  *
- *     a backup at revision 100; the old cluster grants a lock with token 107, and is lost
- *     restored as it is, the new one would grant 101 next: a resource that has seen 107 refuses it,
- *     and would take the old holder's writes until the new tokens have passed 107
+ * For example, a backup is taken at revision 100, and the old cluster then grants a lock with token
+ * 107 and is lost. If the backup were restored unchanged, the next token would be 101. A resource
+ * that has seen 107 would reject it, and would accept the old holder's writes until the new tokens
+ * passed 107.
  *
- * So revisions, tokens and sequences jump further than any cluster comes. There is no history
- * before the jump: a client that watched from a revision of the old cluster must read again.
+ * Revisions, tokens and sequences therefore jump further than any cluster could have advanced. The
+ * history before the jump is dropped, so a client that was watching the old cluster must read
+ * again.
  */
 import type { CommandOf } from "../command/command.js";
 import type { CommandResult } from "../command/result.js";
@@ -16,11 +18,11 @@ import type { ReplicatedState } from "../replicated-state.js";
 import { longestHoldMs } from "./quiet-time.js";
 
 /**
- * At a million writes a second a cluster takes 12 days for it, and one has to be restored 4,096
- * times before there is no room left.
+ * At a million writes per second, a cluster needs 12 days to advance this far. The jump leaves room
+ * for 4,096 restores.
  */
 export const REVISIONS_SKIPPED = 2 ** 40;
-const GREATEST_REVISION = 2 ** 52;
+const MAX_REVISION = 2 ** 52;
 
 export function applyRestore(
   state: ReplicatedState,
@@ -28,11 +30,11 @@ export function applyRestore(
 ): CommandResult {
   const { clusterTimeMs, endedRequests, history, quietTime, workQueues } = state;
   const greatest = Math.max(state.revision, workQueues.counter);
-  if (greatest + REVISIONS_SKIPPED > GREATEST_REVISION) return invalid("revision");
+  if (greatest + REVISIONS_SKIPPED > MAX_REVISION) return invalid("revision");
   state.revision += REVISIONS_SKIPPED;
   state.compactRevision = state.revision;
   history.restartAt(state.revision + 1);
-  // There may have been a grant of each token between: of none can be said that it never was.
+  // Any skipped token may have been granted, so none can be reported as `never`.
   endedRequests.forgottenToken = state.revision;
   workQueues.counter += REVISIONS_SKIPPED;
   if (!command.keepsSequences) skipNumbers(state);

@@ -1,4 +1,4 @@
-/** In a snapshot: which commands were skipped, and what waits since then. */
+/** Stores the quiet time, the skipped commands and the postponed work in a snapshot. */
 
 import type { Reader, Writer } from "../../base/codec.js";
 import { MAX_SKIPPED, type Postponed } from "../skipping.js";

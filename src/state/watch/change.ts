@@ -23,11 +23,11 @@ export class Change {
   readonly sub: number;
   readonly cause: Cause;
   readonly key: string;
-  /** The record after the change; null: the key was deleted. */
+  /** The record after the change, or null if the key was deleted. */
   readonly record: KvRecord | null;
-  /** The record before the change; null: there was none. */
+  /** The record before the change, or null if the key did not exist. */
   readonly prev: KvRecord | null;
-  /** Its size in the history window, stored so that it need not be computed again on removal. */
+  /** The change's size in the history, cached so that removal need not compute it again. */
   readonly bytes: number;
 
   constructor(

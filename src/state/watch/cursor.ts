@@ -10,7 +10,9 @@ import type { Change } from "./change.js";
  */
 const MAX_EXAMINED = 10_000;
 
-/** Opens a cursor over the changes of keys in [from, to), starting at `fromRevision` (inclusive). */
+/**
+ * Opens a cursor over the changes of keys in [from, to), starting at `fromRevision` (inclusive).
+ */
 export function readHistory(
   state: ReadonlyState,
   fromRevision: number,
@@ -54,9 +56,9 @@ export class HistoryCursor {
   }
 
   /**
-   * Returns the next matching changes in (revision, sub) order, always in whole revisions. Each call
-   * examines a bounded number of changes, so only `caughtUp`, not an empty result, signals the end.
-   * Fails with `HISTORY_GONE` if the history window has moved past the cursor.
+   * Returns the next matching changes in (revision, sub) order, always in whole revisions. Each
+   * call examines a bounded number of changes, so only `caughtUp`, not an empty result, signals the
+   * end. Fails with `HISTORY_GONE` if the history window has moved past the cursor.
    */
   next(maxChanges: number): readonly Change[] | Refusal {
     const { history, revision } = this.#state;

@@ -1,7 +1,7 @@
 /**
- * The history window: every change from `oldestRevision` on, limited in revisions and bytes. When a
- * revision is added, the oldest ones that no longer fit are removed as a whole, but never the
- * newest.
+ * The history window contains every change from `oldestRevision` on, and is limited in revisions
+ * and bytes. When a revision is added, the oldest revisions that no longer fit are removed whole.
+ * The newest revision is always kept.
  */
 import { SnapshotQueue, type SnapshotQueueIterator } from "../snapshot-queue.js";
 import type { Change } from "./change.js";
@@ -19,7 +19,7 @@ export class History {
     return this.#bytes;
   }
 
-  /** The first revision whose changes are all stored; the next revision if there are none. */
+  /** The first revision whose changes are all stored, or the next revision if it is empty. */
   get oldestRevision(): number {
     return this.#oldest;
   }
@@ -29,7 +29,7 @@ export class History {
     this.#bytes += change.bytes;
   }
 
-  /** Removes what exceeds the limits, but nothing of `newest`, the revision written last. */
+  /** Removes the revisions that exceed the limits, but never `newest`, the latest revision. */
   slide(newest: number, maxRevisions: number, maxBytes: number): void {
     const least = newest - maxRevisions + 1;
     while (this.#oldest < newest && (this.#oldest < least || this.#bytes > maxBytes)) {
@@ -42,14 +42,14 @@ export class History {
     while (this.#oldest < revision) this.#dropOldest();
   }
 
-  /** Forgets all: the next change comes at `oldest`. */
+  /** Drops all changes. The next change will have revision `oldest`. */
   restartAt(oldest: number): void {
     while (this.#queue.shift() !== undefined) {}
     this.#bytes = 0;
     this.#oldest = oldest;
   }
 
-  /** For a loader: where the history window begins. */
+  /** Sets the start of the window when a snapshot is loaded. */
   startAt(oldest: number): void {
     this.#oldest = oldest;
   }

@@ -1,7 +1,7 @@
 /**
- * Changes of the history in a snapshot. A change names two records, the new one and the one before.
- * Most are in the snapshot already, as a live key or in an earlier change of the same key. Those
- * are referred to, not repeated.
+ * Stores the history in a snapshot. Each change refers to a new and a previous record. Most of
+ * these records are already in the snapshot, as a live key or in an earlier change of the same key,
+ * so they are referenced instead of repeated.
  */
 
 import type { Reader, Writer } from "../../base/codec.js";
@@ -28,7 +28,7 @@ const CAUSES: readonly Cause[] = [
   ...PUT_CAUSES,
 ];
 
-/** Where the record is; `last`: it is the new one of the key's last change. */
+/** Where a record is stored. `last` means the new record of the key's previous change. */
 const PLACE = { none: 0, here: 1, live: 2, last: 3 } as const;
 
 /** The records that were written, or read, so far. */
@@ -36,7 +36,7 @@ class KnownRecords {
   readonly live: KeyMap<KvRecord>;
   readonly last = new Map<string, KvRecord>();
 
-  /** `live`: the keys in the snapshot. */
+  /** `live` contains the keys in the snapshot. */
   constructor(live: KeyMap<KvRecord>) {
     this.live = live;
   }
@@ -103,7 +103,8 @@ class ChangeReader {
     if (place === PLACE.here) return readRecord(from);
     const { live, last } = this.#known;
     const known = place === PLACE.live ? live.get(key) : last.get(key);
-    if (known === undefined) throw from.error("record", "names one that is not there");
+    if (known === undefined)
+      throw from.error("record", "refers to a record that is not in the snapshot");
     return known;
   }
 }

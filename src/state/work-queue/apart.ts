@@ -1,35 +1,35 @@
 /**
- * Items that were with a worker when it died are tried again. If that happens again and again, one
- * of them may be what kills it, and the others would use up their attempts beside it. So after half
- * of the attempts they are tried apart, each when the one before it is over:
+ * Isolates items that may be crashing their workers. Items whose worker died are retried. If that
+ * keeps happening, one item may be the cause, and the items claimed with it would use up their
+ * attempts too. After half of the attempts, the items are therefore tried one after another:
  *
- *     five items are claimed by a process that ends, five times
- *     now the first is tried alone; it is done, and the second is tried
- *     the third ends the process: it goes behind the fifth, and the fourth is tried
- *     the third is tried last, ends the process again, and is dead after its tenth attempt
+ *     a process claims five items and crashes, five times in a row
+ *     the first item is now tried alone and succeeds, and so does the second
+ *     the third item crashes the process and moves behind the fifth; the fourth is tried
+ *     the third item is tried last, keeps crashing, and is dead after its tenth attempt
  *
- * Other items are claimed meanwhile. Each item also waits for its own pause between attempts.
+ * Other items can be claimed meanwhile. Each item still waits for its own backoff between attempts.
  */
 import type { ReplicatedState } from "../replicated-state.js";
 import { itemKey, type QueueItem, stateOf } from "./item.js";
 
-// Part of the log entry format: they decide what apply does.
-/** Before, the deaths may have had other causes, and all are tried at once. */
+// These limits affect the results of commands, so they are part of the log entry format.
+/** Fewer deaths may have other causes, so the items are still retried together. */
 const MIN_DEATHS = 3;
 /**
- * How long after the end of its own pause an item waits for the item before it, which may take
- * days. So the pause of a held item ends at `dueMs - HELD_MS`.
+ * The longest time that an item waits for its predecessor, which may take days, after its own
+ * backoff has ended. The backoff of a held item therefore ends at `dueMs - HELD_MS`.
  */
 const HELD_MS = 3_600_000;
-/** As many as one lease may have. */
+/** The maximum length of a chain, which equals the number of claims that one lease may hold. */
 const MAX_APART = 1_000;
 
 const keyOf = ({ queue, id }: QueueItem): string => itemKey(queue, id);
 
-/** An item that a dead worker had. */
+/** An item whose worker died. */
 export interface Ended {
   readonly item: QueueItem;
-  /** The one that waited for it, and is tried now. */
+  /** The item that was waiting for it and is tried now. */
   readonly waited: QueueItem | undefined;
 }
 
@@ -46,7 +46,8 @@ export function tryApart(state: ReplicatedState, ended: readonly Ended[]): void 
 }
 
 /**
- * The item that waits until this one is over, unless its time was up or it was tried on request.
+ * Returns the item that is waiting for this item, unless that wait has timed out or the item was
+ * requeued by hand.
  */
 export function waitingFor(
   { workQueues }: ReplicatedState,
@@ -56,7 +57,7 @@ export function waitingFor(
   return next?.isHeld === true && stateOf(next) === "delayed" ? next : undefined;
 }
 
-/** The item before this one is over: done, dead, or to be tried later. */
+/** Releases the next item in the chain, because `over` is done, dead or postponed. */
 export function tryNext(state: ReplicatedState, over: QueueItem): void {
   const item = waitingFor(state, over);
   if (item === undefined) return;
@@ -72,7 +73,7 @@ export function tryNext(state: ReplicatedState, over: QueueItem): void {
   if (queue.claimable > 0 && !isQuiet) applying.out.itemsClaimable(queue.name);
 }
 
-/** The last of those that wait, beginning with `first`; undefined: there are too many. */
+/** Returns the last item of the chain that starts at `first`, or undefined if it is too long. */
 function lastAfter(state: ReplicatedState, first: string): QueueItem | undefined {
   let item = state.workQueues.items.get(first);
   for (let seen = 1; seen < MAX_APART && item !== undefined; seen++) {
@@ -92,7 +93,7 @@ function holdBehind(
   const { applying, workQueues, clusterTimeMs } = state;
   const queue = workQueues.ofItem(item);
   if (stateOf(item) === "ready") queue.ready.remove(item.id, item.turn);
-  // Before format 5 a held item lost its pause.
+  // Before format 5, a held item lost its backoff.
   const pauseEndMs = applying.format >= 5 ? Math.max(item.dueMs, clusterTimeMs) : clusterTimeMs;
   workQueues.put(queue, item, { ...item, isHeld: true, dueMs: pauseEndMs + HELD_MS });
   workQueues.put(workQueues.ofItem(before), before, { ...before, next: keyOf(item) });

@@ -1,6 +1,6 @@
 /**
- * The ways in which items change: they enter their group, become claimable, fail, are removed.
- * Callers have checked the change; nothing is refused here.
+ * The state transitions of items: joining a group, becoming claimable, failing and being removed.
+ * Callers have validated the change, so nothing is rejected here.
  */
 import { assert } from "../../base/assert.js";
 import type { ClaimEnd } from "../output.js";
@@ -15,7 +15,7 @@ export interface Failed {
   readonly outcome: "retry" | "return" | "dead";
   readonly delayMs?: number;
   readonly error?: string;
-  /** Its worker is dead. */
+  /** Whether the item's worker died. */
   readonly isDeath?: boolean;
 }
 
@@ -27,7 +27,7 @@ export function announce({ applying, isQuiet }: ReplicatedState, queue: WorkQueu
   if (queue.claimable > 0 && !isQuiet) applying.out.itemsClaimable(queue.name);
 }
 
-/** Tells the worker, whose lease lives on, that others may have its item. */
+/** Notifies a worker whose lease is still live that it has lost its item. */
 export function tellEnded(
   { applying }: ReplicatedState,
   { name: queue }: WorkQueue,
@@ -37,7 +37,7 @@ export function tellEnded(
   applying.out.claimEnded({ queue, token, lease, reason });
 }
 
-/** An item with a new place, the last of its group. `prev`: as for `WorkQueues.put`. */
+/** Adds an item at the end of its group. `prev` is as in `WorkQueues.put`. */
 export function enter(
   { workQueues }: ReplicatedState,
   queue: WorkQueue,
@@ -51,7 +51,8 @@ export function enter(
 }
 
 /**
- * Makes the next item of the group claimable, if this one was the first. Others are skipped later.
+ * Makes the group's next item claimable if this item was the first. An item further back stays in
+ * the list and is skipped later.
  */
 function leaveGroup(state: ReplicatedState, queue: WorkQueue, item: QueueItem): void {
   const { workQueues, clusterTimeMs: sinceMs } = state;
@@ -104,7 +105,7 @@ export function fail(
   return waiting;
 }
 
-/** The delay of an item is over: of its push, or before another attempt. */
+/** Ends an item's delay, which is either the delay of its push or a backoff. */
 export function endDelay(state: ReplicatedState, queue: WorkQueue, item: QueueItem): void {
   const { workQueues, clusterTimeMs: sinceMs } = state;
   if (item.place === 0) {
@@ -116,8 +117,9 @@ export function endDelay(state: ReplicatedState, queue: WorkQueue, item: QueueIt
 }
 
 /**
- * Removes an item. One that is done keeps its dedupe key for the requested time. One that was
- * deleted does not: nobody did its work, so the next push with this key must not be ignored.
+ * Removes an item. An item that is done keeps its dedupe key for the requested time. A deleted item
+ * frees the key, because its work was never done and the next push with that key must not be
+ * ignored.
  */
 export function remove(
   state: ReplicatedState,
@@ -133,7 +135,7 @@ export function remove(
   leaveGroup(state, queue, item);
 }
 
-/** Unless `atOnce`, a key that is taken for some time stays so. */
+/** Frees the item's dedupe key. A key with time left stays taken, unless `atOnce` is set. */
 export function freeDedupeKey(
   { workQueues }: ReplicatedState,
   queue: WorkQueue,
@@ -146,7 +148,8 @@ export function freeDedupeKey(
 }
 
 /**
- * Claims end with their lease. Each counts as an attempt: the item may be what killed its worker.
+ * Ends the claims of a lease. Each counts as an attempt, because the item may have crashed its
+ * worker.
  */
 export function endClaims(state: ReplicatedState, lease: string): void {
   const { workQueues } = state;

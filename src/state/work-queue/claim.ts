@@ -1,4 +1,4 @@
-/** `queue.claim`: items in order of their turns, on a lease of the worker or one made for them. */
+/** Applies `queue.claim`, which claims items in turn order on an existing or a private lease. */
 import { ByteBudget } from "../byte-budget.js";
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, refuse } from "../command/result.js";
@@ -13,9 +13,9 @@ import { itemBytes } from "./item.js";
 import { checkQueueName } from "./plan.js";
 import type { WorkQueue } from "./work-queue.js";
 
-// Part of the log entry format: they decide what apply does.
+// These limits affect the results of commands, so they are part of the log entry format.
 const MAX_CLAIMED = 100;
-/** Their end is one change of the state, which must not take long. */
+/** All claims of a lease end in one step, which must not take long. */
 const MAX_CLAIMS_PER_LEASE = 1_000;
 
 const NOTHING = { kind: "claimed", token: 0, count: 0, lease: "", ttlMs: 0 } as const;
@@ -51,7 +51,7 @@ export function applyQueueClaim(
   return { kind: "claimed", token, count, lease: id, ttlMs: state.leases.get(id)?.ttlMs ?? 0 };
 }
 
-/** Claims up to `most` items, as many as fit in a response, and at least one. */
+/** Claims up to `maxItems` items, as many as fit in a response but at least one. */
 function take(state: ReplicatedState, queue: WorkQueue, lease: string, maxItems: number): number {
   const { workQueues, clusterTimeMs, limits } = state;
   const { maxRunMs } = queue.settings;

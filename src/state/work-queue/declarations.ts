@@ -57,9 +57,9 @@ export const QUEUE = {
     work: ({ items }) => items.length * WORK.change,
   }),
   /**
-   * `lease`: the one to hold the items on, or the one to make for them, which ends with the last;
-   * `owner`: that of the lease that is created. `asksAgain`: an empty result is not kept, since the
-   * node asks again when there are items.
+   * `lease` is an existing lease, or a private lease that is created with `owner` and ends with the
+   * last claimed item. With `asksAgain`, an empty result is not stored as the response, because the
+   * node retries when items arrive.
    */
   "queue.claim": command(
     41,
@@ -80,7 +80,7 @@ export const QUEUE = {
         Math.min(limit, state.workQueues.get(name)?.claimable ?? 0) * WORK.change,
     },
   ),
-  /** `puts` are written with the acknowledgement: both happen, or neither. */
+  /** The acknowledgement and `puts` are applied atomically. */
   "queue.ack": command(
     42,
     3,
@@ -93,14 +93,14 @@ export const QUEUE = {
       work: ({ puts }) => puts.length * WORK.change,
     },
   ),
-  /** Gives a claim its `maxRunMs` again. */
+  /** Restarts a claim's `maxRunMs`. */
   "queue.extend": command(43, 3, struct(claimed), {
     dedupReserve: false,
     permission: ({ name, token }, permissions) => permissions.claim({ queue: name, token }),
   }),
   /**
-   * `return`: nothing was done, so that this claim does not count as an attempt. `delayMs`: absent,
-   * as the queue's settings say.
+   * The outcome `return` means that no work was done, so the claim does not count as an attempt.
+   * Without `delayMs`, the queue's backoff applies.
    */
   "queue.nack": command(
     44,
@@ -117,37 +117,37 @@ export const QUEUE = {
       permission: ({ name, token }, permissions) => permissions.claim({ queue: name, token }),
     },
   ),
-  /** What is absent stays as it is. */
+  /** Omitted settings are unchanged. */
   "queue.configure": command(45, 3, queueSettings, {
     dedupReserve: false,
     permission: ({ name }, permissions) => permissions.name(NEED.configure, name),
   }),
-  /** Makes dead items claimable again: these, or without `ids` as many as one command may. */
+  /** Makes the given dead items claimable again or, without `ids`, one batch of dead items. */
   "queue.requeue": command(46, 3, struct({ name: byteString, ids }), {
     dedupReserve: false,
     permission: ({ name }, permissions) => permissions.name(NEED.write, name),
     work: itemWork,
   }),
-  /** Deletes items: these, or without `ids` all (or all dead ones), as many as one command may. */
+  /** Deletes the given items or, without `ids`, one batch of all items or of dead items. */
   "queue.purge": command(47, 3, struct({ name: byteString, onlyDead: yesOrNo, ids }), {
     dedupReserve: false,
     permission: ({ name }, permissions) => permissions.name(NEED.write, name),
     work: itemWork,
   }),
   /**
-   * Gives out the next `count` numbers. `item`: they belong to it, so that every attempt to process
-   * it gets the same ones.
+   * Allocates the next `count` numbers. With `item`, the numbers are bound to that item, so every
+   * attempt to process it receives the same numbers.
    */
   "sequence.next": command(48, 3, struct({ name: byteString, count, item: claimOrNone }), {
     dedupReserve: false,
     permission: sequencePermission,
   }),
-  /** Moves a sequence forward: `next` is the next number that it gives out. */
+  /** Moves a sequence forward, so that `next` is the next number it issues. */
   "sequence.set": command(49, 3, struct({ name: byteString, next: count }), {
     dedupReserve: false,
     permission: ({ name }, permissions) => permissions.name(NEED.write, name),
   }),
-  /** Forgets a sequence, if `next` is the next number that it would give out. */
+  /** Deletes a sequence, provided that `next` is the next number it would issue. */
   "sequence.drop": command(50, 3, struct({ name: byteString, next: count }), {
     dedupReserve: false,
     permission: ({ name }, permissions) => permissions.name(NEED.write, name),
@@ -168,8 +168,8 @@ const settingsView: shape.Shape<QueueSettings> = shape.record({
 /** Results that a step of a transaction can also have. */
 export const QUEUE_STEP_RESULTS = {
   /**
-   * `ids`: of the items in their order; of a duplicate, that of the first item. `duplicates`:
-   * indexes into `ids`.
+   * `ids` lists the items in order; for a duplicate, it has the id of the original item.
+   * `duplicates` contains the indexes of the duplicates in `ids`.
    */
   pushed: { ids: shape.list(shape.count), duplicates: shape.list(shape.count) },
   itemAcked: {},
@@ -178,27 +178,27 @@ export const QUEUE_STEP_RESULTS = {
 
 export const QUEUE_RESULTS = {
   /**
-   * The items are not in it, since it may be kept for long: `claimedItems` has those
-   * that are still claimed.
+   * This result may be stored for a long time, so it does not contain the items. `claimedItems`
+   * returns the items that are still claimed.
    */
   claimed: {
-    /** Of the first item; the others have the numbers after it. */
+    /** The token of the first item. The other items have the following tokens. */
     token: shape.count,
     count: shape.count,
-    /** "" when there was no item. */
+    /** The lease of the claim, or "" if no item was available. */
     lease: shape.text,
     ttlMs: shape.count,
     /**
-     * Stored only, never returned: no item was found yet, and the node tries again. `lease`: as
-     * given.
+     * Marks a placeholder that is stored but never returned. No item has been found yet and the
+     * node will retry. `lease` is then the lease that the command named.
      */
     isOpen: shape.optional(shape.yes),
   },
   itemExtended: { lease: shape.text, ttlMs: shape.count },
-  /** `dueInMs`: how long it waits for its next attempt. */
+  /** `dueInMs` is the delay until the item's next attempt. */
   itemNacked: { state: shape.text as shape.Shape<ItemState>, dueInMs: shape.count },
   queueConfigured: { settings: settingsView },
-  /** `more`: there are more, repeat the command. */
+  /** If `more` is true, items remain and the command should be sent again. */
   itemsChanged: { count: shape.count, more: shape.flag },
   sequenceChanged: {},
 } satisfies ResultTable;

@@ -1,4 +1,4 @@
-/** What ends at a deadline, or with the last item of a claim. */
+/** Handles the deadlines of items and dedupe keys, and ends the private leases of claims. */
 import { endLeaseWithin } from "../kv/remove.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
@@ -6,13 +6,10 @@ import { announce, endDelay, fail, LOST, tellEnded } from "./changes.js";
 import { itemKey } from "./item.js";
 import type { WorkQueue } from "./work-queue.js";
 
-/**
- * The owner of a lease created for a claim. It is no key: the lease ends with the claim's last
- * item.
- */
+/** The `belongsTo` value of a claim's private lease, which ends with the claim's last item. */
 export const CLAIM_LEASE = "queue.claim";
 
-/** How many items a log entry or command may change in addition to those that it names. */
+/** The maximum number of items that one command, or the deadlines of one entry, may change. */
 export const MAX_CHANGES = 1_000;
 
 /** A lease created for a claim ends with the last of its items. */
@@ -22,9 +19,7 @@ export function endClaimLease(state: ReplicatedState, lease: string): void {
   if (!isUsed) endLeaseWithin(state, lease, { cause: "released" });
 }
 
-/**
- * Handles deadlines in cluster time, in order of (deadline, queue, id), as many as one entry may.
- */
+/** Handles due items in order of (deadline, queue, id), up to the limit for one entry. */
 export function fireDueItems(state: ReplicatedState): void {
   const { workQueues, clusterTimeMs: nowMs } = state;
   const { due } = workQueues;
@@ -52,7 +47,7 @@ export function fireDueItems(state: ReplicatedState): void {
   for (const queue of touched) announce(state, queue);
 }
 
-/** From now on the key is taken only until its item is first claimed. */
+/** Ends a dedupe key's minimum time. The key stays taken only until its item is first claimed. */
 function dedupeTimeOver({ workQueues }: ReplicatedState, name: string): void {
   const taken = workQueues.takenKeys.get(name);
   if (taken === undefined) return;

@@ -1,4 +1,4 @@
-/** Numbers of a sequence that belong to an item: every attempt to process it gets the same ones. */
+/** Sequence numbers that are bound to an item, so that every attempt receives the same numbers. */
 export interface ItemNumbers {
   readonly sequence: string;
   readonly first: number;
@@ -9,42 +9,42 @@ export const NO_NUMBERS: readonly ItemNumbers[] = [];
 /** Part of the log entry format. */
 export const MAX_SEQUENCES_PER_ITEM = 8;
 
-/** One item of a work queue. Immutable: a change is another object in its place. */
+/** An item of a work queue. It is immutable; a change replaces the object. */
 export interface QueueItem {
   /** The number of its queue. */
   readonly queue: number;
   readonly id: number;
   readonly value: string;
-  /** Items of one group are worked on one after another; "": it belongs to none. */
+  /** Items of one group are processed one after another. It is "" for an item without a group. */
   readonly group: string;
-  /** "": none. */
+  /** The dedupe key, or "". */
   readonly dedupeKey: string;
   readonly pushedMs: number;
-  /** Its place in its group; 0: not yet, since its push is delayed. */
+  /** The item's position in its group, or 0 while its push is delayed. */
   readonly place: number;
-  /** Items are claimed in order of their turns; 0: it was never claimable yet. */
+  /** Items are claimed in order of turn. It is 0 until the item first becomes claimable. */
   readonly turn: number;
-  /** How often it was claimed, without the claims that were returned. */
+  /** The number of times the item was claimed, not counting returned claims. */
   readonly attempt: number;
-  /** Of its present claim; 0: nobody has it. */
+  /** The token of the current claim, or 0 if the item is not claimed. */
   readonly token: number;
-  /** Of its present claim; "": nobody has it. */
+  /** The lease of the current claim, or "" if the item is not claimed. */
   readonly lease: string;
-  /** Cluster time of what comes next: the end of a delay, or of a claim. 0: nothing does. */
+  /** The cluster time at which the current delay or claim ends, or 0. */
   readonly dueMs: number;
   readonly dead: boolean;
-  /** A dead item that the rest of its group waits for. */
+  /** Whether the item is dead and blocks the rest of its group. */
   readonly blocks: boolean;
-  /** Cluster time since when it is as it is. */
+  /** The cluster time at which the item entered its current state. */
   readonly sinceMs: number;
-  /** What the last worker said of its failure. */
+  /** The error that the last worker reported. */
   readonly error: string;
   readonly numbers: readonly ItemNumbers[];
-  /** How many workers in a row have died with it. */
+  /** The number of consecutive workers that died while holding the item. */
   readonly deaths: number;
-  /** It is tried when the one before it is over: see `apart.ts`. */
+  /** Whether the item is waiting for its predecessor to finish. See `apart.ts`. */
   readonly isHeld: boolean;
-  /** The key of the item that waits for this one; "": none. */
+  /** The key of the item that waits for this item, or "". */
   readonly next: string;
 }
 
@@ -53,7 +53,7 @@ export type ItemState = "ready" | "blocked" | "delayed" | "claimed" | "dead";
 const ITEM_BYTES = 240;
 const NUMBERS_BYTES = 80;
 
-/** What an item counts for. */
+/** The size of an item, as counted against `maxStateBytes`. */
 export function itemBytes(item: QueueItem): number {
   const { value, group, dedupeKey, error, numbers, next } = item;
   let bytes =
@@ -71,12 +71,12 @@ export function stateOf(item: QueueItem): ItemState {
   return item.turn > 0 ? "ready" : "blocked";
 }
 
-/** The key by which items are held: those of a queue stand together, in order of their ids. */
+/** The storage key of an item. The items of one queue are adjacent and sorted by id. */
 export function itemKey(queue: number, id: number): string {
   return eightBytes(queue) + eightBytes(id);
 }
 
-/** Greater numbers are greater strings. */
+/** Encodes a number so that string order equals numeric order. */
 function eightBytes(number: number): string {
   const high = Math.floor(number / 0x1_0000_0000);
   const low = number >>> 0;

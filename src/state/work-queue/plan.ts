@@ -1,6 +1,7 @@
 /**
- * Pushes, acknowledgements and draws from sequences that happen together. Each is checked when it
- * is planned, and sees those before it; `commit` does them in their order. Nothing changes before.
+ * Plans pushes, acknowledgements and sequence allocations that must happen atomically. Each step is
+ * validated when it is planned and sees the earlier steps. Nothing is modified until `commit`
+ * applies the steps in order.
  */
 import { assert } from "../../base/assert.js";
 import { type Refusal, refuse } from "../command/result.js";
@@ -21,13 +22,13 @@ import { DEFAULT_SETTINGS } from "./settings.js";
 import type { ClaimRef, PushedItem, QueueStep } from "./step-codec.js";
 import type { WorkQueue } from "./work-queue.js";
 
-// Part of the log entry format: they decide what apply does.
+// These limits affect the results of commands, so they are part of the log entry format.
 const MAX_PUSHED = 1_000;
 export const MAX_DELAY_MS = 31_622_400_000;
 const MAX_DEDUPE_MS = 604_800_000;
 const DEDUPE_MS = 600_000;
 const MAX_SEQUENCE_COUNT = 1_000_000;
-/** Of `maxStateBytes`: queues that nobody works on must not keep locks from being taken. */
+/** The share of `maxStateBytes` for queues, so that a backlog cannot prevent locking. */
 const QUEUES_SHARE = 1 / 2;
 
 type Push = Extract<QueueStep, { readonly op: "push" }>;
@@ -41,19 +42,19 @@ export function checkQueueName({ limits }: ReplicatedState, name: string): Refus
 export class QueuePlan {
   readonly #state: ReplicatedState;
   readonly #steps: (() => void)[] = [];
-  /** Tokens of claims that end. */
+  /** The tokens of the claims that are acknowledged. */
   readonly #acked = new Set<number>();
   readonly #leases: string[] = [];
-  /** By how many items the queues grow that are changed. */
+  /** The change in the number of items of each affected queue. */
   readonly #sizes = new Map<string, number>();
-  /** The next numbers of sequences that are drawn from. */
+  /** The next number of each sequence that the plan uses. */
   readonly #next = new Map<string, number>();
-  /** By the token of its claim: the numbers that an item has then. */
+  /** The numbers that each item will have, by the token of its claim. */
   readonly #numbers = new Map<number, readonly ItemNumbers[]>();
   #pushed = 0;
-  /** How many items and sequences change. */
+  /** The number of items and sequences that change. */
   changes = 0;
-  /** Of the count of bytes. */
+  /** The number of bytes by which the state will grow. */
   growth = 0;
 
   constructor(state: ReplicatedState) {
@@ -94,7 +95,7 @@ export class QueuePlan {
         ids.push(taken?.id ?? push(state, queue, item));
       }
     });
-    // The ids are known when they are committed.
+    // The arrays are filled when the plan is committed.
     return { kind: "pushed", ids, duplicates };
   }
 
@@ -134,7 +135,7 @@ export class QueuePlan {
     return this.#acked.has(token) ? undefined : this.#state.workQueues.claimedIn(queue, token);
   }
 
-  /** The next numbers; of an item that has numbers of this sequence, those. */
+  /** Allocates the next numbers, or returns the numbers that the item already has. */
   next({ name, count, item: claim }: Draw): SequenceResult | Refusal {
     const { workQueues } = this.#state;
     const refused = checkQueueName(this.#state, name);
@@ -173,7 +174,7 @@ export class QueuePlan {
     });
   }
 
-  /** Why the whole cannot be done, though each step could: queues that would be too long. */
+  /** Checks that the plan as a whole does not overfill a queue. */
   check(): Refusal | null {
     const { workQueues, limits } = this.#state;
     let name = "";
@@ -194,7 +195,7 @@ export class QueuePlan {
     for (const step of this.#steps) step();
   }
 
-  /** After all else that the command changes: a lease made for a claim may have got keys. */
+  /** Call this after the command's other changes, which may attach keys to a claim's lease. */
   finish(): void {
     const state = this.#state;
     for (const lease of this.#leases) endClaimLease(state, lease);

@@ -1,4 +1,4 @@
-/** The commands of work queues and sequences. Each checks first and changes afterwards. */
+/** Applies the commands of work queues and sequences. Each validates before it modifies. */
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
 import { checkRoom, invalid } from "../kv/check.js";
@@ -13,11 +13,11 @@ import { COUNTED_SETTINGS, type QueueSettings } from "./settings.js";
 import type { QueueStep } from "./step-codec.js";
 import type { QueuePause, WorkQueue } from "./work-queue.js";
 
-// Part of the log entry format: they decide what apply does.
-/** Commands of so few items cost no more than a write of a key, which is not counted. */
+// These limits affect the results of commands, so they are part of the log entry format.
+/** A command with this few items costs no more than a put, so its work is not counted. */
 const UNCOUNTED_ITEMS = 4;
 
-const MOST: { readonly [Name in (typeof COUNTED_SETTINGS)[number]]: number } = {
+const MAX_SETTINGS: { readonly [Name in (typeof COUNTED_SETTINGS)[number]]: number } = {
   maxAttempts: 1_000,
   retryMs: MAX_DELAY_MS,
   retryMaxMs: MAX_DELAY_MS,
@@ -26,7 +26,7 @@ const MOST: { readonly [Name in (typeof COUNTED_SETTINGS)[number]]: number } = {
   maxItems: 1_000_000_000,
 };
 
-/** A push, an acknowledgement or a draw by itself; within a transaction it is one of its steps. */
+/** Applies a push, an acknowledgement or a sequence allocation outside a transaction. */
 export function applyQueueStep(state: ReplicatedState, step: QueueStep): CommandResult {
   const plan = new QueuePlan(state);
   const result = plan.step(step);
@@ -54,7 +54,7 @@ function claimOf(
 const notClaimed = ({ name, token }: CommandOf<"queue.extend"> | CommandOf<"queue.nack">) =>
   refuse("NOT_CLAIMED", { name, token });
 
-/** With results: keys are written with the acknowledgement, or the whole is refused. */
+/** Any `puts` are written atomically with the acknowledgement. */
 export function applyQueueAck(
   state: ReplicatedState,
   { name, token, puts }: CommandOf<"queue.ack">,
@@ -117,7 +117,7 @@ export function applyQueueConfigure(
   return { kind: "queueConfigured", settings: configured };
 }
 
-/** Pausing a paused queue without a reason keeps the first one. */
+/** Pausing an already paused queue without a reason keeps the original reason. */
 function pauseOf(
   { applying, clusterTimeMs }: ReplicatedState,
   { pause }: WorkQueue,
@@ -131,14 +131,15 @@ function pauseOf(
 }
 
 function checkSettings(settings: Partial<QueueSettings>): Refusal | null {
-  for (const name of COUNTED_SETTINGS) if ((settings[name] ?? 0) > MOST[name]) return invalid(name);
+  for (const name of COUNTED_SETTINGS)
+    if ((settings[name] ?? 0) > MAX_SETTINGS[name]) return invalid(name);
   if (settings.maxAttempts === 0) return invalid("maxAttempts");
   return settings.maxItems === 0 ? invalid("maxItems") : null;
 }
 
 /**
- * The items that a command names; or the first of all, of all dead ones, as many as one command may
- * change. `more`: there are others.
+ * Selects the items that a command names or, without ids, the first batch of all items or of dead
+ * items. `more` is true if items remain after the batch.
  */
 function chosen(
   { applying, workQueues }: ReplicatedState,
@@ -154,7 +155,7 @@ function chosen(
     if (item !== undefined && isMeant(item)) items.push(item);
   }
   if (ids.length > 0) return { items, more: false };
-  // If the budget is used up, one item more than is free already decides the refusal.
+  // If the budget is used up, one item beyond the free allowance is enough to cause the refusal.
   const limit = applying.allowsOnlyFreeWork ? FREE_CHANGES + 1 : MAX_CHANGES;
   let more = false;
   const visit = (key: string): boolean => {
@@ -171,8 +172,8 @@ function chosen(
 }
 
 /**
- * Dead items begin anew: at the end of their group, or in their old place if it waits for them. Of
- * items that are named, also delayed ones are tried, without the rest of their delay.
+ * Restarts dead items at the end of their group, or in their old position if they block the group.
+ * A delayed item that is named by id is made claimable immediately.
  */
 export function applyQueueRequeue(
   state: ReplicatedState,
@@ -228,7 +229,7 @@ export function applyQueuePurge(
   const full = spend(state, items.length);
   if (full !== null) return full;
   for (const { queue: number, id } of items) {
-    // An earlier one of these may have given it its turn.
+    // Fetch the item again, because removing an earlier item may have changed it.
     const item = workQueues.items.get(itemKey(number, id));
     if (item === undefined) continue;
     const queue = workQueues.ofItem(item);
@@ -244,7 +245,7 @@ export function applyQueuePurge(
   return { kind: "itemsChanged", count: items.length, more };
 }
 
-/** Only forward: what was given out is never given out again. */
+/** A sequence only moves forward, so that no number is issued twice. */
 export function applySequenceSet(
   state: ReplicatedState,
   { name, next }: CommandOf<"sequence.set">,

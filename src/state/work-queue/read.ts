@@ -1,4 +1,4 @@
-/** What is shown of work queues: as much as an answer may hold. */
+/** Reads of work queues, items and sequences. Lists are limited to what fits in a response. */
 import { ByteBudget } from "../byte-budget.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import type { ClaimedResult } from "./declarations.js";
@@ -12,9 +12,9 @@ export interface WorkQueueView {
   readonly settings: QueueSettings;
   readonly pause: QueuePause | null;
   readonly counts: Readonly<Record<ItemState, number>>;
-  /** When the oldest item that is not dead was pushed; null: there is none. */
+  /** When the oldest item that is not dead was pushed, or null if there is none. */
   readonly oldestMs: number | null;
-  /** Since when the item that is claimed next has been claimable; null: there is none. */
+  /** When the next item to be claimed became claimable, or null if there is none. */
   readonly readySinceMs: number | null;
 }
 
@@ -30,8 +30,8 @@ export interface QueueItemList {
 
 const QUEUE_BYTES = 400;
 const SEQUENCE_BYTES = 60;
-/** Dead items may stand before the oldest living one: after so many it is searched otherwise. */
-const LOOKED_AT = 20;
+/** If a queue starts with this many dead items, `oldestMs` switches to a binary search. */
+const MAX_SCANNED_DEAD = 20;
 const NO_ITEMS = { ready: 0, blocked: 0, delayed: 0, claimed: 0, dead: 0 };
 
 export function viewWorkQueue(state: ReadonlyState, name: string): WorkQueueView {
@@ -65,10 +65,10 @@ function oldestMs({ workQueues }: ReadonlyState, queue: WorkQueue): number | nul
   items.scan(from, null, (_key, item) => {
     if (item.dead) below = item.id;
     else found = item.pushedMs;
-    return found === null && ++looked < LOOKED_AT;
+    return found === null && ++looked < MAX_SCANNED_DEAD;
   });
   if (found !== null) return found;
-  // Up to `below` all are dead: there are as many dead items as items. Up to `id` one is not.
+  // All items up to `below` are dead, and at least one item up to `id` is not.
   let id = 0;
   items.scanBackward(from, itemKey(queue.number + 1, 0), (_key, item) => {
     id = item.id;
@@ -127,7 +127,7 @@ export function readSequences(
   return { sequences, more };
 }
 
-/** In order of their ids. */
+/** Lists the items with ids above `after`, in order of id. */
 export function listQueueItems(
   state: ReadonlyState,
   name: string,
@@ -155,7 +155,7 @@ export function listQueueItems(
   return { items, more };
 }
 
-/** A claim on an item: the queue by name, the item's id, and the claim's token. */
+/** A claim on an item, with the queue's name, the item's id and the claim's token. */
 export interface ClaimView {
   readonly queue: string;
   readonly id: number;

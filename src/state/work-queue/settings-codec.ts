@@ -1,5 +1,6 @@
 /**
- * The settings of a work queue in `queue.configure`: a bit for each number, a byte for each switch.
+ * The codec of `queue.configure`. Each numeric setting has a flag bit, and each boolean setting has
+ * a byte.
  */
 import type { Mutable } from "../../base/mutable.js";
 import { type Field, MAX_STRING_BYTES } from "../command/field.js";
@@ -8,12 +9,12 @@ import { COUNTED_SETTINGS, type QueueSettings, SWITCHED_SETTINGS } from "./setti
 export interface QueueConfiguration {
   readonly name: string;
   readonly settings: Partial<QueueSettings>;
-  /** With `paused: true`, for people: who pauses it, and why. Since format 4. */
+  /** Who pauses the queue and why, with `paused: true`. It is informational. Since format 4. */
   readonly by?: string;
   readonly why?: string;
 }
 
-/** In place of the word for `paused`: it is paused, and who does it and why follows. */
+/** A value of the `paused` byte. It means that the queue is paused and `by` and `why` follow. */
 const PAUSED_BY = 3;
 
 export const queueSettings: Field<QueueConfiguration> = {

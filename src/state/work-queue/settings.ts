@@ -1,23 +1,23 @@
-/** What is configured for a work queue. */
+/** The settings of a work queue. */
 
 export interface QueueSettings {
-  /** After so many failed attempts an item is dead. */
+  /** An item is dead after this many failed attempts. */
   readonly maxAttempts: number;
-  /** The pause before the second attempt; it doubles with each one, up to `retryMaxMs`. */
+  /** The backoff before the second attempt. It doubles with each attempt, up to `retryMaxMs`. */
   readonly retryMs: number;
   readonly retryMaxMs: number;
-  /** A dead item: does its group go on, or wait for it? */
+  /** Whether a dead item blocks the rest of its group. */
   readonly blockOnDead: boolean;
-  /** So many items may be claimed at once; 0: any number. */
+  /** The maximum number of items that may be claimed at the same time, or 0 for no limit. */
   readonly maxClaimed: number;
-  /** How long a claim lasts unless it is extended; 0: as long as its lease. */
+  /** How long a claim lasts unless it is extended. With 0, it lasts as long as its lease. */
   readonly maxRunMs: number;
   readonly maxItems: number;
-  /** Nothing can be claimed. */
+  /** While a queue is paused, no item can be claimed. */
   readonly paused: boolean;
 }
 
-/** Part of the log entry format: they decide what apply does. */
+/** The defaults affect the results of commands, so they are part of the log entry format. */
 export const DEFAULT_SETTINGS: QueueSettings = {
   maxAttempts: 10,
   retryMs: 1_000,
@@ -29,7 +29,7 @@ export const DEFAULT_SETTINGS: QueueSettings = {
   paused: false,
 };
 
-/** In their order in commands and snapshots. */
+/** The order of these lists is the order in commands and snapshots. */
 export const COUNTED_SETTINGS = [
   "maxAttempts",
   "retryMs",
@@ -47,7 +47,7 @@ export function isDefault(settings: QueueSettings): boolean {
   );
 }
 
-/** The pause after this many failed attempts. */
+/** The backoff after this many failed attempts. */
 export function backoffMs({ retryMs, retryMaxMs }: QueueSettings, attempt: number): number {
   return Math.min(retryMs * 2 ** Math.min(attempt - 1, 40), retryMaxMs);
 }

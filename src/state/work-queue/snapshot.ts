@@ -1,4 +1,4 @@
-/** Work queues, their items, and sequences in a snapshot. */
+/** Stores work queues, their items and sequences in a snapshot. */
 
 import type { Reader, Writer } from "../../base/codec.js";
 import { ITEM, readText } from "../snapshot/format.js";
@@ -8,7 +8,7 @@ import { COUNTED_SETTINGS, DEFAULT_SETTINGS, type QueueSettings } from "./settin
 import type { QueuePause, QueueRecord } from "./work-queue.js";
 import type { Sequence, TakenKey } from "./work-queues.js";
 
-/** In place of the word for `paused`, since format 4: it is, and who did it follows. */
+/** A value of the `paused` byte (since format 4). It means that the pause's details follow. */
 const PAUSED_BY = 2;
 
 function writeWorkQueue(into: Writer, record: QueueRecord): void {

@@ -1,4 +1,4 @@
-/** Pushes, acknowledgements and draws, which can also be steps of a transaction. */
+/** The codecs of the queue commands that can also be steps of a transaction. */
 
 import type { Reader, Writer } from "../../base/codec.js";
 import {
@@ -17,12 +17,12 @@ import { STEP_TAG } from "../kv/codes.js";
 const pushedItem = struct({
   flags,
   value: byteString,
-  /** Items of one group are worked on one after another. */
+  /** Items of one group are processed one after another. */
   group: flagged(1, byteString),
   delayMs: flagged(2, count),
-  /** While it is taken, a push under the same key adds nothing. */
+  /** While the dedupe key is taken, another push with the same key adds nothing. */
   dedupeKey: flagged(4, byteString),
-  /** How long the key is taken at least. */
+  /** The minimum time for which the dedupe key stays taken. */
   dedupeMs: flagged(8, count),
 });
 export type PushedItem = Of<typeof pushedItem>;
@@ -53,16 +53,16 @@ const STEPS = {
   draw: struct({ name: byteString, count, item: claimOrNone }),
 };
 
-/** The same as the commands of these names. */
+/** The step forms of `queue.push`, `queue.ack` and `sequence.next`. */
 export type QueueStep = {
   [Op in keyof typeof STEPS]: { readonly op: Op } & Of<(typeof STEPS)[Op]>;
 }[keyof typeof STEPS];
 
-/** Behind the step's tag. */
+/** Writes the fields that follow the step's tag. */
 export const writeQueueStep = (into: Writer, step: QueueStep): void =>
   (STEPS[step.op] as Field<QueueStep>).write(into, step);
 
-/** null: the tag is that of no such step. */
+/** Returns null if the tag is not that of a queue step. */
 export function readQueueStep(from: Reader, tag: number, decoding: Decoding): QueueStep | null {
   if (tag === STEP_TAG.push) return { op: "push", ...STEPS.push.read(from, "push", decoding, 0) };
   if (tag === STEP_TAG.ack) return { op: "ack", ...STEPS.ack.read(from, "ack", decoding, 0) };

@@ -1,22 +1,22 @@
 /**
- * One work queue as an index over its items: which can be claimed, in which order, and which item
- * is next in each group. All of it follows from the items, so that a loader builds it anew.
+ * The index of one work queue. It knows which items can be claimed, in which order, and which item
+ * is next in each group. The snapshot loader rebuilds it from the items.
  */
 import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import type { ItemState } from "./item.js";
 import type { QueueSettings } from "./settings.js";
 
-/** What a snapshot holds of a queue beside its items. Immutable. */
+/** The immutable data that a snapshot stores for a queue, apart from its items. */
 export interface QueueRecord {
   readonly name: string;
   readonly number: number;
   readonly settings: QueueSettings;
-  /** Null: it is not paused, or was before format 4. */
+  /** Null if the queue is not paused, or was paused before format 4. */
   readonly pause: QueuePause | null;
 }
 
-/** Who has paused a queue, and why; "": unknown. For people. Immutable. */
+/** Who paused a queue and why, or "" if unknown. It is informational and immutable. */
 export interface QueuePause {
   /** Cluster time. */
   readonly atMs: number;
@@ -24,14 +24,14 @@ export interface QueuePause {
   readonly why: string;
 }
 
-/** No item has it. */
+/** A marker for a removed item. No item has this id. */
 const GONE = 0;
 
-/** First in, first out. */
+/** A FIFO queue of item ids. */
 export class IdQueue {
   #ids: number[] = [];
   #gone = 0;
-  /** How many of those that are left were removed elsewhere. */
+  /** The number of remaining ids whose items have been removed. */
   #stale = 0;
 
   get first(): number | undefined {
@@ -43,8 +43,9 @@ export class IdQueue {
   }
 
   /**
-   * Another one than the first is gone. Its number stays until half of them are such: otherwise a
-   * first one that stays for weeks would keep all that were ever behind it.
+   * Records that an item other than the first was removed. Stale ids are purged once they make up
+   * half of the list. Otherwise a first item that stays for weeks would retain every id that was
+   * ever behind it.
    */
   noteGone(exists: (id: number) => boolean): void {
     this.#stale++;
@@ -67,19 +68,19 @@ export class IdQueue {
 }
 
 /**
- * Items that can be claimed, the lowest turn first. New turns only grow, so those items are in
- * arrays in order of their turns; only what comes back with an old turn needs a heap.
+ * The claimable items, lowest turn first. New turns only increase, so new items are kept in sorted
+ * arrays. Only items that return with an old turn need a heap.
  */
 export class ReadyItems {
   #turns: number[] = [];
-  /** The id for each turn; `GONE`: that item was removed. The first one is never gone. */
+  /** The id for each turn, or `GONE` if the item was removed. The first id is never `GONE`. */
   #ids: number[] = [];
   #first = 0;
-  /** How many behind the first are gone. */
+  /** The number of `GONE` markers after the first id. */
   #gone = 0;
   readonly #returned = new DeadlineHeap<number>();
 
-  /** `turn`: greater than all before. */
+  /** `turn` must be greater than all earlier turns. */
   add(id: number, turn: number): void {
     this.#turns.push(turn);
     this.#ids.push(id);
@@ -99,7 +100,7 @@ export class ReadyItems {
     if (this.#gone >= 32 && this.#gone * 2 >= this.#ids.length - this.#first) this.#compact();
   }
 
-  /** The one that is taken next. */
+  /** The id that `take` returns next. */
   get next(): number | undefined {
     return this.#isReturnedNext ? this.#returned.nextId() : this.#ids[this.#first];
   }
@@ -136,7 +137,7 @@ export class ReadyItems {
     this.#first = 0;
   }
 
-  /** While the queue is paused, the first item stays, however many behind it are purged. */
+  /** Drops `GONE` markers, which pile up if items behind the first are purged during a pause. */
   #compact(): void {
     const isThere = (_: number, at: number) => at >= this.#first && this.#ids[at] !== GONE;
     this.#turns = this.#turns.filter(isThere);
@@ -149,7 +150,7 @@ export class ReadyItems {
 export class WorkQueue {
   record: QueueRecord;
   readonly ready = new ReadyItems();
-  /** Ids of each group's unfinished items, in order of their places. */
+  /** The ids of each group's unfinished items, in order of `place`. */
   readonly groups = new Map<string, IdQueue>();
   readonly counts: Record<ItemState, number> = {
     ready: 0,

@@ -1,6 +1,6 @@
 /**
- * All work queues: what is state and goes into a snapshot, and the indexes that follow from it. An
- * item changes in one way only (`put`), which keeps counts, claims and deadlines right.
+ * The replicated data of all work queues, and the indexes over it. Every change to an item goes
+ * through `put`, which keeps counts, claims and deadlines consistent.
  */
 import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
@@ -13,13 +13,13 @@ import { IdQueue, type QueuePause, type QueueRecord, WorkQueue } from "./work-qu
 export interface TakenKey {
   readonly queue: number;
   readonly key: string;
-  /** The item that took it, which may be gone. */
+  /** The item that took the key. It may no longer exist. */
   readonly id: number;
-  /** Taken until then at least; 0: only until its item is claimed. */
+  /** The key stays taken at least until this time. With 0, only until its item is claimed. */
   readonly untilMs: number;
 }
 
-/** The next number that `sequence.next` gives out. Immutable. */
+/** A sequence and the next number that it issues. It is immutable. */
 export interface Sequence {
   readonly name: string;
   readonly next: number;
@@ -30,7 +30,7 @@ const KEY_BYTES = 160;
 const SEQUENCE_BYTES = 120;
 
 export class WorkQueues {
-  /** Numbers queues, items, places, turns and claims. It only grows. */
+  /** The source of queue numbers, item ids, places, turns and claim tokens. It only increases. */
   counter = 0;
   readonly records = new KeyMap<QueueRecord>();
   readonly items = new KeyMap<QueueItem>();
@@ -44,7 +44,7 @@ export class WorkQueues {
   readonly #tokensOfLease = new Map<string, Set<number>>();
   /** Ids of dead items, by the items' keys. */
   readonly dead = new KeyMap<number>();
-  /** Keys of items, and of taken dedupe keys with `d` before them. */
+  /** Deadlines by item key, or by the name of a dedupe key with the prefix `d`. */
   readonly due = new DeadlineHeap<string>();
   bytes = 0;
 
@@ -66,14 +66,13 @@ export class WorkQueues {
     return found;
   }
 
-  /** The queue, made if need be. */
+  /** Returns the queue, creating it if necessary. */
   open(name: string): WorkQueue {
     const found = this.#byName.get(name);
     if (found !== undefined) return found;
     return this.add({ name, number: this.next(), settings: DEFAULT_SETTINGS, pause: null });
   }
 
-  /** For a loader too. */
   add(record: QueueRecord): WorkQueue {
     const queue = new WorkQueue(record);
     this.records.set(record.name, record);
@@ -83,7 +82,7 @@ export class WorkQueues {
     return queue;
   }
 
-  /** What the first push to this queue adds to the count of bytes. */
+  /** Returns the bytes that creating this queue would add, or 0 if it exists. */
   growth(name: string): number {
     return this.#byName.has(name) ? 0 : QUEUE_BYTES + name.length;
   }
@@ -94,7 +93,7 @@ export class WorkQueues {
     this.records.set(queue.name, queue.record);
   }
 
-  /** A queue of which nothing is left is forgotten. */
+  /** Deletes a queue that has no items, no dedupe keys and default settings. */
   closeIfUnused(queue: WorkQueue): void {
     if (queue.size > 0 || queue.dedupeKeys > 0 || !isDefault(queue.settings)) return;
     if (!this.records.delete(queue.name)) return;
@@ -111,13 +110,13 @@ export class WorkQueues {
     return this.#claims.get(token);
   }
 
-  /** The item of this queue that is claimed under this token; undefined: that claim has ended. */
+  /** Returns the queue's item that is claimed under this token, or undefined if the claim ended. */
   claimedIn(name: string, token: number): QueueItem | undefined {
     const item = this.#claims.get(token);
     return item !== undefined && this.ofItem(item).name === name ? item : undefined;
   }
 
-  /** Each claimed item's queue, and the lease that it is claimed on. */
+  /** Yields the queue and lease of each claimed item. It stays valid while entries are applied. */
   *claims(): Generator<readonly [queue: string, lease: string], void, undefined> {
     for (const item of this.#claims.values()) yield [this.ofItem(item).name, item.lease];
   }
@@ -126,12 +125,12 @@ export class WorkQueues {
     return this.#tokensOfLease.get(lease)?.size ?? 0;
   }
 
-  /** In ascending order. */
+  /** Returns the tokens of a lease's claims in ascending order. */
   tokensOf(lease: string): number[] {
     return [...(this.#tokensOfLease.get(lease) ?? [])].sort((a, b) => a - b);
   }
 
-  /** Puts `item` in the place of `prev`; null: there was none, or there is none from now on. */
+  /** Replaces `prev` with `item`. A null `prev` adds an item, and a null `item` removes one. */
   put(queue: WorkQueue, prev: QueueItem | null, item: QueueItem | null): void {
     const { id } = (item ?? prev) as QueueItem;
     const key = itemKey(queue.number, id);
@@ -175,7 +174,6 @@ export class WorkQueues {
     return queue === undefined ? undefined : this.takenKeys.get(nameOfKey(queue.number, key));
   }
 
-  /** For a loader too. */
   takeKey(taken: TakenKey): void {
     const name = nameOfKey(taken.queue, taken.key);
     const before = this.takenKeys.get(name);
@@ -202,7 +200,6 @@ export class WorkQueues {
     return this.sequences.has(name) ? 0 : SEQUENCE_BYTES + name.length;
   }
 
-  /** For a loader too. */
   setSequence(sequence: Sequence): void {
     this.bytes += this.sequenceGrowth(sequence.name);
     this.sequences.set(sequence.name, sequence);
@@ -213,7 +210,7 @@ export class WorkQueues {
     this.bytes -= this.sequenceGrowth(name);
   }
 
-  /** For a loader, when all items are here: their order in groups, and that of claiming. */
+  /** Rebuilds the order of groups and of claimable items, after a snapshot has been loaded. */
   index(): void {
     const inGroups: QueueItem[] = [];
     const ready: QueueItem[] = [];
@@ -229,7 +226,7 @@ export class WorkQueues {
   }
 }
 
-/** True when it is the only one: nothing is ahead of it. */
+/** Appends the item to its group. Returns true if it is the group's only item. */
 export function enterGroup(queue: WorkQueue, { group, id }: QueueItem): boolean {
   let found = queue.groups.get(group);
   const isFirst = found === undefined;

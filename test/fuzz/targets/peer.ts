@@ -8,7 +8,7 @@ import fc from "fast-check";
 import { logIndex, nodeId, term } from "../../../src/base/ids.js";
 import { FRAME } from "../../../src/peer/frame.js";
 import { encodeAccepted, encodeHello, encodeRefusal, PURPOSE } from "../../../src/peer/hello.js";
-import type { Refusal } from "../../../src/peer/index.js";
+import type { HandshakeRefusal } from "../../../src/peer/index.js";
 import { encodeMessage } from "../../../src/raft/message/index.js";
 import { nodeBytes, nodeChecksum } from "../../../src/server/ports/index.js";
 import { text } from "../../peer/recording-node.js";
@@ -54,7 +54,7 @@ const u53 = (value: number): Uint8Array => {
   return bytes;
 };
 
-const REFUSED: Refusal = { reason: "UNKNOWN_MEMBER", message: "who are you" };
+const REFUSED: HandshakeRefusal = { reason: "UNKNOWN_MEMBER", message: "who are you" };
 
 const ALL_FRAMES = Object.values(FRAME);
 const KNOWN_TYPES: ReadonlySet<number> = new Set(ALL_FRAMES);
