@@ -1,3 +1,6 @@
+/** Limits the size of responses. */
+import type { KeyMap } from "./kv/key-map.js";
+
 /**
  * Limits the size of a response by counting the strings whose length callers control, before each
  * item is built. The first item always fits. Once an item does not fit, no later item does.
@@ -23,4 +26,25 @@ export class ByteBudget {
     this.#takenBytes += bytes;
     return true;
   }
+}
+
+export type Page = [prefix: string, after: string, limit: number];
+
+/** Selects the page of names with this prefix that follows `after` and fits in a response. */
+export function pageByName<T>(
+  table: KeyMap<T>,
+  [prefix, after, limit]: Page,
+  maxBytes: number,
+  itemBytes: number,
+): { found: T[]; more: boolean } {
+  const budget = new ByteBudget(maxBytes);
+  const found: T[] = [];
+  let more = false;
+  table.scan(after >= prefix && after !== "" ? `${after}\0` : prefix, null, (name, value) => {
+    if (!name.startsWith(prefix)) return false;
+    more = found.length >= limit || !budget.take(itemBytes + name.length);
+    if (!more) found.push(value);
+    return !more;
+  });
+  return { found, more };
 }

@@ -1,10 +1,10 @@
 /** Building blocks for the permission checks of several features. */
 
-import type { PrivateLease } from "../command/command.js";
+import type { GrantRef, PrivateLease } from "../command/command.js";
 import type { Refusal } from "../command/result.js";
 import type { ClaimRef } from "../work-queue/step-codec.js";
 import type { Permissions } from "./permissions.js";
-import { NEED } from "./verbs.js";
+import { NEED, type Need } from "./verbs.js";
 
 export function firstRefusal<T>(
   all: readonly T[],
@@ -27,3 +27,15 @@ export const sequencePermission = (
   permissions: Permissions,
 ): Refusal | null =>
   permissions.name(NEED.append, name) ?? (item === undefined ? null : permissions.claim(item));
+
+/** Requires `need` on the lock, queue or sequence that the command names. */
+export const onName =
+  (need: Need) =>
+  ({ name }: { readonly name: string }, permissions: Permissions): Refusal | null =>
+    permissions.name(need, name);
+
+/** Requires `need`, unless the command's grant belongs to the caller. */
+export const onGrant =
+  (need: Need) =>
+  ({ grant }: { readonly grant: GrantRef }, permissions: Permissions): Refusal | null =>
+    permissions.grant(need, grant);

@@ -36,10 +36,6 @@ export class Revocations {
     return [...this.#byUser.values()].sort((a, b) => a.user - b.user);
   }
 
-  has(user: number): boolean {
-    return this.#byUser.has(user);
-  }
-
   put(revocation: Revocation): void {
     this.#byUser.set(revocation.user, revocation);
     this.#due.set(revocation.user, revocation.isAsking ? 0 : revocation.endMs);

@@ -10,8 +10,11 @@ import type { Reader, Writer } from "../../base/codec.js";
 import type { PrivateLease } from "./command.js";
 
 // Generous bounds of the format. Applying checks the actual limits and names the one exceeded.
-export const MAX_STRING_BYTES = 2 * 1024 * 1024;
+const MAX_STRING_BYTES = 2 * 1024 * 1024;
 export const MAX_LIST_ITEMS = 100_000;
+
+export const readString = (from: Reader, name: string): string =>
+  from.string(name, MAX_STRING_BYTES);
 
 export interface Decoding {
   /** The format of the log entry. */
@@ -55,7 +58,7 @@ export type RecordOf<F extends Fields> = { readonly [K in Names<F, false>]: Of<F
 
 export const byteString: Field<string> = {
   write: (into, value) => into.string(value),
-  read: (from, name) => from.string(name, MAX_STRING_BYTES),
+  read: readString,
 };
 export const count: Field<number> = {
   write: (into, value) => into.count(value),
@@ -68,7 +71,7 @@ export const yesOrNo: Field<boolean> = {
 /** Written as "" when it is absent. */
 export const byteStringOrNone: Field<string | undefined> = {
   write: (into, value) => into.string(value ?? ""),
-  read: (from, name) => from.string(name, MAX_STRING_BYTES) || undefined,
+  read: (from, name) => readString(from, name) || undefined,
 };
 
 /**
@@ -161,17 +164,14 @@ export const lease = (bit: number): Field<string | PrivateLease> => ({
     else into.count(value.ttlMs);
   },
   read: (from, name, _decoding, bits) =>
-    (bits & bit) === 0
-      ? from.string(name, MAX_STRING_BYTES)
-      : { id: "", ttlMs: from.count("ttlMs") },
+    (bits & bit) === 0 ? readString(from, name) : { id: "", ttlMs: from.count("ttlMs") },
   flag: { bits: value => (typeof value === "string" ? 0 : bit), known: () => bit },
   last: {
     write: (into, value) => {
       if (typeof value !== "string") into.string(value.id);
     },
     read: (from, value) => {
-      if (typeof value !== "string")
-        (value as { id: string }).id = from.string("lease", MAX_STRING_BYTES);
+      if (typeof value !== "string") (value as { id: string }).id = readString(from, "lease");
     },
   },
 });

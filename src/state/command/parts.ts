@@ -2,7 +2,7 @@
 import type { Reader, Writer } from "../../base/codec.js";
 import type { ClaimRef } from "../work-queue/step-codec.js";
 import type { GrantRef, GuardRef, KeySpan, Labels } from "./command.js";
-import { type Field, MAX_LIST_ITEMS, MAX_STRING_BYTES } from "./field.js";
+import { type Field, MAX_LIST_ITEMS, readString } from "./field.js";
 import { GRANT_TAG, SPAN_TAG } from "./number.js";
 
 export const span: Field<KeySpan> = { write: writeSpan, read: readSpan };
@@ -23,10 +23,10 @@ export function writeSpan(into: Writer, span: KeySpan): void {
 
 export function readSpan(from: Reader): KeySpan {
   const tag = from.u8("span");
-  if (tag === SPAN_TAG.key) return { key: from.string("key", MAX_STRING_BYTES) };
-  if (tag === SPAN_TAG.unbounded) return { from: from.string("from", MAX_STRING_BYTES), to: null };
+  if (tag === SPAN_TAG.key) return { key: readString(from, "key") };
+  if (tag === SPAN_TAG.unbounded) return { from: readString(from, "from"), to: null };
   if (tag !== SPAN_TAG.bounded) throw from.error("span", `is of unknown kind ${tag}`);
-  return { from: from.string("from", MAX_STRING_BYTES), to: from.string("to", MAX_STRING_BYTES) };
+  return { from: readString(from, "from"), to: readString(from, "to") };
 }
 
 type OfLease = { readonly name: string; readonly lease: string };
@@ -60,10 +60,10 @@ export function writeGrant(into: Writer, grant: AnyGuard): void {
 function readAnyGuard(from: Reader): AnyGuard {
   const tag = from.u8("grant");
   if (tag === GRANT_TAG.none) return undefined;
-  if (tag === GRANT_TAG.key) return { key: from.string("key", MAX_STRING_BYTES) };
-  const name = from.string("name", MAX_STRING_BYTES);
+  if (tag === GRANT_TAG.key) return { key: readString(from, "key") };
+  const name = readString(from, "name");
   if (tag === GRANT_TAG.token) return { name, token: from.count("token") };
-  if (tag === GRANT_TAG.lease) return { name, lease: from.string("lease", MAX_STRING_BYTES) };
+  if (tag === GRANT_TAG.lease) return { name, lease: readString(from, "lease") };
   if (tag === GRANT_TAG.queue) return { name };
   if (tag === GRANT_TAG.claim) return { queue: name, token: from.count("token") };
   throw from.error("grant", `is of unknown kind ${tag}`);
@@ -118,9 +118,9 @@ export const labels: Field<Labels | undefined> = {
     const all: [string, string][] = [];
     let last: string | null = null;
     for (let i = 0; i < size; i++) {
-      const name = from.string("label", MAX_STRING_BYTES);
+      const name = readString(from, "label");
       if (last !== null && name <= last) throw from.error("labels", "are not in order");
-      all.push([name, from.string("label value", MAX_STRING_BYTES)]);
+      all.push([name, readString(from, "label value")]);
       last = name;
     }
     return size === 0 ? undefined : Object.fromEntries(all);

@@ -3,6 +3,7 @@
  * state. Both standalone commands and transaction steps use this code.
  */
 
+import { existingLease } from "../access/permission-checks.js";
 import type { PrivateLease } from "../command/command.js";
 import { type Refusal, refuse } from "../command/result.js";
 import type { Lease } from "../lease/lease.js";
@@ -25,7 +26,7 @@ import { directoryTag } from "./directory.js";
 import { KvRecord, LockRequest, PLAIN_KEY } from "./record.js";
 import { lockNameOfNewKey } from "./sequence.js";
 
-/** What earlier steps of the same write have planned. */
+/** The changes that earlier steps of the same write have planned. */
 export interface EarlierSteps {
   /** The number of changes, and so the position of the next one. */
   readonly size: number;
@@ -64,7 +65,7 @@ export function preparePut(
   const { key, keepValue, keepLease } = put;
   const prev = state.kv.get(key);
   const value = keepValue === true ? (prev?.value ?? "") : put.value;
-  const named = keepLease === true ? (prev?.lease ?? "") : nameOf(put.lease);
+  const named = keepLease === true ? (prev?.lease ?? "") : existingLease(put.lease);
   const keeps = keepValue === true || keepLease === true;
   const made =
     checkKey(state, key) ??
@@ -96,7 +97,7 @@ export function prepareAppend(
   earlier: EarlierSteps | null,
 ): PreparedPut | Refusal {
   const { prefix, value } = append;
-  const named = nameOf(append.lease);
+  const named = existingLease(append.lease);
   const made =
     checkName(state, prefix) ??
     checkValue(state, value) ??
@@ -112,10 +113,6 @@ export function prepareAppend(
   const record = newRecord(state, next, made !== null, earlier?.size ?? 0, false);
   return { prev: undefined, record, made };
 }
-
-/** Returns the existing lease that the write names, or "". */
-const nameOf = (lease: string | PrivateLease | undefined): string =>
-  typeof lease === "string" ? lease : "";
 
 function checkEnding(lease: string, earlier: EarlierSteps | null): Refusal | null {
   if (lease === "" || earlier === null || !earlier.isEnding(lease)) return null;

@@ -1,7 +1,7 @@
 /** The codec of `kv.put`. It is written by hand, because puts are on the hot path. */
 import type { Reader, Writer } from "../../base/codec.js";
 import type { Mutable } from "../../base/mutable.js";
-import { type Decoding, type Field, MAX_STRING_BYTES } from "../command/field.js";
+import { type Decoding, type Field, readString } from "../command/field.js";
 import { guard } from "../command/parts.js";
 import { KEEP_FLAG, WRITE_FLAG } from "./codes.js";
 import type { Keeping, PutCommand } from "./command-types.js";
@@ -37,8 +37,8 @@ export const put: Field<PutCommand> = {
       throw from.error("flags", "require the key both to exist and not to exist");
     if (decoding.format < 3 && flags >= WRITE_FLAG.privateLease)
       throw from.error("flags", `${flags} has bits unknown to this format`);
-    const key = from.string("key", MAX_STRING_BYTES);
-    const value = from.string("value", MAX_STRING_BYTES);
+    const key = readString(from, "key");
+    const value = readString(from, "value");
     const command: Mutable<PutCommand> = { kind: "kv.put", key, value };
     return flags === 0 ? command : readOptions(from, flags, command, decoding);
   },
@@ -50,12 +50,11 @@ function readOptions(
   command: Mutable<PutCommand>,
   decoding: Decoding,
 ): PutCommand {
-  if ((flags & WRITE_FLAG.lease) !== 0) command.lease = from.string("lease", MAX_STRING_BYTES);
+  if ((flags & WRITE_FLAG.lease) !== 0) command.lease = readString(from, "lease");
   if ((flags & WRITE_FLAG.prevExistTrue) !== 0) command.prevExist = true;
   if ((flags & WRITE_FLAG.prevExistFalse) !== 0) command.prevExist = false;
   if ((flags & WRITE_FLAG.prevRevision) !== 0) command.prevRevision = from.count("prevRevision");
-  if ((flags & WRITE_FLAG.prevValue) !== 0)
-    command.prevValue = from.string("prevValue", MAX_STRING_BYTES);
+  if ((flags & WRITE_FLAG.prevValue) !== 0) command.prevValue = readString(from, "prevValue");
   if ((flags & WRITE_FLAG.heldBy) !== 0) command.heldBy = guard.read(from, "grant", decoding, 0);
   if ((flags & WRITE_FLAG.prev) !== 0) command.prev = true;
   if ((flags & WRITE_FLAG.privateLease) === 0) return command;
@@ -63,7 +62,7 @@ function readOptions(
     throw from.error("flags", "specify both an existing and a private lease");
   const ttlMs = from.count("ttlMs");
   decoding.end = from.offset;
-  command.lease = { id: from.string("lease", MAX_STRING_BYTES), ttlMs };
+  command.lease = { id: readString(from, "lease"), ttlMs };
   return command;
 }
 

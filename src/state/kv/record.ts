@@ -89,8 +89,8 @@ export const DEFAULTS: LockRequestOptions = {
 /** The options of a request that a plain put created. */
 export const PLAIN_KEY: LockRequestOptions = { ...DEFAULTS, isPlainKey: true };
 
-/** Additional data that makes a record a lock request. */
-export interface LockRequestFields {
+/** The data that makes a key a lock request. It is immutable; `with` copies it. */
+export class LockRequest {
   /** The name of the lock. */
   readonly name: string;
   /** Its position within the write that created it. */
@@ -106,21 +106,6 @@ export interface LockRequestFields {
   /** The revision at which the request was granted, or 0 while it waits. */
   readonly grantRevision: number;
   /** `NEVER` while the request waits. */
-  readonly grantedAt: Timestamp;
-  readonly extra: LockRequestOptions;
-}
-
-/** A lock request is immutable. `with` returns a modified copy. */
-export class LockRequest implements LockRequestFields {
-  readonly name: string;
-  readonly sub: number;
-  readonly mode: LockMode;
-  readonly owner: string;
-  readonly labels: Labels | null;
-  readonly actor: string;
-  readonly ownsLease: boolean;
-  readonly entered: Timestamp;
-  readonly grantRevision: number;
   readonly grantedAt: Timestamp;
   readonly extra: LockRequestOptions;
 
@@ -180,7 +165,8 @@ export class LockRequest implements LockRequestFields {
   }
 }
 
-export interface KvRecordFields {
+/** A record is immutable. `with` and `rewritten` return modified copies. */
+export class KvRecord {
   readonly key: string;
   readonly value: string;
   readonly createRevision: number;
@@ -192,18 +178,6 @@ export interface KvRecordFields {
   /** Marks a directory (see `directory.ts`); empty for any other key. */
   readonly tag: string;
   /** The lock request, or null for a plain key. */
-  readonly request: LockRequest | null;
-}
-
-/** A record is immutable. `with` and `rewritten` return modified copies. */
-export class KvRecord implements KvRecordFields {
-  readonly key: string;
-  readonly value: string;
-  readonly createRevision: number;
-  readonly modRevision: number;
-  readonly version: number;
-  readonly lease: string;
-  readonly tag: string;
   readonly request: LockRequest | null;
 
   constructor(fields: KvRecordFields) {
@@ -349,3 +323,7 @@ export function viewOf(record: KvRecord, keysOnly = false): RecordView {
   if (lease === "") return { key, value, createRevision, modRevision, version };
   return { key, value, createRevision, modRevision, version, lease };
 }
+
+type LockRequestFields = Omit<LockRequest, "with" | "granted" | `${string}Ms`>;
+
+type KvRecordFields = Omit<KvRecord, "with" | "rewritten">;

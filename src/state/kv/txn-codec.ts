@@ -6,7 +6,7 @@ import { unreachable } from "../../base/assert.js";
 import type { Reader, Writer } from "../../base/codec.js";
 import type { Mutable } from "../../base/mutable.js";
 import type { PrivateLease } from "../command/command.js";
-import { type Decoding, type Field, MAX_LIST_ITEMS, MAX_STRING_BYTES } from "../command/field.js";
+import { type Decoding, type Field, MAX_LIST_ITEMS, readString } from "../command/field.js";
 import { grant, guardOrNone, readSpan, writeGrant, writeSpan } from "../command/parts.js";
 import { readQueueStep, writeQueueStep } from "../work-queue/step-codec.js";
 import {
@@ -156,7 +156,7 @@ function readTxnCommand(from: Reader, decoding: Decoding): TxnCommand {
   const leases: LeasesToCome = [];
   const { compare, success, failure } = readTxn(from, decoding, 0, leases);
   decoding.end = from.offset;
-  for (const lease of leases) lease.id = from.string("lease", MAX_STRING_BYTES);
+  for (const lease of leases) lease.id = readString(from, "lease");
   const command: Mutable<TxnCommand> = { kind: "kv.txn", compare, success, failure };
   if (heldBy !== undefined) command.heldBy = heldBy;
   return command;
@@ -197,16 +197,16 @@ function readCompare(from: Reader, decoding: Decoding): Compare {
   }
   const span = readSpan(from);
   if (target === "value" || target === "lease") {
-    return { target, span, op, to: from.string("operand", MAX_STRING_BYTES) };
+    return { target, span, op, to: readString(from, "operand") };
   }
   return { target, span, op, to: from.count("operand") };
 }
 
 function readPutStep(from: Reader): PutStep {
   const prev = from.boolean("prev");
-  const key = from.string("key", MAX_STRING_BYTES);
-  const value = from.string("value", MAX_STRING_BYTES);
-  const lease = from.string("lease", MAX_STRING_BYTES);
+  const key = readString(from, "key");
+  const value = readString(from, "value");
+  const lease = readString(from, "lease");
   const step: Mutable<PutStep> = { op: "put", key, value };
   if (lease !== "") step.lease = lease;
   if (prev) step.prev = true;
@@ -248,9 +248,9 @@ function readAppendStep(
   if (tag !== STEP_TAG.append && tag !== STEP_TAG.leasedAppend)
     throw from.error("step", "has a sequence but is not an append");
   const made = tag === STEP_TAG.append ? null : readLeaseToCome(from, leases);
-  const prefix = from.string("prefix", MAX_STRING_BYTES);
-  const value = from.string("value", MAX_STRING_BYTES);
-  const named = from.string("lease", MAX_STRING_BYTES);
+  const prefix = readString(from, "prefix");
+  const value = readString(from, "value");
+  const named = readString(from, "lease");
   if (made !== null && named !== "")
     throw from.error("lease", "is given as both an existing and a private lease");
   const lease = made ?? named;
@@ -272,7 +272,7 @@ function readStep(from: Reader, decoding: Decoding, depth: number, leases: Lease
     case STEP_TAG.leasedAppend:
       return readAppendStep(from, tag, leases);
     case STEP_TAG.numberedAppend: {
-      const sequence = from.string("sequence", MAX_STRING_BYTES);
+      const sequence = readString(from, "sequence");
       return { ...readAppendStep(from, from.u8("step"), leases), sequence };
     }
     case STEP_TAG.delete: {
@@ -301,7 +301,7 @@ function readRange(from: Reader, format: number): RangeQuery {
   const query: Mutable<RangeQuery> = { span };
   if (sortBy !== "key") query.sortBy = sortBy;
   if ((flags & RANGE_FLAG.limit) !== 0) query.limit = from.count("limit");
-  if ((flags & RANGE_FLAG.after) !== 0) query.after = from.string("after", MAX_STRING_BYTES);
+  if ((flags & RANGE_FLAG.after) !== 0) query.after = readString(from, "after");
   if ((flags & RANGE_FLAG.descending) !== 0) query.descending = true;
   if ((flags & RANGE_FLAG.keysOnly) !== 0) query.keysOnly = true;
   if ((flags & RANGE_FLAG.countOnly) !== 0) query.countOnly = true;

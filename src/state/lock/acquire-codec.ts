@@ -1,7 +1,7 @@
 /** The codec of `lock.acquire`. It is written by hand, because acquires are on the hot path. */
 
 import type { Labels, PrivateLease } from "../command/command.js";
-import { type Field, MAX_LIST_ITEMS, MAX_STRING_BYTES } from "../command/field.js";
+import { type Field, MAX_LIST_ITEMS, readString } from "../command/field.js";
 import { labels as labelsField } from "../command/parts.js";
 import type { LockMode } from "../kv/record.js";
 
@@ -70,24 +70,24 @@ export const acquire: Field<AcquireCommand> = {
     const mode = LOCK_MODES[from.u8("mode")];
     if (mode === undefined) throw from.error("mode", "is unknown to this format");
     const flags = from.u8("flags");
-    const name = from.string("name", MAX_STRING_BYTES);
-    const value = (flags & FLAG.value) === 0 ? "" : from.string("value", MAX_STRING_BYTES);
-    const owner = (flags & FLAG.owner) === 0 ? "" : from.string("owner", MAX_STRING_BYTES);
+    const name = readString(from, "name");
+    const value = (flags & FLAG.value) === 0 ? "" : readString(from, "value");
+    const owner = (flags & FLAG.owner) === 0 ? "" : readString(from, "owner");
     const labels =
       (flags & FLAG.labels) === 0 ? undefined : labelsField.read(from, "labels", decoding, 0);
-    const actor = (flags & FLAG.actor) === 0 ? "" : from.string("actor", MAX_STRING_BYTES);
+    const actor = (flags & FLAG.actor) === 0 ? "" : readString(from, "actor");
     const wait = (flags & FLAG.wait) !== 0;
     const permits = (flags & FLAG.permits) === 0 ? 0 : from.count("permits");
     const names: string[] = [];
     const size = (flags & FLAG.names) === 0 ? 0 : from.items("names", MAX_LIST_ITEMS, 1);
-    for (let i = 0; i < size; i++) names.push(from.string("name", MAX_STRING_BYTES));
+    for (let i = 0; i < size; i++) names.push(readString(from, "name"));
     let lease: AcquireCommand["lease"];
     if ((flags & FLAG.privateLease) === 0) {
-      lease = from.string("lease", MAX_STRING_BYTES);
+      lease = readString(from, "lease");
     } else {
       const ttlMs = from.count("ttlMs");
       decoding.end = from.offset;
-      lease = { id: from.string("lease", MAX_STRING_BYTES), ttlMs };
+      lease = { id: readString(from, "lease"), ttlMs };
     }
     const base = { kind: "lock.acquire", name, lease, value, owner, actor, wait } as const;
     if (labels === undefined && mode === "exclusive" && size === 0) return base;

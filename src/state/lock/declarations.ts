@@ -1,6 +1,6 @@
 /** Commands of locks, semaphores and elections. */
 
-import { existingLease, firstRefusal } from "../access/permission-checks.js";
+import { existingLease, firstRefusal, onGrant, onName } from "../access/permission-checks.js";
 import { NEED } from "../access/verbs.js";
 import { type Applied, command, onlyNodes } from "../command/declare.js";
 import {
@@ -44,7 +44,7 @@ export const LOCK = {
   }),
   "lock.release": command(18, 2, struct({ grant }), {
     dedupReserve: true,
-    permission: ({ grant }, permissions) => permissions.grant(NEED.break, grant),
+    permission: onGrant(NEED.break),
     work: grantWork,
   }),
   /** Changes a lock's settings. Omitted settings are kept, and 0 removes a setting. */
@@ -58,15 +58,12 @@ export const LOCK = {
       lockDelayMs: flagged(2, count),
       maxHoldMs: flagged(4, count),
     }),
-    {
-      dedupReserve: true,
-      permission: ({ name }, permissions) => permissions.name(NEED.configure, name),
-    },
+    { dedupReserve: true, permission: onName(NEED.configure) },
   ),
   /** Stores a holder's progress report, which is only informational. */
   "lock.annotate": command(20, 2, struct({ grant, progress: byteString }), {
     dedupReserve: true,
-    permission: ({ grant }, permissions) => permissions.grant(NEED.write, grant),
+    permission: onGrant(NEED.write),
   }),
   /**
    * Asks holders to release, without ending any grant. `grant` names one holder or all holders of a
@@ -109,11 +106,7 @@ export const LOCK = {
       why: byteStringOrNone,
       afterMs: volatile(flagged(1, count, ms => ms > 0)),
     }),
-    {
-      dedupReserve: true,
-      permission: ({ grant }, permissions) => permissions.grant(NEED.break, grant),
-      work: grantWork,
-    },
+    { dedupReserve: true, permission: onGrant(NEED.break), work: grantWork },
   ),
   /**
    * Releases a lock to a chosen waiter, ahead of all other waiters. `to` is the key of that
@@ -121,7 +114,7 @@ export const LOCK = {
    */
   "lock.handOver": command(23, 2, struct({ grant, to: byteString }), {
     dedupReserve: true,
-    permission: ({ grant }, permissions) => permissions.grant(NEED.break, grant),
+    permission: onGrant(NEED.break),
     work: handOverWork,
   }),
   "election.proclaim": command(24, 2, struct({ grant: grantOrLease, value: byteString }), {

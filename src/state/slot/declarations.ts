@@ -1,6 +1,6 @@
 /** Commands of scheduled runs. */
 
-import { existingLease } from "../access/permission-checks.js";
+import { existingLease, onGrant } from "../access/permission-checks.js";
 import { NEED } from "../access/verbs.js";
 import { type Applied, command } from "../command/declare.js";
 import {
@@ -61,11 +61,7 @@ export const SLOT = {
       outcome: oneOf(["done", "failed", "unused"], { unused: 3 }),
       note: byteStringOrNone,
     }),
-    {
-      dedupReserve: true,
-      permission: ({ grant }, permissions) => permissions.grant(NEED.write, grant),
-      work: grantWork,
-    },
+    { dedupReserve: true, permission: onGrant(NEED.write), work: grantWork },
   ),
   /** Discards a job and its closed runs, which can then be claimed again. */
   "slot.forget": command(30, 3, struct({ job: byteString }), {

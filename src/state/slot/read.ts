@@ -1,9 +1,9 @@
 /** Lists jobs and their runs, both the claimed runs and the closed runs that are remembered. */
-import { ByteBudget } from "../byte-budget.js";
+import { ByteBudget, type Page, pageByName } from "../byte-budget.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import { type ClosedSlot, Slots } from "./slots.js";
 
-/** What is remembered of one run of a job. */
+/** One run of a job. */
 export interface SlotRun {
   readonly slot: number;
   /** `running` means that the run is currently claimed. */
@@ -75,27 +75,15 @@ export function listSlotRuns(
   return { runs, more, floor: state.slots.job(job)?.floor ?? 0 };
 }
 
-export function listJobs(
-  state: ReadonlyState,
-  prefix: string,
-  after: string,
-  limit: number,
-): JobList {
-  const budget = new ByteBudget(state.limits.maxRangeBytes);
-  const jobs: JobView[] = [];
-  let more = false;
-  const from = after >= prefix && after !== "" ? `${after}\0` : prefix;
-  state.slots.jobs.scan(from, null, (name, { closed }) => {
-    if (!name.startsWith(prefix)) return false;
-    more = jobs.length >= limit || !budget.take(RUN_BYTES + name.length);
-    if (more) return false;
+export function listJobs(state: ReadonlyState, ...page: Page): JobList {
+  const { found, more } = pageByName(state.slots.jobs, page, state.limits.maxRangeBytes, RUN_BYTES);
+  const jobs = found.map(({ name, closed }): JobView => {
     let last: ClosedSlot | null = null;
     state.slots.eachBackward(name, null, slot => {
       last = slot;
       return false;
     });
-    jobs.push({ name, runs: closed, last });
-    return true;
+    return { name, runs: closed, last };
   });
   return { jobs, more };
 }

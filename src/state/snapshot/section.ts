@@ -1,4 +1,4 @@
-/** What a feature implements to store its part of the state in a snapshot. */
+/** The interface by which a feature stores its part of the state in a snapshot. */
 import type { Reader, Writer } from "../../base/codec.js";
 import type { KeyMap } from "../kv/key-map.js";
 import type { ReplicatedState } from "../replicated-state.js";

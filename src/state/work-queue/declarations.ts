@@ -1,6 +1,11 @@
 /** Commands of work queues and sequences. */
 
-import { existingLease, firstRefusal, sequencePermission } from "../access/permission-checks.js";
+import {
+  existingLease,
+  firstRefusal,
+  onName,
+  sequencePermission,
+} from "../access/permission-checks.js";
 import { NEED } from "../access/verbs.js";
 import { type Applied, command } from "../command/declare.js";
 import {
@@ -53,7 +58,7 @@ export const QUEUE = {
   /** All items are pushed, or none. */
   "queue.push": command(40, 3, struct({ name: byteString, items: pushedItems }), {
     dedupReserve: false,
-    permission: ({ name }, permissions) => permissions.name(NEED.append, name),
+    permission: onName(NEED.append),
     work: ({ items }) => items.length * WORK.change,
   }),
   /**
@@ -120,18 +125,18 @@ export const QUEUE = {
   /** Omitted settings are unchanged. */
   "queue.configure": command(45, 3, queueSettings, {
     dedupReserve: false,
-    permission: ({ name }, permissions) => permissions.name(NEED.configure, name),
+    permission: onName(NEED.configure),
   }),
   /** Makes the given dead items claimable again or, without `ids`, one batch of dead items. */
   "queue.requeue": command(46, 3, struct({ name: byteString, ids }), {
     dedupReserve: false,
-    permission: ({ name }, permissions) => permissions.name(NEED.write, name),
+    permission: onName(NEED.write),
     work: itemWork,
   }),
   /** Deletes the given items or, without `ids`, one batch of all items or of dead items. */
   "queue.purge": command(47, 3, struct({ name: byteString, onlyDead: yesOrNo, ids }), {
     dedupReserve: false,
-    permission: ({ name }, permissions) => permissions.name(NEED.write, name),
+    permission: onName(NEED.write),
     work: itemWork,
   }),
   /**
@@ -145,12 +150,12 @@ export const QUEUE = {
   /** Moves a sequence forward, so that `next` is the next number it issues. */
   "sequence.set": command(49, 3, struct({ name: byteString, next: count }), {
     dedupReserve: false,
-    permission: ({ name }, permissions) => permissions.name(NEED.write, name),
+    permission: onName(NEED.write),
   }),
   /** Deletes a sequence, provided that `next` is the next number it would issue. */
   "sequence.drop": command(50, 3, struct({ name: byteString, next: count }), {
     dedupReserve: false,
-    permission: ({ name }, permissions) => permissions.name(NEED.write, name),
+    permission: onName(NEED.write),
   }),
 };
 

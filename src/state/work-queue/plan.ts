@@ -61,11 +61,6 @@ export class QueuePlan {
     this.#state = state;
   }
 
-  /** True when committing would change something. */
-  get writes(): boolean {
-    return this.#steps.length > 0;
-  }
-
   step(step: QueueStep): PushedResult | ItemAckedResult | SequenceResult | Refusal {
     switch (step.op) {
       case "push":

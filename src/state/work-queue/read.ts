@@ -1,5 +1,5 @@
 /** Reads of work queues, items and sequences. Lists are limited to what fits in a response. */
-import { ByteBudget } from "../byte-budget.js";
+import { ByteBudget, type Page, pageByName } from "../byte-budget.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import type { ClaimedResult } from "./declarations.js";
 import { type ItemState, itemBytes, itemKey, type QueueItem } from "./item.js";
@@ -84,23 +84,14 @@ function oldestMs({ workQueues }: ReadonlyState, queue: WorkQueue): number | nul
   return workQueues.item(queue, id)?.pushedMs ?? null;
 }
 
-export function listWorkQueues(
-  state: ReadonlyState,
-  prefix: string,
-  after: string,
-  limit: number,
-): WorkQueueList {
-  const budget = new ByteBudget(state.limits.maxRangeBytes);
-  const queues: WorkQueueView[] = [];
-  let more = false;
-  const from = after >= prefix && after !== "" ? `${after}\0` : prefix;
-  state.workQueues.records.scan(from, null, name => {
-    if (!name.startsWith(prefix)) return false;
-    more = queues.length >= limit || !budget.take(QUEUE_BYTES + name.length);
-    if (!more) queues.push(viewWorkQueue(state, name));
-    return !more;
-  });
-  return { queues, more };
+export function listWorkQueues(state: ReadonlyState, ...page: Page): WorkQueueList {
+  const { found, more } = pageByName(
+    state.workQueues.records,
+    page,
+    state.limits.maxRangeBytes,
+    QUEUE_BYTES,
+  );
+  return { queues: found.map(({ name }) => viewWorkQueue(state, name)), more };
 }
 
 export interface SequenceList {
@@ -108,23 +99,14 @@ export interface SequenceList {
   readonly more: boolean;
 }
 
-export function readSequences(
-  state: ReadonlyState,
-  prefix: string,
-  after: string,
-  limit: number,
-): SequenceList {
-  const budget = new ByteBudget(state.limits.maxRangeBytes);
-  const sequences: Sequence[] = [];
-  let more = false;
-  const from = after >= prefix && after !== "" ? `${after}\0` : prefix;
-  state.workQueues.sequences.scan(from, null, (name, sequence) => {
-    if (!name.startsWith(prefix)) return false;
-    more = sequences.length >= limit || !budget.take(SEQUENCE_BYTES + name.length);
-    if (!more) sequences.push(sequence);
-    return !more;
-  });
-  return { sequences, more };
+export function readSequences(state: ReadonlyState, ...page: Page): SequenceList {
+  const { found, more } = pageByName(
+    state.workQueues.sequences,
+    page,
+    state.limits.maxRangeBytes,
+    SEQUENCE_BYTES,
+  );
+  return { sequences: found, more };
 }
 
 /** Lists the items with ids above `after`, in order of id. */

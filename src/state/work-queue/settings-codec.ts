@@ -3,7 +3,7 @@
  * a byte.
  */
 import type { Mutable } from "../../base/mutable.js";
-import { type Field, MAX_STRING_BYTES } from "../command/field.js";
+import { type Field, readString } from "../command/field.js";
 import { COUNTED_SETTINGS, type QueueSettings, SWITCHED_SETTINGS } from "./settings.js";
 
 export interface QueueConfiguration {
@@ -40,7 +40,7 @@ export const queueSettings: Field<QueueConfiguration> = {
     }
   },
   read: (from, _name, { format }) => {
-    const queue = from.string("name", MAX_STRING_BYTES);
+    const queue = readString(from, "name");
     const flags = from.u8("flags");
     if (flags >= 1 << COUNTED_SETTINGS.length)
       throw from.error("flags", `${flags} has bits unknown to this format`);
@@ -56,8 +56,8 @@ export const queueSettings: Field<QueueConfiguration> = {
       if (value > 0) settings[name] = value >= 2;
       if (isReasoned)
         said = {
-          by: from.string("by", MAX_STRING_BYTES),
-          why: from.string("why", MAX_STRING_BYTES),
+          by: readString(from, "by"),
+          why: readString(from, "why"),
         };
     }
     return { name: queue, settings, ...said };
