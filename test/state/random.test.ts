@@ -12,7 +12,10 @@ const ENTRIES = 120;
 
 test("whatever clients do: no entry throws, and a restarted node does the same as the others", () => {
   const done = new Set<string>();
-  for (let seed = FIRST; seed < FIRST + RUNS; seed++) {
+  // Some commands rarely succeed, and a new command changes what every seed generates. So further
+  // seeds are used while a command is missing.
+  const runs = (): number => (done.size < Object.keys(COMMANDS).length ? 5 * RUNS : RUNS);
+  for (let seed = FIRST; seed < FIRST + runs(); seed++) {
     const run = new RandomRun(seed);
     try {
       for (let entry = 0; entry < ENTRIES; entry++) run.entry();
