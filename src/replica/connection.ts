@@ -146,7 +146,7 @@ export class ClientConnection implements Connection, Listener {
     this.#open++;
     const limit = this.#core.limits.maxCallsPerConnection;
     const isFull = this.takesEvents && this.#open > limit;
-    const failure = isFull ? tooMany("calls under way", limit) : null;
+    const failure = isFull ? tooMany("calls in progress", limit) : null;
     return this.#dispatcher.serve({ operation, params, context, done }, this, failure);
   }
 

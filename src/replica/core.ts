@@ -93,7 +93,7 @@ interface DependentParts {
 
 const invalidCommand = (kind: string, why: string): Failure => ({
   code: "INTERNAL",
-  message: `${kind} cannot be written to the log (${why}): a bug of this node, please report it`,
+  message: `${kind} cannot be written to the log (${why}); this is a bug in Holdfast, please report it`,
 });
 
 export class ReplicaCore extends IndependentParts {

@@ -10,45 +10,45 @@ export function unavailable(what: string, leader: string | null): Failure {
   return leader === null
     ? {
         code: "UNAVAILABLE",
-        message: `${what}: no leader is known; nothing was done, try again or another node`,
+        message: `${what}: no leader is known; nothing was done, so retry on this or another node`,
       }
     : {
         code: "UNAVAILABLE",
-        message: `${what}: leader ${leader} did not take it in time; nothing was done, try again`,
+        message: `${what}: leader ${leader} did not accept the request in time; nothing was done, so it is safe to retry`,
         details: { leader },
       };
 }
 
 export const noQuorum = (what: string): Failure => ({
   code: "NO_QUORUM",
-  message: `${what}: this node leads but is cut from a majority; nothing was done, try another node`,
+  message: `${what}: this node is the leader but cannot reach a majority; nothing was done, so try another node`,
 });
 
 export const outcomeUnknown = (why: string): Failure => ({
   code: "OUTCOME_UNKNOWN",
-  message: `${why}; the call may or may not have taken effect: read before you repeat it`,
+  message: `${why}; the call may or may not have taken effect, so check the current state before you retry`,
 });
 
 export const overloaded = (what: string, limit: number): Failure => ({
   code: "OVERLOADED",
-  message: `this node has ${limit} ${what} waiting and takes no more; nothing was done, try later`,
+  message: `this node has reached its limit of ${limit} pending ${what}; nothing was done, so retry later`,
   details: { limit },
 });
 
 export const tooSlow = (limitMs: number): Failure => ({
   code: "OVERLOADED",
-  message: `this node has more reads to run than it can in ${limitMs} ms; try later or another node`,
+  message: `this node has more pending reads than it can serve in ${limitMs} ms; retry later or try another node`,
 });
 
 export const tooMany = (what: string, limit: number): Failure => ({
   code: "TOO_MANY_REQUESTS",
-  message: `this connection has ${limit} ${what} and may have no more; wait for answers first`,
+  message: `this connection has reached its limit of ${limit} ${what}; wait for responses before sending more`,
   details: { limit },
 });
 
 export const tooManyLeases = (limit: number): Failure => ({
   code: "TOO_MANY_REQUESTS",
-  message: `this connection has ${limit} leases and may have no more; end one, or use another`,
+  message: `this connection has reached its limit of ${limit} leases; revoke a lease or use another connection`,
   details: { limit },
 });
 
@@ -56,8 +56,8 @@ export const tooManyLeases = (limit: number): Failure => ({
 export const notUpgraded = (parameter: string): Failure => ({
   code: "INVALID_PARAMETER",
   message:
-    `${parameter} works once all members of the cluster run this version or a later one; ` +
-    "nothing was done, upgrade the other nodes first",
+    `${parameter} requires all members of the cluster to run this version or later; ` +
+    "nothing was done, so upgrade the other nodes first",
   details: { parameter },
 });
 
@@ -67,20 +67,20 @@ export const notUpgraded = (parameter: string): Failure => ({
 export const notUpgradedFor = (operation: string): Failure => ({
   code: "UNAVAILABLE",
   message:
-    `${operation} works once all members of the cluster run this version or a later one; ` +
-    "nothing was done, try again, or upgrade the other nodes first",
+    `${operation} requires all members of the cluster to run this version or later; ` +
+    "nothing was done, so retry, or upgrade the other nodes first",
 });
 
 export const starting = (): Failure => ({
   code: "UNAVAILABLE",
   message:
-    "this node is starting and takes no part yet; nothing was done, try again or another node",
+    "this node is starting and cannot serve requests yet; nothing was done, so retry on this or another node",
   details: { isStarting: true },
 });
 
 export const shuttingDown = (): Failure => ({
   code: "SHUTTING_DOWN",
-  message: "this node is stopping; nothing was done, try another node",
+  message: "this node is stopping; nothing was done, so try another node",
 });
 
 export const invalid = (parameter: string, message: string): Failure => ({

@@ -14,113 +14,117 @@ const shown = (details: Details, field: string): string => {
 const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => string } = {
   LOCK_HELD: d =>
     d.quietForMs === undefined
-      ? `${shown(d, "name")} ${heldText(firstHolder(d))}; wait for it with waitMs, or try later`
-      : `${restoredText(Number(d.quietForMs))}; wait for it with waitMs, or try later`,
-  NOT_HELD: d => `the lock is not held (any more): ${shown(d, "reason")}; acquire it again`,
+      ? `${shown(d, "name")} ${heldText(firstHolder(d))}; set waitMs to wait for the lock, or retry later`
+      : `${restoredText(Number(d.quietForMs))}; set waitMs to wait for the lock, or retry later`,
+  NOT_HELD: d => `the lock is not held (${shown(d, "reason")}); acquire it again`,
   ALREADY_IN_LINE: d =>
-    `this lease and actor already have this lock or wait for it: ${shown(d, "key")}; not reentrant`,
+    `this lease and actor already hold or are waiting for this lock as ${shown(d, "key")}; locks are not reentrant`,
   NO_UPGRADE: d =>
-    `this lease and actor have this lock or wait for it, in mode ${shown(d, "mode")}: ` +
-    `${shown(d, "key")}; release that first: there is no upgrade`,
+    `this lease and actor already hold or are waiting for this lock in ${shown(d, "mode")} mode as ` +
+    `${shown(d, "key")}; the mode cannot be changed, so release that request first`,
   DEADLOCK: () =>
-    "deadlock: the holders themselves wait for this very actor; details.members has the cycle",
-  AMBIGUOUS_GRANT: () => "readers who hold together share a token; name your grant by its key",
-  NOT_IN_LINE: d => `${shown(d, "key")} does not wait for this lock; lock.inspect shows the queue`,
+    "deadlock: the holders are waiting for a lock that this actor holds; details.members lists the cycle",
+  AMBIGUOUS_GRANT: () => "concurrent readers can share a token; identify the grant by its key",
+  NOT_IN_LINE: d => `${shown(d, "key")} is not waiting for this lock; lock.inspect shows the queue`,
   NOT_MOVABLE: d =>
-    `${shown(d, "key")} is ahead and cannot be requeued: it waits for other locks too, ` +
+    `${shown(d, "key")} is ahead in the queue and cannot be moved, because it is also waiting for other locks ` +
     "or is a plain key",
   SLOT_TAKEN: d => `run ${shown(d, "slot")} of ${shown(d, "job")} ${claimedText(firstHolder(d))}`,
   SLOT_CLOSED: d =>
-    `run ${shown(d, "slot")} of ${shown(d, "job")} is over: ` +
-    (d.outcome === undefined ? "it is older than all that is remembered" : shown(d, "outcome")),
+    `run ${shown(d, "slot")} of ${shown(d, "job")} has already finished: ` +
+    (d.outcome === undefined ? "it is older than every recorded run" : shown(d, "outcome")),
   SLOT_LATE: d =>
-    `run ${shown(d, "slot")} of ${shown(d, "job")} is ${shown(d, "lateMs")} ms late, more than lateMs`,
-  NOT_A_CLAIM: d => `${shown(d, "key")} is no claim of a run; end it with lock.release`,
+    `run ${shown(d, "slot")} of ${shown(d, "job")} is ${shown(d, "lateMs")} ms late, which exceeds lateMs`,
+  NOT_A_CLAIM: d => `${shown(d, "key")} is not a claim on a run; release it with lock.release`,
   NOT_CLAIMED: d =>
     `claim ${shown(d, "token")} on an item of ${shown(d, "name")} has ended; stop working on it`,
   QUEUE_FULL: d =>
     d.limitBytes === undefined
-      ? `${shown(d, "name")} has room for ${shown(d, "limit")} items; add workers, or raise maxItems`
-      : `the work queues together have reached their ${shown(d, "limitBytes")} bytes; add workers`,
-  NO_SUCH_ITEM: d => `${shown(d, "name")} has none of these items in that state`,
+      ? `${shown(d, "name")} has reached its limit of ${shown(d, "limit")} items; add workers or raise maxItems`
+      : `the work queues have reached their combined limit of ${shown(d, "limitBytes")} bytes; add workers`,
+  NO_SUCH_ITEM: d => `${shown(d, "name")} contains none of these items in the required state`,
   SEQUENCE_MISMATCH: d =>
-    `the next number of ${shown(d, "name")} is ${shown(d, "nextNumber")}; a sequence only goes forward`,
-  ONE_ENTRY_PER_LINE: () => "one command may create only one request for a lock; use several",
-  RULE_MISMATCH: d => `${shown(d, "name")} is ${ruleText(d.rule)}; ask for that`,
+    `the next number of ${shown(d, "name")} is ${shown(d, "nextNumber")}; a sequence can only move forward`,
+  ONE_ENTRY_PER_LINE: () =>
+    "one command may create only one request per lock; use separate commands",
+  RULE_MISMATCH: d =>
+    `${shown(d, "name")} is ${ruleText(d.rule)}; request it with the same settings`,
   NO_SUCH_GRANT: d =>
     d.reason === "waiting"
-      ? "this request still waits for the lock; to end that, cancel the call or revoke the lease"
-      : "there never was such a grant; give the key, or name and token, as granted",
+      ? "this request is still waiting for the lock; to stop waiting, cancel the call or revoke the lease"
+      : "no such grant ever existed; pass the key, or the name and token, that the grant returned",
   LEASE_ENDED: d =>
-    `lease ${shown(d, "lease")} has ended (${shown(d, "reason")}); get a new one with lease.grant`,
+    `lease ${shown(d, "lease")} has ended (${shown(d, "reason")}); create a new lease with lease.grant`,
   LEASE_EXISTS: d =>
-    `a lease ${shown(d, "lease")} exists already; ask anew, with another id or none`,
+    `lease ${shown(d, "lease")} already exists; retry with another id, or omit the id`,
   NO_SUCH_LEASE: d =>
-    `there is no lease ${shown(d, "lease")}, or it ended long ago; get one with lease.grant`,
-  LEASE_FULL: d => `the lease carries ${shown(d, "limit")} keys and can take no more`,
+    `there is no lease ${shown(d, "lease")}, or it ended long ago; create a lease with lease.grant`,
+  LEASE_FULL: d =>
+    `the lease has reached its limit of ${shown(d, "limit")} attached keys; use another lease`,
   CONDITION_FAILED: d =>
-    `a condition is false at revision ${shown(d, "revision")}; details.current is the record`,
+    `a condition is false at revision ${shown(d, "revision")}; details.current contains the current record`,
   ENTRY_PROTECTED: d =>
-    `${shown(d, "key")} is a lock request: a put may change its value only, never its lease`,
+    `${shown(d, "key")} is a lock request: a put can change its value but not its lease`,
   NO_SUCH_KEY: d => `there is no key ${shown(d, "key")} at revision ${shown(d, "revision")}`,
   RESERVED_NAME: d =>
-    `${shown(d, "key")} ends in 20 digits above the present revision: kv.append will make such keys`,
+    `${shown(d, "key")} ends in a 20-digit number above the current revision; such keys are reserved for kv.append`,
   HISTORY_GONE: d =>
-    `what was asked for has left the history, which begins at revision ` +
-    `${shown(d, "oldestRevision")}; read the present state (${shown(d, "revision")}) and continue there`,
+    `the requested revision is no longer in the history, which begins at revision ` +
+    `${shown(d, "oldestRevision")}; read the current state (revision ${shown(d, "revision")}) and continue from there`,
   REVISION_IN_FUTURE: d => `revision ${shown(d, "revision")} has not been reached yet`,
   STATE_FULL: d =>
     d.work !== undefined
-      ? "the cluster has too much work at once for this request; ask again"
+      ? "the cluster is processing too much other work to run this request; retry it"
       : d.looks !== undefined
-        ? "too many deadlock searches at once for this one; ask again"
+        ? "too many deadlock searches are running at the same time; retry the request"
         : d.limitBytes === undefined
-          ? `the limit for what this creates is reached (${shown(d, "limit")}); end or delete some first`
-          : `the state has reached its ${shown(d, "limitBytes")} bytes; delete or release something first`,
+          ? `the cluster has reached its limit of ${shown(d, "limit")} objects of this kind; release or delete some first`
+          : `the state has reached its limit of ${shown(d, "limitBytes")} bytes; delete or release something first`,
   TOO_MANY_KEYS: d =>
     d.holderCount !== undefined
-      ? `${shown(d, "holderCount")} hold it: ask them one by one, by their keys`
+      ? `${shown(d, "holderCount")} clients hold the lock, too many for one call; address each holder by its key`
       : d.ahead !== undefined
-        ? `${shown(d, "ahead")} requests are ahead of it, and at most ${shown(d, "limit")} can be requeued`
-        : `one command may change ${shown(d, "limit")} keys; split it`,
+        ? `${shown(d, "ahead")} requests are ahead of this request, and at most ${shown(d, "limit")} can be requeued`
+        : `one command may change at most ${shown(d, "limit")} keys; split it into smaller commands`,
   REQUEST_EXPIRED: () =>
-    "the answer to this request is no longer kept, so it is unknown whether it took effect",
+    "the response to this request is no longer stored, so it is unknown whether the request took effect",
   REQUEST_ID_REUSED: () => "this request id was used for another request; use a new one",
-  IDEMPOTENCY_FULL: () => "the table of Idempotency-Keys is full; try later, under the same one",
-  REQUESTS_FULL: () => "the table of clients' requests is full; try later, under the same number",
+  IDEMPOTENCY_FULL: () => "the table of Idempotency-Keys is full; retry later with the same key",
+  REQUESTS_FULL: () =>
+    "the table of client requests is full; retry later with the same request number",
   INVALID_PARAMETER: d =>
     d.key === undefined
       ? `${shown(d, "parameter")}: ${d.problem === undefined ? "invalid value" : shown(d, "problem")}`
-      : `one transaction can write a key once, and this one would write ${shown(d, "key")} twice`,
+      : `a transaction may write each key only once, but this transaction would write ${shown(d, "key")} twice`,
   KEY_TOO_LARGE: d => `the key is longer than ${shown(d, "limitBytes")} bytes; shorten it`,
   VALUE_TOO_LARGE: d => `the value is longer than ${shown(d, "limitBytes")} bytes; shorten it`,
   NOT_AUTHENTICATED: d =>
     shown(d, "reason") === "missing"
-      ? "the cluster serves only users: log in with --user, or give a token " +
+      ? "the cluster requires authentication; log in with --user, or pass a token " +
         "(over HTTP as Authorization: Bearer TOKEN)"
-      : "the login or token is not valid, or no longer: log in again, or get a new token",
+      : "the login or token is invalid or has expired; log in again or get a new token",
   PERMISSION_DENIED: d => {
-    const who = d.user === undefined ? "nobody" : `user ${shown(d, "user")}`;
+    const who = d.user === undefined ? "an unauthenticated caller" : `user ${shown(d, "user")}`;
     if (d.role !== undefined) return `${who} does not have the role ${shown(d, "role")}`;
     if (d.lease !== undefined) return `lease ${shown(d, "lease")} belongs to another user`;
     // A right to the key of this name alone would not do.
     const range = d.name === undefined ? "" : ` for the prefix ${shown(d, "name")}/`;
-    return `${who} may not "${shown(d, "verb")}" ${whereOf(d)}: an administrator can grant it${range}`;
+    return `${who} does not have the "${shown(d, "verb")}" permission for ${whereOf(d)}; an administrator can grant it${range}`;
   },
-  NO_ADMIN: () => "no user would have the role root: give it to one first",
-  USER_EXISTS: d => `there is a user ${shown(d, "user")} already`,
-  ROLE_EXISTS: d => `there is a role ${shown(d, "role")} already`,
+  NO_ADMIN: () => "no user would have the role root; grant that role to a user first",
+  USER_EXISTS: d => `user ${shown(d, "user")} already exists`,
+  ROLE_EXISTS: d => `role ${shown(d, "role")} already exists`,
   NO_SUCH_USER: d => `there is no user ${shown(d, "user")}`,
   NO_SUCH_ROLE: d => `there is no role ${shown(d, "role")}`,
   RESULT_TOO_LARGE: d =>
     d.limitBytes === undefined
-      ? `the answer needs a look at more than ${shown(d, "limit")} keys; ask for less at a time`
-      : `the answer would be longer than ${shown(d, "limitBytes")} bytes; ask for less at a time`,
+      ? `the request would have to scan more than ${shown(d, "limit")} keys; request less data at a time`
+      : `the response would be larger than ${shown(d, "limitBytes")} bytes; request less data at a time`,
 };
 
 /** What a missing right is about. */
 function whereOf(details: Details): string {
-  if (details.name !== undefined) return `in ${shown(details, "name")}`;
+  if (details.name !== undefined) return shown(details, "name");
   if (details.prefix === "") return "all keys";
   if (details.prefix !== undefined) return `all keys that begin with ${shown(details, "prefix")}`;
   if (details.toEnd !== undefined) return `all keys from ${shown(details, "key")} on`;
@@ -130,13 +134,13 @@ function whereOf(details: Details): string {
 
 /** Holders whom the restored copy does not know may still work. */
 export const restoredText = (quietForMs: number): string =>
-  "the cluster was restored from a backup, and grants nothing for " +
-  `${Math.ceil(quietForMs / 1000)} s more`;
+  "the cluster was restored from a backup and will not grant locks for another " +
+  `${Math.ceil(quietForMs / 1000)} s`;
 
 /** The settings of a lock in words, as far as they decide which requests it accepts. */
 function ruleText(rule: unknown): string {
   const { kind, permits } = rule as Partial<RuleView>;
-  return kind === "semaphore" ? `a semaphore of ${permits} permits` : "a lock, without permits";
+  return kind === "semaphore" ? `a semaphore with ${permits} permits` : "a lock, not a semaphore";
 }
 
 /** `clusterMs`: this node's estimate of the present cluster time. */
@@ -161,6 +165,6 @@ function firstHolder({ holders }: Details): Holder | undefined {
 }
 
 function claimedText(holder: Holder | undefined): string {
-  if (holder === undefined) return "is claimed by another";
+  if (holder === undefined) return "is claimed by another client";
   return holder.shutForMs === undefined ? `is claimed by ${holderText(holder)}` : heldText(holder);
 }

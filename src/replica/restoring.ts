@@ -7,8 +7,8 @@ import { SnapshotLoader, type StateMachine, type StateStop } from "../state/inde
 const noRoom = (index: number): LogFailure => ({
   code: "RESTART_NEEDED",
   message:
-    `the heap has no room for the snapshot at index ${index} beside the present state. ` +
-    "Start the node again: it loads the snapshot then",
+    `the heap has no room for the snapshot at index ${index} in addition to the current state. ` +
+    "Restart the node, which will then load the snapshot",
 });
 
 /** `hasRoom`: asked before each slice. Exactly one of `done` and `failed` is called, once. */

@@ -103,17 +103,17 @@ const SECOND = 1000;
 
 /** `is held by worker@web2 for 12 s`, for messages. */
 export function heldText(holder: Holder | undefined): string {
-  if (holder === undefined) return "is held by another";
+  if (holder === undefined) return "is held by another client";
   if (holder.shutForMs === undefined) return `is held by ${holderText(holder)}`;
   const { owner } = holder;
   const whose = owner === undefined || owner === "" ? "its holder's" : `${owner}'s`;
   const left = Math.ceil(holder.shutForMs / SECOND);
-  return `is kept shut for ${left} s more: ${whose} lease ran out`;
+  return `is in lock-delay for another ${left} s because ${whose} lease expired`;
 }
 
 /** `worker@web2 for 12 s`, for messages. */
 export function holderText(holder: Holder): string {
-  const { owner, lease = "a lease that ran out" } = holder;
+  const { owner, lease = "an expired lease" } = holder;
   const who = owner === undefined || owner === "" ? lease : owner;
   return `${who} for ${Math.floor(holder.sinceMs / SECOND)} s`;
 }

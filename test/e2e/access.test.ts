@@ -70,8 +70,8 @@ test("six commands make a cluster that serves only those it knows", async () => 
     sh("holdfast get jobs/a --timeout 30s --user web:x"),
     sh("holdfast get jobs/a --timeout 30s --user ana"),
   ]);
-  expect(other).toMatch(/^125 .*user web may not "lock" in other/s);
-  expect(write).toMatch(/^4 .*user web may not "write" key jobs\/a/);
+  expect(other).toMatch(/^125 .*user web does not have the "lock" permission for other/s);
+  expect(write).toMatch(/^4 .*user web does not have the "write" permission for key jobs\/a/);
   expect(write).not.toContain(token);
   expect(wrong).toMatch(/^4 .*no user web with this password$/m);
   expect(none).toMatch(/^4 .*no user ana with this password \(no password was given/);

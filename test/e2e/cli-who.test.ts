@@ -105,7 +105,7 @@ describe("who", () => {
   test("is 1 when the lock is free", async () => {
     const { code, out } = await run("who", "who/never");
     expect(code).toBe(1);
-    expect(out).toMatch(/^who\/never is free\n\nNo lock, .* of this name is known: .*\n$/);
+    expect(out).toMatch(/^who\/never is free\n\nNo lock, .* has this name\. .*\n$/);
   });
 
   test("shows the claimed runs of a job, by their ticks", async () => {

@@ -27,7 +27,7 @@ test("a paused queue is named with its reason by each of them", async () => {
   const { code, out } = await run("why", "mails");
   expect(code).toBe(1);
   expect(out.replace(/\s+/g, " ")).toMatch(
-    /^mails: It is paused by ana for \d+ m?s: "deploy"\. 1 item waits, .* holdfast queue configure mails --resume $/,
+    /^mails: The queue was paused by ana \d+ m?s ago: "deploy"\. 1 item has been waiting .* holdfast queue configure mails --resume $/,
   );
   await until("the list has it", async () => {
     const all = await run("why");
@@ -47,7 +47,7 @@ test("a paused queue is named with its reason by each of them", async () => {
 test("an unknown name, with similar ones", async () => {
   const { code, out } = await run("why", "mail");
   expect(code).toBe(1);
-  expect(out).toContain("Similar: mails (queue).");
+  expect(out).toContain("Similar names: mails (queue).");
   expect(out).toMatch(/\n {2}holdfast why mails\n$/);
 });
 

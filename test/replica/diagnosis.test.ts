@@ -73,7 +73,7 @@ it("finds nothing in a cluster in which all goes well", () => {
 });
 
 describe("locks", () => {
-  it("a holder without a sign of life, with those who wait", () => {
+  it("a holder that has stopped sending keep-alives, with its waiters", () => {
     const s = upgraded();
     const { key, token } = held(s, "jobs/import", dead(s, "import@db1", 30 * MINUTE));
     waits(s, "jobs/import", "web2");
@@ -87,13 +87,13 @@ describe("locks", () => {
         kind: "lock",
         name: "jobs/import",
         cause: expect.stringMatching(
-          /^import@db1 is probably dead: no sign of life for 16 min, and its lease ends in 13 min\. 1 waits, for 16 min\.$/,
+          /^import@db1 is probably dead: no keep-alive for 16 min, and its lease expires in 13 min\. 1 request has been waiting for 16 min\.$/,
         ),
         waitingCount: 1,
         waiters: ["web2"],
         action: "break",
         key,
-        command: `holdfast break jobs/import --token ${token} --reason 'no sign of life'`,
+        command: `holdfast break jobs/import --token ${token} --reason 'no keep-alive'`,
       });
   });
 
@@ -102,7 +102,7 @@ describe("locks", () => {
     held(s, "a", alive(s, "web1"), "shared");
     const { key } = held(s, "a", dead(s, "db1", 30 * MINUTE), "shared");
     s.loop.advance(16 * MINUTE);
-    expect(found(s).command).toBe(`holdfast break a --key ${key} --reason 'no sign of life'`);
+    expect(found(s).command).toBe(`holdfast break a --key ${key} --reason 'no keep-alive'`);
   });
 
   it("a new leader says how long it has heard nothing, and no more than that", () => {
@@ -116,7 +116,7 @@ describe("locks", () => {
     expect(holder).toMatchObject({ ttlMs: 30 * MINUTE });
     expect(holder?.aliveMs).toBeUndefined();
     s.loop.advance(15 * MINUTE);
-    expect(found(s).cause).toContain("no sign of life for at least 16 min");
+    expect(found(s).cause).toContain("no keep-alive for at least 16 min");
   });
 
   it("a wait that is longer than usual, but not that of a candidate", () => {
@@ -135,7 +135,7 @@ describe("locks", () => {
     expect(found(s)).toMatchObject({
       code: "wait-long",
       name: "a",
-      cause: "web1 has held it for 2 min; the last holders took 30 s at most. 1 waits, for 2 min.",
+      cause: "web1 has held the lock for 2 min; recent holders needed at most 30 s. 1 request has been waiting for 2 min.",
       command: "holdfast yield a",
     });
   });
@@ -175,7 +175,7 @@ describe("queues", () => {
     expect(found(s)).toMatchObject({
       code: "queue-paused",
       severity: "warning",
-      cause: 'It is paused by ana for 3 min: "deploy". 1 item waits, for 3 min.',
+      cause: 'The queue was paused by ana 3 min ago: "deploy". 1 item has been waiting for 3 min.',
       action: "resume",
       command: "holdfast queue configure mails --resume",
     });
@@ -193,7 +193,7 @@ describe("queues", () => {
     expect(found(s)).toMatchObject({
       code: "no-worker",
       kind: "queue",
-      cause: "No worker takes its items. 1 item waits, for 62 s.",
+      cause: "No worker is claiming items. 1 item has been waiting for 62 s.",
       waitingCount: 1,
     });
   });
@@ -217,14 +217,14 @@ describe("queues", () => {
       code: "holder-silent",
       kind: "queue",
       cause: expect.stringMatching(
-        /^w2 has 1 item and is probably dead: no sign of life for 11 min/,
+        /^w2 holds 1 item and is probably dead: no keep-alive for 11 min/,
       ),
     });
     expect(blocks).toMatchObject({
       code: "dead-item-blocks",
       itemId: first?.id,
       waitingCount: 1,
-      cause: `Item ${first?.id} failed 1 time and keeps its group "customer-4" waiting: card expired.`,
+      cause: `Item ${first?.id} failed 1 time and is blocking its group "customer-4": card expired.`,
       command: `holdfast queue requeue mails ${first?.id}`,
     });
   });
@@ -262,7 +262,7 @@ describe("jobs", () => {
       code: "run-failed",
       kind: "job",
       name: "report",
-      cause: expect.stringMatching(/^Its last run, of 20.*Z, failed on web1: exit code 7\.$/),
+      cause: expect.stringMatching(/^The last run, scheduled for 20.*Z, failed on web1: exit code 7\.$/),
       command: "holdfast runs report",
     });
   });
@@ -288,7 +288,7 @@ describe("the cluster", () => {
       code: "member-away",
       kind: "member",
       name: "n3",
-      cause: expect.stringContaining("if one more member stops, no lock can be taken"),
+      cause: expect.stringContaining("will lose its majority if one more member fails"),
     });
   });
 

@@ -42,7 +42,7 @@ it("an explanation does not name the hidden lock that a holder waits for", () =>
   const ana = restricted(s, { prefix: "open/" });
   const explain = (by: Client, name: string) => s.result(by.call("diagnosis.explain", { name }));
   expect(explain(s.known(ROOT), "open/a").command).toContain("secret/merger");
-  expect(explain(ana, "open/a").answer).toContain("a lock that you have no permission to see");
+  expect(explain(ana, "open/a").answer).toContain("a lock that you do not have permission to see");
   const results = [
     explain(ana, "open/a"),
     explain(ana, "open/t/merger"),

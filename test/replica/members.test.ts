@@ -116,17 +116,17 @@ describe.each([LEADER, FOLLOWER])(
 
 test.each<[ChangeRefusal | "unknown", string, RegExp]>([
   ["not-leader", "UNAVAILABLE", /no longer the leader; nothing was done/],
-  ["no-quorum", "NO_QUORUM", /cut from a majority/],
+  ["no-quorum", "NO_QUORUM", /cannot reach a majority/],
   ["overloaded", "OVERLOADED", /try later/],
   ["change-pending", "CHANGE_PENDING", /in progress; try again/],
   ["bad-member", "INVALID_PARAMETER", /peer URL/],
   ["member-exists", "MEMBER_EXISTS", /already/],
   ["no-such-member", "NO_SUCH_MEMBER", /n3 is not a member/],
-  ["not-a-learner", "NOT_A_LEARNER", /n3 is a voter already/],
+  ["not-a-learner", "NOT_A_LEARNER", /n3 is already a voter/],
   ["learner-behind", "LEARNER_BEHIND", /n3 has not started yet; start it with/],
-  ["would-lose-quorum", "WOULD_LOSE_QUORUM", /cannot be reached, or has not caught up; start them/],
+  ["would-lose-quorum", "WOULD_LOSE_QUORUM", /up to date to form a majority; start the missing/],
   ["last-voter", "LAST_VOTER", /n3 is the last voter; add and promote/],
-  ["unknown", "OUTCOME_UNKNOWN", /read before you repeat/],
+  ["unknown", "OUTCOME_UNKNOWN", /check the current state before you retry/],
 ])("the log's %s becomes %s, also through a follower", (refusal, code, says) => {
   const messages = [LEADER, FOLLOWER].map(node => {
     const s = refused(refusal);

@@ -34,7 +34,7 @@ describe("an explanation", () => {
     queueUp(s, "jobs/1", c as string);
     const found = explain(s, "jobs/1");
     expect(found.answer).toMatch(
-      /^It is held by web2 for .* ms, last sign of life .* ago, .* 1 waits, .* Its holder itself waits for gpu, for /,
+      /^It has been held by web2 for .* ms; the last keep-alive was .* ago, .* 1 request has been waiting .* The holder has itself been waiting for gpu for /,
     );
     expect(found).toMatchObject({ needsPerson: false, command: "holdfast why gpu" });
   });

@@ -21,11 +21,11 @@ it("a lock of other settings is reported as what it is", () => {
     {
       failure: {
         code: "RULE_MISMATCH",
-        message: "pool is a semaphore of 3 permits; ask for that",
+        message: "pool is a semaphore with 3 permits; request it with the same settings",
       },
     },
-    { failure: { message: "pool is a semaphore of 3 permits; ask for that" } },
-    { failure: { message: "doc is a lock, without permits; ask for that" } },
+    { failure: { message: "pool is a semaphore with 3 permits; request it with the same settings" } },
+    { failure: { message: "doc is a lock, not a semaphore; request it with the same settings" } },
   ]);
 });
 
@@ -40,7 +40,7 @@ it("a waiting request that is released is reported as such, with how to leave th
   const released = client.call("lock.release", { key });
   expect(s.code(released)).toBe("NO_SUCH_GRANT");
   expect(released.outcome).toMatchObject({
-    failure: { message: expect.stringMatching(/still waits .* revoke the lease/) },
+    failure: { message: expect.stringMatching(/still waiting .* revoke the lease/) },
   });
 });
 
@@ -66,8 +66,8 @@ it("a full state is reported with the limit that it has reached", () => {
     outcome?.ok === false ? outcome.failure : null,
   );
   expect(says).toMatchObject([
-    { message: expect.stringContaining("is reached (1)"), details: { limit: 1 } },
-    { message: expect.stringContaining("is reached (2)"), details: { limit: 2 } },
+    { message: expect.stringContaining("its limit of 1 objects"), details: { limit: 1 } },
+    { message: expect.stringContaining("its limit of 2 objects"), details: { limit: 2 } },
   ]);
 });
 
@@ -90,7 +90,7 @@ it("a lock in its lock delay is reported as such, and not as held by a lease wit
   const asked = client.call("lock.acquire", { name: "disk", ttlMs: 1_000 });
   expect(s.code(asked)).toBe("LOCK_HELD");
   const failure = asked.outcome?.ok === false ? asked.outcome.failure : null;
-  expect(failure?.message).toMatch(/^disk is kept shut for \d+ s more: backup's lease ran out;/);
+  expect(failure?.message).toMatch(/^disk is in lock-delay for another \d+ s because backup's lease expired;/);
   const { holders } = failure?.details ?? {};
   const [holder] = holders as readonly object[];
   expect(holder).toMatchObject({ owner: "backup", shutForMs: expect.any(Number) });

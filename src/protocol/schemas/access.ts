@@ -7,7 +7,7 @@ const named = (description: string) =>
   Type.String({ "x-holdfast": "text", minLength: 1, maxLength: LIMITS.textBytes, description });
 
 const User = named("A user's name.");
-const RoleName = named("A role's name; `root` may do everything.");
+const RoleName = named("A role name. The role `root` has every permission.");
 const Password = Type.String({
   "x-holdfast": "text",
   minLength: 1,
@@ -27,9 +27,7 @@ const Verb = Type.Union(
   ],
   {
     description:
-      "read: see keys, locks and queues; write: change keys, and all that follows but configure; " +
-      "lock: take part in locks, elections and scheduled runs; break: take them from others; " +
-      "append: add to queues and sequences; work: claim items; configure: change settings.",
+      "read: view keys, locks and queues. write: change keys; includes lock, break, append and work. lock: use locks, elections and scheduled runs. break: take them away from other clients. append: add to queues and sequences. work: claim items. configure: change settings.",
   },
 );
 const Verbs = Type.Array(Verb, { minItems: 1, maxItems: 7 });
@@ -37,26 +35,27 @@ const Verbs = Type.Array(Verb, { minItems: 1, maxItems: 7 });
 /** One of `prefix`, and `key` alone or with `rangeEnd` or `toEnd`. */
 const span = {
   key: Type.Optional(Key),
-  rangeEnd: Type.Optional(bytes("With `key`: the keys from `key` up to and without this one.")),
+  rangeEnd: Type.Optional(bytes("The exclusive end of the range that starts at `key`.")),
   toEnd: Type.Optional(ToEnd),
   prefix: Type.Optional(Prefix),
 };
 
 export const Changed = record({
-  changed: flag("False: it was so already."),
+  changed: flag("False if the setting already had this value."),
 });
 
 const Mode = Type.Union([Type.Literal("off"), Type.Literal("report"), Type.Literal("on")], {
-  description: "report: everything is allowed, and the audit log has what would be refused.",
+  description:
+    "In `report` mode every request is allowed, and the audit log records the requests that would have been denied.",
 });
 
 export const AuthStatusParams = record({});
 export const AuthStatusResult = record({
   mode: Mode,
-  authRevision: count("Grows with each change of users, roles, tokens and mode."),
-  users: count("How many users there are."),
-  roles: count("How many roles there are."),
-  tokens: count("How many tokens there are, those of sessions included."),
+  authRevision: count("Increases with every change to users, roles, tokens or the mode."),
+  users: count("The number of users."),
+  roles: count("The number of roles."),
+  tokens: count("The number of tokens, including session tokens."),
 });
 
 export const AuthWhoamiParams = record({});
@@ -64,24 +63,26 @@ export const AuthWhoamiResult = record({
   user: Type.Optional(User),
   by: Type.Optional(
     Type.Union([Type.Literal("password"), Type.Literal("token"), Type.Literal("certificate")], {
-      description: "How the caller has proved it.",
+      description: "How the caller authenticated.",
     }),
   ),
   roles: Type.Array(RoleName),
-  reason: Type.Optional(text("Why the caller is nobody.")),
+  reason: Type.Optional(text("Why the caller is not authenticated.")),
 });
 
 export const AuthLoginParams = record({ user: User, password: Password });
 export const AuthLoginResult = record({
   user: User,
-  token: Type.String({ description: "To be sent as `Authorization: Bearer`, or in the hello." }),
-  ttlMs: count("The token ends when it is not used for so long."),
+  token: Type.String({
+    description: "Send this token as `Authorization: Bearer`, or in the WebSocket hello message.",
+  }),
+  ttlMs: count("The token expires if it is not used for this long."),
 });
 
 export const AuthConfigureParams = record({ mode: Mode });
 export const AuthConfigureResult = record({
   mode: Mode,
-  changed: flag("False: it was so already."),
+  changed: flag("False if the call had nothing to change."),
 });
 
 export const UserParams = record({ user: User });
@@ -91,17 +92,17 @@ export const UserRoleParams = record({ user: User, role: RoleName });
 export const UserView = record({
   user: User,
   roles: Type.Array(RoleName),
-  hasPassword: flag("False: it logs in by tokens or certificates only."),
-  tokens: count("How many tokens it has."),
+  hasPassword: flag("False if the user can authenticate only with tokens or certificates."),
+  tokens: count("The number of tokens that the user has."),
 });
 
 export const ListParams = record({
-  afterName: Type.Optional(text("Begin after this one; to page by.")),
-  limit: Type.Optional(count("At most so many.", 1, LIMITS.rangeRecords)),
+  afterName: Type.Optional(text("Start after this name. Used for pagination.")),
+  limit: Type.Optional(count("The maximum number to return.", 1, LIMITS.rangeRecords)),
 });
 export const UserListResult = record({
   users: Type.Array(UserView),
-  more: flag("Whether there are more."),
+  more: flag("Whether more results are available."),
 });
 
 export const RoleParams = record({ role: RoleName });
@@ -110,31 +111,35 @@ export const RoleRevokeParams = record({ role: RoleName, ...span });
 const Permission = record({ ...span, verbs: Verbs });
 export const RoleView = record({
   role: RoleName,
-  permissions: Type.Array(Permission, { description: "In order of keys." }),
+  permissions: Type.Array(Permission, { description: "Sorted by key." }),
 });
 export const RoleListResult = record({
   roles: Type.Array(RoleName),
-  more: flag("Whether there are more."),
+  more: flag("Whether more results are available."),
 });
 
-const TokenId = count("The token's number; no secret.", 1);
-const Label = text("What the token is for; shown to people.");
+const TokenId = count("The id of the token, which is not secret.", 1);
+const Label = text("A human-readable note on what the token is for.");
 export const TokenCreateParams = record({
-  user: Type.Optional(named("Whose; default: the caller's own.")),
+  user: Type.Optional(named("The user who owns the token. Defaults to the caller.")),
   label: Type.Optional(Label),
   ttlMs: Type.Optional(
-    count("How long it is valid; default 90 days.", LIMITS.ttlMinMs, LIMITS.tokenTtlMaxMs),
+    count(
+      "How long the token is valid. Defaults to 90 days.",
+      LIMITS.ttlMinMs,
+      LIMITS.tokenTtlMaxMs,
+    ),
   ),
 });
 export const TokenCreateResult = record({
   id: TokenId,
   user: User,
-  token: Type.String({ description: "The secret. It is not stored, and never shown again." }),
-  endsInMs: count("How long it is valid."),
+  token: Type.String({ description: "The secret. It is not stored and cannot be shown again." }),
+  endsInMs: count("The time until the token expires."),
 });
 export const TokenRevokeParams = record({ id: TokenId });
 export const TokenListParams = record({
-  user: Type.Optional(named("Whose; default: the caller's own.")),
+  user: Type.Optional(named("The user whose tokens are listed. Defaults to the caller.")),
 });
 export const TokenListResult = record({
   user: User,
@@ -142,8 +147,8 @@ export const TokenListResult = record({
     record({
       id: TokenId,
       label: Type.Optional(Label),
-      isSession: Type.Optional(flag("Made by a login.")),
-      endsInMs: count("How long it is valid."),
+      isSession: Type.Optional(flag("Whether the token was created by a login.")),
+      endsInMs: count("The time until the token expires."),
     }),
   ),
 });

@@ -13,13 +13,14 @@ const OF_ROLE = ["NO_SUCH_ROLE", "OUTCOME_UNKNOWN"] as const satisfies readonly 
 
 export const ADMIN_OPERATIONS = {
   "cluster.status": {
-    description: "Shows this node, or another member, and the cluster as that one knows it.",
+    description:
+      "Returns the status of this node or of another member, including that member's view of the cluster.",
     params: cluster.ClusterStatusParams,
     result: cluster.ClusterStatusResult,
     errors: ["NO_SUCH_MEMBER"],
   },
   "cluster.members": {
-    description: "Lists the members of the cluster, as this node knows them.",
+    description: "Lists the members of the cluster, as seen by this node.",
     params: cluster.ClusterMembersParams,
     result: cluster.ClusterMembersResult,
     errors: [],
@@ -32,13 +33,13 @@ export const ADMIN_OPERATIONS = {
   },
   "cluster.promote": {
     description:
-      "Makes a learner that has caught up a voter; it may replace another voter in the same step.",
+      "Promotes a learner that has caught up to a voter, optionally replacing another voter in the same step.",
     params: cluster.ClusterPromoteParams,
     result: cluster.ClusterPromoteResult,
     errors: ["NO_SUCH_MEMBER", "NOT_A_LEARNER", "LEARNER_BEHIND", ...REDUCED, ...CHANGED],
   },
   "cluster.remove": {
-    description: "Removes a member; its process stops by itself.",
+    description: "Removes a member. The member's process exits automatically.",
     params: cluster.ClusterRemoveParams,
     result: cluster.ClusterRemoveResult,
     errors: ["NO_SUCH_MEMBER", ...REDUCED, ...CHANGED],
@@ -57,25 +58,25 @@ export const ADMIN_OPERATIONS = {
   },
   "auth.status": {
     description:
-      "Shows whether rights are enforced, and how many users, roles and tokens there are.",
+      "Returns whether access control is enforced, and the number of users, roles and tokens.",
     params: access.AuthStatusParams,
     result: access.AuthStatusResult,
     errors: [],
   },
   "auth.whoami": {
-    description: "Shows who the caller is to the cluster.",
+    description: "Returns the identity of the caller.",
     params: access.AuthWhoamiParams,
     result: access.AuthWhoamiResult,
     errors: [],
   },
   "auth.login": {
-    description: "Exchanges a password for a token that lasts while it is used.",
+    description: "Exchanges a password for a token that stays valid while it is in use.",
     params: access.AuthLoginParams,
     result: access.AuthLoginResult,
     errors: ["TOO_MANY_LOGINS", "STATE_FULL", "OUTCOME_UNKNOWN"],
   },
   "auth.configure": {
-    description: "Switches the enforcement of rights on or off, or to reports only.",
+    description: "Turns access control on or off, or sets it to report-only mode.",
     params: access.AuthConfigureParams,
     result: access.AuthConfigureResult,
     errors: ["NO_ADMIN", "OUTCOME_UNKNOWN"],
@@ -87,25 +88,26 @@ export const ADMIN_OPERATIONS = {
     errors: ["USER_EXISTS", "STATE_FULL", "OUTCOME_UNKNOWN"],
   },
   "user.remove": {
-    description: "Removes a user with its tokens.",
+    description: "Removes a user and the user's tokens.",
     params: access.UserParams,
     result: access.Changed,
     errors: ["NO_ADMIN", ...OF_USER],
   },
   "user.password": {
-    description: "Sets a user's password, and ends the sessions of the former one.",
+    description:
+      "Sets a user's password and invalidates the sessions that were opened with the old password.",
     params: access.UserPasswordParams,
     result: access.Changed,
     errors: OF_USER,
   },
   "user.grant": {
-    description: "Gives a role to a user.",
+    description: "Grants a role to a user.",
     params: access.UserRoleParams,
     result: access.Changed,
     errors: ["NO_SUCH_ROLE", "STATE_FULL", ...OF_USER],
   },
   "user.revoke": {
-    description: "Takes a role from a user.",
+    description: "Revokes a role from a user.",
     params: access.UserRoleParams,
     result: access.Changed,
     errors: ["NO_ADMIN", "NO_SUCH_ROLE", ...OF_USER],
@@ -123,33 +125,33 @@ export const ADMIN_OPERATIONS = {
     errors: [],
   },
   "role.add": {
-    description: "Adds a role, which allows nothing yet.",
+    description: "Adds a role with no permissions.",
     params: access.RoleParams,
     result: access.Changed,
     errors: ["ROLE_EXISTS", "STATE_FULL", "OUTCOME_UNKNOWN"],
   },
   "role.remove": {
-    description: "Removes a role, also from its users.",
+    description: "Removes a role and revokes it from all users.",
     params: access.RoleParams,
     result: access.Changed,
     errors: OF_ROLE,
   },
   "role.grant": {
-    description: "Says what a role may do in a range of keys and names.",
+    description: "Sets a role's permissions for a range of keys and names.",
     params: access.RoleGrantParams,
     rule: spanRule,
     result: access.Changed,
     errors: ["STATE_FULL", "KEY_TOO_LARGE", ...OF_ROLE],
   },
   "role.revoke": {
-    description: "Takes back what a role may do in exactly this range.",
+    description: "Revokes a role's permissions for exactly this range.",
     params: access.RoleRevokeParams,
     rule: spanRule,
     result: access.Changed,
     errors: ["KEY_TOO_LARGE", ...OF_ROLE],
   },
   "role.get": {
-    description: "Shows what a role may do.",
+    description: "Returns the permissions of a role.",
     params: access.RoleParams,
     result: access.RoleView,
     errors: ["NO_SUCH_ROLE"],
@@ -161,13 +163,14 @@ export const ADMIN_OPERATIONS = {
     errors: [],
   },
   "token.create": {
-    description: "Makes a token by which a program is this user. It is shown once.",
+    description:
+      "Creates a token with which a program authenticates as this user. The token is shown only once.",
     params: access.TokenCreateParams,
     result: access.TokenCreateResult,
     errors: ["STATE_FULL", ...OF_USER],
   },
   "token.revoke": {
-    description: "Makes a token useless, at once.",
+    description: "Revokes a token immediately.",
     params: access.TokenRevokeParams,
     result: access.Changed,
     errors: ["OUTCOME_UNKNOWN"],

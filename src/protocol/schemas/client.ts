@@ -23,17 +23,19 @@ const Tie = record({
     Type.Literal("job"),
     Type.Literal("queue"),
   ]),
-  name: bytes("Of the lock, election, job or work queue."),
-  sinceMs: Type.Optional(count("For how long; absent: unknown.")),
-  token: Type.Optional(count("Of a grant or a claimed item.", 1)),
+  name: bytes("The name of the lock, election, job or work queue."),
+  sinceMs: Type.Optional(
+    count("How long the client has been holding or waiting. Absent if unknown."),
+  ),
+  token: Type.Optional(count("The token of the grant or claimed item.", 1)),
 });
 
 export const ClientListParams = record({
   name: Type.Optional(
     bytes("Only clients that hold this lock or wait for it.", LIMITS.nameBytes, 1),
   ),
-  search: Type.Optional(text("Only those whose owner contains it, whatever its case.", 1)),
-  after: Type.Optional(bytes("Begin after this lease; for paging.", 16)),
+  search: Type.Optional(text("Only clients whose owner contains this text, ignoring case.", 1)),
+  after: Type.Optional(bytes("Start after this lease. Used for pagination.", 16)),
   limit: Type.Optional(count("The maximum number to return; default 100.", 1, 1_000)),
 });
 export const ClientListResult = record({
@@ -44,20 +46,29 @@ export const ClientListResult = record({
       labels: Type.Optional(Labels),
       ttlMs: LeaseTtlMs,
       remainingMs: Type.Optional(RemainingMs),
-      aliveMs: Type.Optional(count("How long ago it last renewed the lease; absent: unknown.")),
-      holds: Type.Array(Tie, { description: "The first 100 of which the caller may know." }),
-      waits: Type.Array(Tie, { description: "The same. A queue: it waits there for an item." }),
+      aliveMs: Type.Optional(
+        count("How long ago the client last renewed the lease. Absent if unknown."),
+      ),
+      holds: Type.Array(Tie, {
+        description: "What the client holds: the first 100 entries that the caller may see.",
+      }),
+      waits: Type.Array(Tie, {
+        description:
+          "What the client is waiting for: the first 100 entries that the caller may see. For a work queue, the client is waiting for an item.",
+      }),
     }),
-    { description: "In order of leases; of one lock, in the order of its queue." },
+    { description: "Sorted by lease, or in queue order when filtered by lock." },
   ),
-  more: flag("Whether there are more."),
-  next: Type.Optional(bytes("With `more`: pass it as `after` to continue.", 16)),
+  more: flag("Whether more results are available."),
+  next: Type.Optional(
+    bytes("If `more` is true, pass this value as `after` to get the next page.", 16),
+  ),
   lastKnown: Type.Optional(LastKnown),
 });
 
 export const ElectionListParams = record({
-  prefix: Type.Optional(bytes("Only elections whose names begin with it.")),
-  after: Type.Optional(bytes("Begin after this name; for paging.")),
+  prefix: Type.Optional(bytes("Only elections whose names begin with this prefix.")),
+  after: Type.Optional(bytes("Start after this name. Used for pagination.")),
   limit: Type.Optional(count("The maximum number to return; default 100.", 1, 1_000)),
 });
 export const ElectionListResult = record({
@@ -65,12 +76,16 @@ export const ElectionListResult = record({
     record({
       name: Name,
       owner: Type.Optional(Owner),
-      value: Type.Optional(bytes("What the leader publishes.", LIMITS.valueBytes)),
-      sinceMs: Type.Optional(count("For how long it has led; absent: nobody leads.")),
-      aliveMs: Type.Optional(count("How long ago it last renewed its lease; absent: unknown.")),
-      candidateCount: count("How many wait to lead."),
+      value: Type.Optional(bytes("The value that the leader publishes.", LIMITS.valueBytes)),
+      sinceMs: Type.Optional(
+        count("How long the leader has held the leadership. Absent if there is no leader."),
+      ),
+      aliveMs: Type.Optional(
+        count("How long ago the leader last renewed its lease. Absent if unknown."),
+      ),
+      candidateCount: count("The number of waiting candidates."),
     }),
   ),
-  more: flag("Whether there are more."),
+  more: flag("Whether more results are available."),
   lastKnown: Type.Optional(LastKnown),
 });

@@ -6,7 +6,8 @@ import { count, record } from "./fields.js";
 const NodeId = Type.String({ pattern: "^[0-9a-f]+$", description: "A node's id: lowercase hex." });
 const NodeName = Type.String({
   "x-holdfast": "text",
-  description: 'The name of its process; "" if it was added without one and has not run yet.',
+  description:
+    "The name of the member. Empty if the member was added without a name and has not started yet.",
 });
 const Urls = Type.Array(Type.String());
 
@@ -15,12 +16,11 @@ const Member = record({
   name: NodeName,
   role: Type.Union([Type.Literal("voter"), Type.Literal("learner"), Type.Literal("leaving")], {
     description:
-      "voter: counts for majorities. learner: gets the log and counts for nothing. leaving: " +
-      "a change that takes it out is under way, and until its end it counts.",
+      "A `voter` counts towards the majority. A `learner` receives the log but does not vote. A `leaving` member is being removed, and counts towards the majority until the change is complete.",
   }),
   peerUrls: Urls,
   clientUrls: Type.Array(Type.String(), {
-    description: "The URLs for clients; empty until its process has been started once.",
+    description: "The client URLs. Empty until the member has started for the first time.",
   }),
 });
 export const ClusterStatusParams = record({
@@ -38,11 +38,11 @@ export const ClusterStatusResult = record({
   name: NodeName,
   version: Type.String(),
   leader: Type.Optional(NodeId),
-  term: count("The term this node is in."),
+  term: count("The current term of this node."),
   commitIndex: count("The last log index known to be committed."),
-  appliedIndex: count("The last log index applied here."),
-  revision: count("The keyspace's revision here."),
-  clusterTimeMs: count("The cluster's own clock, as applied here."),
+  appliedIndex: count("The last log index that this node has applied."),
+  revision: count("The revision of the keyspace on this node."),
+  clusterTimeMs: count("The cluster time, as of the last entry that this node has applied."),
   state: Type.Union([
     Type.Literal("starting"),
     Type.Literal("ready"),
@@ -61,7 +61,7 @@ const memberRef = (what: string) =>
     "x-holdfast": "text",
     minLength: 1,
     maxLength: LIMITS.textBytes,
-    description: `${what}: a member's id, or its name; exactly one member must fit.`,
+    description: `${what}: a member's id, or its name; exactly one member must match.`,
   });
 const Changed = record({
   member: NodeId,
@@ -72,12 +72,13 @@ const PeerUrls = Type.Array(
   Type.String({
     maxLength: LIMITS.peerUrlBytes,
     pattern: "^http://(?:\\[[0-9a-f:.]+\\]|[a-z0-9._-]+):[0-9]{1,5}$",
-    description: "Like http://10.0.0.4:2380: lowercase, with a port and without a path.",
+    description:
+      "A URL such as http://10.0.0.4:2380, in lowercase, with a port and without a path.",
   }),
   {
     minItems: 1,
     maxItems: LIMITS.peerUrls,
-    description: "The URLs at which the other members will reach it.",
+    description: "The URLs at which the other members will reach the member.",
   },
 );
 
@@ -87,13 +88,14 @@ export const ClusterAddParams = record({
       "x-holdfast": "text",
       pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$",
       description:
-        "The --name of its process: 1 to 63 letters, digits, dots, dashes or underscores. Absent: " +
-        "it is known by its URLs, and has the name with which it is started.",
+        "The --name of the member: 1 to 63 letters, digits, dots, dashes or underscores. If omitted, the member is identified by its URLs and takes the name that it is started with.",
     }),
   ),
   peerUrls: PeerUrls,
   promote: Type.Optional(
-    Type.Boolean({ description: "It becomes a voter by itself once it has caught up." }),
+    Type.Boolean({
+      description: "Promote the member to a voter automatically once it has caught up.",
+    }),
   ),
 });
 export const ClusterAddResult = Changed;
@@ -102,7 +104,7 @@ export const ClusterPromoteParams = record({
   replacing: Type.Optional(memberRef("A member to remove in the same step")),
 });
 export const ClusterPromoteResult = Changed;
-export const ClusterRemoveParams = record({ member: memberRef("Who is taken out") });
+export const ClusterRemoveParams = record({ member: memberRef("The member to remove") });
 export const ClusterRemoveResult = Changed;
 export const ClusterUpdateParams = record({
   member: memberRef("The member whose URLs change"),
@@ -110,6 +112,6 @@ export const ClusterUpdateParams = record({
 });
 export const ClusterUpdateResult = Changed;
 export const ClusterTransferParams = record({
-  to: Type.Optional(memberRef("The new leader; absent: the follower with the longest log")),
+  to: Type.Optional(memberRef("The new leader (by default, the follower with the longest log)")),
 });
 export const ClusterTransferResult = record({ leader: NodeId });

@@ -5,19 +5,21 @@ import * as live from "./live.js";
 
 export const DIAGNOSIS_OPERATIONS = {
   "diagnosis.list": {
-    description: "Lists what needs a person, the worst first: each with its cause and what to do.",
+    description:
+      "Lists the problems that need attention, most severe first, each with its cause and a recommended action.",
     params: diagnosis.DiagnosisListParams,
     result: diagnosis.DiagnosisListResult,
     errors: [],
   },
   "diagnosis.explain": {
-    description: "Says why a lock, election, work queue or job does not go on, and what to do.",
+    description:
+      "Explains why a lock, election, work queue or job is not making progress, and what to do.",
     params: diagnosis.DiagnosisExplainParams,
     result: diagnosis.DiagnosisExplainResult,
     errors: [],
   },
   "diagnosis.find": {
-    description: "Finds locks, elections, work queues and jobs by a part of their names.",
+    description: "Finds locks, elections, work queues and jobs by a substring of their names.",
     params: diagnosis.DiagnosisFindParams,
     result: diagnosis.DiagnosisFindResult,
     errors: [],
@@ -36,7 +38,7 @@ export const DIAGNOSIS_OPERATIONS = {
   },
   "live.next": {
     description:
-      "Responds when one of several reads has another result than before, at most some times a second.",
+      "Responds when the result of one of several reads has changed, at most a few times per second.",
     params: live.LiveNextParams,
     result: live.LiveNextResult,
     errors: [],

@@ -23,7 +23,7 @@ const Code = Type.Union(
     Type.Literal("run-failed"),
     Type.Literal("run-late"),
   ],
-  { description: "What was found. docs/operating/stuck-lock.md lists them." },
+  { description: "The kind of finding. See docs/operating/stuck-lock.md for the list." },
 );
 const Kind = Type.Union([
   Type.Literal("cluster"),
@@ -34,7 +34,7 @@ const Kind = Type.Union([
   Type.Literal("job"),
 ]);
 const Subject = bytes(
-  "The name of the lock, election, queue, job or member; of a cluster, its id.",
+  "The name of the lock, election, queue, job or member, or the id of the cluster.",
 );
 
 export const Finding = record(
@@ -44,20 +44,23 @@ export const Finding = record(
       [Type.Literal("critical"), Type.Literal("warning"), Type.Literal("notice")],
       {
         description:
-          "critical: work stands still, or soon will. warning: a person should act. notice: it may " +
-          "pass by itself, or be intended.",
+          "`critical` means that work has stopped or soon will. `warning` means that an operator should act. `notice` means that the condition may be temporary or intended.",
       },
     ),
     kind: Kind,
     name: Subject,
-    cause: remark("What is wrong, in a sentence, without the name."),
-    sinceMs: Type.Optional(count("For how long it has been so, as far as that is known.")),
-    waitingCount: count("How many requests, items or runs wait because of it."),
-    waiters: Type.Optional(
-      Type.Array(text("An owner."), { description: "The first of those who wait." }),
+    cause: remark("A description of the problem, which does not repeat the name."),
+    sinceMs: Type.Optional(count("How long the condition has lasted, if known.")),
+    waitingCount: count(
+      "The number of requests, items or runs that are waiting because of the problem.",
     ),
-    advice: remark("What to do, in a sentence."),
-    command: Type.Optional(remark("A command for a shell that does it, or shows more.")),
+    waiters: Type.Optional(
+      Type.Array(text("An owner."), { description: "The owners of the first waiting requests." }),
+    ),
+    advice: remark("The recommended action."),
+    command: Type.Optional(
+      remark("A shell command that performs the action or shows more detail."),
+    ),
     action: Type.Optional(
       Type.Union(
         [
@@ -68,24 +71,23 @@ export const Finding = record(
         ],
         {
           description:
-            "What a program can offer: lock.break or lock.yield with `key`, queue.configure with " +
-            "paused: false, queue.requeue with `itemId` if there is one.",
+            "The action that a tool can offer: lock.break or lock.yield with `key`, queue.configure with `paused: false`, or queue.requeue with `itemId` if present.",
         },
       ),
     ),
     key: Type.Optional(Key),
     token: Type.Optional(Token),
-    itemId: Type.Optional(count("The item that it is about.", 1)),
+    itemId: Type.Optional(count("The id of the affected item.", 1)),
   },
-  "Something that needs a person.",
+  "A problem that needs attention.",
 );
 
 const Cluster = record(
   {
-    voters: count("How many members vote.", 1),
-    reachable: count("How many of them this node reaches, itself included."),
-    spare: count("How many more may stop before no lock can be taken."),
-    hasLeader: flag("Whether a leader is known: without one nothing can change."),
+    voters: count("The number of voting members.", 1),
+    reachable: count("The number of voters that this node can reach, including itself."),
+    spare: count("How many more voters can fail without the cluster losing its majority."),
+    hasLeader: flag("Whether a leader is known. Writes require a leader."),
   },
   "The cluster, as this node sees it.",
 );
@@ -94,19 +96,21 @@ export const DiagnosisListParams = record({
   limit: Type.Optional(count("The maximum number to return; default 100.", 1, 1_000)),
 });
 export const DiagnosisListResult = record({
-  findings: Type.Array(Finding, { description: "The worst first." }),
-  total: count("How many there are that the caller may see."),
+  findings: Type.Array(Finding, { description: "The findings, most severe first." }),
+  total: count("The total number of findings that the caller may see."),
   cluster: Cluster,
-  checkedMs: count("How long ago the locks, queues and jobs were looked at."),
+  checkedMs: count("How long ago the locks, queues and jobs were checked."),
   isPartial: Type.Optional(
-    flag("There are more locks, queues or jobs than are looked at; all else is complete."),
+    flag(
+      "True if there were too many locks, queues or jobs to check them all. The other findings are complete.",
+    ),
   ),
   lastKnown: Type.Optional(LastKnown),
 });
 
 const Use = record({
   kind: Kind,
-  state: remark("Its state, in a sentence."),
+  state: remark("A sentence that describes the current state."),
 });
 const Match = record({ kind: Kind, name: Subject });
 export const DiagnosisExplainParams = record({
@@ -114,20 +118,30 @@ export const DiagnosisExplainParams = record({
 });
 export const DiagnosisExplainResult = record({
   name: Subject,
-  answer: remark("Why it does not go on, or that it does: a sentence or two."),
-  command: Type.Optional(remark("What to type next.")),
-  needsPerson: flag("Whether somebody has to act: there is a finding that is no notice."),
-  uses: Type.Array(Use, { description: "What is called so. Empty: nothing that is remembered." }),
-  findings: Type.Array(Finding, { description: "Of this name and of the cluster, worst first." }),
-  similar: Type.Array(Match, { description: "Similar names, if nothing is called so." }),
+  answer: remark(
+    "A short explanation of why there is no progress, or of the current state if nothing is wrong.",
+  ),
+  command: Type.Optional(remark("The suggested next command.")),
+  needsPerson: flag(
+    "Whether an operator must act, which is the case if a finding is more severe than a notice.",
+  ),
+  uses: Type.Array(Use, {
+    description: "The locks, elections, queues and jobs with this name. Empty if none is known.",
+  }),
+  findings: Type.Array(Finding, {
+    description: "The findings for this name and for the cluster, most severe first.",
+  }),
+  similar: Type.Array(Match, { description: "Similar names, if nothing has this name." }),
   lastKnown: Type.Optional(LastKnown),
 });
 
 export const DiagnosisFindParams = record({
-  text: text("A part of a name, whatever its case.", 1),
+  text: text("A substring of the name. Case is ignored.", 1),
   limit: Type.Optional(count("The maximum number to return; default 20.", 1, 100)),
 });
 export const DiagnosisFindResult = record({
-  matches: Type.Array(Match, { description: "Names that begin with it come first." }),
-  more: flag("Whether there are more."),
+  matches: Type.Array(Match, {
+    description: "The matches. Names that begin with the text come first.",
+  }),
+  more: flag("Whether more results are available."),
 });

@@ -37,7 +37,7 @@ export const Leader = record(
     value: Value,
     owner: Type.Optional(Owner),
     labels: Type.Optional(Labels),
-    sinceMs: count("How long it has led, in cluster time."),
+    sinceMs: count("How long the leader has held the leadership, in cluster time."),
   },
   "The leader, and the value that it publishes.",
 );
@@ -50,7 +50,9 @@ export const ElectionLeaderResult = record({
 export const ElectionObserveParams = record({
   name: Name,
   from: Type.Optional(
-    count("The first revision to report, inclusive; absent: begins with the present leader."),
+    count(
+      "The first revision to report, inclusive. If omitted, the stream starts with the current leader.",
+    ),
   ),
 });
 export const ElectionObserveResult = record({ revision: Revision });

@@ -40,10 +40,12 @@ export const count = (description: string, minimum = 0, maximum = SAFE) =>
 export const flag = (description: string) => Type.Boolean({ description });
 
 /** Of a range without an upper end. */
-export const ToEnd = flag("With `key`, in place of `rangeEnd`: all keys from `key` on.");
+export const ToEnd = flag("Selects all keys from `key` onwards. Use instead of `rangeEnd`.");
 
 export const Key = bytes("A key.", LIMITS.keyBytes, 1);
-export const Prefix = bytes("Every key that begins with it; the empty one is all keys.");
+export const Prefix = bytes(
+  "Selects all keys that begin with this prefix. The empty prefix selects all keys.",
+);
 export const Value = bytes("A value.", LIMITS.valueBytes);
 export const Name = bytes("A lock's or election's name.", LIMITS.nameBytes, 1);
 export const Lease = Type.String({
@@ -54,21 +56,21 @@ export const Revision = count("A revision of the keyspace.");
 export const Token = count("A fencing token: the create revision of the grant's entry.", 1);
 export const TtlMs = count("A lease's time to live.", LIMITS.ttlMinMs, LIMITS.ttlMaxMs);
 export const LeaseTtlMs = count("A lease's time to live.", LIMITS.ttlMinMs, LIMITS.leaseTtlMaxMs);
-export const RemainingMs = count("What is left of the lease's time, as the node knows it.");
+export const RemainingMs = count("The remaining TTL of the lease, as known to this node.");
 export const WaitMs = count(
   "How long to wait: 0 (the default) does not wait, -1 waits without limit.",
   -1,
   LIMITS.waitMaxMs,
 );
 export const PollMs = count(
-  "Splits a long wait: after this time the response is `waiting`; repeat the request under the same id.",
+  "Splits a long wait into polls. After this time the response is `waiting`; resend the request with the same id.",
   LIMITS.pollMinMs,
   LIMITS.pollMaxMs,
 );
 export const Stamp = count(
   "Echoed in the response: the client's clock when it first sent the request.",
 );
-export const Owner = text("Shown to people; decides nothing.");
+export const Owner = text("A human-readable name for the client. It is informational only.");
 export const Actor = text("A logical thread within a lease.");
 export const Labels = Type.Record(
   Type.String({ pattern: "^[A-Za-z0-9][A-Za-z0-9._/-]{0,63}$" }),
@@ -76,35 +78,33 @@ export const Labels = Type.Record(
   {
     maxProperties: LIMITS.labels,
     additionalProperties: false,
-    description: "For people, without any effect. Their names are 1 to 64 of A-Z a-z 0-9 . _ / -",
+    description:
+      "Informational labels. A label name has 1 to 64 characters from A-Z a-z 0-9 . _ / -",
   },
 );
 export const Consistency = Type.Union(
   [Type.Literal("linearizable"), Type.Literal("serializable")],
   {
     description:
-      "linearizable (the default): as new as any answer before; serializable: this node's own.",
+      "A `linearizable` read (the default) reflects every write that completed before it. A `serializable` read uses this node's local state, which may be stale.",
   },
 );
 
 export const OnlyVisible = flag(
-  "Leave out what the caller has no right to see. Otherwise such a list is refused.",
+  "Omit the entries that the caller does not have permission to see. Without this option, a list that includes such entries is denied.",
 );
-export const NextName = bytes("With `more`: pass this name as `after` to continue.");
+export const NextName = bytes("If `more` is true, pass this name as `after` to get the next page.");
 
 /** Without a leader, reads show what the node had applied before. */
 export const LastKnown = record(
-  { sinceMs: count("For how long this node has known no leader.") },
-  "Present when no leader is known: the last known state, which may have changed since.",
+  { sinceMs: count("How long this node has been without a leader.") },
+  "Present if no leader is known. The result is then the last known state, which may be stale.",
 );
 
 /** A grant by its key, or by name and token. */
 export const GrantRef = Type.Union([record({ key: Key }), record({ name: Name, token: Token })]);
 export const QueueName = text("The name of a work queue: 1 to 256 bytes.", 1);
-export const ClaimToken = count(
-  "The token of a claim: greater than that of each claim before it.",
-  1,
-);
+export const ClaimToken = count("The token of a claim. Each later claim has a higher token.", 1);
 /** The claim on an item. */
 export const ClaimRef = record({ queue: QueueName, token: ClaimToken });
 export const HeldBy = Type.Union(
@@ -137,9 +137,15 @@ export const EndReason = Type.Union(
     Type.Literal("moved"),
     Type.Literal("forgotten"),
   ],
-  { description: "Why a grant or lease ended; forgotten: too long ago to be remembered." },
+  {
+    description:
+      "Why a grant or lease ended. `forgotten` means that it ended too long ago for the reason to be known.",
+  },
 );
-export const Ended = record({ reason: EndReason }, "Present when it had ended before.");
+export const Ended = record(
+  { reason: EndReason },
+  "Present if the grant or lease had already ended.",
+);
 
 export const KeyRecord = record(
   {
@@ -147,7 +153,7 @@ export const KeyRecord = record(
     value: Value,
     createRevision: Revision,
     modRevision: Revision,
-    version: count("How often it was written since it was created."),
+    version: count("The number of writes to the key since it was created."),
     lease: Type.Optional(Lease),
   },
   "A key with its value and revisions.",
@@ -158,18 +164,18 @@ export const ListedRecord = record({
   value: Type.Optional(Value),
   createRevision: Revision,
   modRevision: Revision,
-  version: count("How often it was written since it was created."),
+  version: count("The number of writes to the key since it was created."),
   lease: Type.Optional(Lease),
 });
 
 /** A client has asked the holder to release the lock. */
 export const Asked = record(
   {
-    by: Type.Optional(text("Who has asked.")),
+    by: Type.Optional(text("Who asked for the release.")),
     why: Type.Optional(remark("Why.")),
-    graceMs: count("The time that it has left for that; 0: none."),
+    graceMs: count("The time that the holder has left to release the lock, or 0 if there is none."),
     toKey: Type.Optional(Key),
-    breaks: Type.Optional(flag("The grant ends when that time is over.")),
+    breaks: Type.Optional(flag("Whether the grant is broken when the grace period expires.")),
   },
   "The holder was asked to release the lock.",
 );
@@ -178,9 +184,11 @@ export const Asked = record(
 export const Rule = record(
   {
     kind: Type.Union([Type.Literal("lock"), Type.Literal("semaphore")]),
-    permits: Type.Optional(count("Of a semaphore: how many may hold it at once.", 1)),
+    permits: Type.Optional(count("For a semaphore, the maximum number of concurrent holders.", 1)),
     lockDelayMs: Type.Optional(
-      count("The lock-delay: how long nobody gets the lock after a holder's lease has expired."),
+      count(
+        "The lock-delay: how long the lock stays unavailable after a holder's lease has expired.",
+      ),
     ),
     maxHoldMs: Type.Optional(count("How long a grant may last, even if its lease is renewed.")),
   },
@@ -197,25 +205,26 @@ export const Holder = record(
     actor: Type.Optional(Actor),
     mode: Type.Optional(
       Type.Union([Type.Literal("shared"), Type.Literal("permit")], {
-        description: "Absent: exclusive.",
+        description: "If absent, the mode is exclusive.",
       }),
     ),
-    progress: Type.Optional(remark("The progress that its holder reports.")),
+    progress: Type.Optional(remark("The progress that the holder reports.")),
     progressMs: Type.Optional(count("How long ago the progress last changed.")),
     ttlMs: Type.Optional(LeaseTtlMs),
     remainingMs: Type.Optional(RemainingMs),
     aliveMs: Type.Optional(
       count(
-        "How long ago its client last renewed the lease. Absent: unknown, since the leader is new " +
-          "and has not heard of it yet, or since there is none.",
+        "How long ago the client last renewed the lease. Absent if there is no leader, or if a new leader has not received a keep-alive yet.",
       ),
     ),
     asked: Type.Optional(Asked),
-    endsInMs: Type.Optional(count("The time until its grant ends, even if its lease is renewed.")),
+    endsInMs: Type.Optional(count("The time until the grant ends, even if its lease is renewed.")),
     shutForMs: Type.Optional(
-      count("In lock-delay: its lease has expired, and nobody gets the lock for this time."),
+      count(
+        "The remaining lock-delay. The holder's lease has expired, and the lock stays unavailable for this long.",
+      ),
     ),
-    sinceMs: count("How long it has held the lock, or waited for it, in cluster time."),
+    sinceMs: count("How long the request has held the lock or waited for it, in cluster time."),
   },
   "A holder of the lock, or a waiting request.",
 );

@@ -22,19 +22,23 @@ import { GUARDED, LEASED, SIZED } from "./operation-errors.js";
 import { optionalSpanRule, putRule, spanRule } from "./rules.js";
 
 const conditions = {
-  prevExist: Type.Optional(flag("true: only if the key exists; false: only if it does not.")),
+  prevExist: Type.Optional(flag("If true, the key must exist. If false, the key must not exist.")),
   prevRevision: Type.Optional(
-    count("Only if the key's modRevision is this; 0: only if it does not exist."),
+    count("The key's modRevision must equal this number. 0 means that the key must not exist."),
   ),
-  prevValue: Type.Optional(bytes("Only if the key's value is this.", LIMITS.valueBytes)),
+  prevValue: Type.Optional(
+    bytes("The key's current value must equal this value.", LIMITS.valueBytes),
+  ),
   heldBy: Type.Optional(HeldBy),
 };
 
 /** For puts, also in transactions. */
 export const kept = {
-  keepValue: Type.Optional(flag("Instead of `value`: the key must exist, and its value stays.")),
+  keepValue: Type.Optional(
+    flag("Keep the current value instead of setting `value`. The key must exist."),
+  ),
   keepLease: Type.Optional(
-    flag("Instead of `lease` and `ttlMs`: the key must exist, and its lease stays."),
+    flag("Keep the current lease instead of setting `lease` or `ttlMs`. The key must exist."),
   ),
 };
 
@@ -44,7 +48,7 @@ export const KvPutParams = record({
   lease: Type.Optional(Lease),
   ttlMs: Type.Optional(
     count(
-      "Instead of `lease`: the key is deleted after this time. A later put replaces this setting.",
+      "Delete the key after this time. Use instead of `lease`. A later put replaces this setting.",
       LIMITS.ttlMinMs,
       LIMITS.leaseTtlMaxMs,
     ),
@@ -63,7 +67,7 @@ export const KvPutResult = record({
 
 export const KvAppendParams = record({
   prefix: bytes(
-    "The new key is this, a slash, and its create revision in 20 digits.",
+    "The new key consists of this prefix, a slash, and its create revision as 20 digits.",
     LIMITS.nameBytes,
   ),
   value: Value,
@@ -82,7 +86,7 @@ export const KvGetResult = KeyRecord;
 /** One of `prefix`, and `key` alone or with `rangeEnd` or `toEnd`; without them, all keys. */
 const keySpan = {
   key: Type.Optional(Key),
-  rangeEnd: Type.Optional(bytes("With `key`: the keys from `key` up to and without this one.")),
+  rangeEnd: Type.Optional(bytes("The exclusive end of the range that starts at `key`.")),
   toEnd: Type.Optional(ToEnd),
   prefix: Type.Optional(Prefix),
 };
@@ -91,12 +95,12 @@ export const KvRangeParams = record({
   ...keySpan,
   limit: Type.Optional(
     count(
-      "The maximum number of records, default 1000; a response may end earlier, with `more`.",
+      "The maximum number of records; default 1000. A response may contain fewer records and set `more`.",
       1,
       LIMITS.rangeRecords,
     ),
   ),
-  after: Type.Optional(bytes("Begin after this key, in the requested order; for paging.")),
+  after: Type.Optional(bytes("Start after this key, in the requested order. Used for pagination.")),
   order: Type.Optional(Type.Union([Type.Literal("ascend"), Type.Literal("descend")])),
   sortBy: Type.Optional(
     Type.Union(
@@ -109,17 +113,19 @@ export const KvRangeParams = record({
       ],
       {
         description:
-          "By anything but the key, as with bounds on revisions, the range may hold 100,000 records.",
+          "When sorting by anything other than the key, or filtering by revision, the range may contain at most 100,000 records.",
       },
     ),
   ),
-  keysOnly: Type.Optional(flag("Leave the values out.")),
-  countOnly: Type.Optional(flag("Only count.")),
-  countAll: Type.Optional(flag("Let `count` ignore the bounds on revisions.")),
+  keysOnly: Type.Optional(flag("Omit the values.")),
+  countOnly: Type.Optional(flag("Return only the count.")),
+  countAll: Type.Optional(flag("Ignore the revision filters when computing `count`.")),
   whole: Type.Optional(
-    flag("Fail (`RESULT_TOO_LARGE`) if the response would end before the range and the limit."),
+    flag(
+      "Fail with `RESULT_TOO_LARGE` instead of truncating the response before the end of the range or the limit.",
+    ),
   ),
-  revision: Type.Optional(count("Read the past: the keyspace as it was at this revision.", 1)),
+  revision: Type.Optional(count("Read the keyspace as it was at this revision.", 1)),
   minCreateRevision: Type.Optional(Revision),
   maxCreateRevision: Type.Optional(Revision),
   minModRevision: Type.Optional(Revision),
@@ -128,8 +134,8 @@ export const KvRangeParams = record({
 });
 export const KvRangeResult = record({
   records: Type.Array(ListedRecord),
-  count: count("All keys in the range, whatever the limit."),
-  more: flag("Whether the answer ends before the range does."),
+  count: count("The number of keys in the range, regardless of the limit."),
+  more: flag("Whether the range contains more records than were returned."),
   revision: Revision,
 });
 
@@ -200,7 +206,8 @@ export const KV_OPERATIONS = {
     ],
   },
   "kv.compact": {
-    description: "Drops the history before a revision, which can then be neither read nor watched.",
+    description:
+      "Discards the history before a revision. Earlier revisions can no longer be read or watched.",
     params: KvCompactParams,
     result: KvCompactResult,
     errors: ["HISTORY_GONE", "REVISION_IN_FUTURE"],

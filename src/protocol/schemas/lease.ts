@@ -63,7 +63,7 @@ export const LeaseKeepaliveResult = Type.Union([
 export const LeaseRevokeParams = record({ lease: Lease });
 export const LeaseRevokeResult = record({
   lease: Lease,
-  revoked: flag("Whether this call ended it."),
+  revoked: flag("Whether this call revoked the lease."),
   ended: Type.Optional(Ended),
 });
 
@@ -76,15 +76,15 @@ export const LeaseGetResult = record({
   labels: Type.Optional(Labels),
   keys: Type.Optional(
     Type.Array(bytes("A key that is deleted with the lease."), {
-      description: "The first of them in order of bytes, at most 4 MiB.",
+      description: "The attached keys in byte order, truncated to 4 MiB.",
     }),
   ),
-  keyCount: Type.Optional(count("How many keys are attached to it.")),
+  keyCount: Type.Optional(count("The number of keys attached to the lease.")),
   ended: Type.Optional(Ended),
 });
 
 export const LeaseListParams = record({
-  after: Type.Optional(bytes("Begin after this lease; for paging.", 16)),
+  after: Type.Optional(bytes("Start after this lease. Used for pagination.", 16)),
   limit: Type.Optional(count("The maximum number to return.", 1, LIMITS.rangeRecords)),
 });
 export const LeaseListResult = record({
@@ -95,11 +95,14 @@ export const LeaseListResult = record({
       remainingMs: RemainingMs,
       owner: Type.Optional(Owner),
       labels: Type.Optional(Labels),
-      keyCount: count("How many keys are attached to it."),
+      keyCount: count("The number of keys attached to the lease."),
     }),
-    { description: "At most 4 MiB of them, and at least one." },
+    {
+      description:
+        "A page of leases, limited to 4 MiB. A single lease is returned even if it is larger.",
+    },
   ),
-  more: flag("Whether there are more."),
+  more: flag("Whether more results are available."),
 });
 
 export const LEASE_OPERATIONS = {
@@ -116,7 +119,7 @@ export const LEASE_OPERATIONS = {
     errors: ["LEASE_ENDED", "NO_SUCH_LEASE"],
   },
   "lease.revoke": {
-    description: "Ends a lease at once, and with it its keys and locks.",
+    description: "Revokes a lease immediately, which deletes its keys and releases its locks.",
     params: LeaseRevokeParams,
     result: LeaseRevokeResult,
     errors: ["NO_SUCH_LEASE"],

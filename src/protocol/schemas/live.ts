@@ -8,7 +8,7 @@ import * as lock from "./lock.js";
 import * as queue from "./queue.js";
 import * as slot from "./slot.js";
 
-const Version = text("Of a result. Give it back with the next call.");
+const Version = text("The version of a result. Pass it in the next call.");
 
 const read = <Name extends string, P extends Type.TSchema>(name: Name, params: P) =>
   record({ operation: Type.Literal(name), params, version: Type.Optional(Version) });
@@ -29,11 +29,16 @@ export const LiveNextParams = record({
       read("client.list", client.ClientListParams),
       read("cluster.status", cluster.ClusterStatusParams),
     ]),
-    { minItems: 1, maxItems: 16, description: "Their parameters are those of the operations." },
+    {
+      minItems: 1,
+      maxItems: 16,
+      description:
+        "The reads to monitor. Each takes the same parameters as the operation that it names.",
+    },
   ),
 });
 
-const At = count("Which of the reads: 0 is the first.");
+const At = count("The zero-based index of the read.");
 const answer = <Name extends string, R extends Type.TSchema>(name: Name, result: R) =>
   record({ at: At, operation: Type.Literal(name), version: Version, result });
 
@@ -58,6 +63,6 @@ export const LiveNextResult = record({
         error: record({ code: Type.String(), message: text("What went wrong.") }),
       }),
     ]),
-    { description: "Only what differs from the versions that were given." },
+    { description: "Only the results that differ from the versions in the request." },
   ),
 });

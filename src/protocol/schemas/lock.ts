@@ -48,7 +48,7 @@ export const queued = {
   minRemainingMs: Type.Optional(
     count("A grant whose lease has less time left than this is released.", 0, LIMITS.ttlMaxMs),
   ),
-  position: Type.Optional(flag("Push `position` events while it waits.")),
+  position: Type.Optional(flag("Push `position` events while the request is waiting.")),
 };
 
 const granted = {
@@ -61,16 +61,20 @@ const granted = {
   remainingMs: RemainingMs,
   waitedMs: count("How long the request was queued."),
 };
-const HELD = "It is held from here on.";
+const HELD = "The lock is now held.";
 
 /** A grant of one name: the response to a claim. */
 export const Granted = record(granted, HELD);
 const GrantedAll = record(
   {
     ...granted,
-    names: Type.Optional(Type.Array(Name, { description: "Of several names: all of them." })),
+    names: Type.Optional(
+      Type.Array(Name, { description: "All the names, if several locks were requested." }),
+    ),
     keys: Type.Optional(
-      Type.Array(Key, { description: "The key of each; any of them identifies the grant." }),
+      Type.Array(Key, {
+        description: "The key of each lock. Any of these keys identifies the grant.",
+      }),
     ),
   },
   HELD,
@@ -81,7 +85,7 @@ const Waiting = record(
     position: count("The position in the queue; 1 is next.", 1),
     lease: Lease,
   },
-  "Still queued: send the same request again under the same id.",
+  "The request is still queued. Resend it with the same id.",
 );
 
 export const LockAcquireParams = record({
@@ -92,17 +96,19 @@ export const LockAcquireParams = record({
       minItems: 1,
       maxItems: LIMITS.namesPerAcquire,
       uniqueItems: true,
-      description: "Instead of `name`: all of these at once, or none. Exclusive.",
+      description:
+        "Acquires all of these locks atomically, in exclusive mode. Use instead of `name`.",
     }),
   ),
   mode: Type.Optional(
     Type.Union([Type.Literal("exclusive"), Type.Literal("shared")], {
-      description: "shared: held together with other readers, never with a writer.",
+      description:
+        "A `shared` lock can be held together with other readers, but never with a writer.",
     }),
   ),
   permits: Type.Optional(
     count(
-      "Makes it a semaphore: how many may hold it at once. All requests must give the same number.",
+      "Makes the lock a semaphore with this many concurrent holders. All requests must specify the same number.",
       1,
       LIMITS.permitsMax,
     ),
@@ -119,7 +125,7 @@ export const LockAcquireResult = Type.Union([GrantedAll, Waiting]);
 export const ElectionCampaignResult = Type.Union([Granted, Waiting]);
 
 const To = bytes(
-  "The key of a waiting request: it is next, before all that are ahead of it.",
+  "The key of a waiting request that receives the lock next, ahead of all other waiting requests.",
   LIMITS.keyBytes,
   1,
 );
@@ -155,10 +161,10 @@ const Transition = record({
   lease: Lease,
   owner: Type.Optional(Owner),
   reason: EndReason,
-  by: Type.Optional(text("Who ended it, if another client did.")),
-  why: Type.Optional(remark("Why, as stated by that client.")),
-  heldMs: count("How long it was held."),
-  sinceMs: count("How long ago it ended, in cluster time."),
+  by: Type.Optional(text("Who ended the grant, if it was another client.")),
+  why: Type.Optional(remark("The reason that the other client gave.")),
+  heldMs: count("How long the lock was held."),
+  sinceMs: count("How long ago the grant ended, in cluster time."),
 });
 /**
  * At most 4 MiB for all four lists together, in this order: holders, waiters, recent ones, stray
@@ -168,15 +174,16 @@ export const LockInspectResult = record({
   name: Name,
   rule: Rule,
   holders: Type.Array(Holder, {
-    description: "The first holders, in order; at most 4 MiB with all that follows.",
+    description:
+      "The first holders, in order. This list and the following lists share a limit of 4 MiB.",
   }),
   holderCount: count("The number of holders."),
   waiters: Type.Array(Holder, { description: "The first waiting requests, in order." }),
   waiterCount: count("The number of waiting requests."),
   recent: Type.Array(Transition, { description: "The last grants that ended, newest first." }),
-  ignored: Type.Array(bytes("A key below the name that is no lock request.")),
+  ignored: Type.Array(bytes("A key under the lock's name that is not a lock request.")),
   quietForMs: Type.Optional(
-    count("The cluster was restored from a backup, and grants nothing for so long."),
+    count("How much longer the cluster will not grant locks, after a restore from a backup."),
   ),
   lastKnown: Type.Optional(LastKnown),
   revision: Revision,
@@ -184,19 +191,24 @@ export const LockInspectResult = record({
 
 export const LockListParams = record({
   prefix: Type.Optional(Prefix),
-  after: Type.Optional(bytes("Begin after this name; for paging.")),
-  owner: Type.Optional(text("Only locks that are held by an owner of this name.")),
+  after: Type.Optional(bytes("Start after this name. Used for pagination.")),
+  owner: Type.Optional(text("Only locks that are held by this owner.")),
   limit: Type.Optional(count("The maximum number to return.", 1, LIMITS.rangeRecords)),
   orderBy: Type.Optional(
     Type.Union([Type.Literal("name"), Type.Literal("wait")], {
       description:
-        "name (the default), or wait: the longest wait first, then those held for longest. The " +
-        "order is up to a second old, and a caller sees only locks for which it has a right.",
+        "`name` (the default) sorts by name. `wait` lists the longest waits first, then the longest-held locks; this order is up to one second old, and includes only locks that the caller has permission to see.",
     }),
   ),
-  search: Type.Optional(text("With `orderBy: wait`: only names that contain it, in any case.", 1)),
+  search: Type.Optional(
+    text("With `orderBy: wait`, only names that contain this text, ignoring case.", 1),
+  ),
   skip: Type.Optional(
-    count("With `orderBy: wait`, in place of `after`: leave out the first ones.", 0, 1_000_000),
+    count(
+      "With `orderBy: wait`, the number of locks to skip. Use instead of `after`.",
+      0,
+      1_000_000,
+    ),
   ),
   consistency: Type.Optional(Consistency),
 });
@@ -210,22 +222,25 @@ export const LockListResult = record({
       }),
       holderCount: count("The number of holders."),
       waiterCount: count("The number of waiting requests."),
-      waitingMs: Type.Optional(count("For how long the first of them has waited.")),
+      waitingMs: Type.Optional(count("How long the first waiting request has waited.")),
     }),
-    { description: "At most 4 MiB of them, and at least one." },
+    {
+      description:
+        "A page of locks, limited to 4 MiB. A single lock is returned even if it is larger.",
+    },
   ),
-  more: flag("Whether there are more."),
-  next: Type.Optional(bytes("With `more`: continue after this name.")),
-  total: Type.Optional(count("With `orderBy: wait`: how many there are in all.")),
+  more: flag("Whether more results are available."),
+  next: Type.Optional(bytes("If `more` is true, pass this name as `after` to get the next page.")),
+  total: Type.Optional(count("With `orderBy: wait`, the total number of locks.")),
   lastKnown: Type.Optional(LastKnown),
   revision: Revision,
 });
 
 const By = text(
-  "The name of the requester, for people: shown to the holder and in the lock's history.",
+  "A human-readable name for the requester, shown to the holder and in the lock's history.",
 );
-const Why = remark("Why, for people.");
-const Progress = remark("What is shown of the holder's work.");
+const Why = remark("A human-readable reason.");
+const Progress = remark("A human-readable description of the holder's progress.");
 export const LockAnnotateParams = Type.Union([
   record({ key: Key, progress: Progress }),
   record({ name: Name, token: Token, progress: Progress }),
@@ -252,7 +267,7 @@ const end = {
   why: Type.Optional(Why),
   force: Type.Optional(
     flag(
-      "End it at once. Otherwise the holder is asked first, and has the remaining TTL of its lease.",
+      "Break the lock immediately. Otherwise the holder is asked to release it first, and is given the remaining TTL of its lease to do so.",
     ),
   ),
 };
@@ -263,7 +278,7 @@ export const LockBreakParams = Type.Union([
 export const LockBreakResult = record({
   broken: flag("Whether this call ended the grant."),
   breaksInMs: Type.Optional(
-    count("The call was cancelled while it waited; the grant still ends after this time."),
+    count("Present if the call was cancelled while waiting. The grant still ends after this time."),
   ),
   ended: Type.Optional(Ended),
 });
@@ -271,17 +286,25 @@ export const LockBreakResult = record({
 export const LockConfigureParams = record({
   name: Name,
   permits: Type.Optional(
-    count("How many may hold at once; 0: as requests say.", 0, LIMITS.permitsMax),
+    count(
+      "The maximum number of concurrent holders. 0 uses the number in the requests.",
+      0,
+      LIMITS.permitsMax,
+    ),
   ),
   lockDelayMs: Type.Optional(
     count(
-      "Lock delay: how long nothing is granted after a holder's lease expired; 0: none.",
+      "The lock-delay: how long the lock stays unavailable after a holder's lease has expired. 0 disables it.",
       0,
       LIMITS.lockDelayMaxMs,
     ),
   ),
   maxHoldMs: Type.Optional(
-    count("How long later grants may last; 0: as long as their leases.", 0, LIMITS.holdMaxMs),
+    count(
+      "The maximum duration of future grants. With 0, a grant lasts as long as its lease.",
+      0,
+      LIMITS.holdMaxMs,
+    ),
   ),
 });
 export const LockConfigureResult = record({ rule: Rule });
@@ -296,7 +319,7 @@ export const LOCK_OPERATIONS = {
   },
   "lock.wait": {
     description:
-      "Responds when a request that is queued already is granted: one made by a transaction, say.",
+      "Waits until an already queued request is granted, such as a request created by a transaction.",
     params: LockWaitParams,
     result: LockWaitResult,
     errors: ["WAIT_TIMEOUT", "CANCELLED", "NOT_HELD", "NO_SUCH_GRANT", "LEASE_ENDED"],
@@ -308,7 +331,8 @@ export const LOCK_OPERATIONS = {
     errors: RELEASED,
   },
   "lock.check": {
-    description: "Says whether a lock is still held. For diagnosis: it does not fence.",
+    description:
+      "Reports whether a lock is still held. Use it for diagnosis only; it does not provide fencing.",
     params: LockCheckParams,
     result: LockCheckResult,
     errors: GUARDED,
@@ -326,7 +350,7 @@ export const LOCK_OPERATIONS = {
     errors: [],
   },
   "lock.annotate": {
-    description: "Sets the progress that people see beside a holder.",
+    description: "Sets the progress text that is displayed for a holder.",
     params: LockAnnotateParams,
     result: LockAnnotateResult,
     errors: ["STATE_FULL", ...GUARDED],
@@ -339,13 +363,14 @@ export const LOCK_OPERATIONS = {
   },
   "lock.break": {
     description:
-      "Ends the grant of another client: asks first, unless forced. Records who did it, and why.",
+      "Ends another client's grant, after asking the holder to release it unless `force` is set. Records who broke the lock and why.",
     params: LockBreakParams,
     result: LockBreakResult,
     errors: ["NO_SUCH_GRANT", "AMBIGUOUS_GRANT", "STATE_FULL"],
   },
   "lock.configure": {
-    description: "Changes the settings of a lock in use: permits, lock-delay, longest hold.",
+    description:
+      "Changes the settings of a lock that is in use: permits, lock-delay and maximum hold time.",
     params: LockConfigureParams,
     result: LockConfigureResult,
     errors: ["RULE_MISMATCH", "STATE_FULL", "KEY_TOO_LARGE"],

@@ -27,28 +27,32 @@ import {
 import { LEASED, SIZED } from "./operation-errors.js";
 import { leaseRule } from "./rules.js";
 
-const ItemId = count("An item's id; it keeps it.", 1);
-const SequenceName = text("The name of a sequence: 1 to 256 bytes. It begins with 1.", 1);
-const First = count("The first of the numbers.", 1);
-const Last = count("The last of them.", 1);
-const Group = text("Items of one group are worked on one after another, in the order of pushes.");
+const ItemId = count("The id of an item, which never changes.", 1);
+const SequenceName = text("The name of a sequence: 1 to 256 bytes. A sequence starts at 1.", 1);
+const First = count("The first allocated number.", 1);
+const Last = count("The last allocated number.", 1);
+const Group = text(
+  "Items in the same group are processed one at a time, in the order in which they were pushed.",
+);
 
 const pushed = {
   value: Value,
   group: Type.Optional(Group),
   delayMs: Type.Optional(
     count(
-      "Nobody can claim it earlier, and until then it is in no group.",
+      "The item cannot be claimed before this delay has passed, and joins its group only then.",
       0,
       LIMITS.queueDelayMaxMs,
     ),
   ),
   dedupeKey: Type.Optional(
-    text("A push whose key is taken adds nothing, and is answered with the first item's id."),
+    text(
+      "If this key is already in use, the push adds nothing and returns the id of the original item.",
+    ),
   ),
   dedupeMs: Type.Optional(
     count(
-      "So long the key is taken, and in any case until a worker has the item; default 10 minutes.",
+      "How long the dedupe key stays in use; default 10 minutes. The key always stays in use until a worker claims the item.",
       0,
       LIMITS.dedupeMaxMs,
     ),
@@ -63,7 +67,9 @@ export const QueuePushParams = Type.Union([
 ]);
 const Pushed = record({
   id: ItemId,
-  duplicate: Type.Optional(flag("Its dedupe key was taken: this is the first item's id.")),
+  duplicate: Type.Optional(
+    flag("True if the dedupe key was already in use. The id is then that of the original item."),
+  ),
 });
 export const QueuePushResult = Type.Union([Pushed, record({ items: Type.Array(Pushed) })]);
 
@@ -78,14 +84,14 @@ export const QueueClaimParams = record({
 const Claimed = record({
   id: ItemId,
   token: ClaimToken,
-  attempt: count("1 the first time.", 1),
+  attempt: count("The attempt number, starting at 1.", 1),
   value: Value,
   group: Type.Optional(Group),
-  ageMs: count("How long ago it was pushed, in cluster time."),
-  error: Type.Optional(remark("The last worker's message about its failure.")),
+  ageMs: count("How long ago the item was pushed, in cluster time."),
+  error: Type.Optional(remark("The error message from the last failed attempt.")),
 });
 export const QueueClaimResult = record({
-  items: Type.Array(Claimed, { description: "Empty when there was none in time." }),
+  items: Type.Array(Claimed, { description: "Empty if no item became available in time." }),
   lease: Type.Optional(Lease),
   ttlMs: Type.Optional(LeaseTtlMs),
   remainingMs: Type.Optional(RemainingMs),
@@ -100,7 +106,8 @@ export const QueueAckParams = record({
     Type.Array(record({ key: Key, value: Value }), {
       minItems: 1,
       maxItems: LIMITS.txnOperations,
-      description: "Keys to write with it: the results of the work. All of it happens, or nothing.",
+      description:
+        "Keys to write atomically with the acknowledgement, such as the results of the work.",
     }),
   ),
 });
@@ -110,17 +117,19 @@ export const QueueNackParams = record({
   outcome: Type.Optional(
     Type.Union([Type.Literal("retry"), Type.Literal("return"), Type.Literal("dead")], {
       description:
-        "retry (the default): again later; return: this was no attempt; dead: never again.",
+        "`retry` (the default) retries the item later. `return` gives it back without counting the attempt. `dead` stops retrying it.",
     }),
   ),
   delayMs: Type.Optional(
     count(
-      "The pause before the next attempt; else as the queue's settings say, or none for return.",
+      "The delay before the next attempt. Defaults to the queue's settings, or to no delay for `return`.",
       0,
       LIMITS.queueDelayMaxMs,
     ),
   ),
-  error: Type.Optional(remark("What went wrong, for people and for the next worker.")),
+  error: Type.Optional(
+    remark("The error message, which is shown to operators and to the next worker."),
+  ),
 });
 const ItemState = Type.Union(
   [
@@ -132,31 +141,39 @@ const ItemState = Type.Union(
   ],
   {
     description:
-      "blocked: behind another of its group; delayed: not yet, or not yet again; dead: given up.",
+      "A `blocked` item is waiting for an earlier item of its group. A `delayed` item is waiting for its delay or its next retry. A `dead` item is no longer retried.",
   },
 );
 export const QueueNackResult = record({
   state: ItemState,
-  dueInMs: Type.Optional(count("The pause before its next attempt.")),
+  dueInMs: Type.Optional(count("The delay before the next attempt.")),
 });
 
 const settings = {
-  maxAttempts: count("After so many failed attempts an item is dead.", 1, 1000),
+  maxAttempts: count("The number of failed attempts after which an item is dead.", 1, 1000),
   retryMs: count(
-    "The pause before the second attempt; each further one doubles it.",
+    "The delay before the second attempt. It doubles with each further attempt.",
     0,
     LIMITS.queueDelayMaxMs,
   ),
-  retryMaxMs: count("The longest such pause.", 0, LIMITS.queueDelayMaxMs),
-  maxClaimed: count("So many items may be claimed at once; 0: any number.", 0, 1_000_000),
+  retryMaxMs: count("The maximum delay between attempts.", 0, LIMITS.queueDelayMaxMs),
+  maxClaimed: count(
+    "The maximum number of items that can be claimed at the same time. 0 means no limit.",
+    0,
+    1_000_000,
+  ),
   maxRunMs: count(
-    "A claim ends after so long unless it is extended; 0: with its lease.",
+    "A claim expires after this time unless it is extended. With 0, a claim lasts as long as its lease.",
     0,
     LIMITS.queueDelayMaxMs,
   ),
-  maxItems: count("So many items it may have, dead ones included.", 1, LIMITS.queueItems),
-  blockOnDead: flag("A dead item keeps its group waiting until it is requeued or purged."),
-  paused: flag("Nobody can claim items."),
+  maxItems: count(
+    "The maximum number of items in the queue, including dead items.",
+    1,
+    LIMITS.queueItems,
+  ),
+  blockOnDead: flag("Whether a dead item blocks its group until the item is requeued or purged."),
+  paused: flag("While the queue is paused, items cannot be claimed."),
 };
 const Settings = record(settings, "The settings of a work queue.");
 export const QueueConfigureParams = record({
@@ -169,8 +186,10 @@ export const QueueConfigureParams = record({
   maxItems: Type.Optional(settings.maxItems),
   blockOnDead: Type.Optional(settings.blockOnDead),
   paused: Type.Optional(settings.paused),
-  by: Type.Optional(text("With `paused: true`: who pauses it, for people.")),
-  why: Type.Optional(remark("The same: why.")),
+  by: Type.Optional(
+    text("With `paused: true`, a human-readable name of the operator who is pausing the queue."),
+  ),
+  why: Type.Optional(remark("With `paused: true`, the reason for the pause.")),
 });
 export const QueueConfigureResult = record({ settings: Settings });
 
@@ -178,28 +197,32 @@ const queue = {
   name: QueueName,
   settings: Settings,
   ready: count("Items that a worker can claim."),
-  blocked: count("Items behind others of their groups."),
-  delayed: count("Items that wait for a time."),
-  claimed: count("Items that workers have."),
-  dead: count("Items that were given up."),
+  blocked: count("Items that are waiting for an earlier item of their group."),
+  delayed: count("Items whose delay has not passed yet."),
+  claimed: count("Items that workers have claimed."),
+  dead: count("Items that are no longer retried."),
   oldestMs: Type.Optional(count("How long ago the oldest item that is not dead was pushed.")),
-  waitingMs: Type.Optional(count("For how long the next item has waited for a free worker.")),
+  waitingMs: Type.Optional(count("How long the next item has been waiting for a worker.")),
   pause: Type.Optional(
     record(
       {
-        sinceMs: count("For how long it has been paused."),
-        by: Type.Optional(text("Who has paused it.")),
+        sinceMs: count("How long the queue has been paused."),
+        by: Type.Optional(text("Who paused the queue.")),
         why: Type.Optional(remark("Why.")),
       },
-      "While it is paused, unless that was done with 0.2.0.",
+      "Present while the queue is paused, unless it was paused by version 0.2.0.",
     ),
   ),
   workerCount: Type.Optional(
-    count("With `workers`: how many have an item or wait for one, as of the last second."),
+    count(
+      "With `workers`, the number of workers that hold or are waiting for an item. Up to one second old.",
+    ),
   ),
-  workers: Type.Optional(Type.Array(text("An owner."), { description: "The first of them." })),
+  workers: Type.Optional(
+    Type.Array(text("An owner."), { description: "The owners of the first workers." }),
+  ),
 };
-const WithWorkers = flag("Also count the workers, of which every node knows its own.");
+const WithWorkers = flag("Also count the workers, which requires a request to every node.");
 export const QueueInspectParams = record({
   name: QueueName,
   workers: Type.Optional(WithWorkers),
@@ -208,8 +231,8 @@ export const QueueInspectParams = record({
 export const QueueInspectResult = record({ ...queue, lastKnown: Type.Optional(LastKnown) });
 const Limit = count("The maximum number to return.", 1, LIMITS.rangeRecords);
 export const QueueListParams = record({
-  prefix: Type.Optional(text("Only queues whose names begin with it.")),
-  after: Type.Optional(text("Begin after this name; for paging.")),
+  prefix: Type.Optional(text("Only queues whose names begin with this prefix.")),
+  after: Type.Optional(text("Start after this name. Used for pagination.")),
   limit: Type.Optional(Limit),
   workers: Type.Optional(WithWorkers),
   onlyVisible: Type.Optional(OnlyVisible),
@@ -217,14 +240,14 @@ export const QueueListParams = record({
 });
 export const QueueListResult = record({
   queues: Type.Array(record(queue)),
-  more: flag("Whether there are more."),
+  more: flag("Whether more results are available."),
   next: Type.Optional(NextName),
   lastKnown: Type.Optional(LastKnown),
 });
 export const QueueItemsParams = record({
   name: QueueName,
   state: Type.Optional(Type.Literal("dead", { description: "Only dead items." })),
-  afterId: Type.Optional(count("Begin after this id; for paging.")),
+  afterId: Type.Optional(count("Start after this id. Used for pagination.")),
   limit: Type.Optional(Limit),
 });
 export const QueueItemsResult = record({
@@ -234,62 +257,64 @@ export const QueueItemsResult = record({
       state: ItemState,
       value: Value,
       group: Type.Optional(Group),
-      attempt: count("How often a worker had it."),
-      error: Type.Optional(remark("The last worker's message about its failure.")),
+      attempt: count("The number of times that the item has been claimed."),
+      error: Type.Optional(remark("The error message from the last failed attempt.")),
       owner: Type.Optional(Owner),
-      ageMs: count("How long ago it was pushed, in cluster time."),
-      sinceMs: count("For how long it has been in this state."),
-      dueInMs: Type.Optional(count("When that ends by itself: a delay, or a claim.")),
+      ageMs: count("How long ago the item was pushed, in cluster time."),
+      sinceMs: count("How long the item has been in this state."),
+      dueInMs: Type.Optional(count("The time until the item's delay or claim expires.")),
       numbers: Type.Optional(
         Type.Array(record({ name: SequenceName, first: First, last: Last }), {
-          description: "Numbers of sequences that belong to it.",
+          description: "The sequence numbers that were allocated to the item.",
         }),
       ),
     }),
   ),
-  more: flag("Whether there are more."),
+  more: flag("Whether more results are available."),
 });
 
 const idsOf = (description: string) =>
   Type.Array(ItemId, { minItems: 1, maxItems: LIMITS.itemsPerChange, description });
-const Ids = idsOf("These items; absent: the first thousand.");
+const Ids = idsOf("The items to delete. Defaults to the first 1000.");
 export const QueueRequeueParams = record({
   name: QueueName,
-  ids: Type.Optional(idsOf("These dead or delayed items; absent: the first thousand dead ones.")),
+  ids: Type.Optional(
+    idsOf("The dead or delayed items to requeue. Defaults to the first 1000 dead items."),
+  ),
 });
 export const QueueRequeueResult = record({
-  requeued: count("How many."),
+  requeued: count("The number of items requeued."),
   more: flag("Whether there are more dead items."),
 });
 export const QueuePurgeParams = record({
   name: QueueName,
   ids: Type.Optional(Ids),
   state: Type.Optional(Type.Literal("dead", { description: "Only dead items." })),
-  by: Type.Optional(text("Who deletes them, for the audit log.")),
-  why: Type.Optional(remark("Why, for the audit log.")),
+  by: Type.Optional(text("Who is deleting the items, for the audit log.")),
+  why: Type.Optional(remark("The reason, for the audit log.")),
 });
 export const QueuePurgeResult = record({
-  purged: count("How many."),
-  more: flag("Whether there are more of them."),
+  purged: count("The number of items deleted."),
+  more: flag("Whether more matching items remain."),
 });
 
 export const SequenceNextParams = record({
   name: SequenceName,
-  count: Type.Optional(count("So many numbers; default 1.", 1, LIMITS.numbersPerDraw)),
+  count: Type.Optional(count("How many numbers to allocate; default 1.", 1, LIMITS.numbersPerDraw)),
   item: Type.Optional(ClaimRef),
 });
 export const SequenceNextResult = record({ first: First, last: Last });
 export const SequenceGetParams = record({ name: SequenceName });
-const NextNumber = count("The next number that it gives out.", 1);
+const NextNumber = count("The next number that the sequence will allocate.", 1);
 export const SequenceGetResult = record({ nextNumber: NextNumber });
 export const SequenceListParams = record({
-  prefix: Type.Optional(text("Only sequences whose names begin with it.")),
-  after: Type.Optional(text("Begin after this name; for paging.")),
+  prefix: Type.Optional(text("Only sequences whose names begin with this prefix.")),
+  after: Type.Optional(text("Start after this name. Used for pagination.")),
   limit: Type.Optional(Limit),
 });
 export const SequenceListResult = record({
   sequences: Type.Array(record({ name: SequenceName, nextNumber: NextNumber })),
-  more: flag("Whether there are more."),
+  more: flag("Whether more results are available."),
 });
 export const SequenceSetParams = record({ name: SequenceName, nextNumber: NextNumber });
 export const SequenceSetResult = record({});
@@ -298,20 +323,20 @@ export const SequenceDropResult = SequenceSetResult;
 
 export const QUEUE_OPERATIONS = {
   "queue.push": {
-    description: "Adds items to a work queue: all, or none.",
+    description: "Adds items to a work queue atomically.",
     params: QueuePushParams,
     result: QueuePushResult,
     errors: ["QUEUE_FULL", "VALUE_TOO_LARGE", "STATE_FULL"],
   },
   "queue.claim": {
-    description: "Claims the next items of a work queue, for this worker alone.",
+    description: "Claims the next items of a work queue exclusively for this worker.",
     params: QueueClaimParams,
     rule: leaseRule,
     result: QueueClaimResult,
     errors: ["CANCELLED", "LEASE_EXISTS", "STATE_FULL", ...LEASED],
   },
   "queue.extend": {
-    description: "Renews a claim: its lease, and the time that `maxRunMs` gives it.",
+    description: "Extends a claim by renewing its lease and restarting its `maxRunMs` timer.",
     params: QueueExtendParams,
     result: QueueExtendResult,
     errors: ["NOT_CLAIMED", "LEASE_ENDED", "NO_SUCH_LEASE"],
@@ -323,13 +348,13 @@ export const QUEUE_OPERATIONS = {
     errors: ["NOT_CLAIMED", "ENTRY_PROTECTED", "RESERVED_NAME", ...SIZED],
   },
   "queue.nack": {
-    description: "Gives an item back: to be tried again, or as one that cannot be done.",
+    description: "Gives an item back, either to be retried or to be marked as dead.",
     params: QueueNackParams,
     result: QueueNackResult,
     errors: ["NOT_CLAIMED"],
   },
   "queue.inspect": {
-    description: "Shows a work queue: its settings, and how many items are in which state.",
+    description: "Returns the settings of a work queue and the number of items in each state.",
     params: QueueInspectParams,
     result: QueueInspectResult,
     errors: [],
@@ -347,13 +372,13 @@ export const QUEUE_OPERATIONS = {
     errors: [],
   },
   "queue.requeue": {
-    description: "Makes dead items claimable again, with all their attempts.",
+    description: "Makes dead items claimable again and resets their attempt counts.",
     params: QueueRequeueParams,
     result: QueueRequeueResult,
     errors: ["NO_SUCH_ITEM", "STATE_FULL"],
   },
   "queue.purge": {
-    description: "Deletes items, whatever their state.",
+    description: "Deletes items, regardless of their state.",
     params: QueuePurgeParams,
     result: QueuePurgeResult,
     errors: ["NO_SUCH_ITEM", "STATE_FULL"],
@@ -365,13 +390,13 @@ export const QUEUE_OPERATIONS = {
     errors: ["STATE_FULL"],
   },
   "sequence.next": {
-    description: "Gives out the next numbers of a sequence, each of them once.",
+    description: "Allocates the next numbers of a sequence. Each number is allocated only once.",
     params: SequenceNextParams,
     result: SequenceNextResult,
     errors: ["NOT_CLAIMED", "STATE_FULL"],
   },
   "sequence.get": {
-    description: "Shows the next number of a sequence, and leaves it there.",
+    description: "Returns the next number of a sequence without allocating it.",
     params: SequenceGetParams,
     result: SequenceGetResult,
     errors: [],
@@ -383,13 +408,14 @@ export const QUEUE_OPERATIONS = {
     errors: [],
   },
   "sequence.set": {
-    description: "Moves a sequence forward: to go on where another system ended.",
+    description: "Moves a sequence forward, for example to continue where another system stopped.",
     params: SequenceSetParams,
     result: SequenceSetResult,
     errors: ["SEQUENCE_MISMATCH", "STATE_FULL"],
   },
   "sequence.drop": {
-    description: "Deletes a sequence, if this is its next number. The next draw begins with 1.",
+    description:
+      "Deletes a sequence if its next number is the given number. The sequence then restarts at 1.",
     params: SequenceDropParams,
     result: SequenceDropResult,
     errors: ["SEQUENCE_MISMATCH"],

@@ -28,7 +28,9 @@ import { Granted } from "./lock.js";
 import { GUARDED, LEASED } from "./operation-errors.js";
 import { leaseRule } from "./rules.js";
 
-const Slot = count("Which run: the time it was scheduled for, in milliseconds since 1970.");
+const Slot = count(
+  "Identifies the run by its scheduled time, in milliseconds since the Unix epoch.",
+);
 
 export const SlotClaimParams = record({
   job: Name,
@@ -44,21 +46,21 @@ export const SlotClaimParams = record({
     }),
   ),
   retry: Type.Optional(
-    flag("Also claim a run that failed or was abandoned. Its former outcome is then forgotten."),
+    flag("Also claim a run that failed or was abandoned. Its previous outcome is discarded."),
   ),
   lateMs: Type.Optional(
-    count("Refuse if the cluster's wall clock is later than the slot by more than this."),
+    count("Reject the claim if the cluster's wall clock is more than this far past the slot."),
   ),
 });
 export const SlotClaimResult = Granted;
 
 const Outcome = Type.Union([Type.Literal("done"), Type.Literal("failed"), Type.Literal("unused")], {
   description:
-    "unused: its work never began. The run can be claimed again, whatever onAbandon says.",
+    "`unused` means that the work never started. The run can then be claimed again, regardless of onAbandon.",
 });
 const outcome = {
   outcome: Outcome,
-  note: Type.Optional(remark("For people.")),
+  note: Type.Optional(remark("A human-readable note.")),
 };
 export const SlotFinishParams = Type.Union([
   record({ key: Key, ...outcome }),
@@ -72,7 +74,7 @@ export const SlotFinishResult = record({
 
 export const SlotListParams = record({
   job: Name,
-  before: Type.Optional(count("Only runs of slots below this one; for paging.")),
+  before: Type.Optional(count("Only runs with a slot below this number. Used for pagination.")),
   limit: Type.Optional(
     count("The maximum number to return; default 1000.", 1, LIMITS.rangeRecords),
   ),
@@ -87,23 +89,32 @@ const Run = record({
       Type.Literal("failed"),
       Type.Literal("abandoned"),
     ],
-    { description: "running: it is claimed now; abandoned: its claim ended without outcome." },
+    {
+      description:
+        "A `running` run is currently claimed. An `abandoned` run lost its claim without reporting an outcome.",
+    },
   ),
   owner: Type.Optional(Owner),
   token: Token,
   note: Type.Optional(remark("The note given with its outcome.")),
   progress: Type.Optional(remark("Progress, as reported by the holder.")),
   heldMs: Type.Optional(
-    count("How long it took, or has taken so far; some runs that 0.1.0 recorded lack it."),
+    count(
+      "How long the run took, or has taken so far. Absent for some runs that version 0.1.0 recorded.",
+    ),
   ),
   endedAtMs: Type.Optional(
-    count("When it ended, by the cluster's wall clock, in milliseconds since 1970."),
+    count(
+      "When the run ended according to the cluster's wall clock, in milliseconds since the Unix epoch.",
+    ),
   ),
 });
 export const SlotListResult = record({
-  runs: Type.Array(Run, { description: "The last slot first." }),
-  more: flag("Whether there are runs of lower slots."),
-  floor: Type.Optional(count("Runs of slots below it are over, and forgotten.")),
+  runs: Type.Array(Run, { description: "The runs, latest slot first." }),
+  more: flag("Whether there are runs with earlier slots."),
+  floor: Type.Optional(
+    count("Runs with a slot below this number count as finished and are no longer recorded."),
+  ),
   revision: Revision,
   lastKnown: Type.Optional(LastKnown),
 });
@@ -114,12 +125,12 @@ const Outcomes = Type.Union([
   Type.Literal("abandoned"),
 ]);
 export const SlotJobsParams = record({
-  prefix: Type.Optional(text("Only jobs whose names begin with it.")),
-  after: Type.Optional(text("Begin after this name; for paging.")),
+  prefix: Type.Optional(text("Only jobs whose names begin with this prefix.")),
+  after: Type.Optional(text("Start after this name. Used for pagination.")),
   limit: Type.Optional(
     count("The maximum number to return; default 1000.", 1, LIMITS.rangeRecords),
   ),
-  runs: Type.Optional(count("Also return so many of the last runs of each job.", 1, 20)),
+  runs: Type.Optional(count("Also return this many recent runs of each job.", 1, 20)),
   onlyVisible: Type.Optional(OnlyVisible),
   consistency: Type.Optional(Consistency),
 });
@@ -127,26 +138,29 @@ export const SlotJobsResult = record({
   jobs: Type.Array(
     record({
       job: Name,
-      runs: count("How many runs that are over are remembered."),
+      runs: count("The number of finished runs on record."),
       lastSlot: Type.Optional(Slot),
       lastState: Type.Optional(Outcomes),
       lastRuns: Type.Optional(
         Type.Array(Run, {
-          description: "With `runs`: those in progress too, the last slot first.",
+          description:
+            "With `runs`, the recent runs including those in progress, latest slot first.",
         }),
       ),
     }),
   ),
-  more: flag("Whether there are more."),
+  more: flag("Whether more results are available."),
   next: Type.Optional(NextName),
   lastKnown: Type.Optional(LastKnown),
 });
 export const SlotForgetParams = record({ job: Name });
-export const SlotForgetResult = record({ forgotten: count("How many runs.") });
+export const SlotForgetResult = record({
+  forgotten: count("The number of runs that were forgotten."),
+});
 
 export const SLOT_OPERATIONS = {
   "slot.claim": {
-    description: "Claims one scheduled run of a job, for this client alone.",
+    description: "Claims one scheduled run of a job exclusively for this client.",
     params: SlotClaimParams,
     rule: leaseRule,
     result: SlotClaimResult,
@@ -163,13 +177,14 @@ export const SLOT_OPERATIONS = {
     ],
   },
   "slot.finish": {
-    description: "Ends a claim with an outcome. The run is then over, unless the claim was unused.",
+    description:
+      "Ends a claim with an outcome. The run is then finished, unless the outcome is `unused`.",
     params: SlotFinishParams,
     result: SlotFinishResult,
     errors: ["SLOT_CLOSED", "NOT_A_CLAIM", ...GUARDED],
   },
   "slot.list": {
-    description: "Lists the runs of a job: those claimed now, and how the last ones ended.",
+    description: "Lists the runs of a job that are in progress, and the outcomes of recent runs.",
     params: SlotListParams,
     result: SlotListResult,
     errors: [],
@@ -181,7 +196,8 @@ export const SLOT_OPERATIONS = {
     errors: [],
   },
   "slot.forget": {
-    description: "Forgets a job with all runs that are over: they could be claimed again.",
+    description:
+      "Deletes the record of a job and its finished runs, so that those runs can be claimed again.",
     params: SlotForgetParams,
     result: SlotForgetResult,
     errors: ["STATE_FULL"],

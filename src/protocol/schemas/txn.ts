@@ -44,7 +44,7 @@ import { txnRule } from "./rules.js";
 
 const span = {
   key: Type.Optional(Key),
-  rangeEnd: Type.Optional(bytes("With `key`: up to and without this one.")),
+  rangeEnd: Type.Optional(bytes("The exclusive end of the range that starts at `key`.")),
   toEnd: Type.Optional(ToEnd),
   prefix: Type.Optional(Prefix),
 };
@@ -64,7 +64,7 @@ const compareNumber = record({
     Type.Literal("modRevision"),
   ]),
   op,
-  to: count("The number to compare with; an absent key has 0."),
+  to: count("The number to compare with. A key that does not exist compares as 0."),
 });
 const compareValue = record({ ...span, target: Type.Literal("value"), op, value: Value });
 const compareLease = record({
@@ -76,13 +76,13 @@ const compareLease = record({
 
 const comparison = Type.Union([compareNumber, compareValue, compareLease], {
   description:
-    "Over a range it must hold for every key in it; an empty range compares as one absent key.",
+    "For a range, the comparison must hold for every key. An empty range is treated as one key that does not exist.",
 });
 
 const ttl = {
   ttlMs: Type.Optional(
     count(
-      "In place of `lease`: the key is deleted after so long.",
+      "Delete the key after this time. Use instead of `lease`.",
       LIMITS.ttlMinMs,
       LIMITS.leaseTtlMaxMs,
     ),
@@ -96,7 +96,9 @@ const putStep = record({
     lease: Type.Optional(Lease),
     ...ttl,
     directory: Type.Optional(
-      flag("When the key's lease ends, the keys that begin with this one go too, up to 100,000."),
+      flag(
+        "When the key's lease ends, also delete up to 100,000 keys that have this key as a prefix.",
+      ),
     ),
     cause: Type.Optional(
       Type.Union(
@@ -107,7 +109,7 @@ const putStep = record({
           Type.Literal("compareAndSwap"),
           Type.Literal("refresh"),
         ],
-        { description: "Told to watchers: what a client of etcd's v2 API did." },
+        { description: "The etcd v2 action that is reported to watchers." },
       ),
     ),
     ...kept,
@@ -116,12 +118,14 @@ const putStep = record({
 });
 const appendStep = record({
   append: record({
-    prefix: bytes("The sequenced key is created below it.", LIMITS.nameBytes),
+    prefix: bytes("The prefix under which the sequenced key is created.", LIMITS.nameBytes),
     value: Value,
     lease: Type.Optional(Lease),
     ...ttl,
     sequence: Type.Optional(
-      text("The key ends in the next number of this sequence, in 16 digits, not in its revision."),
+      text(
+        "End the key with the next number of this sequence, as 16 digits, instead of with its revision.",
+      ),
     ),
   }),
 });
@@ -166,7 +170,7 @@ const stepResult = Type.Union([
   record({
     append: record({
       ...KvAppendResult.properties,
-      number: Type.Optional(count("With `sequence`: the number that the key ends in.", 1)),
+      number: Type.Optional(count("With `sequence`, the number at the end of the key.", 1)),
     }),
   }),
   record({ delete: KvDeleteResult }),
@@ -180,7 +184,7 @@ const result = record({
   succeeded: flag("Whether the comparisons held."),
   revision: Revision,
   results: Type.Array(Type.Ref("StepResult"), {
-    description: "One for each step of the executed branch.",
+    description: "One result for each step of the executed branch.",
   }),
 });
 export const KvTxnResult = Type.Unsafe<TxnResult>(

@@ -9,16 +9,20 @@ import { spanRule } from "./rules.js";
 
 export const WatchStartParams = record({
   key: Type.Optional(Key),
-  rangeEnd: Type.Optional(bytes("With `key`: up to and without this one.")),
+  rangeEnd: Type.Optional(bytes("The exclusive end of the range that starts at `key`.")),
   toEnd: Type.Optional(ToEnd),
   prefix: Type.Optional(Prefix),
-  from: Type.Optional(count("The first revision to report, inclusive; 0 or absent: from now on.")),
-  prev: Type.Optional(
-    flag(
-      "Include the record before each change; at most 4 MiB of former values for each revision.",
+  from: Type.Optional(
+    count(
+      "The first revision to report, inclusive. If 0 or omitted, only future changes are reported.",
     ),
   ),
-  keysOnly: Type.Optional(flag("Leave the values out.")),
+  prev: Type.Optional(
+    flag(
+      "Include the previous record with each change, up to 4 MiB of previous values per revision.",
+    ),
+  ),
+  keysOnly: Type.Optional(flag("Omit the values.")),
   kinds: Type.Optional(
     Type.Array(Type.Union([Type.Literal("put"), Type.Literal("delete")]), {
       minItems: 1,
@@ -33,7 +37,7 @@ export const WatchStartResult = record({
 
 export const WATCH_OPERATIONS = {
   "watch.start": {
-    description: "Pushes the changes of a key or range, from a revision on.",
+    description: "Streams the changes to a key or range, starting at a revision.",
     params: WatchStartParams,
     rule: spanRule,
     result: WatchStartResult,

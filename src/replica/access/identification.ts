@@ -44,11 +44,11 @@ const unknown = (reason: string, message: string): Failure => ({
 
 const UNKNOWN_TOKEN = unknown(
   "token",
-  "the token is unknown, has ended, or was revoked: log in again, or get a new one",
+  "the token is unknown, has expired or was revoked; log in again or get a new token",
 );
 
 const noSuchName = (name: string): Failure =>
-  unknown("certificate", `there is no user ${name}, as which the certificate names the client`);
+  unknown("certificate", `the client certificate names the user ${name}, which does not exist`);
 
 export class Identification {
   readonly #core: IdentificationCore;
@@ -152,7 +152,7 @@ export class Identification {
    */
   #whenCaughtUp(run: () => void, fail: (failure: Failure) => void): void {
     const { log, reads } = this.#core;
-    if (log.leadership().leader === null) fail(unavailable("the login was not checked", null));
+    if (log.leadership().leader === null) fail(unavailable("the login could not be checked", null));
     else reads.read({ run, fail });
   }
 

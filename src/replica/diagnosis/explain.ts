@@ -55,7 +55,7 @@ export function explain(core: ExplainSources, question: Question): Explained {
   const said = [
     quietForMs === 0
       ? ""
-      : `The cluster was restored from a backup, and grants nothing for ${formatDuration(quietForMs)}.`,
+      : `The cluster was restored from a backup and will not grant locks for another ${formatDuration(quietForMs)}.`,
     worst === undefined ? usesText(uses) : `${worst.cause} ${worst.advice}`,
     // The last known state stands below what is wrong with the cluster.
     lost === undefined ? "" : usesText(uses),
@@ -98,7 +98,7 @@ function returnedRun(machine: StateMachine, name: string): Use | null {
     isJob = runOfLock(facts.name) === name;
   });
   return isJob
-    ? { kind: "job", state: "Its last run ended early, and can be claimed again." }
+    ? { kind: "job", state: "The last run stopped without an outcome and can be claimed again." }
     : null;
 }
 
@@ -140,16 +140,18 @@ function waitsItself(
   if (awaited.length === 0) return null;
   const waits = awaited.find(one => sees({ kind: "lock", name: one.name }));
   if (waits === undefined)
-    return { cause: "Its holder itself waits for a lock that you have no permission to see." };
+    return {
+      cause: "The holder is itself waiting for a lock that you do not have permission to see.",
+    };
   const { bytes } = moment;
-  const cause = `Its holder itself waits for ${shownText(bytes, waits.name)}, for ${formatDuration(moment.nowMs - waits.sinceMs)}.`;
+  const cause = `The holder has itself been waiting for ${shownText(bytes, waits.name)} for ${formatDuration(moment.nowMs - waits.sinceMs)}.`;
   return { cause, ...command(moment, "why", waits.name) };
 }
 
 function unusedText({ bytes }: Moment, similar: Explained["similar"]): string {
   const names = similar.map(({ kind, name }) => `${shownText(bytes, name)} (${kind})`).join(", ");
-  const alike = names === "" ? "" : ` Similar: ${names}.`;
-  return `No lock, election, queue or job of this name is known: it was never used, or long ago.${alike}`;
+  const alike = names === "" ? "" : ` Similar names: ${names}.`;
+  return `No lock, election, queue or job has this name. The name was never used, or was last used too long ago to be remembered.${alike}`;
 }
 
 function nextCommand(

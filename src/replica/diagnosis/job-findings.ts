@@ -6,7 +6,7 @@ import { formatDuration } from "holdfast-protocol";
 import type { SlotRun } from "../../state/index.js";
 import { command, type Finding, type Moment } from "./finding.js";
 import { isTime, timeText } from "./runs.js";
-import { shownText } from "./words.js";
+import { plural, shownText } from "./words.js";
 
 /** From so many runs on one can say when the next is due. */
 const FEWEST_RUNS = 4;
@@ -29,7 +29,9 @@ function failedRun(moment: Moment, name: string, [last]: readonly SlotRun[]): Fi
   const sinceMs = Math.max(0, moment.wallMs - (last.endedWallMs ?? moment.wallMs));
   const host = last.owner === "" ? "" : ` on ${shownText(moment.bytes, last.owner)}`;
   const note = last.note === "" ? "" : `: ${shownText(moment.bytes, last.note)}`;
-  const run = isTime(last.slot) ? `Its last run, of ${timeText(last.slot)},` : "Its last run";
+  const run = isTime(last.slot)
+    ? `The last run, scheduled for ${timeText(last.slot)},`
+    : "The last run";
   const how = last.state === "failed" ? "failed" : "was abandoned";
   return {
     kind: "job",
@@ -39,7 +41,8 @@ function failedRun(moment: Moment, name: string, [last]: readonly SlotRun[]): Fi
     cause: `${run} ${how}${host}${note}.`,
     sinceMs,
     waitingCount: 0,
-    advice: "Mend the cause. The next run is the next try; to repeat this one, use once --retry.",
+    advice:
+      "Fix the cause. Then wait for the next run, or retry this run with holdfast once --retry.",
     ...command(moment, "runs", name),
   };
 }
@@ -60,17 +63,20 @@ function lateRun(moment: Moment, name: string, runs: readonly SlotRun[]): Findin
   const lateMs = moment.wallMs - dueMs;
   if (lateMs < Math.max(MIN_LATE_MS, gapMs * LATE_PART)) return null;
   const missed = Math.floor(lateMs / gapMs);
-  const times = missed > 0 ? `, and ${missed} more since` : "";
+  const times =
+    missed > 0
+      ? `, and ${plural(missed, "later run")} ${missed === 1 ? "was" : "were"} also missed`
+      : "";
   return {
     kind: "job",
     name,
     code: "run-late",
     severity: missed >= GIVEN_UP ? "notice" : "warning",
-    cause: `The run that was due at ${timeText(dueMs)}, ${formatDuration(lateMs)} ago, has not begun${times}.`,
+    cause: `The run that was due at ${timeText(dueMs)}, ${formatDuration(lateMs)} ago, has not started${times}.`,
     sinceMs: lateMs,
     waitingCount: missed + 1,
     advice:
-      "Check that cron or the service that starts it runs; if the job is no more, use runs --forget.",
+      "Check that cron, or the service that starts the job, is running. If the job has been retired, use holdfast runs --forget.",
     ...command(moment, "runs", name),
   };
 }

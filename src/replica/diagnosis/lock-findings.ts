@@ -3,7 +3,7 @@ import { formatDuration } from "holdfast-protocol";
 import type { LockFacts } from "../../state/index.js";
 import type { LastKeepAlive } from "../leases/lease-clock.js";
 import { command, type Finding, type Moment } from "./finding.js";
-import { othersWait, ownerText, shownText } from "./words.js";
+import { ownerText, shownText, waitersText } from "./words.js";
 
 const MINUTE = 60_000;
 /** A shorter wait is nothing unusual, whatever the lock's past. */
@@ -39,7 +39,7 @@ function subject({ bytes, nowMs }: Moment, facts: Held) {
     ...(owner === "" ? {} : { waiters: [shownText(bytes, owner)] }),
     key: holder.key,
     token: holder.createRevision,
-    waits: waiterCount === 0 ? "" : ` ${othersWait(waiterCount)}, for ${formatDuration(waitedMs)}.`,
+    waits: waiterCount === 0 ? "" : ` ${waitersText(waiterCount, waitedMs)}`,
     who: ownerText(bytes, holder.request?.owner ?? "", holder.lease),
   } as const;
 }
@@ -59,8 +59,8 @@ export function silentHolder(
   if (!isHeld(facts)) return null;
   const { waits, who, ...about } = subject(moment, facts);
   const atLeast = lastKeepAlive.isKnown ? "" : "at least ";
-  const silence = `no sign of life for ${atLeast}${formatDuration(lastKeepAlive.silentMs)}`;
-  const end = `its lease ends in ${formatDuration(lastKeepAlive.remainingMs)}`;
+  const silence = `no keep-alive for ${atLeast}${formatDuration(lastKeepAlive.silentMs)}`;
+  const end = `its lease expires in ${formatDuration(lastKeepAlive.remainingMs)}`;
   return {
     ...about,
     code: "holder-silent",
@@ -70,9 +70,9 @@ export function silentHolder(
     cause: `${who} is probably dead: ${silence}, and ${end}.${waits}`,
     sinceMs: lastKeepAlive.silentMs,
     advice:
-      "Check that its process has ended, then break the grant; or wait until the lease has ended.",
+      "Check that the holder's process has exited and then break the lock, or wait for the lease to expire.",
     action: "break",
-    ...command(moment, "break", facts.name, ...grantOf(facts), "--reason", "no sign of life"),
+    ...command(moment, "break", facts.name, ...grantOf(facts), "--reason", "no keep-alive"),
   };
 }
 
@@ -87,9 +87,9 @@ export function stuckProgress(moment: Moment, facts: LockFacts): Finding | null 
     ...about,
     code: "progress-stuck",
     severity: about.waitingCount > 0 ? "warning" : "notice",
-    cause: `${who} lives, but its progress "${said}" has not changed for ${formatDuration(sinceMs)}.${waits}`,
+    cause: `${who} is alive, but its progress "${said}" has not changed for ${formatDuration(sinceMs)}.${waits}`,
     sinceMs,
-    advice: "Look at what its process does, or ask it to release the lock.",
+    advice: "Check what the holder is doing, or ask it to release the lock.",
     action: "yield",
     ...command(moment, "yield", facts.name),
   };
@@ -103,14 +103,14 @@ export function longWait(moment: Moment, facts: LockFacts, usualMs: number | nul
   if (waitedMs < Math.max(SHORTEST_LONG_WAIT_MS, USUAL_FACTOR * usualMs)) return null;
   const { waits, who, ...about } = subject(moment, facts as Held);
   const heldMs = Math.max(0, moment.nowMs - (facts.holder.request?.grantedMs ?? 0));
-  const usual = `the last holders took ${formatDuration(usualMs)} at most`;
+  const usual = `recent holders needed at most ${formatDuration(usualMs)}`;
   return {
     ...about,
     code: "wait-long",
     severity: "warning",
-    cause: `${who} has held it for ${formatDuration(heldMs)}; ${usual}.${waits}`,
+    cause: `${who} has held the lock for ${formatDuration(heldMs)}; ${usual}.${waits}`,
     sinceMs: waitedMs,
-    advice: "Look at what its process does, or ask it to release the lock.",
+    advice: "Check what the holder is doing, or ask it to release the lock.",
     action: "yield",
     ...command(moment, "yield", facts.name),
   };

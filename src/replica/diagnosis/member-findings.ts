@@ -4,7 +4,7 @@ import { formatNodeId, type NodeId } from "../../base/ids.js";
 import type { LogMember } from "../../log/port/index.js";
 import { command, type Finding, type FindingCode, type Moment, type Severity } from "./finding.js";
 import type { NodeReport } from "./node-report.js";
-import { shownText } from "./words.js";
+import { plural, shownText } from "./words.js";
 
 const DAY = 86_400_000;
 const GIB = 1024 ** 3;
@@ -87,20 +87,20 @@ function withoutMajority(moment: Moment, cluster: ClusterView): Finding | null {
   const isLost = needed > 0;
   const seen = `${reachable} of ${voters} members ${reachable === 1 ? "is" : "are"} reachable`;
   const waits =
-    waitingFor === "" ? "" : ` This node waits for ${moment.bytes.utf8Encode(waitingFor)}.`;
+    waitingFor === "" ? "" : ` This node is waiting for ${moment.bytes.utf8Encode(waitingFor)}.`;
   return {
     code: "no-majority",
     severity: "critical",
     kind: "cluster",
     name: cluster.clusterId,
     cause:
-      `${isLost ? `No majority: ${seen}` : `No leader is known, though ${seen}`}. No lock can be ` +
-      `taken or released, and nothing can be written; leases do not end meanwhile.${waits}`,
+      `${isLost ? `No majority: ${seen}` : `No leader is known, though ${seen}`}. Locks cannot be ` +
+      `acquired or released, and writes fail. Leases do not expire in the meantime.${waits}`,
     sinceMs: leaderlessMs,
     waitingCount: 0,
     advice: isLost
-      ? `Start ${needed === missing.length ? names : `${needed} of ${names}`}. What is shown is the last known state.`
-      : "Look at the logs of the nodes. What is shown is the last known state.",
+      ? `Start ${needed === missing.length ? names : `${needed} of ${names}`}. The information shown is the last known state.`
+      : "Check the logs of the nodes. The information shown is the last known state.",
     ...command(moment, "status"),
   };
 }
@@ -121,20 +121,20 @@ function away(moment: Moment, cluster: ClusterView, member: MemberView): Finding
   const { spare } = reserveOf(cluster);
   const follows =
     role === "learner"
-      ? "It does not vote, so nothing else changes."
+      ? "It is a learner, so the majority is not affected."
       : spare === 0
-        ? "The cluster works; if one more member stops, no lock can be taken."
-        : `The cluster works, and ${spare} more may stop.`;
+        ? "The cluster is available, but will lose its majority if one more member fails."
+        : `The cluster is available and can tolerate ${plural(spare, "more failure")}.`;
   const isNew = clientUrls.length === 0;
   return {
     ...about(moment, member, "member-away", "warning"),
     cause: isNew
-      ? `It has not been started yet. ${follows}`
-      : `This node has not reached it for ${formatDuration(awayMs)}. ${follows}`,
+      ? `The member has not been started yet. ${follows}`
+      : `The member has been unreachable from this node for ${formatDuration(awayMs)}. ${follows}`,
     sinceMs: awayMs,
     advice: isNew
-      ? "Start it, or remove it from the cluster."
-      : "Start it, or look at the network between them; replace it if it is lost.",
+      ? "Start the member, or remove it from the cluster."
+      : "Start the member, or check the network connection to it. Replace the member if it cannot be recovered.",
     ...command(moment, "status"),
   };
 }
@@ -144,9 +144,9 @@ function behind(moment: Moment, member: MemberView): Finding | null {
   if (lagMs < BEHIND_MS) return null;
   return {
     ...about(moment, member, "member-behind", "warning"),
-    cause: `It is ${formatDuration(lagMs)} behind. Until it has caught up, it cannot replace another member.`,
+    cause: `The member is ${formatDuration(lagMs)} behind. Until it catches up, it cannot take over if another member fails.`,
     sinceMs: lagMs,
-    advice: "Look at its disk, its processor and its network, and at its log.",
+    advice: "Check the member's disk, CPU, network and log.",
     ...command(moment, "status"),
   };
 }
@@ -186,12 +186,12 @@ function certificate(
   if (leftMs > CERTIFICATE_SOON_MS) return null;
   const isNow = leftMs < CERTIFICATE_NOW_MS;
   const when =
-    leftMs > 0 ? `ends in ${formatDuration(leftMs)}` : `ended ${formatDuration(-leftMs)} ago`;
+    leftMs > 0 ? `expires in ${formatDuration(leftMs)}` : `expired ${formatDuration(-leftMs)} ago`;
   const whom = purpose === "peer" ? "other members" : "clients";
   return {
     ...about(moment, member, "certificate-ends", isNow ? "critical" : "warning"),
-    cause: `Its certificate for ${whom} ${when}. After that they refuse to connect to it.`,
-    advice: "Put a new certificate in the same file: the node reads it without a restart.",
+    cause: `The member's certificate for ${whom} ${when}. They cannot connect to a member with an expired certificate.`,
+    advice: "Replace the certificate file. The node reloads it without a restart.",
   };
 }
 
@@ -200,7 +200,7 @@ function disk(moment: Moment, member: MemberView, free: number | undefined): Fin
   const isFull = free < DISK_FULL_BYTES;
   return {
     ...about(moment, member, "disk-full", isFull ? "critical" : "warning"),
-    cause: `The disk of its data directory has ${Math.floor(free / 1024 ** 2)} MiB left. The node stops when it is full.`,
+    cause: `The disk that holds the data directory has ${Math.floor(free / 1024 ** 2)} MiB left. The node exits when the disk is full.`,
     advice: "Free some space, or move the data directory to a larger disk.",
   };
 }
@@ -211,7 +211,8 @@ function heap(moment: Moment, member: MemberView, report: NodeReport): Finding |
   const percent = Math.floor((100 * heapUsedBytes) / heapLimitBytes);
   return {
     ...about(moment, member, "heap-full", "warning"),
-    cause: `${percent} % of its heap is in use. The node ends when it is full.`,
-    advice: "Give it more with NODE_OPTIONS=--max-old-space-size, or delete what is not needed.",
+    cause: `${percent} % of the heap is in use. The node crashes when the heap is full.`,
+    advice:
+      "Increase the heap with NODE_OPTIONS=--max-old-space-size, or delete data that is no longer needed.",
   };
 }

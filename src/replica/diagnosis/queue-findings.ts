@@ -30,19 +30,21 @@ function pausedQueue(moment: Moment, queue: WorkQueueView): Finding {
   const sinceMs = atMs > 0 ? Math.max(0, moment.nowMs - atMs) : null;
   const items = counts.ready + counts.blocked;
   const who = by === "" ? "" : ` by ${shownText(moment.bytes, by)}`;
-  const since = sinceMs === null ? "" : ` for ${formatDuration(sinceMs)}`;
+  const since = sinceMs === null ? "" : ` ${formatDuration(sinceMs)} ago`;
   const reason = why === "" ? "" : `: "${shownText(moment.bytes, why)}"`;
   const oldestMs = readySinceMs === null ? 0 : moment.nowMs - readySinceMs;
   const oldest =
-    items === 0 ? "No item waits." : `${waiting(items, "item")}, for ${formatDuration(oldestMs)}.`;
+    items === 0
+      ? "No items are waiting."
+      : `${waiting(items, "item")} for ${formatDuration(oldestMs)}.`;
   return {
     ...subject(queue),
     code: "queue-paused",
     severity: items > 0 ? "warning" : "notice",
-    cause: `It is paused${who}${since}${reason}. ${oldest}`,
+    cause: `The queue was paused${who}${since}${reason}. ${oldest}`,
     ...(sinceMs === null ? {} : { sinceMs }),
     waitingCount: items,
-    advice: "Resume it when the reason is over.",
+    advice: "Resume the queue when the pause is no longer needed.",
     action: "resume",
     ...command(moment, "queue", "configure", queue.name, "--resume"),
   };
@@ -58,10 +60,10 @@ function withoutWorker(moment: Moment, queue: WorkQueueView): Finding | null {
     ...subject(queue),
     code: "no-worker",
     severity: "warning",
-    cause: `No worker takes its items. ${waiting(counts.ready, "item")}, for ${formatDuration(sinceMs)}.`,
+    cause: `No worker is claiming items. ${waiting(counts.ready, "item")} for ${formatDuration(sinceMs)}.`,
     sinceMs,
     waitingCount: counts.ready,
-    advice: "Start a worker, or look why it does not run.",
+    advice: "Start a worker, or find out why the workers are not running.",
     ...command(moment, "queue", "items", queue.name),
   };
 }
@@ -75,10 +77,10 @@ function blockedGroup(moment: Moment, queue: WorkQueueView, item: QueueItem): Fi
     ...subject(queue),
     code: "dead-item-blocks",
     severity: blocked > 0 ? "warning" : "notice",
-    cause: `Item ${item.id} failed ${plural(item.attempt, "time")} and keeps its group "${group}" waiting${error}.`,
+    cause: `Item ${item.id} failed ${plural(item.attempt, "time")} and is blocking its group "${group}"${error}.`,
     sinceMs,
     waitingCount: blocked,
-    advice: "Mend the cause and have it tried again, or delete it.",
+    advice: "Fix the cause and requeue the item, or delete the item.",
     action: "requeue",
     itemId: item.id,
     ...command(moment, "queue", "requeue", queue.name, String(item.id)),
@@ -91,9 +93,9 @@ function deadItems(moment: Moment, queue: WorkQueueView): Finding {
     ...subject(queue),
     code: "dead-items",
     severity: "notice",
-    cause: `${plural(dead, "item")} failed and will not be tried again.`,
+    cause: `${plural(dead, "item")} failed and will not be retried.`,
     waitingCount: 0,
-    advice: "Look at their errors; then have them tried again, or delete them.",
+    advice: "Check the errors, then requeue or delete the items.",
     action: "requeue",
     ...command(moment, "queue", "items", queue.name, "--dead"),
   };

@@ -24,11 +24,12 @@ export function silentWorker(
     code: "holder-silent",
     severity: remainingMs > SOON_MS ? "warning" : "notice",
     cause:
-      `${who} has ${plural(items, "item")} and is probably dead: no sign of life for ${silence}. ` +
-      `Others get them when its lease ends, in ${formatDuration(remainingMs)}.`,
+      `${who} holds ${plural(items, "item")} and is probably dead: no keep-alive for ${silence}. ` +
+      `Other workers can take over when its lease expires in ${formatDuration(remainingMs)}.`,
     sinceMs: silentMs,
     waitingCount: items,
-    advice: "Wait, or have the items tried again by another worker.",
+    advice:
+      "Wait for the lease to expire, or revoke it so that another worker can retry the items.",
     ...command(moment, "queue", "items", queue),
   };
 }

@@ -12,7 +12,7 @@ import type { Moment } from "./finding.js";
 import { isElection, waitOf } from "./lock-findings.js";
 import { isTime, timeText } from "./runs.js";
 import type { Workers } from "./survey.js";
-import { othersWait, ownerText, plural, shownText } from "./words.js";
+import { ownerText, plural, shownText, waitersText } from "./words.js";
 
 type Use = ResultOf<"diagnosis.explain">["uses"][number];
 
@@ -26,35 +26,32 @@ export function lockUse(
   const { holder, holderCount, waiterCount } = facts;
   const kind = isElection(facts) ? "election" : "lock";
   const verb = kind === "election" ? "led" : "held";
-  const waits =
-    waiterCount === 0
-      ? ""
-      : ` ${othersWait(waiterCount)}, for ${formatDuration(waitOf(moment, facts))}.`;
+  const waits = waiterCount === 0 ? "" : ` ${waitersText(waiterCount, waitOf(moment, facts))}`;
   if (holderCount > 0 && holder?.request != null) {
     const who = ownerText(moment.bytes, holder.request.owner, holder.lease);
     const heldFor = formatDuration(moment.nowMs - holder.request.grantedMs);
     const more = holderCount > 1 ? ` and ${holderCount - 1} more` : "";
     const life = keepAliveText(lastKeepAlives.get(holder.lease));
-    return { kind, state: `It is ${verb} by ${who}${more} for ${heldFor}${life}.${waits}` };
+    return { kind, state: `It has been ${verb} by ${who}${more} for ${heldFor}${life}.${waits}` };
   }
   if (holderCount > 0)
-    return { kind, state: `It is in lock-delay, since its holder's lease expired.${waits}` };
+    return { kind, state: `It is in lock-delay because its holder's lease expired.${waits}` };
   const [last] = inspectLock(machine.state, name, 1).recent;
   if (last === undefined && waiterCount === 0) return null;
   const before =
     last === undefined
       ? ""
-      : `; ${ownerText(moment.bytes, last.owner, last.lease)} had it until ${formatDuration(moment.nowMs - last.endedMs)} ago (${last.reason})`;
+      : `; ${ownerText(moment.bytes, last.owner, last.lease)} held it until ${formatDuration(moment.nowMs - last.endedMs)} ago (${last.reason})`;
   return { kind, state: `It is free${before}.${waits}` };
 }
 
-/** `, last sign of life 3 s ago`; "" if nothing is known. */
+/** Returns a clause about the holder's last keep-alive and its lease, or "" if unknown. */
 function keepAliveText(lastKeepAlive: LastKeepAlive | undefined): string {
   if (lastKeepAlive === undefined) return "";
-  const ends = `its lease has ${formatDuration(lastKeepAlive.remainingMs)} left`;
+  const ends = `the lease has ${formatDuration(lastKeepAlive.remainingMs)} left`;
   return lastKeepAlive.isKnown
-    ? `, last sign of life ${formatDuration(lastKeepAlive.silentMs)} ago, ${ends}`
-    : `, ${ends}`;
+    ? `; the last keep-alive was ${formatDuration(lastKeepAlive.silentMs)} ago, and ${ends}`
+    : `; ${ends}`;
 }
 
 export function queueUse(moment: Moment, queue: WorkQueueView, workers?: Workers): Use | null {
@@ -68,7 +65,7 @@ export function queueUse(moment: Moment, queue: WorkQueueView, workers?: Workers
   const oldest =
     readySinceMs === null
       ? ""
-      : `; the next has waited for ${formatDuration(moment.nowMs - readySinceMs)}`;
+      : `; the next item has been waiting for ${formatDuration(moment.nowMs - readySinceMs)}`;
   const who = plural(workers?.size ?? 0, "worker");
   return { kind: "queue", state: `The queue has ${who} and ${items}${oldest}.` };
 }
@@ -79,16 +76,16 @@ export function jobUse(
   [last]: readonly SlotRun[],
 ): Use | null {
   if (last === undefined) return null;
-  const run = isTime(last.slot) ? `of ${timeText(last.slot)}` : `${last.slot}`;
+  const run = isTime(last.slot) ? `scheduled for ${timeText(last.slot)}` : `for slot ${last.slot}`;
   const host = last.owner === "" ? "" : ` on ${shownText(bytes, last.owner)}`;
   if (last.state === "running")
     return {
       kind: "job",
-      state: `The run ${run} is in progress${host} for ${formatDuration(last.heldMs ?? 0)}.`,
+      state: `The run ${run} has been in progress${host} for ${formatDuration(last.heldMs ?? 0)}.`,
     };
   const { endedWallMs = wallMs } = last;
   const ago = formatDuration(wallMs - endedWallMs);
   const how =
-    last.state === "done" ? "ended well" : last.state === "failed" ? "failed" : "was abandoned";
+    last.state === "done" ? "succeeded" : last.state === "failed" ? "failed" : "was abandoned";
   return { kind: "job", state: `The last run, ${run}, ${how}${host} ${ago} ago.` };
 }

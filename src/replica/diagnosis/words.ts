@@ -1,12 +1,14 @@
 /** How findings are put into words: counts, names, and commands for a shell. */
+import { formatDuration } from "holdfast-protocol";
 import type { Bytes } from "../../base/ports.js";
 
-/** `1 item waits`, `2 items wait`: the verb without its ending. */
+/** Returns `1 item has been waiting` or `2 items have been waiting`. */
 export const waiting = (count: number, one: string): string =>
-  count === 1 ? `1 ${one} waits` : `${count} ${one}s wait`;
+  count === 1 ? `1 ${one} has been waiting` : `${count} ${one}s have been waiting`;
 
-/** `1 waits`, `3 wait` */
-export const othersWait = (count: number): string => (count === 1 ? "1 waits" : `${count} wait`);
+/** Describes the queue of a lock. `waitedMs` is how long its first request has waited. */
+export const waitersText = (count: number, waitedMs: number): string =>
+  `${waiting(count, "request")} for ${count === 1 ? "" : "up to "}${formatDuration(waitedMs)}.`;
 
 export const plural = (count: number, one: string): string =>
   `${count} ${one}${count === 1 ? "" : "s"}`;

@@ -62,7 +62,7 @@ function readLeases(from: Reader): string[] {
   const leases: string[] = [];
   for (let i = 0; i < length; i++) {
     const lease = from.string("lease", 16);
-    if (!isLeaseId(lease)) throw from.error("lease", "is not a lease's id");
+    if (!isLeaseId(lease)) throw from.error("lease", "is not a lease id");
     leases.push(lease);
   }
   from.end("leases");

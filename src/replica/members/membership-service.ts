@@ -23,11 +23,11 @@ import { type Addition, type MemberReply, type MemberRequest, viewOf } from "./r
 type Done = (reply: MemberReply) => void;
 
 const WHAT: Readonly<Record<MemberRequest["kind"], string>> = {
-  add: "the member is not added",
-  promote: "the member is not promoted",
-  remove: "the member is not removed",
-  transfer: "leadership is not handed over",
-  update: "the member is not updated",
+  add: "the member was not added",
+  promote: "the member was not promoted",
+  remove: "the member was not removed",
+  transfer: "leadership was not transferred",
+  update: "the member was not updated",
 };
 
 /**
@@ -54,7 +54,7 @@ export class MembershipService {
   /** Calls `done` once, possibly at once. */
   request(request: MemberRequest, done: Done): void {
     if (this.#underWay >= MAX_UNDER_WAY) {
-      done(failed(overloaded("changes of members", MAX_UNDER_WAY)));
+      done(failed(overloaded("membership changes", MAX_UNDER_WAY)));
       return;
     }
     this.#underWay++;
@@ -74,7 +74,7 @@ export class MembershipService {
     }
     const removal = this.#resultOfOwnRemoval(leader, request);
     this.#rpc.callLeader(MEMBERS, request, reply => {
-      const lost = "it was forwarded to the leader and the response was lost";
+      const lost = "the request was forwarded to the leader and the response was lost";
       done(reply ?? removal() ?? failed(outcomeUnknown(lost)));
     });
   }

@@ -23,7 +23,7 @@ type TransferRefusal = Extract<TransferOutcome, { ok: false }>["refusal"];
 
 export const leaderMoved: Failure = {
   code: "UNAVAILABLE",
-  message: "this node is no longer the leader; nothing was done, try again or another node",
+  message: "this node is no longer the leader; nothing was done, so retry on this or another node",
 };
 
 export function noSuchMember(what: string, members: readonly LogMember[], bytes: Bytes): Failure {
@@ -52,17 +52,17 @@ export function changeFailure(
     case "unknown":
       return outcomeUnknown("the leader was deposed before the change was committed");
     case "no-quorum":
-      return noQuorum("the members are not changed");
+      return noQuorum("the membership was not changed");
     case "overloaded":
       return {
         code: "OVERLOADED",
         message:
-          "the log has reached its limit of uncommitted entries; nothing was done, try later",
+          "the log has reached its limit of uncommitted entries; nothing was done, so retry later",
       };
     case "change-pending":
       return {
         code: "CHANGE_PENDING",
-        message: "another change of the members is in progress; try again when it is complete",
+        message: "another membership change is in progress; try again when it is complete",
       };
     case "bad-member":
       return {
@@ -85,14 +85,17 @@ function memberExists(change: MemberChange, { before, bytes }: Circumstances): F
     one.id !== itself && one.peerUrls.some(url => peerUrls.includes(url));
   const known = before.find(one => one.name === name) ?? before.find(fits);
   if (known === undefined) {
-    return { code: "MEMBER_EXISTS", message: "a member has that name or one of the URLs already" };
+    return {
+      code: "MEMBER_EXISTS",
+      message: "a member already has that name or one of those URLs",
+    };
   }
   const shown = shownName(known, bytes);
   const id = formatNodeId(known.id);
   const urls = known.peerUrls.join(", ");
   return {
     code: "MEMBER_EXISTS",
-    message: `${shown} (id ${id}) at ${urls} is a member already; remove it first, or choose others`,
+    message: `${shown} (id ${id}) at ${urls} is already a member; remove it first, or choose another name and other URLs`,
     details: { member: id, name: shown },
   };
 }
@@ -114,9 +117,9 @@ function ofMember(
   const details = { member: id === null ? "" : formatNodeId(id) };
   switch (refusal) {
     case "no-such-member":
-      return { code: "NO_SUCH_MEMBER", message: `${name} is not a member (any more)`, details };
+      return { code: "NO_SUCH_MEMBER", message: `${name} is not a member of the cluster`, details };
     case "not-a-learner":
-      return { code: "NOT_A_LEARNER", message: `${name} is a voter already`, details };
+      return { code: "NOT_A_LEARNER", message: `${name} is already a voter`, details };
     case "learner-behind":
       return {
         code: "LEARNER_BEHIND",
@@ -141,9 +144,9 @@ function missingQuorum({ before, peers, bytes }: Circumstances): string {
   const away = before.filter(({ id }) => peers.some(one => one.id === id && !one.connected));
   const names = away.map(one => shownName(one, bytes)).join(", ");
   return (
-    "a majority of the voters after the change cannot be reached, or has not caught up" +
+    "after this change, too few voters would be reachable and up to date to form a majority" +
     (names === "" ? "" : ` (unreachable: ${names})`) +
-    "; start them, wait until they have caught up, or replace them by a learner that runs"
+    "; start the missing voters, wait until they have caught up, or replace them with a running learner"
   );
 }
 
@@ -174,7 +177,7 @@ export function transferFailure(
         code: "NOT_TAKEN_OVER",
         message:
           `${name || "no other member"} did not take over leadership within an election timeout; ` +
-          "check that it runs, and try again",
+          "check that the member is running and try again",
         ...details,
       };
   }

@@ -135,7 +135,7 @@ const SESSION_PREFIX = "hfs_";
 const SESSION_TTL_MS = 3_600_000;
 
 const noName = (): Failure =>
-  invalid("user", "say whose: the caller is no user, and has no tokens of its own");
+  invalid("user", "user is required, because the caller is not logged in as a user");
 
 const ownName = ({ machine }: AnyCall["core"], caller: Caller): string | undefined =>
   machine.access.userOf(caller)?.name;
@@ -212,7 +212,7 @@ export const whoami = reading<"auth.whoami">(({ core, caller }) => {
   const user = access.userOf(caller);
   if (user === undefined) {
     if (bypassesPermissions(caller)) return { roles: ["root"], reason: caller.name };
-    return { roles: [], reason: caller.failure?.message ?? "nothing was shown" };
+    return { roles: [], reason: caller.failure?.message ?? "no credentials were provided" };
   }
   const isToken = access.token(caller.credential) !== undefined;
   const by = isToken ? "token" : caller.credential === 0 ? "certificate" : "password";

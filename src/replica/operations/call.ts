@@ -146,7 +146,7 @@ export { isFailure };
 /** The response stored under this request's id belongs to another kind of operation. */
 export const unexpectedResult = (operation: string, kind: string): Failure => ({
   code: "INTERNAL",
-  message: `${operation} was answered with ${kind}: a bug of this node, please report it`,
+  message: `${operation} produced an unexpected result of kind ${kind}; this is a bug in Holdfast, please report it`,
 });
 
 /** An operation that consists of one command and its result. */

@@ -63,8 +63,8 @@ type ChangeName = "cluster.add" | "cluster.promote" | "cluster.remove" | "cluste
 function changeFailure({ core, context, operation }: Refusable): Failure | null {
   if (core.life.phase === "stopping") return shuttingDown();
   if (context.idempotencyKey === undefined) return null;
-  const message = `no answers of ${operation} are kept; leave the key out, and look at the members`;
-  return invalid("Idempotency-Key", `${message} when an answer was lost`);
+  const message = `responses to ${operation} are not stored; omit the Idempotency-Key, and check the member list`;
+  return invalid("Idempotency-Key", `${message} if a response is lost`);
 }
 
 type Refusable = Pick<PendingCall<"cluster.add">, "core" | "context" | "fail"> & {
@@ -107,7 +107,7 @@ const addMember = changing<"cluster.add">(additionOf);
 export const add: Handler<"cluster.add"> = (call, params) => {
   const isReadByAll = call.core.machine.entryFormat >= 4 || !needsNewestMembers(additionOf(params));
   if (isReadByAll) addMember(call, params);
-  else call.fail(notUpgradedFor("adding a member without a name, or one that becomes a voter"));
+  else call.fail(notUpgradedFor("adding a member without a name, or with automatic promotion,"));
 };
 
 export const promote: Handler<"cluster.promote"> = changing(({ member, replacing = null }) => ({

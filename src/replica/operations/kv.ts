@@ -77,7 +77,7 @@ export const append = writing<"kv.append">(
 export const remove = writing<"kv.delete">(
   params => {
     if (params.key === undefined && params.prefix === undefined) {
-      return invalid("key", 'say what to delete: key, or prefix ("" for everything)');
+      return invalid("key", "specify key or prefix; the empty prefix deletes all keys");
     }
     const span = spanOf(params);
     if (isFailure(span)) return span;
@@ -137,7 +137,7 @@ export function queryOf(params: Omit<ParamsOf<"kv.range">, "consistency">): Rang
   if (isFailure(span)) return span;
   const { limit, after, order, sortBy, keysOnly, countOnly, revision, whole, countAll } = params;
   if (after !== undefined && sortBy !== undefined && sortBy !== "key") {
-    return invalid("after", "after pages through keys in their own order; leave sortBy out");
+    return invalid("after", "after works only when sorting by key; omit sortBy");
   }
   const { minCreateRevision, maxCreateRevision, minModRevision, maxModRevision } = params;
   const query: Mutable<RangeQuery> = {

@@ -169,12 +169,12 @@ export const keepAlive: Handler<"lease.keepalive"> = (call, params) =>
 
 export function leaseEnded(lease: string, reason: Exclude<LeaseReply, number>): Failure {
   if (reason === "forgotten") {
-    const message = `there is no lease ${lease}, or it ended long ago; get one with lease.grant`;
+    const message = `there is no lease ${lease}, or it ended long ago; create a lease with lease.grant`;
     return { code: "NO_SUCH_LEASE", message, details: { lease } };
   }
   return {
     code: "LEASE_ENDED",
-    message: `lease ${lease} has ended (${endReason(reason)}); get a new one with lease.grant`,
+    message: `lease ${lease} has ended (${endReason(reason)}); create a new lease with lease.grant`,
     details: { lease, reason: endReason(reason) },
   };
 }
@@ -200,7 +200,7 @@ class Remaining implements LeaseWaiter {
   }
 
   replied(replies: LeaseOutcomes): void {
-    if (replies === null) this.#fail(unavailable("the leader was asked what is left", null));
+    if (replies === null) this.#fail(unavailable("the remaining TTL could not be read", null));
     else this.#use(replies.map(reply => (typeof reply === "number" ? reply : 0)));
   }
 }
@@ -213,7 +213,7 @@ export function withRemaining(
   const { remaining, limits } = call.core;
   const waiter = new Remaining(failure => call.fail(failure), use);
   if (!remaining.request(leases, waiter)) {
-    call.fail(overloaded("questions about leases", limits.maxPendingKeepAlives));
+    call.fail(overloaded("lease queries", limits.maxPendingKeepAlives));
   }
 }
 

@@ -77,18 +77,22 @@ type Unheld = Exclude<GrantStatus, { readonly held: true }>;
 
 function notHeld(grant: GrantRef, { reason: unheld, currentToken, blame }: Unheld): Failure {
   if (unheld === "never") {
-    const message = `there never was a grant ${grantText(grant)}; give key, or name and token, as granted`;
+    const message = `the grant ${grantText(grant)} never existed; pass the key, or the name and token, that the grant returned`;
     return { code: "NO_SUCH_GRANT", message, details: { ...grant } };
   }
   if (unheld === "ambiguous") {
-    const message = `${grantText(grant)} may be one of several: shared grants have one token together`;
-    return { code: "AMBIGUOUS_GRANT", message: `${message}; give the key`, details: { ...grant } };
+    const message = `${grantText(grant)} is ambiguous, because shared grants can have the same token`;
+    return {
+      code: "AMBIGUOUS_GRANT",
+      message: `${message}; pass the key instead`,
+      details: { ...grant },
+    };
   }
   const reason = unheld === "waiting" ? unheld : endReason(unheld);
   const why = reason === "waiting" ? "it is still queued" : `it has ended (${reason})`;
   const token = currentToken === undefined ? {} : { currentToken };
   const details = { reason, ...token, ...saidBy(blame) };
-  return { code: "NOT_HELD", message: `${grantText(grant)} does not hold: ${why}`, details };
+  return { code: "NOT_HELD", message: `${grantText(grant)} is not held: ${why}`, details };
 }
 
 export const annotate = writing<"lock.annotate">(

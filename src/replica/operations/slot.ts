@@ -103,7 +103,7 @@ class Claim implements Proposer {
 
   #over(reason: string): Failure {
     const { job, slot } = this.#params;
-    const message = `the claim on run ${slot} of ${job} that this request got has ended (${reason})`;
+    const message = `this request's claim on run ${slot} of ${job} has ended (${reason})`;
     return { code: "NOT_HELD", message, details: { reason } };
   }
 }

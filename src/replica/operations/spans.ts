@@ -22,12 +22,15 @@ export function spanOf(fields: SpanFields): KeySpan | Failure {
     return { from: prefix, to: prefix === "" ? null : prefixEnd(prefix) };
   }
   if (toEnd && (key === undefined || rangeEnd !== undefined)) {
-    return invalid("toEnd", "toEnd needs key, where the range begins, and no rangeEnd");
+    return invalid(
+      "toEnd",
+      "toEnd requires key as the start of the range, and cannot be combined with rangeEnd",
+    );
   }
   if (key !== undefined && toEnd) return { from: key, to: null };
   if (key !== undefined) return rangeEnd === undefined ? { key } : { from: key, to: rangeEnd };
   if (rangeEnd !== undefined)
-    return invalid("rangeEnd", "rangeEnd needs key, where the range begins");
+    return invalid("rangeEnd", "rangeEnd requires key as the start of the range");
   return { from: "", to: null };
 }
 

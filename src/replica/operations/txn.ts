@@ -94,7 +94,10 @@ type LeaseSource = Pick<ReplicaCore, "drawLease">;
 function commandOf(params: ParamsOf<"kv.txn">, core: LeaseSource): TxnCommand | Failure {
   // Members would read hundreds of thousands of steps from the log, only to refuse them.
   if (stepsIn(params) > MAX_TXN_STEPS)
-    return invalid("success", `a transaction has at most ${MAX_TXN_STEPS} steps in all branches`);
+    return invalid(
+      "success",
+      `a transaction may have at most ${MAX_TXN_STEPS} steps across all branches`,
+    );
   try {
     const { heldBy } = params;
     const { compare, success, failure } = branchesOf(params, core);
@@ -138,7 +141,7 @@ function compareOf(compare: ProtocolCompare): Compare {
 /** A span that must be given; for the whole keyspace use an empty prefix. */
 function named(fields: SpanFields, part: string): KeySpan {
   if (fields.key === undefined && fields.prefix === undefined) {
-    throw new Misstated(invalid(part, `${part}: say which keys, with key or prefix`));
+    throw new Misstated(invalid(part, `${part}: specify key or prefix`));
   }
   return sound(spanOf(fields));
 }

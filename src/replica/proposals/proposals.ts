@@ -175,7 +175,10 @@ export class Proposals implements BatchSource, ForwardingOutcome {
     // `REQUEST_EXPIRED` for a second copy says nothing about the first, which may have taken
     // effect.
     if (proposal.mayBeApplied && isWithoutAnswer(result)) {
-      this.#failUnknown(proposal, "a snapshot may hold the call, and its answer is not kept");
+      this.#failUnknown(
+        proposal,
+        "this node installed a snapshot that may include the call, and the response is no longer stored",
+      );
       return;
     }
     this.#settle(proposal).applied(result);
@@ -204,7 +207,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   #giveUpBound(): void {
     this.#eachHanded(proposal => {
       if (proposal.onlyInTerm !== null)
-        this.#failUnknown(proposal, "its term's leader stepped down");
+        this.#failUnknown(proposal, "the leader stepped down before the call was committed");
     });
   }
 
@@ -217,7 +220,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
       if (proposal.stage === STAGE.waiting) this.#failWaiting(proposal, this.#whyNot());
       // The log decides one that is bound to its term, or it fails when this node steps down.
       else if (proposal.stage === STAGE.handed && proposal.onlyInTerm === null)
-        this.#failUnknown(proposal, "no answer in time");
+        this.#failUnknown(proposal, "the call timed out");
     }
     this.#table.trim();
     if (this.#waiting > 0) this.#scheduler.schedule();
@@ -343,7 +346,11 @@ export class Proposals implements BatchSource, ForwardingOutcome {
    */
   #failWaiting(proposal: Proposal, failure: Failure): void {
     if (!proposal.mayBeApplied) this.#fail(proposal, failure);
-    else this.#failUnknown(proposal, "a snapshot may hold the call, and it was not answered since");
+    else
+      this.#failUnknown(
+        proposal,
+        "this node installed a snapshot that may include the call, and has received no response since",
+      );
   }
 
   #failUnknown(proposal: Proposal, why: string): void {

@@ -29,15 +29,18 @@ export function acquireCommand(core: ReplicaCore, params: AcquireParams): Acquir
 export function invalidAcquire(params: ParamsOf<"lock.acquire">): Failure | null {
   const { name, names, mode, permits, lease, ttlMs } = params;
   if ((name === undefined) === (names === undefined))
-    return invalid("name", "give either name (one lock) or names (all of these at once)");
+    return invalid("name", "give either name (one lock) or names (several locks together)");
   const isShared = mode === "shared";
   if (names !== undefined && names.length > 1 && (isShared || permits !== undefined))
-    return invalid("names", "several names at once are exclusive: leave mode and permits out");
+    return invalid(
+      "names",
+      "locks acquired with names are always exclusive; omit mode and permits",
+    );
   if (permits !== undefined && mode !== undefined)
-    return invalid("mode", "a semaphore has permits in place of a mode: leave mode out");
+    return invalid("mode", "a semaphore has permits instead of a mode; omit mode");
   if ((lease === undefined) !== (ttlMs === undefined)) return null;
   return invalid(
     "lease",
-    "give either lease (one that you keep alive) or ttlMs (one made for this grant)",
+    "give either lease (an existing lease) or ttlMs (to create a lease for this grant)",
   );
 }

@@ -43,7 +43,10 @@ export function queuedLeaseEnded(
   const reason = endReason(ended);
   if (lease !== null && !isPrivate) {
     const failure = leaseEnded(lease, ended);
-    return { ...failure, message: `${failure.message}; the request for ${name} ended with it` };
+    return {
+      ...failure,
+      message: `${failure.message}; the request for ${name} ended with the lease`,
+    };
   }
   const again = "acquire it again with a new request";
   return {

@@ -360,7 +360,7 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
     const left = tooLittleLeft(grant, remainingMs);
     this.#call.core.waits.release(grant.key, this.#call.connection, failure => {
       if (failure === null) {
-        const message = `${left}: it is released again; keep the lease alive and try again`;
+        const message = `${left}, so the lock was released; keep the lease alive and try again`;
         this.#call.fail({ code: "NOT_HELD", message, details: { reason: "released" } });
       } else {
         this.#call.fail(outcomeUnknown(`${left}, and releasing it failed: ${failure.message}`));

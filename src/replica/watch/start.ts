@@ -19,7 +19,7 @@ function full(call: StreamCall): Failure | null {
   if (!perConnection && call.core.watches.size < limits.maxWatchers) return null;
   const limit = perConnection ? limits.maxWatchersPerConnection : limits.maxWatchers;
   const whose = perConnection ? "this connection" : "this node";
-  const message = `${whose} has ${limit} watches and may have no more; cancel one first`;
+  const message = `${whose} has reached its limit of ${limit} watches; cancel a watch first`;
   return { code: "TOO_MANY_WATCHES", message, details: { limit } };
 }
 
