@@ -16,7 +16,7 @@ const UNIT_MS = new Map(UNITS.flatMap(([ms, names]) => names.map(name => [name, 
 const WHOLE = /^(?:\d+(?:\.\d+)? *[a-z]+ *)+$/;
 const PART = /(\d+(?:\.\d+)?) *([a-z]+)/g;
 
-/** Milliseconds, a whole number below 2^53; null when the text is no such duration. */
+/** Returns whole milliseconds below 2^53, or null if the text is not a valid duration. */
 export function parseDuration(text: string): number | null {
   const plain = text.trim().toLowerCase();
   if (plain === "0") return 0;
@@ -31,7 +31,7 @@ export function parseDuration(text: string): number | null {
   return Number.isSafeInteger(ms) ? ms : null;
 }
 
-/** Formats a duration for people: `840 ms`, `12 s`, `5 min`, `3 h 20 min`, `2 d 4 h`. */
+/** Formats a duration for display: `840 ms`, `12 s`, `5 min`, `3 h 20 min`, `2 d 4 h`. */
 export function formatDuration(ms: number): string {
   if (ms < 1_000) return `${Math.max(0, Math.round(ms))} ms`;
   const seconds = Math.floor(ms / 1_000);

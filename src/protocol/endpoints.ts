@@ -1,9 +1,9 @@
-/** How users write the address of a node. */
+/** Parses the address of a node as users write it. */
 
-/** The port on which nodes serve clients, unless another is named. */
+/** The default port on which nodes serve clients. */
 export const CLIENT_PORT = 2379;
 
-/** Where clients look for nodes if none is named: those of `holdfast dev`, on this machine. */
+/** The default endpoints of clients: the nodes that `holdfast dev` starts on this machine. */
 export const DEFAULT_ENDPOINTS: readonly string[] = [CLIENT_PORT, 22379, 32379].map(
   port => `http://127.0.0.1:${port}`,
 );
@@ -16,7 +16,7 @@ export interface Endpoint {
   readonly authority: string;
 }
 
-/** `http://host:port`, `https://…`, `host:port` or `host`; null: it is none of them. */
+/** Parses `http://host:port`, `https://…`, `host:port` or `host`. Returns null for other text. */
 export function parseEndpoint(text: string): Endpoint | null {
   const [, scheme = "http", host, port = String(CLIENT_PORT)] = FORM.exec(text) ?? [];
   if (host === undefined || Number(port) > 65_535) return null;

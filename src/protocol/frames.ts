@@ -18,21 +18,26 @@ export interface HelloMessage {
   readonly hello: {
     readonly v: typeof PROTOCOL_VERSION;
     readonly token?: string;
-    /** 16 hex digits, 64 random bits a process. Absent: no request has an identity. */
+    /**
+     * The client process's id: 64 random bits as 16 hex digits. Without it, requests are not
+     * deduplicated.
+     */
     readonly client?: string;
-    /** The leases that the client keeps alive: it is notified of their end on this connection. */
+    /** The leases that the client keeps alive. The node reports their end on this connection. */
     readonly leases?: readonly string[];
   };
 }
 export interface RequestMessage {
-  /** The request's number in this client's process, from 1; a repeated request has the same. */
+  /**
+   * The request's number within the client process, starting at 1. A retry uses the same number.
+   */
   readonly id: number;
   readonly op: OperationName;
   readonly params?: Readonly<Record<string, unknown>>;
-  /** The lowest number without a response; it only grows. */
+  /** The lowest request number that has no response yet. It never decreases. */
   readonly low?: number;
 }
-/** Cancels a request. The request's own response, or a stream's `end`, has the final outcome. */
+/** Cancels a request. The final outcome arrives in the request's response or the stream's `end`. */
 export interface CancelMessage {
   readonly cancel: number;
 }
@@ -47,10 +52,12 @@ export interface WelcomeMessage {
     readonly nodeId: string;
     /** The leader as far as this node knows, comparable with `nodeId`; absent if unknown. */
     readonly leader?: string;
-    /** The leader's URLs for clients, if known: sending writes there saves a hop. */
+    /** The leader's client URLs, if known. Sending writes there saves a hop. */
     readonly leaderUrls?: readonly string[];
     readonly limits: Readonly<Record<keyof typeof LIMITS, number>>;
-    /** In the order of the hello; with neither field, its status is unknown at the moment. */
+    /**
+     * The leases of the hello, in order. If both optional fields are absent, the status is unknown.
+     */
     readonly leases: readonly {
       readonly lease: string;
       readonly remainingMs?: number;
@@ -63,7 +70,7 @@ export interface AnswerMessage {
   readonly ok: Readonly<Record<string, unknown>>;
 }
 export interface ErrorMessage {
-  /** 0 for the connection itself, which is closed afterwards. */
+  /** 0 means that the error concerns the connection itself, which is then closed. */
   readonly id: number;
   readonly error: WireError;
 }
@@ -73,7 +80,7 @@ export type ServerMessage = WelcomeMessage | AnswerMessage | ErrorMessage | Even
 
 // Events, as represented within a node (where strings are byte strings).
 
-/** A grant has ended, other than by a release of this connection. */
+/** A grant has ended for a reason other than a release on this connection. */
 export interface LostEvent {
   readonly event: "lost";
   readonly lease: string;
@@ -81,7 +88,7 @@ export interface LostEvent {
   readonly name: string;
   readonly token: number;
   readonly reason: EndReason;
-  /** Who broke it and why, as stated by that client. */
+  /** Who broke the lock and why, as stated by that client. */
   readonly by?: string;
   readonly why?: string;
 }
@@ -96,7 +103,7 @@ export interface YieldEvent {
   readonly by?: string;
   readonly why?: string;
 }
-/** A claim on an item of a work queue has ended before its lease: others may have the item. */
+/** A claim on a queue item has ended before its lease did. Another worker may now hold the item. */
 export interface ItemLostEvent {
   readonly event: "itemLost";
   readonly lease: string;
@@ -104,8 +111,8 @@ export interface ItemLostEvent {
   readonly name: string;
   readonly token: number;
   /**
-   * `overdue`: by `maxRunMs`; `deleted`: the item was purged; `denied`: the worker's user may not
-   * work on the queue any more.
+   * `overdue` means that `maxRunMs` has passed, `deleted` that the item was purged, and `denied`
+   * that the worker's user has lost the permission to work on the queue.
    */
   readonly reason: "overdue" | "deleted" | "denied";
 }
@@ -118,8 +125,8 @@ export interface LeaseEndedEvent {
   readonly reason: EndReason;
 }
 /**
- * The position of a waiting request that asked for it: at most once a second, for positions up to
- * 100.
+ * The position of a waiting request that asked for updates. Sent at most once a second, for
+ * positions up to 100.
  */
 export interface PositionEvent {
   readonly event: "position";
@@ -131,7 +138,7 @@ export interface PositionEvent {
 export interface WatchedChange {
   readonly kind: "put" | "delete";
   readonly key: string;
-  /** Absent for deletes, and where only keys were asked for. */
+  /** Absent for deletes, and if the watch asked for keys only. */
   readonly value?: string;
   readonly createRevision: number;
   /** For deletes the revision of the delete. */
@@ -139,16 +146,16 @@ export interface WatchedChange {
   readonly version: number;
   readonly lease?: string;
   /**
-   * Why the key was deleted: deleted, released, cancelled, expired, revoked, … For a put by a
-   * client of etcd's v2 API: what the client did. Absent for other puts.
+   * For a delete, the reason: deleted, released, cancelled, expired, revoked, … For a put through
+   * etcd's v2 API, the v2 action. Absent for other puts.
    */
   readonly cause?: string;
   /** The previous record, if requested and still known. */
   readonly prev?: KeyRecord;
 }
 /**
- * All changes of one revision that a watch matches, in order; revisions only grow. Without changes
- * it reports progress: all changes up to and including `revision` were sent.
+ * All changes of one revision that match a watch, in order. Revisions only increase. An event
+ * without changes reports progress: all changes up to and including `revision` have been sent.
  */
 export interface WatchEvent {
   readonly event: "watch";

@@ -1,20 +1,21 @@
 /**
- * The limits for clients, in one place: every endpoint checks them, and `welcome` and the docs
- * contain them. Limits of a node (connections, the state's bytes) are configuration, not protocol.
+ * The limits that apply to clients. Every endpoint checks them, and `welcome` and the docs list
+ * them. The limits of a node, such as connections and state size, are configuration and not part of
+ * the protocol.
  */
 export const LIMITS = {
-  /** A key, a prefix. */
+  /** The maximum length of a key or prefix. */
   keyBytes: 4096,
-  /** A name or a prefix to append below leaves room for `/` and 20 digits. */
+  /** A lock name or an append prefix must leave room in the key for `/` and 20 digits. */
   nameBytes: 4064,
   valueBytes: 1_572_864,
-  /** `owner`, `actor`, and a label's value: bytes of UTF-8. */
+  /** The maximum length of `owner`, `actor` and a label's value, in UTF-8 bytes. */
   textBytes: 256,
-  /** `progress`, `why` and `note`: remarks for people, in bytes of UTF-8. */
+  /** The maximum length of `progress`, `why` and `note`, in UTF-8 bytes. */
   remarkBytes: 1024,
   labelNameBytes: 64,
   labels: 16,
-  /** One HTTP body; one WebSocket frame from a client. */
+  /** The maximum size of an HTTP body, or of a WebSocket frame from a client. */
   bodyBytes: 2_097_152,
   frameBytes: 4_194_304,
   messagesPerFrame: 10_000,
@@ -24,17 +25,17 @@ export const LIMITS = {
   /** Leases that one hello or keep-alive may name. */
   leasesPerMessage: 10_000,
   ttlMinMs: 1000,
-  /** For private leases of grants, and for leases of their own. */
+  /** The maximum TTL of a grant's private lease, and (below) of an explicitly granted lease. */
   ttlMaxMs: 86_400_000,
   leaseTtlMaxMs: 9_000_000_000_000,
   /** Names in one acquire, and permits of a semaphore. */
   namesPerAcquire: 64,
   permitsMax: 1_000_000,
   lockDelayMaxMs: 86_400_000,
-  /** A year: the greatest `maxHoldMs`. */
+  /** The maximum `maxHoldMs`, which is one year. */
   holdMaxMs: 31_622_400_000,
   graceMaxMs: 86_400_000,
-  /** The greatest `waitMs`; -1 means no limit. */
+  /** The maximum `waitMs`. A `waitMs` of -1 means no limit. */
   waitMaxMs: 2_147_483_647,
   pollMinMs: 10,
   pollMaxMs: 2_147_483_647,
@@ -42,8 +43,8 @@ export const LIMITS = {
   keysPerCommand: 100_000,
   keysPerLease: 10_000,
   /**
-   * For a transaction: operations of a branch, with those of the branches around it; the same for
-   * comparisons; the depth of nesting.
+   * The limits of a transaction: operations per branch, comparisons, and nesting depth. Nested
+   * transactions share the first two limits with the transactions that enclose them.
    */
   txnOperations: 128,
   txnCompares: 128,
@@ -60,9 +61,9 @@ export const LIMITS = {
   queueItems: 1_000_000_000,
   /** Numbers in one request to a sequence. */
   numbersPerDraw: 1_000_000,
-  /** For one member. */
+  /** The maximum number of peer URLs per member. */
   peerUrls: 16,
-  /** No name of a host is longer than 253 bytes. */
+  /** A host name has at most 253 bytes. */
   peerUrlBytes: 300,
   /** Ten years. */
   tokenTtlMaxMs: 315_360_000_000,

@@ -5,7 +5,10 @@
 
 const MAX_DEPTH = 64;
 
-/** Lengths of the fixed part after the first byte, for types 0xc0 … 0xdf; -1 if it is no value. */
+/**
+ * The length of the fixed part after the first byte, for types 0xc0 … 0xdf. -1 marks a type that is
+ * not accepted.
+ */
 const FIXED: readonly number[] = [
   0, -1, 0, 0, 1, 2, 4, -1, -1, -1, 4, 8, 1, 2, 4, 8, 1, 2, 4, 8, -1, -1, -1, -1, -1, 1, 2, 4, 2, 4,
   2, 4,
@@ -14,8 +17,8 @@ const FIXED: readonly number[] = [
 const ENDS_EARLY = "the frame ends within a value";
 
 /**
- * Why `frame` is not exactly one value; null if it is. The remaining items of all open containers
- * are on a stack; their sum can never exceed the remaining bytes.
+ * Returns null if `frame` is exactly one value, and otherwise the problem. A stack holds the number
+ * of remaining items of each open container. Their sum can never exceed the remaining bytes.
  */
 export function msgpackProblem(frame: Uint8Array): string | null {
   const open: number[] = [];
@@ -57,7 +60,7 @@ export function msgpackProblem(frame: Uint8Array): string | null {
 
 function lengthAt(frame: Uint8Array, at: number, width: number): number {
   let length = 0;
-  // The eight bytes of a large number are no length.
+  // The eight bytes of a 64-bit number are not a length.
   for (let offset = 0; offset < width && width <= 4; offset += 1)
     length = length * 256 + (frame[at + offset] ?? 0);
   return length;

@@ -32,7 +32,7 @@ export const isDoneAnew = (name: OperationName): boolean => NOT_DEDUPLICATED.has
  */
 export const isOfNode = (name: OperationName): boolean => LOCAL.has(name);
 
-/** A type with everything in it read-only. */
+/** Makes a type deeply read-only. */
 export type Immutable<T> = T extends string | number | boolean | null | undefined
   ? T
   : T extends readonly (infer Item)[]
@@ -41,7 +41,7 @@ export type Immutable<T> = T extends string | number | boolean | null | undefine
 
 type ParamsByName = Immutable<typeof params>;
 type ResultsByName = Immutable<typeof results>;
-// Interfaces, so that the compiler's messages contain their names instead of their fields.
+// These are interfaces so that compiler messages show their names instead of their fields.
 export interface OperationParams extends ParamsByName {
   readonly "kv.txn": TxnParams;
 }

@@ -1,9 +1,9 @@
 /**
- * A shortcut for received WebSocket frames (RFC 6455) on both sides. Nearly all are plain: binary,
- * not fragmented, and complete in what one read brought. They become messages here; all other bytes
- * go to `ws`, which handles them as if there were no shortcut: pings, pongs, frames that arrive in
- * pieces, and for the rest of the connection everything from the first frame on that is of another
- * kind (text, fragments, close) or invalid.
+ * A fast path for received WebSocket frames (RFC 6455), used by clients and nodes. Nearly all
+ * frames are plain: binary, not fragmented, and complete within one read. This module turns those
+ * into messages and passes all other bytes to `ws`, which handles pings, pongs and frames that
+ * arrive in pieces. After the first text, fragmented, close or invalid frame, `ws` handles the rest
+ * of the connection.
  */
 
 /** The parts of a `WebSocket` of `ws` that are needed here. */
@@ -15,7 +15,7 @@ interface Receiver {
 
 type Listener = (this: unknown, chunk: Uint8Array) => void;
 
-/** The parts of its connection, a Duplex. */
+/** The parts of the underlying Duplex that are needed here. */
 interface Stream {
   listeners(event: "data"): readonly unknown[];
   on(event: "data", listener: Listener): unknown;
@@ -24,11 +24,11 @@ interface Stream {
 }
 
 export interface PlainFrameOptions {
-  /** What a client sends is masked, and what a server sends is not. */
+  /** Frames from a client are masked, and frames from a server are not. */
   readonly isMasked: boolean;
-  /** `ws` refuses longer messages. */
+  /** `ws` rejects longer messages. */
   readonly maxBytes: number;
-  /** `Buffer.concat`: `ws` needs Buffers. */
+  /** `Buffer.concat`, because `ws` requires Buffers. */
   readonly concat: (parts: readonly Uint8Array[]) => Uint8Array;
 }
 
@@ -42,13 +42,13 @@ const MASK_BYTES = 4;
 const SHORT = 126;
 const LONG = 127;
 
-/** Call it when `ws` has opened the WebSocket, before anything else is read from `stream`. */
+/** Call this after `ws` has opened the WebSocket, before anything else is read from `stream`. */
 export function takePlainFrames(
   socket: Receiver,
   stream: Stream,
   options: PlainFrameOptions,
 ): void {
-  // The last one, since `ws` has just added it.
+  // `ws` has just added its listener, so that listener is the last.
   const library = stream.listeners("data").at(-1) as Listener | undefined;
   if (library !== undefined) new PlainFrames(socket, stream, options, library);
 }
@@ -60,7 +60,7 @@ class PlainFrames {
   readonly #library: Listener;
   /** The beginning of a frame whose length is not known yet: at most 13 bytes. */
   #start: Uint8Array | null = null;
-  /** What is missing of a frame that `ws` has the beginning of. */
+  /** The bytes still missing from a frame whose beginning was passed to `ws`. */
   #missingBytes = 0;
 
   constructor(socket: Receiver, stream: Stream, options: PlainFrameOptions, library: Listener) {
@@ -70,7 +70,7 @@ class PlainFrames {
     this.#library = library;
     stream.on("data", this.#received);
     stream.removeListener("data", library);
-    // `ws` reads what is left in a closed stream itself, so it needs all that came before.
+    // `ws` drains a closed stream itself, so it must first receive all earlier bytes.
     stream.prependOnceListener("close", () => {
       stream.removeListener("data", this.#received);
       if (this.#start !== null) this.#pass(this.#start);
@@ -94,7 +94,7 @@ class PlainFrames {
     while (at >= 0 && at < bytes.length) at = this.#frame(bytes, at);
   };
 
-  /** Handles the frame at `at`. Returns where the next one begins; -1: all has been handled. */
+  /** Handles the frame at `at`. Returns the offset of the next frame, or -1 if no bytes remain. */
   #frame(bytes: Uint8Array, at: number): number {
     const { isMasked, maxBytes } = this.#options;
     const there = bytes.length - at;
@@ -123,7 +123,7 @@ class PlainFrames {
   }
 
   #wait(bytes: Uint8Array, at: number): -1 {
-    // A copy: a view would keep the whole chunk in memory.
+    // Copy the bytes, because a view would keep the whole chunk in memory.
     this.#start = this.#options.concat([bytes.subarray(at)]);
     return -1;
   }
@@ -141,14 +141,14 @@ class PlainFrames {
   }
 }
 
-/** Big-endian. One beyond 2^53 is inexact, and beyond every limit. */
+/** Reads a big-endian length. A length above 2^53 is inexact, but exceeds every limit anyway. */
 function lengthAt(bytes: Uint8Array, at: number, width: number): number {
   let length = 0;
   for (let i = at; i < at + width; i++) length = length * 256 + (bytes[i] as number);
   return length;
 }
 
-/** The mask stands before the payload. */
+/** The mask precedes the payload. */
 function unmask(bytes: Uint8Array, payloadAt: number, end: number): void {
   const a = bytes[payloadAt - 4] as number;
   const b = bytes[payloadAt - 3] as number;

@@ -3,25 +3,25 @@ import type { ParamsOf, ResultOf } from "./operations.js";
 import type { Guard } from "./shapes.js";
 
 interface Span {
-  /** One key, or with `rangeEnd` the first of a range. Not together with `prefix`. */
+  /** A single key, or the start of a range. Cannot be combined with `prefix`. */
   readonly key?: string;
   /** The range ends before this key. */
   readonly rangeEnd?: string;
-  /** Instead of `rangeEnd`: the range is all keys from `key` on. */
+  /** Selects all keys from `key` onwards. An alternative to `rangeEnd`. */
   readonly toEnd?: boolean;
   readonly prefix?: string;
 }
 type Comparison = "=" | "!=" | "<" | ">";
 
 /**
- * For a range it must be true for every key in it. An empty range compares as one absent key:
- * numbers are 0, there is no lease, and `value` is never true.
+ * For a range, the comparison must hold for every key. An empty range is treated as one absent key:
+ * its numbers are 0, it has no lease, and a `value` comparison is always false.
  */
 export type Compare =
   | (Span & {
       readonly target: "version" | "createRevision" | "modRevision";
       readonly op: Comparison;
-      /** An absent key has 0. */
+      /** An absent key compares as 0. */
       readonly to: number;
     })
   | (Span & { readonly target: "value"; readonly op: Comparison; readonly value: string })
@@ -32,10 +32,10 @@ export type Compare =
       readonly lease: string;
     });
 
-/** What a client of etcd's v2 API did. `refresh`: it renewed the time to live, and no more. */
+/** The action of an etcd v2 client. `refresh` renews the TTL without changing the value. */
 export type PutCause = "set" | "create" | "update" | "compareAndSwap" | "refresh";
 
-/** One step of a transaction: exactly one of the fields. */
+/** One step of a transaction. Exactly one of the fields is set. */
 export type TxnOperation =
   | {
       readonly put: {
@@ -43,11 +43,11 @@ export type TxnOperation =
         /** Absent only with `keepValue`. */
         readonly value?: string;
         readonly lease?: string;
-        /** In place of `lease`: the key is deleted after so long. */
+        /** Deletes the key after this time. An alternative to `lease`. */
         readonly ttlMs?: number;
-        /** When the key's lease ends, all keys that begin with this one go with it. */
+        /** When the key's lease ends, all keys that have this key as a prefix are deleted too. */
         readonly directory?: boolean;
-        /** What watchers receive with the put. */
+        /** The cause that watchers receive with the put. */
         readonly cause?: PutCause;
         /** The key must exist, and keeps its value. */
         readonly keepValue?: boolean;
@@ -61,9 +61,15 @@ export type TxnOperation =
         readonly prefix: string;
         readonly value: string;
         readonly lease?: string;
-        /** In place of `lease`: the key is deleted after so long. It is no request for a lock. */
+        /**
+         * Deletes the key after this time. An alternative to `lease`. The key is not a lock
+         * request.
+         */
         readonly ttlMs?: number;
-        /** The key ends in the next number of this sequence, in 16 digits, not in its revision. */
+        /**
+         * Ends the key with the next number of this sequence, as 16 digits, instead of its
+         * revision.
+         */
         readonly sequence?: string;
       };
     }
@@ -75,7 +81,7 @@ export type TxnOperation =
   | { readonly draw: ParamsOf<"sequence.next"> };
 
 export interface TxnBranches {
-  /** All must be true; an empty list is. */
+  /** All comparisons must be true. An empty list counts as true. */
   readonly compare?: readonly Compare[];
   readonly success?: readonly TxnOperation[];
   readonly failure?: readonly TxnOperation[];
@@ -101,6 +107,6 @@ export type TxnStepResult =
 export interface TxnResult {
   readonly succeeded: boolean;
   readonly revision: number;
-  /** One for each step of the executed branch, in order. */
+  /** One result for each step of the executed branch, in order. */
   readonly results: readonly TxnStepResult[];
 }

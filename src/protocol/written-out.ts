@@ -17,7 +17,7 @@ type WrittenOut<T> = T extends object
 
 const writtenOut = <T>(): WrittenOut<T> => undefined as unknown as WrittenOut<T>;
 
-/** A transaction refers to itself: its types stand in txn.ts. */
+/** Transactions are recursive, so their types are written by hand in txn.ts. */
 type Named = Exclude<keyof Registry, "kv.txn">;
 
 export const params =

@@ -1,8 +1,8 @@
 /**
- * Passes the output of `apply` on: results to the proposals of this process, grants and ends to
- * lease timers, connections and waits, changes to watch streams. Runs while an entry is applied, so
- * it calls nothing outside this module: the outbox does that at the end of the event-loop
- * iteration.
+ * Distributes the output of `apply`. Results go to this process's proposals, changes go to watch
+ * streams, and grants and their ends go to lease timers, connections and waits. This code runs
+ * while an entry is applied, so it calls nothing outside this module. The outbox makes those calls
+ * at the end of the event-loop iteration.
  */
 import type {
   Change,
@@ -55,7 +55,7 @@ export class Applier implements MachineOutput {
   granted(grant: Grant): void {
     this.#core.justGranted = grant.lease;
     const lease = this.#core.machine.state.leases.get(grant.lease);
-    // A private lease has its full time from the grant on.
+    // The TTL of a private lease restarts when the lock is granted.
     if (lease?.belongsTo === grant.key) this.#leaseClock.restarted(lease);
     this.#core.waits.requestGranted(grant);
     if (grant.parts !== undefined) this.#core.watches.granted(grant.key);
@@ -64,7 +64,7 @@ export class Applier implements MachineOutput {
 
   grantEnded(end: RequestEnd): void {
     const { audit, log } = this.#core;
-    // One entry in all audit logs together.
+    // Only the leader logs this, so that it appears in exactly one audit log.
     if (end.isDenied === true && log.leadership().serving) audit.denied(end);
     this.#core.subscriptions.grantEnded(end);
     this.#core.grantEnds.ended(end.key, end.reason);

@@ -1,6 +1,6 @@
 /**
- * Limits how long committed entries are applied in one event-loop iteration: no heartbeat, client
- * or keep-alive is served meanwhile.
+ * Limits the time spent applying committed entries in one event-loop iteration, because no
+ * heartbeat, client or keep-alive is served during that time.
  */
 import { ENTRY_WORK } from "../state/index.js";
 import type { NodeTime } from "./time.js";
@@ -8,9 +8,9 @@ import type { NodeTime } from "./time.js";
 export class ApplyBudget {
   readonly #time: NodeTime;
   readonly #limitMs: number;
-  /** Of the entries applied in this iteration: see `src/state/work.ts`. */
+  /** The work done by the entries applied in this iteration. See `src/state/work.ts`. */
   #work = 0;
-  /** When the first of them was applied; null: none was. */
+  /** When the first entry of this iteration was applied, or null if none was. */
   #sinceMs: number | null = null;
 
   constructor(time: NodeTime, limitMs: number) {

@@ -1,6 +1,6 @@
 /**
- * Creates the parts of a replica and connects them, each after those that it needs. Where two need
- * each other, the first gets a function, which it calls only once the log has started.
+ * Creates the parts of a replica in dependency order and connects them. If two parts need each
+ * other, the first receives a function that it calls only after the log has started.
  */
 import { Writer } from "../base/codec.js";
 import type { NodeId, Term } from "../base/ids.js";

@@ -1,11 +1,12 @@
 /**
- * What a connection owns and ends when it closes, in order of creation. A linked list through the
- * members and not a Set, for the reason given in base/number-map.ts. Used by connection.ts alone.
+ * The resources that a connection owns and ends when it closes, in order of creation. This is an
+ * intrusive linked list instead of a Set, for the reason given in base/number-map.ts. Only
+ * connection.ts uses it.
  */
 
-/** Something that ends with its connection, or before. */
+/** A resource that lives no longer than its connection. */
 export interface ConnectionResource {
-  /** Its links in the list of its connection's resources, which alone sets them. */
+  /** The links of the connection's resource list. Only the list sets them. */
   before: ConnectionResource | null;
   after: ConnectionResource | null;
   /** The connection is closed; see Connection.close. */
@@ -14,7 +15,7 @@ export interface ConnectionResource {
   resumed?(): void;
   /** For a watch: whether it has sent, or will send, all changes up to this revision at once. */
   isUpTo?(revision: number): boolean;
-  /** The revision up to which a stream got all its changes, given that of live streams. */
+  /** Returns the revision up to which this stream has all its changes, given the live revision. */
   deliveredRevision?(liveRevision: number): number;
 }
 
@@ -22,7 +23,7 @@ export class ConnectionResources {
   #first: ConnectionResource | null = null;
   #last: ConnectionResource | null = null;
 
-  /** Does nothing if it is in the list already. */
+  /** Does nothing if the resource is already in the list. */
   add(resource: ConnectionResource): void {
     if (this.#has(resource)) return;
     resource.before = this.#last;
@@ -50,7 +51,7 @@ export class ConnectionResources {
     return all;
   }
 
-  /** Removes and returns all. */
+  /** Removes and returns all resources. */
   takeAll(): ConnectionResource[] {
     const all = this.all();
     for (const one of all) {

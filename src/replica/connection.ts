@@ -35,20 +35,20 @@ export interface CallRequest<Name extends OperationName> {
 
 /** Serves the calls of connections; see operations/dispatcher.ts. */
 export interface Dispatcher {
-  /** `failure`: the call is not started but fails with this. */
+  /** If `failure` is set, the call fails with it instead of being started. */
   serve<Name extends OperationName>(
     request: CallRequest<Name>,
     connection: ClientConnection,
     failure: Failure | null,
   ): Call;
-  /** In the given order; null: no leader could answer in time. */
+  /** Reports the statuses in the given order, or null if no leader answered in time. */
   leaseStatuses(
     leases: readonly string[],
     done: (statuses: readonly LeaseStatus[] | null) => void,
   ): void;
 }
 
-/** For a call on a closed connection: it does nothing and gets no response. */
+/** Returned for a call on a closed connection, which does nothing and gets no response. */
 const IGNORED: Call = { cancel() {} };
 
 class EventParcel implements OutboxItem {
@@ -80,7 +80,7 @@ export class ClientConnection implements Connection, Listener {
   caller: Caller | null = null;
   /** Open streams; counted against the limit of watches. */
   watches = 0;
-  /** The number of the last command that a call of this connection has proposed; 0: none. */
+  /** The number of the last command that this connection proposed, or 0 if there is none. */
   lastProposal = 0;
 
   constructor(
@@ -154,7 +154,7 @@ export class ClientConnection implements Connection, Listener {
     for (const lease of leases) if (!this.#isForeign(lease)) this.attach(lease);
   }
 
-  /** A lease of another user: only its owner is notified of its end. */
+  /** True for another user's lease. Only the owner is notified when a lease ends. */
   #isForeign(id: string): boolean {
     const { machine } = this.#core;
     const user = machine.access.mode === "on" ? (machine.state.leases.get(id)?.user ?? 0) : 0;
@@ -162,8 +162,9 @@ export class ClientConnection implements Connection, Listener {
   }
 
   /**
-   * Why no call may use this lease, or create one; null if it may. Calls in progress are attached
-   * all the same, since their number is limited.
+   * Returns a failure if using this lease, or creating a lease, would exceed the connection's
+   * limit. The leases of calls in progress are attached anyway, since the number of calls is
+   * limited.
    */
   leaseLimitFailure(lease?: string): Failure | null {
     if (!this.takesEvents) return null;
@@ -194,7 +195,7 @@ export class ClientConnection implements Connection, Listener {
     }
   }
 
-  /** As far as this node knows: the state treats any other lease as absent. */
+  /** Uses this node's view. The state treats any other lease as absent. */
   #lives(lease: string): boolean {
     return this.#core.machine.state.leases.get(lease) !== undefined;
   }
@@ -216,7 +217,7 @@ export class ClientConnection implements Connection, Listener {
     });
   }
 
-  /** It had ended before it was attached, so no event would ever remove it. */
+  /** Drops a lease that had ended before it was attached, since no event would ever remove it. */
   #drop(lease: string): void {
     this.#core.subscriptions.detach(lease, this);
     this.forget(lease);
@@ -276,7 +277,7 @@ export class ClientConnection implements Connection, Listener {
     else read();
   }
 
-  /** A call has its response. */
+  /** Called when a call has received its response. */
   finished(): void {
     this.#open--;
   }

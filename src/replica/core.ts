@@ -46,7 +46,7 @@ import type { ItemWaits } from "./waits/item-waits.js";
 import type { PendingWaits } from "./waits/pending-waits.js";
 import type { WatchHub } from "./watch/hub.js";
 
-/** What only replica.ts knows of this node, and keeps up to date. */
+/** The lifecycle state of this node, which replica.ts maintains. */
 export interface Life {
   phase: "starting" | "running" | "stopping";
   readonly counters: () => Readonly<Record<string, number>>;
@@ -125,27 +125,27 @@ export class ReplicaCore extends IndependentParts {
     this.diagnosis = create.diagnosis(this);
   }
 
-  /** The log has not started: reads and proposals are not possible, perhaps for hours. */
+  /** True until the log has started, which may take hours. Reads and proposals are not possible. */
   get starting(): boolean {
     return this.life.phase === "starting";
   }
 
-  /** After a restore, how much longer nothing is granted; otherwise 0. */
+  /** The remaining time after a restore during which nothing is granted, or 0. */
   quietForMs(): number {
     const { quietForMs, clusterTimeMs } = this.machine;
     if (quietForMs === 0) return 0;
     return Math.max(1, quietForMs - (this.clusterNowMs() - clusterTimeMs));
   }
 
-  /** This node's estimate of the present cluster time: for display. */
+  /** This node's estimate of the current cluster time, for display only. */
   clusterNowMs(): number {
     return this.clusterTime.estimateMs();
   }
 
   /**
-   * Proposes a command on behalf of `proposer`. Returns the failure if it is refused at once; the
-   * proposer is not called then. `repeatable`: executing it twice does no harm, so it needs no
-   * identity.
+   * Proposes a command on behalf of `proposer`. If the command is rejected immediately, this
+   * returns the failure and never calls the proposer. A `repeatable` command can safely be executed
+   * twice, so it needs no identity.
    */
   propose(
     command: Command,
@@ -166,8 +166,9 @@ export class ReplicaCore extends IndependentParts {
       const work = estimateWork(this.machine.state, command);
       encoded = encodeCommand(scratch, command, origin, identity, work);
     } catch (error) {
-      // Nothing has changed yet. A client would repeat its request at the other nodes, and so one
-      // request would stop them all. Without a caller the node needs the command itself.
+      // Nothing has changed yet, so fail the call instead of crashing. The client would retry on
+      // the other nodes, and one request would crash them all. A command without a caller is
+      // different, because the node itself needs it.
       if (proposer.caller === undefined || !(error instanceof AssertionError)) throw error;
       return invalidCommand(command.kind, error.message);
     }
@@ -177,13 +178,16 @@ export class ReplicaCore extends IndependentParts {
     return null;
   }
 
-  /** Before a leader is known, this node may only not have learned yet what all members read. */
+  /**
+   * Until a leader is known, this node may simply not have learned which format all members
+   * support.
+   */
   #notYet(command: Command, newer: string): Failure {
     if (this.log.leadership().leader === null) return unavailable(newer, null);
     return newer === command.kind ? notUpgradedFor(newer) : notUpgraded(newer);
   }
 
-  /** Whether the command would be refused if rights were enforced. */
+  /** Logs the command if it would be denied with access control enforced. */
   #report(command: Command, caller: Caller): void {
     const refused = checkPermission(this.machine.state, caller, command);
     if (refused === null) return;
@@ -192,10 +196,10 @@ export class ReplicaCore extends IndependentParts {
   }
 
   /**
-   * A lease's id: 53 random bits, since most programs read greater numbers in JSON inexactly, and
-   * etcd's clients get it as a number. One that was granted a moment ago and is not known here yet
-   * may be drawn again, though hardly ever. Then the caller is refused (`LEASE_EXISTS`) and tries
-   * again; the same request gets no other id, since its first result is stored.
+   * Generates a lease id of 53 random bits. etcd clients receive the id as a number, and most JSON
+   * parsers read larger numbers inexactly. Very rarely, the id collides with a new lease that this
+   * node does not know yet. The caller then gets `LEASE_EXISTS` and must send a new request,
+   * because a retry would receive the stored result.
    */
   drawLease(): string {
     const { random } = this;

@@ -1,7 +1,7 @@
 /**
- * Calls that must be answered within a time limit, even if the log never answers. All calls in one
- * list have the same limit, so they are due in order of arrival. Used for reads and for requests to
- * the leader, which answer those that are due.
+ * Calls that must be answered within a time limit, even if the log never responds. All calls in one
+ * list have the same limit, so they time out in order of arrival. Reads and requests to the leader
+ * use this list to fail their overdue calls.
  */
 import { Ring } from "../base/ring.js";
 

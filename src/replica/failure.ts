@@ -1,7 +1,7 @@
 /** The failures that this module creates. Others come from the state machine. */
 import type { Failure } from "./coordinator/index.js";
 
-/** No result of ours has `code` and `message`. */
+/** No successful result has both `code` and `message`. */
 export function isFailure(value: object): value is Failure {
   return "code" in value && "message" in value;
 }
@@ -62,7 +62,8 @@ export const notUpgraded = (parameter: string): Failure => ({
 });
 
 /**
- * The same for a whole operation. Worth a retry: a new cluster agrees on its format within moments.
+ * Like `notUpgraded`, for a whole operation. It is retryable, because a new cluster agrees on its
+ * format within moments.
  */
 export const notUpgradedFor = (operation: string): Failure => ({
   code: "UNAVAILABLE",

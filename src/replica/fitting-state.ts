@@ -1,17 +1,17 @@
 /**
- * How large a state fits the heap of this process.
+ * Computes the largest state that fits in this process's heap.
  *
- * The state counts its own bytes, and the heap that a counted byte takes depends on what it is part
- * of: 1.0 in ordinary keys, 1.4 in locks (1.8 on the leader, with the timers of their leases), 2.5
- * in groups of work queues with one item each. So the limit begins with an estimate. Once the heap
- * is well filled, it follows from what is left of the heap after a full garbage collection.
+ * The state counts its own bytes, but the heap used per counted byte varies: 1.0 for ordinary keys,
+ * 1.4 for locks (1.8 on the leader, which has lease timers), and 2.5 for work queue groups with one
+ * item each. The limit therefore starts as an estimate. Once the heap is fairly full, the limit is
+ * derived from the heap that remains free after a full garbage collection.
  */
 import { STATE_LIMITS } from "../state/index.js";
 
 const MIB = 1024 * 1024;
 /** Heap bytes for each byte of state as counted, with the indexes. */
 const HEAP_PER_BYTE = 1.3;
-/** Heap reserved for connections, waits, watches and copies; of a smaller heap a quarter. */
+/** Heap reserved for connections, waits, watches and copies. A small heap reserves a quarter. */
 const MAX_BESIDE_BYTES = 512 * MIB;
 /** The heap of an idle node. */
 const IDLE_BYTES = 24 * MIB;
@@ -19,8 +19,8 @@ const MIN_BYTES = 4 * MIB;
 /** A state that exceeds the estimate may still grow by a tenth. */
 const HEADROOM = 1.1;
 /**
- * From this share of the heap on, what is measured counts. V8 collects again at the latest when
- * half of the rest is used, so the next measurement comes before the heap is full.
+ * Above this share of the heap, measurements replace the estimate. V8 collects again before half of
+ * the remainder is used, so the next measurement arrives before the heap is full.
  */
 const MEASURED_FROM = 0.65;
 /** The state may grow until this share of the heap is in use. */
@@ -31,7 +31,7 @@ const CROWDED = 0.9;
 /** The heap that is in use after a full garbage collection. */
 export interface LiveHeap {
   readonly bytes: number;
-  /** The number of full collections so far; 0: there was none, so nothing was measured. */
+  /** The number of full collections so far. While it is 0, nothing has been measured. */
   readonly collections: number;
 }
 
@@ -51,11 +51,11 @@ export const HEAP_FOR_ALL_BYTES = Math.ceil(
 
 export interface StateSize {
   readonly stateBytes: number;
-  /** The present limit. */
+  /** The current limit. */
   readonly maxStateBytes: number;
 }
 
-/** The largest state that fits, given what the present one takes of the heap. */
+/** Returns the largest state that fits, given the heap usage of the current state. */
 export function fittingState(
   heapBytes: number,
   live: LiveHeap,

@@ -1,10 +1,10 @@
-/** Makes the identity under which the state stores a request from the context of a call. */
+/** Derives the identity under which the state stores a request from the call's context. */
 import type { RequestIdentity } from "../state/index.js";
 import type { CallContext } from "./coordinator/index.js";
 
 /**
- * With an Idempotency-Key `params` identify the request, without `pollMs`. `sessionLease` keeps the
- * client's responses while it lives.
+ * With an Idempotency-Key, `params` (except `pollMs`) are part of the identity. The client's
+ * responses are kept as long as `sessionLease` lives.
  */
 export function identityOf(
   context: CallContext,
@@ -34,7 +34,8 @@ function canonical(value: unknown): string {
 }
 
 /**
- * 64 bits in hex. Guards against mistakes, not against an attacker, who could harm only himself.
+ * Returns 64 bits in hex. It guards against mistakes only; a forged collision harms only its
+ * sender.
  */
 function fingerprint(text: string): string {
   let a = 0x811c9dc5;

@@ -1,4 +1,4 @@
-/** The records as of one revision, read slice by slice while the cluster goes on. */
+/** The records at one revision, read slice by slice while the cluster keeps running. */
 import type { KeyspaceView, Refusal } from "../state/index.js";
 import type { Failure, KeyspaceCopy } from "./coordinator/index.js";
 import type { ReplicaCore } from "./core.js";

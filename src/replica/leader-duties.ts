@@ -1,6 +1,6 @@
 /**
- * What only the serving leader does: it measures leases and cluster time, answers keep-alives, ends
- * leases that were not renewed, and begins the newest log entry format. Called by replica.ts.
+ * The duties of the serving leader: it times leases, advances cluster time, answers keep-alives,
+ * expires leases and switches to the newest log entry format. replica.ts calls it.
  */
 
 import type { Term } from "../base/ids.js";
@@ -19,7 +19,7 @@ import type { EntryFormat } from "./proposals/entry-format.js";
 import type { PeerRpc } from "./rpc/peer-rpc.js";
 import type { ClusterTime, NodeTime } from "./time.js";
 
-/** So much of cluster time may be lost when the leader changes. */
+/** The most cluster time that can be lost when the leader changes. */
 const TIME_EVERY_MS = 5_000;
 
 export interface LeaderDutiesParts {
@@ -55,7 +55,7 @@ export class LeaderDuties {
     rpc.serve(REMAINING, (leases, respond) => service.remaining(leases, respond));
   }
 
-  /** The term in which this node leads and serves; null: it does not. */
+  /** The term in which this node is the serving leader, or null if it is not. */
   get servingTerm(): Term | null {
     return this.#servingTerm;
   }
@@ -76,18 +76,18 @@ export class LeaderDuties {
     return true;
   }
 
-  /** First in a tick, before anything that is due is answered. */
+  /** Runs first in a tick, before any overdue call is answered. */
   tickLeases(): void {
     if (this.leaseClock.tick()) this.#expireSoon();
   }
 
-  /** Last in a tick. */
+  /** Runs last in a tick. */
   tick(): void {
     this.#bringTime();
     this.#parts.entryFormat.tick(this.#servingTerm);
   }
 
-  /** At the end of an event-loop iteration, after its keep-alives have been read. */
+  /** Runs at the end of an event-loop iteration, after its keep-alives have been read. */
   expire(): void {
     if (!this.#leaseDue) return;
     this.#leaseDue = false;
@@ -100,12 +100,13 @@ export class LeaderDuties {
   }
 
   /**
-   * A deadline in cluster time is due and no other entry is coming: the leader appends an empty one
-   * that carries the time. While one is pending it does so now and then, since the next leader
-   * continues from the newest time in the log:
+   * Appends an empty entry that carries the time if a deadline in cluster time is due and no other
+   * entry is coming. While a deadline is pending, the leader also does this periodically, because
+   * the next leader continues from the newest time in the log.
    *
-   *     a reminder is set at 20:00 for 8:00, nobody writes anything, the leader changes at 6:00
-   *     without these entries its clock would stand at 20:00, and the reminder come at 18:00
+   * For example, a reminder is set at 20:00 for 8:00, nothing else is written, and the leader
+   * changes at 6:00. Without these entries the new leader's clock would read 20:00, and the
+   * reminder would fire at 18:00.
    */
   #bringTime(): void {
     const term = this.#servingTerm;

@@ -10,13 +10,13 @@ export const REPLICA_LIMITS = {
   proposalTimeoutMs: 5_000,
   readTimeoutMs: 5_000,
   keepAliveTimeoutMs: 5_000,
-  /** For this long committed entries are applied in one event-loop iteration. */
+  /** The time budget for applying committed entries in one event-loop iteration. */
   applyMs: 5,
   /** The time between two ticks. */
   tickMs: 20,
   /**
-   * How much of a long gap between two ticks counts for leases, beyond `leases/paces.ts`: a paused
-   * leader expires nothing.
+   * How much of a long gap between two ticks counts for leases, beyond the part that
+   * `leases/paces.ts` allows. It is small so that a paused leader expires nothing.
    */
   maxLeaseGapMs: 60,
   /** How long to wait before a failed request is retried once. */
@@ -51,27 +51,32 @@ export const REPLICA_LIMITS = {
    * Live changes sent in one event-loop iteration, after which the next streams wait their turn.
    */
   watchTurnEvents: 40_000,
-  /** The same in bytes as the history counts them. Lagging streams have an equal allowance. */
+  /**
+   * The byte limit per iteration, as the history counts bytes. Lagging streams get the same amount.
+   */
   watchTurnBytes: 4 * 1024 * 1024,
   /** Unsent changes of all live streams together, beyond which streams fall behind. */
   watchPendingBytes: 32 * 1024 * 1024,
-  /** After this long without a change a watch reports the present revision. */
+  /** After this long without a change, a watch reports the current revision. */
   watchProgressMs: 15_000,
 
   /**
-   * The heap that the process may use, which limits the state. Infinity: the state's limit stays.
+   * The heap that the process may use, which limits the state. Infinity leaves that limit
+   * unchanged.
    */
   heapBytes: Number.POSITIVE_INFINITY as number,
-  /** How much history the cluster keeps, as configured by an operator; null: unchanged. */
+  /** How much history the cluster keeps, as configured by an operator. Null leaves it unchanged. */
   historyBytes: null as number | null,
   historyRevisions: null as number | null,
 
   /** A snapshot is started when this much log was written since the last one. */
   snapshotAfterBytes: 64 * 1024 * 1024,
   snapshotSliceBytes: 128 * 1024,
-  /** After one that failed for lack of space, the next is begun this long after its beginning. */
+  /**
+   * After a snapshot fails for lack of space, the minimum time from its start to the next attempt.
+   */
   snapshotRetryMs: 60_000,
-  /** The same, if another member needs it: that cannot catch up without. */
+  /** The retry interval if another member needs the snapshot to catch up. */
   wantedSnapshotRetryMs: 5_000,
   /** How long an orderly stop waits for a last snapshot. */
   lastSnapshotMs: 3_000,

@@ -8,7 +8,7 @@ import type { EndReason, Grant, RequestEnd } from "../state/index.js";
 import type { Histogram, LockGroupMetrics } from "./coordinator/index.js";
 import { endReason } from "./views.js";
 
-/** Further groups are counted together: names may have any first segment. */
+/** Names can have any first segment, so groups beyond this limit are counted together. */
 const MAX_GROUPS = 100;
 
 const SECOND = 1000;
@@ -63,7 +63,7 @@ export class LockMetrics {
   readonly #others = new Group(null);
   readonly #counts: () => boolean;
 
-  /** `counts`: whether this node counts now. */
+  /** `counts` reports whether this node should count at the moment. */
   constructor(counts: () => boolean) {
     this.#counts = counts;
   }
@@ -77,7 +77,7 @@ export class LockMetrics {
     if (this.#counts()) this.#groupOf(name).ended(heldMs, reason);
   }
 
-  /** Groups that have counts; the last one, with group null, has all others. */
+  /** Returns the groups that have counts. The overflow group comes last, with `group` null. */
   all(): readonly LockGroupMetrics[] {
     const all = [...this.#byGroup.values()];
     const { waited, held } = this.#others;

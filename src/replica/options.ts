@@ -1,4 +1,4 @@
-/** What a replica is made of, and what its owner does with it. */
+/** The options of a replica, and the interface through which its owner controls it. */
 import type { Bytes, Clock, EndOfTurn, Random, Secrets } from "../base/ports.js";
 import type { LogFailure, ReplicatedLog } from "../log/port/index.js";
 import type { StateMachine } from "../state/index.js";
@@ -34,9 +34,9 @@ export interface ReplicaOptions {
   readonly skipRecords?: SkipRecords;
   /** Receives warnings for the operator. */
   readonly onWarning?: (message: string) => void;
-  /** What the diagnosis tells of this process and its disk; default: nothing. */
+  /** Reports the health of this process and its disk for the diagnosis. Optional. */
   readonly health?: () => NodeHealth;
-  /** Belongs to `limits.heapBytes`; default: never measured. */
+  /** Measures the heap for `limits.heapBytes`. By default the heap is never measured. */
   readonly liveHeap?: () => LiveHeap;
   /** The initial state if there is no snapshot; default an empty `Machine`. */
   readonly machine?: StateMachine;
@@ -51,7 +51,7 @@ export interface Replica {
    * next start quicker. Calls `done` once, after some seconds at the latest.
    */
   prepareStop(done: () => void): void;
-  /** Refuses new work, transfers the leadership, closes the log. */
+  /** Rejects new work, transfers leadership and closes the log. */
   stop(done: () => void): void;
   /**
    * The state's hash and its index, to compare nodes. Takes time proportional to the size of the

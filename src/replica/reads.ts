@@ -1,7 +1,7 @@
 /**
  * Reads of the state. All linearizable reads that arrive in one event-loop iteration share one read
  * barrier of the log and run after it; those that no leader has confirmed are retried. Reads of
- * this node's present state need no barrier. A read that has not run within its time limit fails,
+ * this node's current state need no barrier. A read that has not run within its time limit fails,
  * even if the log might still answer.
  *
  * All run on the node's only thread, so the reads of one client can delay everybody. Hence there
@@ -25,7 +25,9 @@ import type { FlushScheduler } from "./flush-scheduler.js";
 import type { ReplicaLimits } from "./limits.js";
 import type { NodeTime } from "./time.js";
 
-/** For this long reads of one kind run in one event-loop iteration; at least one always runs. */
+/**
+ * The time budget for reads of one kind in an event-loop iteration. At least one read always runs.
+ */
 const SLICE_MS = 10;
 /** After a long read other calls get this many times its duration, if there are any. */
 const OTHERS_SHARE = 3;
@@ -35,9 +37,9 @@ const OTHERS_SHARE = 3;
  */
 const QUIET_ITERATIONS = 3;
 
-/** Exactly one of the two is called, once. */
+/** Exactly one of the two methods is called, once. */
 export interface ReadTask {
-  /** It may take a millisecond or more; absent: it is quick. */
+  /** True if the read may take a millisecond or more. */
   readonly isLong?: boolean;
   /** This node has applied everything that was committed before the request. */
   run(): void;
@@ -47,7 +49,7 @@ export interface ReadTask {
 class PendingRead implements Timed {
   readonly deadlineMs: number;
   readonly isLong: boolean;
-  /** The barrier is passed: only other reads are ahead. */
+  /** The read has passed the barrier and waits only for other reads. */
   isConfirmed = false;
   #task: ReadTask | null;
 
@@ -61,9 +63,7 @@ class PendingRead implements Timed {
     return this.#task === null;
   }
 
-  /**
-   * Returns the task to answer; null: it was answered. Afterwards nothing keeps the task in memory.
-   */
+  /** Returns the task, or null if it was already answered. Drops the reference to the task. */
   take(): ReadTask | null {
     const task = this.#task;
     this.#task = null;
@@ -84,7 +84,7 @@ export class Reads {
   /** Long reads without a response, and the recent average duration of one. */
   #longPending = 0;
   #longMs = 0;
-  /** When this iteration's time for quick reads ends; null: none has run in it yet. */
+  /** When this iteration's budget for quick reads runs out, or null if none has run yet. */
   #sliceEndMs: number | null = null;
   /** Until then long reads give way to other calls, if there are any. */
   #restUntilMs = 0;
@@ -114,7 +114,7 @@ export class Reads {
     this.#scheduler.schedule();
   }
 
-  /** A read of this node's present state: runs at once, or when its turn comes. */
+  /** Reads this node's current state, immediately or when the read's turn comes. */
   readOwn(task: ReadTask): void {
     if (this.#admit(task)) this.#confirm([this.#timed(task)]);
   }
@@ -240,10 +240,10 @@ export class Reads {
   #admissionFailure(isLong: boolean): Failure | null {
     const { maxPendingReads, readTimeoutMs } = this.#limits;
     if (this.#stopping) return shuttingDown();
-    // It would fail anyway, but only at its time limit.
+    // Reject the read now instead of letting it fail at its time limit.
     const isTooLate = isLong && this.#longPending * this.#longMs > readTimeoutMs;
     if (this.#pending < maxPendingReads && !isTooLate) return null;
-    // Most reads wait for a leader, as on a node that was cut off: it has no load to speak of.
+    // If most reads are waiting for a leader, as on a partitioned node, the node is not overloaded.
     const hasNoLeader = this.#quick.length + this.#long.length < this.#pending / 2;
     if (hasNoLeader) return this.#unconfirmed();
     return isTooLate

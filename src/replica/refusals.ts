@@ -1,4 +1,6 @@
-/** Converts refusals of the state into failures for people: what was wrong, where, what to do. */
+/**
+ * Converts the state's rejections into failures whose messages say what was wrong and what to do.
+ */
 import type { Holder } from "holdfast-protocol";
 import type { LockRequestView, Refusal, RuleView, StateErrorCode } from "../state/index.js";
 import type { Failure } from "./coordinator/index.js";
@@ -107,7 +109,7 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
     const who = d.user === undefined ? "an unauthenticated caller" : `user ${shown(d, "user")}`;
     if (d.role !== undefined) return `${who} does not have the role ${shown(d, "role")}`;
     if (d.lease !== undefined) return `lease ${shown(d, "lease")} belongs to another user`;
-    // A right to the key of this name alone would not do.
+    // A permission for just the key with this name would not be enough.
     const range = d.name === undefined ? "" : ` for the prefix ${shown(d, "name")}/`;
     return `${who} does not have the "${shown(d, "verb")}" permission for ${whereOf(d)}; an administrator can grant it${range}`;
   },
@@ -122,7 +124,7 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
       : `the response would be larger than ${shown(d, "limitBytes")} bytes; request less data at a time`,
 };
 
-/** What a missing right is about. */
+/** Describes the name or the keys for which a permission is missing. */
 function whereOf(details: Details): string {
   if (details.name !== undefined) return shown(details, "name");
   if (details.prefix === "") return "all keys";
@@ -132,7 +134,7 @@ function whereOf(details: Details): string {
   return `the keys from ${shown(details, "key")} to ${shown(details, "rangeEnd")}`;
 }
 
-/** Holders whom the restored copy does not know may still work. */
+/** Holders that the restored backup does not know about may still be working. */
 export const restoredText = (quietForMs: number): string =>
   "the cluster was restored from a backup and will not grant locks for another " +
   `${Math.ceil(quietForMs / 1000)} s`;
@@ -143,7 +145,7 @@ function ruleText(rule: unknown): string {
   return kind === "semaphore" ? `a semaphore with ${permits} permits` : "a lock, not a semaphore";
 }
 
-/** `clusterMs`: this node's estimate of the present cluster time. */
+/** `clusterMs` is this node's estimate of the current cluster time. */
 export function failureOf(refusal: Refusal, clusterMs: number): Failure {
   const details = shownDetails(refusal.details, clusterMs);
   return { code: refusal.code, message: MESSAGES[refusal.code](details), details };
@@ -157,7 +159,7 @@ function shownDetails(details: Details, clusterMs: number): Details {
   return { ...details, holders: views.map(view => holderOf(view, clusterMs)) };
 }
 
-/** In the lock delay of a reader, other readers may hold. */
+/** While one reader is in lock-delay, other readers may still hold the lock. */
 function firstHolder({ holders }: Details): Holder | undefined {
   if (!Array.isArray(holders)) return undefined;
   const all = holders as readonly Holder[];

@@ -1,6 +1,6 @@
 /**
- * The replica: hosts the log, and is the coordinator. Calls of connections, committed entries and
- * ticks all enter here, and go on to the parts that assembly.ts has made.
+ * The replica hosts the log and implements the coordinator. Calls, committed entries and ticks all
+ * enter here, and are passed to the parts that assembly.ts creates.
  */
 import type { PushedEvent } from "holdfast-protocol";
 import type { LogIndex, NodeId, Term } from "../base/ids.js";
@@ -53,13 +53,11 @@ import { statusOf } from "./status.js";
 
 /** The share of the time between two ticks after which the next one may come. */
 const EARLIEST_TICK = 0.8;
-/** After so many the replica no longer relies on the log's. */
+/** After this many missed ticks from the log, the replica uses its own timer. */
 const TICKS_OF_SILENCE = 10;
 /** How often, in ticks, the log is asked whether a snapshot is due. */
 const SNAPSHOT_TICKS = 10;
-/**
- * Of how many users and tokens with open streams and waits the session is looked at in one tick.
- */
+/** How many users and tokens with open streams or waits have their session checked per tick. */
 const USERS_PER_TICK = 100;
 
 class Running implements Replica, Coordinator, LogHost {
@@ -82,7 +80,7 @@ class Running implements Replica, Coordinator, LogHost {
   #ticks = 0;
   #connections = 0;
   #failed = false;
-  /** Infinity: it has not started. */
+  /** Infinity until the replica has started. */
   #tickedMs = Number.POSITIVE_INFINITY;
   #entries = 0;
 
@@ -263,7 +261,8 @@ class Running implements Replica, Coordinator, LogHost {
         // its commands are taken back.
         this.#batcher.appendNow();
         this.#core.proposals.restored();
-        // Before anything is sent: the entries that took rights were skipped.
+        // Recheck before anything is sent, because the skipped entries may have revoked
+        // permissions.
         this.#core.rechecks.permissionsRevoked(null);
         this.#core.waits.restored();
         this.#core.itemWaits.restored();
@@ -310,7 +309,7 @@ class Running implements Replica, Coordinator, LogHost {
   }
 
   turnEnded(): void {
-    // An idle node wakes up once for the ticks of both.
+    // Share the log's tick, so that an idle node wakes up only once.
     const sinceMs = this.#clock.monotonicMs() - this.#tickedMs;
     const isDue = sinceMs >= this.#core.limits.tickMs * EARLIEST_TICK;
     if (isDue && !this.#failed) this.#tick();
@@ -351,7 +350,7 @@ class Running implements Replica, Coordinator, LogHost {
     this.#onFatal(failure);
   }
 
-  /** The log has ended, and with it the ticks that would fail late calls: fail them all now. */
+  /** Fails all calls. The log has stopped, and so have the ticks that would time them out. */
   #endCalls(): void {
     this.#skipped.stop();
     this.#core.proposals.stopped();
@@ -374,14 +373,12 @@ class Running implements Replica, Coordinator, LogHost {
       () => this.#core.rechecks.flush(),
       () => this.#core.watches.catchUp(),
       () => this.#core.outbox.flush(),
-      // Last, so that no response waits for them.
+      // Long reads run last, so that no response waits for them.
       () => this.#core.reads.flushLong(),
     ]);
   }
 
-  /**
-   * Ticks where the log does not: its own ticks end an iteration, and {@link turnEnded} follows.
-   */
+  /** The fallback for when the log does not tick. The log's ticks lead to {@link turnEnded}. */
   #tickLater(delayMs: number): void {
     this.#clock.after(delayMs, () => {
       if (this.#failed) return;

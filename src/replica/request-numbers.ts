@@ -7,7 +7,7 @@ import type { Random } from "../base/ports.js";
 import { STATE_LIMITS } from "../state/index.js";
 import type { RequestIdentity } from "./coordinator/index.js";
 
-/** For more requests at once the state would not keep the responses. */
+/** The state would not keep the responses of more concurrent requests. */
 const MAX_OPEN = STATE_LIMITS.requestWindowPerClient / 2;
 
 export class RequestNumbers {
@@ -25,7 +25,7 @@ export class RequestNumbers {
     this.#client = part() + part();
   }
 
-  /** For the next request; null if too many have no response yet. */
+  /** Returns the identity for the next request, or null if too many requests are outstanding. */
   next(): RequestIdentity | null {
     if (this.#open.size >= MAX_OPEN) return null;
     const number = ++this.#last;

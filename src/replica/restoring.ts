@@ -11,7 +11,7 @@ const noRoom = (index: number): LogFailure => ({
     "Restart the node, which will then load the snapshot",
 });
 
-/** `hasRoom`: asked before each slice. Exactly one of `done` and `failed` is called, once. */
+/** `hasRoom` is called before each slice. Exactly one of `done` and `failed` is called, once. */
 export function readSnapshot(
   source: SnapshotSource,
   bytes: Bytes,

@@ -1,16 +1,17 @@
 /**
- * Writes snapshots: begun when enough log has collected since the last one, or when a lagging
- * follower needs one. The state's view takes constant time and is streamed slice by slice, as the
- * log accepts them. Never two at once. Also reads one: slices into a new machine.
+ * Writes a snapshot when enough log has accumulated since the last snapshot, or when a lagging
+ * follower needs it. Taking a view of the state takes constant time, and the view is streamed slice
+ * by slice as the log accepts the data. Only one snapshot is written at a time. This file also
+ * loads a snapshot into a new machine.
  */
 import { logIndex } from "../base/ids.js";
 import type { ReplicatedLog, SnapshotSink } from "../log/port/index.js";
 import type { StateMachine, StateView } from "../state/index.js";
 import type { ReplicaLimits } from "./limits.js";
 
-/** A shorter log is applied again quickly. */
+/** A shorter log replays quickly, so it does not justify a snapshot. */
 const MIN_LOG_BYTES = 16 * 1024 * 1024;
-/** A state of that many counted bytes takes half the time of a log of the same size. */
+/** Loading a state takes about half as long as replaying a log of the same size. */
 const LOG_SHARE = 2;
 
 export class Snapshots {
@@ -20,7 +21,7 @@ export class Snapshots {
   readonly #isCrowded: () => boolean;
   #sink: SnapshotSink | null = null;
   #wanted = false;
-  /** When the last one began, if that failed: the next one has to wait. */
+  /** The start time of the last snapshot if it failed, which delays the next attempt. */
   #failedMs = Number.NEGATIVE_INFINITY;
   /** Called once no snapshot is in progress. */
   #whenIdle: (() => void) | null = null;
@@ -29,8 +30,8 @@ export class Snapshots {
   bytes = 0;
 
   /**
-   * `isCrowded`: the heap is nearly full. What is written meanwhile is held twice until a snapshot
-   * is complete, so it is given up then, and tried again later.
+   * `isCrowded` reports that the heap is nearly full. Data that changes during a snapshot is held
+   * in memory twice, so the snapshot is then abandoned and retried later.
    */
   constructor(
     log: ReplicatedLog,
@@ -64,9 +65,9 @@ export class Snapshots {
   }
 
   /**
-   * Before an orderly stop: writes one if the next start is quicker with it, and calls `done` when
-   * none is in progress. Loading the state after 450,000 lock cycles takes an eighth of the time
-   * that it takes to apply them again.
+   * Called before an orderly stop. Writes a snapshot if that makes the next start faster, and calls
+   * `done` when no snapshot is in progress. Loading the state after 450,000 lock cycles takes an
+   * eighth of the time needed to replay them.
    */
   beforeStop(nowMs: number, done: () => void): void {
     const { bytesSinceSnapshot } = this.#log.status();

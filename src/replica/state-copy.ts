@@ -1,6 +1,6 @@
 /**
- * The state as of one moment, for a backup: taken in constant time behind a read point, and read
- * slice by slice while the cluster goes on.
+ * A point-in-time copy of the state for a backup. It is taken in constant time after a read
+ * barrier, and read slice by slice while the cluster keeps running.
  */
 
 import type { Failure, StateCopy } from "./coordinator/index.js";

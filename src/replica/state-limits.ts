@@ -1,12 +1,12 @@
 /**
  * Replicated limits that the leader sets through the log.
  *
- * The limit on the state must fit the heap of every member, so that writes are refused
- * (`STATE_FULL`) before a process runs out of memory. So the leader asks each member what fits it,
- * and keeps to the least. It raises the limit only when it knows this of all members: one that is
- * away needs to load the state when it returns.
+ * The state must fit in the heap of every member, so that writes fail with `STATE_FULL` before a
+ * process runs out of memory. The leader asks each member how much it can hold, and uses the
+ * minimum. It raises the limit only when all members have replied, because an absent member must be
+ * able to load the state when it returns.
  *
- * The operator of the leader decides how much history is kept.
+ * The leader's configuration decides how much history is kept.
  */
 import type { NodeId, Term } from "../base/ids.js";
 import { type CommandOf, STATE_LIMITS } from "../state/index.js";
@@ -16,8 +16,9 @@ import { fittingState, isCrowded, type LiveHeap, NEVER_MEASURED } from "./fittin
 import type { Method } from "./rpc/method.js";
 import { RPC } from "./rpc/wire.js";
 
+/** The history may use the limit on the state divided by this number. */
 const HISTORY_SHARE = 16;
-/** The same if an operator has asked for more. */
+/** The divisor that applies instead if an operator has configured more history. */
 const WANTED_HISTORY_SHARE = 4;
 /** The time between two rounds of requests. */
 const ASK_EVERY_TICKS = 50;
@@ -54,7 +55,7 @@ export class StateLimits {
   #fitting = 0;
   #leads = false;
   #isLoading = false;
-  /** What fits the other members, by their last replies. */
+  /** The largest state that each other member can hold, according to its last reply. */
   readonly #replies = new Map<NodeId, number>();
   #ticks = 0;
   #isProposed = false;
@@ -68,17 +69,19 @@ export class StateLimits {
     });
   }
 
-  /** The heap is so full that there is no room for a copy of what is in it. */
+  /** True if the heap is too full to hold a copy of its contents. */
   get isCrowded(): boolean {
     return isCrowded(this.#core.limits.heapBytes, this.#liveHeap());
   }
 
-  /** A snapshot is being loaded: the heap holds more than the present state, which may be empty. */
+  /**
+   * A snapshot is being loaded, so the heap holds more than the current state, which may be empty.
+   */
   loading(): void {
     this.#isLoading = true;
   }
 
-  /** The state of the snapshot is in use. What was measured before does not belong to it. */
+  /** The snapshot's state is now in use, so earlier measurements no longer apply. */
   loaded(): void {
     const { machine, limits } = this.#core;
     this.#isLoading = false;
@@ -96,12 +99,12 @@ export class StateLimits {
     this.#configure(term, { ...this.#limitsFor(this.#wantedBytes()), ...revisions });
   }
 
-  /** `term`: in which this node leads and serves; null: it does not. */
+  /** `term` is the term in which this node is the serving leader, or null if it is not. */
   tick(term: Term | null): void {
     this.#leads = term !== null;
     const { heapBytes } = this.#core.limits;
     if (this.#isLoading || heapBytes === Number.POSITIVE_INFINITY) return;
-    // Measured at once, so that the size of the heap and that of the state belong together.
+    // Measure immediately, so that the heap size and the state size are from the same moment.
     this.#fittingHere();
     if (term === null || this.#ticks++ % ASK_EVERY_TICKS !== 0) return;
     this.#ask(term);
@@ -140,7 +143,7 @@ export class StateLimits {
     }
   }
 
-  /** Null: the limit stays. */
+  /** Returns null if the limit should not change. */
   #wantedBytes(): number | null {
     const { machine, limits } = this.#core;
     if (limits.heapBytes === Number.POSITIVE_INFINITY) return null;
@@ -152,7 +155,7 @@ export class StateLimits {
     return isNotable || isFull ? wanted : null;
   }
 
-  /** `wanted`: the new limit on the state; null: it stays. */
+  /** `wanted` is the new limit on the state, or null to keep the current limit. */
   #limitsFor(wanted: number | null): Wanted {
     const { historyBytes } = this.#core.limits;
     const maxStateBytes = wanted ?? this.#core.machine.limits.maxStateBytes;

@@ -1,6 +1,6 @@
 /**
- * Times in this module: milliseconds of this process's monotonic clock, the cluster time that a
- * leader writes into entries, and an estimate of the present cluster time for display.
+ * The clocks of this module: the process's monotonic clock, the cluster time that a leader writes
+ * into entries, and an estimate of the current cluster time for display.
  */
 import type { Clock } from "../base/ports.js";
 
@@ -22,8 +22,8 @@ export class NodeTime {
 }
 
 /**
- * Cluster time: the last applied value; on a serving leader plus the monotonic time since it began
- * to serve. It never goes back.
+ * Cluster time is the last applied value, plus, on a serving leader, the monotonic time since it
+ * began to serve. It never goes backwards.
  */
 export class ClusterTime {
   readonly #time: NodeTime;
@@ -63,8 +63,8 @@ export class ClusterTime {
   }
 
   /**
-   * For display: the last applied time, advanced by this node's clock. Far ahead of the actual one
-   * after a period without a leader.
+   * The last applied time, advanced by this node's clock. Use it for display only, because it can
+   * be far ahead of the real cluster time after a period without a leader.
    */
   estimateMs(): number {
     if (this.#base !== null) return this.stampMs();

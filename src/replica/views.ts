@@ -12,13 +12,13 @@ import type {
 } from "../state/index.js";
 import type { LastKeepAlive } from "./leases/lease-clock.js";
 
-/** To others, a cancelled wait is one that its owner released. */
+/** Clients see a cancelled wait as released by its owner. */
 export const endReason = (reason: StateEndReason): EndReason =>
   reason === "cancelled" ? "released" : reason;
 
 /**
- * `clusterMs`: this node's estimate of the present cluster time. `sign`: what the leader knows of
- * its client.
+ * `clusterMs` is this node's estimate of the current cluster time. The last keep-alive, if given,
+ * comes from the leader.
  */
 export function holderOf(
   entry: LockRequestView,

@@ -1,4 +1,4 @@
-/** Who may do what: users, roles, API tokens, and whether rights are enforced. */
+/** Access control: users, roles, API tokens and the enforcement mode. */
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
 import { bytes, count, flag, Key, Prefix, record, ToEnd, text } from "./fields.js";
@@ -32,7 +32,7 @@ const Verb = Type.Union(
 );
 const Verbs = Type.Array(Verb, { minItems: 1, maxItems: 7 });
 
-/** One of `prefix`, and `key` alone or with `rangeEnd` or `toEnd`. */
+/** Either `prefix`, or `key` with an optional `rangeEnd` or `toEnd`. */
 const span = {
   key: Type.Optional(Key),
   rangeEnd: Type.Optional(bytes("The exclusive end of the range that starts at `key`.")),

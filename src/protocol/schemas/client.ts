@@ -1,4 +1,4 @@
-/** Clients: leases with what hangs on them. */
+/** The list of clients: each lease with the locks and items that it holds or waits for. */
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
 import {

@@ -1,4 +1,4 @@
-/** The operations for people who look at a cluster, and for pages that show it. See registry.ts. */
+/** The operations that operators and the web UI use to inspect a cluster. See registry.ts. */
 import * as client from "./client.js";
 import * as diagnosis from "./diagnosis.js";
 import * as live from "./live.js";

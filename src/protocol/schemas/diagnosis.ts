@@ -1,9 +1,9 @@
-/** What needs a person: findings of a node about locks, queues, jobs and the cluster. */
+/** A node's findings about locks, queues, jobs and members that need attention. */
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
 import { bytes, count, flag, Key, LastKnown, record, remark, Token, text } from "./fields.js";
 
-/** Stable: alerts and scripts refer to them. New ones may be added. */
+/** The codes are stable, because alerts and scripts refer to them. New codes may be added. */
 const Code = Type.Union(
   [
     Type.Literal("no-majority"),

@@ -30,7 +30,7 @@ export const text = (description: string, minLength = 0) =>
     description,
   });
 
-/** A remark for people, which may be longer than an owner or a label. */
+/** Human-readable text, which may be longer than an owner or a label. */
 export const remark = (description: string) =>
   Type.String({ "x-holdfast": "text", maxLength: LIMITS.remarkBytes, description });
 
@@ -39,7 +39,7 @@ export const count = (description: string, minimum = 0, maximum = SAFE) =>
 
 export const flag = (description: string) => Type.Boolean({ description });
 
-/** Of a range without an upper end. */
+/** Marks a range without an upper bound. */
 export const ToEnd = flag("Selects all keys from `key` onwards. Use instead of `rangeEnd`.");
 
 export const Key = bytes("A key.", LIMITS.keyBytes, 1);
@@ -95,7 +95,7 @@ export const OnlyVisible = flag(
 );
 export const NextName = bytes("If `more` is true, pass this name as `after` to get the next page.");
 
-/** Without a leader, reads show what the node had applied before. */
+/** Without a leader, reads return the state that the node last applied. */
 export const LastKnown = record(
   { sinceMs: count("How long this node has been without a leader.") },
   "Present if no leader is known. The result is then the last known state, which may be stale.",
@@ -158,7 +158,7 @@ export const KeyRecord = record(
   },
   "A key with its value and revisions.",
 );
-/** As {@link KeyRecord}; without a value where only keys were asked for. */
+/** Like {@link KeyRecord}, but the value is absent if the request asked for keys only. */
 export const ListedRecord = record({
   key: Key,
   value: Type.Optional(Value),

@@ -32,7 +32,7 @@ const conditions = {
   heldBy: Type.Optional(HeldBy),
 };
 
-/** For puts, also in transactions. */
+/** Options shared by `kv.put` and the puts in transactions. */
 export const kept = {
   keepValue: Type.Optional(
     flag("Keep the current value instead of setting `value`. The key must exist."),
@@ -83,7 +83,7 @@ export const KvGetParams = record({
 });
 export const KvGetResult = KeyRecord;
 
-/** One of `prefix`, and `key` alone or with `rangeEnd` or `toEnd`; without them, all keys. */
+/** Either `prefix`, or `key` with an optional `rangeEnd` or `toEnd`. The default is all keys. */
 const keySpan = {
   key: Type.Optional(Key),
   rangeEnd: Type.Optional(bytes("The exclusive end of the range that starts at `key`.")),

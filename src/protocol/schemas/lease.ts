@@ -1,4 +1,4 @@
-/** Leases: they end when their client stops renewing them. */
+/** Operations on leases. A lease expires when its client stops renewing it. */
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
 import {
@@ -36,8 +36,8 @@ const OneKeptAlive = record({
   stamp: Type.Optional(Stamp),
 });
 /**
- * One of several leases: `ended` instead of the times if it has ended. With neither, the lease was
- * not renewed, because its expiry is in progress.
+ * The result for one lease of a batch. It contains either the times or `ended`. If it contains
+ * neither, the lease was not renewed because its expiry is in progress.
  */
 const OneOfMany = record({
   lease: Lease,

@@ -1,4 +1,4 @@
-/** Several reads in one call that is answered when one of them has another result. */
+/** A long poll over several reads, which responds when the result of any of them changes. */
 import * as Type from "typebox";
 import * as client from "./client.js";
 import * as cluster from "./cluster.js";

@@ -63,7 +63,7 @@ const granted = {
 };
 const HELD = "The lock is now held.";
 
-/** A grant of one name: the response to a claim. */
+/** The grant of a single name, which is also the response to a claim. */
 export const Granted = record(granted, HELD);
 const GrantedAll = record(
   {
@@ -167,8 +167,8 @@ const Transition = record({
   sinceMs: count("How long ago the grant ended, in cluster time."),
 });
 /**
- * At most 4 MiB for all four lists together, in this order: holders, waiters, recent ones, stray
- * keys.
+ * The four lists share a limit of 4 MiB and are filled in this order: holders, waiters, recent
+ * grants, stray keys.
  */
 export const LockInspectResult = record({
   name: Name,

@@ -1,4 +1,4 @@
-/** Errors that several operations have. */
+/** Error lists that several operations share. */
 import type { ErrorCode } from "../errors.js";
 
 /** Errors that every operation may return, in addition to its own. */

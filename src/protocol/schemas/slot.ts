@@ -1,7 +1,4 @@
-/**
- * Scheduled runs of jobs: each is claimed by one client at a time, and is over once it has an
- * outcome.
- */
+/** Scheduled runs of jobs. One client at a time can claim a run, until the run has an outcome. */
 
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";

@@ -1,6 +1,6 @@
 /**
- * Events for the audit log: changes of rights, members and settings, broken locks, and requests
- * that were refused because a right was missing.
+ * Events for the audit log: changes to permissions, members and settings, broken locks, and
+ * requests that were denied.
  */
 import { OPERATION_NAMES, OPERATION_TABLE, type OperationName } from "holdfast-protocol";
 import type { RequestEnd } from "../../state/index.js";
@@ -33,8 +33,8 @@ const SHOWN_TEXTS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Numbers and switches are settings; of texts only those are shown that are known to be names. A
- * command has names within its grant or range.
+ * Numbers and booleans are settings and are always logged. Strings are logged only if they are
+ * known to be names. The names in a command are nested in its grant or range.
  */
 function subjectOf(params: object): AuditEvent["subject"] {
   const { grant, span, change } = params as Readonly<Record<string, object | undefined>>;
@@ -50,7 +50,7 @@ interface Quiet {
   untold: number;
 }
 
-/** For how long further refusals of one kind to one caller are only counted. */
+/** For this long, further denials of the same kind for the same caller are only counted. */
 const QUIET_MS = 60_000;
 const MAX_REMEMBERED = 1_000;
 
@@ -59,7 +59,7 @@ const DENIED: ReadonlySet<string> = new Set(["PERMISSION_DENIED", "NOT_AUTHENTIC
 export class Audit {
   readonly #sink: AuditSink;
   readonly #nowMs: () => number;
-  /** By user, address and operation. */
+  /** Keyed by user, address and operation. */
   readonly #quiet = new Map<string, Quiet>();
   /** For /metrics. */
   refused = 0;
@@ -70,7 +70,7 @@ export class Audit {
     this.#nowMs = nowMs;
   }
 
-  /** A call has its outcome; `failure` null: it is done. */
+  /** Records the outcome of a call. `failure` is null if the call succeeded. */
   ended(operation: OperationName, params: object, caller: Caller, failure: Failure | null): void {
     const isDenied = failure !== null && DENIED.has(failure.code);
     if (isDenied) this.refused++;
@@ -84,19 +84,19 @@ export class Audit {
       });
   }
 
-  /** A lock was broken, since its user has lost the right to it. */
+  /** Records that a lock was broken because its user lost the permission to hold it. */
   denied({ key, blame }: RequestEnd): void {
     const subject = { key, why: blame?.why ?? "" };
     this.#sink({ operation: "lock.break", caller: OF_CLUSTER, subject, result: "done" });
   }
 
-  /** While rights are only reported: it is done, and would not be. */
+  /** Records a call that is allowed only because access control is in report mode. */
   reported(operation: string, params: object, caller: Caller, failure: Failure): void {
     this.wouldBeDenied++;
     this.#logDenial(operation, params, caller, "WOULD_BE_DENIED", failure);
   }
 
-  /** Somebody who is refused asks again, perhaps a thousand times a second. */
+  /** Denials are rate-limited, because a client may retry a thousand times a second. */
   #logDenial(
     operation: string,
     params: object,

@@ -1,7 +1,7 @@
 /**
- * Whether a call may be served. Reads and streams are judged by the state that they read, in the
- * same step. A call that this node would refuse is judged again once it has all that was committed:
- * the right may have been given a moment ago, on another node.
+ * Decides whether a call may be served. Reads and streams are checked against the state that they
+ * read, in the same step. Before this node denies a call, it applies everything that is committed
+ * and checks again, because the permission may just have been granted through another node.
  */
 import { OPERATION_TABLE, type OperationName } from "holdfast-protocol";
 import {
@@ -17,7 +17,7 @@ import type { ReplicaCore } from "../core.js";
 import { failureOf } from "../refusals.js";
 import { leasesOf, type PermissionCheck } from "./operation-permissions.js";
 
-/** A call, as far as it matters here. */
+/** The parts of a call that authorization needs. */
 export interface CheckedCall {
   readonly core: ReplicaCore;
   readonly caller: Caller;
@@ -27,7 +27,7 @@ export interface CheckedCall {
 }
 
 /**
- * Why it must not be served now; null: it may. While rights are only reported, it is reported here.
+ * Returns the denial, or null if the call is allowed. In report mode it logs the denial instead.
  */
 export function denialOfCall(call: CheckedCall): Failure | null {
   const { core, caller, operation, params } = call;
@@ -41,8 +41,8 @@ export function denialOfCall(call: CheckedCall): Failure | null {
 }
 
 /**
- * Clients that were there before rights were enforced have a minute to log in, or to finish their
- * work. Otherwise all their leases would end as soon as somebody enables this too early.
+ * Clients that were connected before access control was enabled get a minute to log in or to finish
+ * their work. Otherwise, enabling it too early would expire all their leases.
  */
 function keepsFromBefore({ core, caller, operation, params }: CheckedCall): boolean {
   const { machine } = core;
@@ -52,14 +52,14 @@ function keepsFromBefore({ core, caller, operation, params }: CheckedCall): bool
   return leasesOf(params).every(id => machine.state.leases.get(id)?.user === NOBODY.user);
 }
 
-/** The same of a command that is answered without the log. */
+/** Like `denialOfCall`, for a command that is answered without going through the log. */
 export function denialOfCommand(call: CheckedCall, command: Command): Failure | null {
   const { machine } = call.core;
   if (machine.access.mode === "off") return null;
   return judged(call, checkPermission(machine.state, call.caller, command));
 }
 
-/** Of a client that asks for something which is no operation, and which every user may. */
+/** Checks a request that is not an operation and that any authenticated user may make. */
 export function denialOfCaller(
   core: ReplicaCore,
   caller: Caller,
@@ -81,7 +81,7 @@ function judged(call: CheckedCall, refused: Refusal | null): Failure | null {
   return null;
 }
 
-/** Whose credentials were refused gets the reason for that. */
+/** A caller whose credentials were rejected is told why. */
 const failureFor = (core: ReplicaCore, caller: Caller, refused: Refusal): Failure =>
   refused.code === "NOT_AUTHENTICATED" && caller.failure !== undefined
     ? caller.failure

@@ -1,4 +1,4 @@
-/** Callers as the coordinator knows them, for those who are no users. */
+/** The built-in callers, which are not users. */
 import type { Mutable } from "../../base/mutable.js";
 import { CLUSTER, LOCAL_ADMIN, NOBODY } from "../../state/index.js";
 import type { Caller, Failure } from "../coordinator/index.js";
@@ -17,7 +17,7 @@ export const localAdminAt = (address: string): Caller => ({
   revision: 0,
 });
 
-/** The nodes themselves: what keeps the state in order needs no right. */
+/** The cluster itself. Its housekeeping commands need no permission. */
 export const OF_CLUSTER: Caller = { ...CLUSTER, name: "(cluster)", address: "", revision: 0 };
 
 export const UNKNOWN: Caller = nobodyAt("");

@@ -1,7 +1,7 @@
 /**
- * Identifies the caller by an API token, a session's token, a password, or a certificate. A client
- * without valid credentials is anonymous; judge.ts decides for each call whether that is enough. So
- * clients work without credentials, or with wrong ones, until rights are enforced.
+ * Identifies the caller by an API token, a session token, a password or a certificate. A client
+ * without valid credentials is anonymous, and authorize.ts decides for each call whether that is
+ * enough. Clients with missing or wrong credentials therefore work until access control is enabled.
  */
 import { ERRORS } from "holdfast-protocol";
 import type { Secrets } from "../../base/ports.js";
@@ -25,7 +25,7 @@ import { Sessions } from "./sessions.js";
 
 type Done = (caller: Caller) => void;
 
-/** What it uses of the replica's core. */
+/** The parts of the replica's core that this module uses. */
 export interface IdentificationCore {
   readonly machine: StateMachine;
   readonly secrets: Secrets;
@@ -52,11 +52,11 @@ const noSuchName = (name: string): Failure =>
 
 export class Identification {
   readonly #core: IdentificationCore;
-  /** Hash of the token in this node's data directory; "": there is none. */
+  /** The hash of the token in this node's data directory, or "" if there is no token. */
   readonly #localAdmin: string;
-  /** Once this node had all that was committed: that rights are off is no relic any more. */
+  /** True once this node has caught up. Until then, a mode of "off" may be stale. */
   #hasCaughtUp = false;
-  /** Sessions whose time is being renewed. */
+  /** Sessions whose renewal is in progress. */
   readonly #renewing = new Set<number>();
   readonly passwords: Passwords;
   readonly sessions: Sessions;
@@ -99,7 +99,7 @@ export class Identification {
     return access.userOf(caller) === undefined;
   }
 
-  /** Somebody makes a call: a session lasts while it is used. */
+  /** Records a call, because a session stays valid as long as it is used. */
   uses({ credential }: Caller): void {
     const { access } = this.#core.machine;
     const token = access.token(credential);
@@ -131,7 +131,7 @@ export class Identification {
     this.#find(find, nobodyAt(address, noSuchName(name)), done);
   }
 
-  /** What this node does not know may have been made a moment ago, on another one. */
+  /** A credential that this node does not know may just have been created through another node. */
   #find(find: () => Caller | null, nobody: Caller, done: Done): void {
     const core = this.#core;
     const found = find();
@@ -147,8 +147,8 @@ export class Identification {
   }
 
   /**
-   * Fails at once while there is no leader: the answer might take for ever, and the client would
-   * not even get the node's status, which says why. It is identified again with its next call.
+   * Fails immediately if there is no leader. Otherwise the client could wait forever, and could not
+   * even read the node's status to learn why. The client is identified again on its next call.
    */
   #whenCaughtUp(run: () => void, fail: (failure: Failure) => void): void {
     const { log, reads } = this.#core;

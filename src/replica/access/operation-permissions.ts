@@ -1,6 +1,6 @@
 /**
- * Rights that several operations need which are no commands of the log: reads, streams, keep-
- * alives, and changes of members. Those of commands are declared in src/state/command.
+ * Permission checks shared by operations that are not log commands: reads, streams, keep-alives and
+ * membership changes. The permissions of commands are declared in src/state/command.
  */
 import { OPERATION_TABLE, type OperationName, type ParamsOf } from "holdfast-protocol";
 import {
@@ -19,12 +19,12 @@ export type PermissionCheck<Name extends OperationName> = (
   permissions: Permissions,
 ) => Refusal | null;
 
-/** What every user may. */
+/** Allows every authenticated user. */
 export const anyUser = (): null => null;
 export const admin = (_params: unknown, permissions: Permissions): Refusal | null =>
   permissions.admin();
 
-/** Params that name no range are refused as such by the operation itself. */
+/** If the parameters name no valid range, the operation itself rejects them. */
 export const readingRange = (fields: SpanFields, permissions: Permissions): Refusal | null => {
   const span = spanOf(fields);
   return isFailure(span) ? null : permissions.read(span);
@@ -35,7 +35,7 @@ export const seeing = (
   permissions: Permissions,
 ): Refusal | null => permissions.name(NEED.see, name);
 
-/** A list is shown whole or not at all. */
+/** The caller must be allowed to see the whole list. */
 export const seeingAll = (
   { prefix = "" }: { readonly prefix?: string },
   permissions: Permissions,
@@ -47,14 +47,14 @@ interface Listing {
   readonly orderBy?: string;
 }
 
-/** A list that leaves out what the caller may not see is for every user. */
+/** Every user may request a list that omits the entries hidden from that user. */
 export const seeingList = (list: Listing, permissions: Permissions): Refusal | null =>
   list.onlyVisible === true || list.orderBy === "wait" ? null : seeingAll(list, permissions);
 
 export const seeingGrant = (grant: GrantRef, permissions: Permissions): Refusal | null =>
   permissions.grant(NEED.see, grant);
 
-/** Of a keep-alive. */
+/** Checks every lease of a keep-alive. */
 export const eachLease = (params: object, permissions: Permissions): Refusal | null => {
   for (const lease of leasesOf(params)) {
     const refused = permissions.lease(lease);
@@ -64,8 +64,8 @@ export const eachLease = (params: object, permissions: Permissions): Refusal | n
 };
 
 /**
- * Nothing judges these again after this, so what is committed anywhere must be known first: changes
- * of members, and keep-alives of leases that are not known here yet.
+ * True for calls that are never checked again, so the node must first apply everything that is
+ * committed: membership changes, and keep-alives for leases that this node does not know yet.
  */
 export function isCheckedOnlyOnce(
   operation: OperationName,
@@ -76,7 +76,7 @@ export function isCheckedOnlyOnce(
   return leasesOf(params).some(id => machine.state.leases.get(id) === undefined);
 }
 
-/** Of a keep-alive. */
+/** Returns the leases that a keep-alive names. */
 export function leasesOf(params: object): readonly string[] {
   const { leases, lease } = params as { readonly leases?: readonly string[]; lease?: string };
   return leases ?? [lease ?? ""];

@@ -1,11 +1,11 @@
 /**
- * Checks passwords: each takes a fraction of a second of one processor, so one is checked at a
- * time, in turns between the addresses that they come from. Equal logins share one check: all
- * programs of a fleet log in at once when a node was restarted. A password that was right is known
- * for some minutes, in this process's memory alone, so that later logins cost nothing.
+ * Checks passwords. Each check takes a fraction of a second of CPU time, so checks run one at a
+ * time, round-robin between client addresses. Identical logins share one check, because a whole
+ * fleet logs in at once after a node restarts. A correct password is cached for a few minutes, in
+ * memory only, so that later logins are cheap.
  *
- * After a wrong password, that user from that address waits for one second, and twice as long after
- * each further one. Nobody is locked out by the mistakes of others.
+ * After a wrong password, that user must wait one second before trying again from that address, and
+ * the delay doubles with each failure. Nobody is locked out by another client's mistakes.
  */
 import type { Secrets } from "../../base/ports.js";
 import type { Access, User } from "../../state/index.js";
@@ -15,7 +15,7 @@ const KNOWN_FOR_MS = 300_000;
 const MAX_KNOWN = 10_000;
 const MAX_OF_ADDRESS = 4;
 const MAX_OPEN_CHECKS = 256;
-/** Logins that share a check with others. */
+/** The maximum number of logins that share a check with other logins. */
 const MAX_SHARING = 20_000;
 const FIRST_PAUSE_MS = 1_000;
 const LONGEST_PAUSE_MS = 60_000;
@@ -45,7 +45,7 @@ interface Asker {
 
 interface Check {
   readonly login: Login;
-  /** Of user and password: equal logins have the same. */
+  /** Derived from the user and password, so identical logins have the same id. */
   readonly id: string;
   readonly askers: Asker[];
 }
@@ -69,15 +69,15 @@ const tooMany = (message: string, retryAfterMs: number): Failure => ({
 
 export class Passwords {
   readonly #ports: PasswordPorts;
-  /** Drawn anew by each process: what is known cannot be tried elsewhere. */
+  /** Each process generates its own salt, so cached digests are useless elsewhere. */
   readonly #salt: string;
-  /** By digest of user, password and salt: until when it is known. */
+  /** The expiry time of each cached login, keyed by the digest of user, password and salt. */
   readonly #known = new Map<string, number>();
   readonly #pauses = new Map<string, Pause>();
-  /** By address. The first has its turn next. */
+  /** Pending checks by address. The first address is served next. */
   readonly #waiting = new Map<string, Check[]>();
   #count = 0;
-  /** Those that equal logins can still join, by their ids. */
+  /** The checks that identical logins can still join, by id. */
   readonly #open = new Map<string, Check>();
   #sharing = 0;
   #isBusy = false;
@@ -90,7 +90,7 @@ export class Passwords {
     this.#salt = ports.secrets.draw();
   }
 
-  /** `done` comes at once for a password that is known. */
+  /** Calls `done` synchronously if the password is cached. */
   check(login: Login, done: Done): void {
     const { nowMs, access } = this.#ports;
     const user = access().users.get(login.user);
@@ -142,7 +142,7 @@ export class Passwords {
     const [address, checks] = first;
     const check = checks.shift();
     this.#waiting.delete(address);
-    // Behind those of other addresses.
+    // Move this address to the back of the queue.
     if (checks.length > 0) this.#waiting.set(address, checks);
     if (check === undefined) return;
     this.#count--;
@@ -150,7 +150,7 @@ export class Passwords {
     this.#run(check, false);
   }
 
-  /** `isAgain`: with all that was committed before the last try. */
+  /** `isAgain` is true for the second attempt, which runs after this node has caught up. */
   #run(check: Check, isAgain: boolean): void {
     const { secrets, access, barrier } = this.#ports;
     const { login } = check;
@@ -165,7 +165,7 @@ export class Passwords {
         this.#failed(check);
       } else {
         const tried = user?.passwordId;
-        // A login that comes from now on may know of a password that the barrier does not cover.
+        // A later login may use a password that was set after the barrier, so it must not join.
         this.#close(check);
         barrier(
           () => {
@@ -225,7 +225,7 @@ export class Passwords {
 
 const pairOf = (user: string, address: string): string => `${address} ${user}`;
 
-/** Forgets the oldest where there are too many. */
+/** Evicts the oldest entry if the map is full. */
 function putLast<T>(map: Map<string, T>, key: string, value: T, most: number): void {
   const [oldest] = map.size < most ? [] : map.keys();
   if (oldest !== undefined) map.delete(oldest);

@@ -1,23 +1,24 @@
 /**
- * Streams and waits go on for hours, and their callers may lose rights meanwhile. Then only what
- * that user or that token has open is checked again: a part at the end of each event-loop
- * iteration, since one user may have 100,000 watches. A stream asks `isDue` before it sends
- * something, so nothing is sent for which the right is gone.
+ * Streams and waits can last for hours, and their callers may lose permissions in that time. When
+ * that happens, the open calls of the affected user or token are checked again. The checks run in
+ * batches at the end of each event-loop iteration, since one user may have 100,000 watches. A
+ * stream calls `isDue` before it sends anything, so it never sends data after the permission is
+ * revoked.
  */
 import type { Caller } from "../coordinator/index.js";
 
-/** Something that lasts, and that its caller must be allowed to have all the time. */
+/** A long-lived call for which the caller needs permission the whole time. */
 export interface Rechecked {
   /** Never changes. */
   readonly caller: Caller;
-  /** Ends it if its caller may not have it any more. */
+  /** Terminates the call if its caller no longer has permission. */
   recheck(): void;
 }
 
-/** About half a millisecond. */
+/** This many checks take about half a millisecond. */
 const CHECKS_PER_TURN = 1_000;
 
-/** A way through all that is open for one user or token. */
+/** One pass over the open calls of a user or token. */
 interface Round {
   next: Iterator<Rechecked>;
   left: number;
@@ -29,7 +30,7 @@ const numbersOf = ({ user, credential }: Caller): readonly number[] =>
 
 export class Rechecks {
   readonly #wake: () => void;
-  /** By the numbers of users and tokens. */
+  /** Keyed by user number or token number. */
   readonly #open = new Map<number, Set<Rechecked>>();
   readonly #rounds = new Map<number, Round>();
   #used = this.#open.values();
@@ -43,7 +44,7 @@ export class Rechecks {
       const open = this.#open.get(number);
       if (open === undefined) this.#open.set(number, new Set([one]));
       else open.add(one);
-      // The round meets it, too, and must get as far as before.
+      // The current round will also visit the new call, so it needs one more step.
       const round = this.#rounds.get(number);
       if (round !== undefined) round.left++;
     }
@@ -56,27 +57,27 @@ export class Rechecks {
     }
   }
 
-  /** These users and tokens may do less than before; null: perhaps all. */
+  /** These users and tokens have lost permissions. Null means that any of them may have. */
   permissionsRevoked(from: readonly number[] | null): void {
     for (const number of from ?? this.#open.keys()) {
       const open = this.#open.get(number);
       if (open === undefined) continue;
       const round = this.#rounds.get(number);
-      // One that is under way goes on where it is, so that none is left out for ever.
+      // A round in progress continues from its position, so that no call is skipped forever.
       if (round !== undefined) round.left = open.size;
       else this.#rounds.set(number, { next: open.values(), left: open.size });
     }
     if (this.#rounds.size > 0) this.#wake();
   }
 
-  /** Whether this caller has lost a right, and not all that it has open was checked since. */
+  /** Whether this caller has lost a permission and still has open calls that were not rechecked. */
   isDue(caller: Caller): boolean {
     return this.#rounds.size > 0 && numbersOf(caller).some(number => this.#rounds.has(number));
   }
 
   /**
-   * Visits the next callers that have something open, each again and again: a session lasts as long
-   * as it is used, also by somebody who only listens.
+   * Visits the callers that have open calls, round-robin. This keeps a session alive even if its
+   * client only listens.
    */
   eachUsed(most: number, visit: (caller: Caller) => void): void {
     for (let i = 0; i < most; i++) {
@@ -90,7 +91,7 @@ export class Rechecks {
     }
   }
 
-  /** At the end of an event-loop iteration. */
+  /** Called at the end of an event-loop iteration. */
   flush(): void {
     let budget = CHECKS_PER_TURN;
     for (const [number, round] of this.#rounds) {
@@ -110,7 +111,7 @@ export class Rechecks {
   #following(number: number, round: Round): Rechecked | null {
     const { done, value } = round.next.next();
     if (done !== true) return value;
-    // It began in the middle.
+    // The round started in the middle of the set, so wrap around.
     round.next = this.#open.get(number)?.values() ?? [].values();
     const first = round.next.next();
     return first.done === true ? null : first.value;

@@ -1,7 +1,7 @@
 /**
- * Sessions that this node has opened. Some clients log in for each of their connections and
- * streams: they get the same token again, while it has time left. Tokens are in this process's
- * memory alone.
+ * Caches the sessions that this node has opened. Some clients log in for every connection and
+ * stream, and receive the same token as long as it has enough time left. The tokens are kept in
+ * memory only.
  */
 import type { Access, User } from "../../state/index.js";
 import type { Failure } from "../coordinator/index.js";
@@ -17,18 +17,18 @@ export interface Opened {
 export class Sessions {
   readonly #access: () => Access;
   readonly #nowMs: () => number;
-  /** By the password's number. */
+  /** Keyed by password id. */
   readonly #opened = new Map<number, Opened>();
-  /** Who waits for a session that is being opened, by the password's number. */
+  /** The callbacks that are waiting for a session to be opened, by password id. */
   readonly #opening = new Map<number, ((result: Opened | Failure) => void)[]>();
 
-  /** `nowMs`: in cluster time. */
+  /** `nowMs` returns cluster time. */
   constructor(access: () => Access, nowMs: () => number) {
     this.#access = access;
     this.#nowMs = nowMs;
   }
 
-  /** Gives the known session, or the one that `open` opens: once for all who ask meanwhile. */
+  /** Returns the cached session, or calls `open` once for all concurrent callers. */
   get(
     user: User,
     open: (opened: (result: Opened | Failure) => void) => void,
@@ -52,7 +52,7 @@ export class Sessions {
     }
   }
 
-  /** Null: none, or one that will soon end. */
+  /** Returns null if there is no session, or if it is about to expire. */
   #find({ passwordId }: User): Opened | null {
     const opened = this.#opened.get(passwordId);
     const token = opened === undefined ? undefined : this.#access().tokens.get(opened.hash);

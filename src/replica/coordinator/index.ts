@@ -18,55 +18,55 @@ import type { BackupHeader } from "../../base/backup-format.js";
 import type { LogStatus } from "../../log/port/index.js";
 
 /**
- * A request's identity for at-most-once execution: a repeated request under it takes effect once.
+ * Identifies a request for at-most-once execution. Retries with the same identity take effect once.
  */
 export interface RequestIdentity {
-  /** 16 hex digits, 64 random bits a client process. */
+  /** The client process's id: 64 random bits as 16 hex digits. */
   readonly client: string;
   /** The request's number in that process, from 1. */
   readonly number: number;
-  /** The lowest number without a response: responses below it may be dropped. */
+  /** The lowest number that has no response yet. Responses below it may be discarded. */
   readonly low: number;
 }
 
-/** What a client shows to prove who it is. */
+/** The credentials that a client presents. */
 export type Proof =
-  /** An API token, or one of a session. */
+  /** An API token or a session token. */
   | { readonly token: string }
   | { readonly user: string; readonly password: string }
-  /** The common name of its certificate, which was checked. */
+  /** The common name of a verified client certificate. */
   | { readonly certificate: string };
 
-/** Who calls, as this node has found out. Whether that is enough is decided for each call. */
+/** The caller's identity, as determined by this node. Permissions are checked for each call. */
 export interface Caller {
-  /** A number that is never used again; 0: nobody that is known. */
+  /** The user's number, which is never reused. 0 if the caller is unauthenticated. */
   readonly user: number;
-  /** What it has shown: see `Caller` of the state. */
+  /** The credential that the caller presented. See `Caller` in the state. */
   readonly credential: number;
-  /** "" of nobody. */
+  /** Empty if the caller is unauthenticated. */
   readonly name: string;
-  /** Where it calls from. */
+  /** The caller's network address. */
   readonly address: string;
-  /** Why it is nobody, although it has shown something. */
+  /** Why the caller's credentials were rejected. */
   readonly failure?: Failure;
-  /** That of the users and roles by which this was found out. */
+  /** The revision of the users and roles at which the caller was identified. */
   readonly revision: number;
 }
 
 /** What accompanies a call besides its parameters. */
 export interface CallContext {
-  /** Absent: the connection's. */
+  /** Defaults to the connection's caller. */
   readonly caller?: Caller;
   /**
    * The number by which pushed events (`position`, `watch`, `observe`, `end`) refer to this call;
    * unique among the connection's calls in progress. Absent is 0.
    */
   readonly id?: number;
-  /** The caller splits large `watch` events, so they may have more former records. */
+  /** The caller splits large `watch` events, so an event may contain more previous records. */
   readonly splitsEvents?: boolean;
-  /** Absent: nobody repeats the write, and a lost response is `OUTCOME_UNKNOWN`. */
+  /** If absent, the write is never retried, and a lost response is `OUTCOME_UNKNOWN`. */
   readonly request?: RequestIdentity;
-  /** The same for HTTP requests (1 … 255 bytes). At most one of the two is given. */
+  /** The identity of an HTTP request (1 … 255 bytes). Cannot be combined with `request`. */
   readonly idempotencyKey?: string;
 }
 
@@ -92,7 +92,7 @@ export interface Call {
   cancel(): void;
 }
 
-/** `ended` if it has ended, else `remainingMs`. */
+/** Contains `ended` if the lease has ended, and otherwise `remainingMs`. */
 export interface LeaseStatus {
   readonly lease: string;
   readonly remainingMs?: number;
@@ -104,7 +104,7 @@ export interface LeaseStatus {
  * attached leases. Events (`lost`, `position`, `watch`, …) go to `onEvent`.
  */
 export interface Connection {
-  /** Who calls on it, where one client does. Nobody, until it is set. */
+  /** The caller, if the connection belongs to one client. Unauthenticated until it is set. */
   caller: Caller | null;
   /** Starts an operation. `done` is called exactly once, unless the connection is closed before. */
   call<Name extends OperationName>(
@@ -114,38 +114,39 @@ export interface Connection {
     done: (outcome: Outcome<Name>) => void,
   ): Call;
   /**
-   * This connection is notified when grants on these leases are lost. Without effect on one that
-   * takes no events.
+   * Subscribes this connection to the loss of grants on these leases. Has no effect on a connection
+   * that takes no events.
    */
   attachLeases(leases: readonly string[]): void;
   /**
-   * The status of these leases, in the given order, from a single read; null if no leader could
-   * answer in time. It does not count as a call and cannot be cancelled.
+   * Reports the status of these leases from a single read, in the given order, or null if no leader
+   * answered in time. It does not count as a call and cannot be cancelled.
    */
   leaseStatuses(
     leases: readonly string[],
     done: (standings: readonly LeaseStatus[] | null) => void,
   ): void;
   /**
-   * This connection has too much unsent data: its streams (`watch`, `observe`) pause at no cost,
-   * and continue from the history after `resumeStreams`. Results and other events are still
-   * delivered.
+   * Call this when the connection has too much unsent data. Its streams (`watch`, `observe`) pause
+   * at no cost, and continue from the history after `resumeStreams`. Results and other events are
+   * still delivered.
    */
   holdStreams(): void;
   resumeStreams(): void;
   /**
-   * The revision up to which all watches of this connection have delivered their events, in order
-   * with these; null while one of them is behind, or begins later. `delivered` is the revision
-   * that the slowest watch has reached, even if it is behind.
+   * Reports the revision up to which all watches of this connection have delivered their events, in
+   * order with those events. The revision is null while a watch is behind or starts later.
+   * `delivered` is the revision that the slowest watch has reached, even if it is behind.
    */
   watchProgress(done: (revision: number | null, delivered: number) => void): void;
   /**
    * Closes the connection. No callback follows.
    *
-   * `abandon`: the caller left before the response (an HTTP request that was aborted). Then its
-   * queued lock requests are cancelled, whatever their lease. A grant whose response was not
-   * delivered is released; on a connection without events, a response counts as delivered only by
-   * `close(false)`. The lease itself stays, and so does what an Idempotency-Key protects.
+   * `abandon` means that the caller left before the response, as with an aborted HTTP request. Its
+   * queued lock requests are then cancelled, regardless of their lease, and a grant whose response
+   * was not delivered is released. On a connection without events, only `close(false)` marks a
+   * response as delivered. The lease remains, and so does anything that an Idempotency-Key
+   * protects.
    *
    * Without `abandon`, lock requests stay queued until their lease expires.
    */
@@ -159,11 +160,14 @@ export interface CoordinatorStatus extends LogStatus {
   readonly memberUrls?: readonly string[];
   readonly revision: number;
   readonly clusterTimeMs: number;
-  /** "ready": serves linearizable requests, as far as it knows; "no-quorum": no leader is known. */
+  /**
+   * "ready" means that the node expects to serve linearizable requests, and "no-quorum" that it
+   * knows no leader.
+   */
   readonly state: "starting" | "ready" | "no-quorum" | "stopping";
   /** The leader is known, but has not accepted this node's commands for seconds. */
   readonly isBlocked?: boolean;
-  /** Counts for /metrics: names are stable and contain the unit. */
+  /** Counters for /metrics. The names are stable and include the unit. */
   readonly counters: Readonly<Record<string, number>>;
 }
 
@@ -179,8 +183,7 @@ export interface Position {
 export interface Histogram {
   readonly boundsMs: readonly number[];
   /**
-   * How many durations are within each bound and above the one before; the last counts those above
-   * all.
+   * The number of durations in each bucket (not cumulative). The last bucket has no upper bound.
    */
   readonly counts: ArrayLike<number>;
   readonly sumMs: number;
@@ -188,7 +191,7 @@ export interface Histogram {
 
 /** Metrics of all locks whose names have the same first segment, counted while this node leads. */
 export interface LockGroupMetrics {
-  /** The segment; null: all others, beyond the limit of segments. */
+  /** The segment, or null for the overflow group beyond the limit on segments. */
   readonly group: string | null;
   /** How long granted requests had waited. */
   readonly waited: Histogram;
@@ -200,95 +203,98 @@ export interface LockGroupMetrics {
 export interface ConnectOptions {
   /**
    * The node adds an identity to writes that have none, so that it can propose them again after a
-   * change of the leader. For the connection of one client, not for one that many share.
+   * leader change. Use this only for a connection that belongs to a single client.
    */
   readonly numbersRequests?: boolean;
 }
 
-/** An event for the audit log. Has no secrets and no values. */
+/** An event for the audit log. It contains no secrets and no values. */
 export interface AuditEvent {
   /** The operation, or the command that it would have become. */
   readonly operation: string;
   readonly caller: Caller;
-  /** What it was about: names, keys and numbers of the call's parameters. */
+  /** The names, keys and numbers from the call's parameters. */
   readonly subject: Readonly<Record<string, unknown>>;
-  /** `done`, or why not; `WOULD_BE_DENIED` while rights are only reported. */
+  /** `done`, an error code, or `WOULD_BE_DENIED` in report mode. */
   readonly result: ErrorCode | "done" | "WOULD_BE_DENIED";
-  /** Of a refusal: the missing right, in words. */
+  /** For a denial, a description of the missing permission. */
   readonly message?: string;
-  /** How many refusals like this one were not told since the last that was. */
+  /** The number of similar denials that were suppressed since the last logged denial. */
   readonly untold?: number;
 }
 
 export type KeyRange = Pick<ParamsOf<"kv.range">, "key" | "rangeEnd" | "toEnd" | "prefix">;
 
-/** How many things need a person, by what was found. */
+/** The number of findings with one code and severity. */
 export interface FindingCount extends Pick<Finding, "code" | "severity"> {
   readonly count: number;
 }
 type Finding = ResultOf<"diagnosis.list">["findings"][number];
 
-/** The state as of one moment, for a backup. Holds it in memory until it is dropped. */
+/** A point-in-time copy of the state for a backup. It keeps that state in memory until dropped. */
 export interface StateCopy extends BackupHeader {
-  /** The next bytes of it, at most `maxBytes` (1 or more); null after the last. */
+  /** Returns up to `maxBytes` (at least 1) further bytes, or null at the end. */
   next(maxBytes: number): Uint8Array | null;
 }
 
-/** The records as of one revision, to compare nodes. Holds them in memory until it is dropped. */
+/** The records at one revision, for comparing nodes. They stay in memory until this is dropped. */
 export interface KeyspaceCopy {
   readonly revision: number;
-  /** Older revisions could not be read when it was taken; 0: all could. */
+  /** The compaction revision when the copy was taken, or 0 if nothing was compacted. */
   readonly compactRevision: number;
   /** The keyspace's revision when it was taken. */
   readonly presentRevision: number;
   /**
-   * The next bytes, which may be none; null after the last. Each is a long read, for which others
-   * need not wait. The bytes are equal on all nodes.
+   * Delivers the next bytes, which may be empty, or null at the end. Each step runs as a long read,
+   * so it does not delay other calls. The bytes are identical on all nodes.
    */
   next(done: (part: Uint8Array | Failure | null) => void): void;
 }
 
 export interface Coordinator {
   /**
-   * With `onEvent` null it takes no events and belongs to no single client: either many callers
-   * share it for short calls, or it serves one call and is closed with it (HTTP). No lease can be
-   * attached to it, and it does not limit calls and leases itself: the caller limits each of its
-   * clients, and commands, reads, lease requests and waits are limited for the whole node.
+   * If `onEvent` is null, the connection takes no events and belongs to no single client. Either
+   * many callers share it for short calls, or it serves one HTTP call and is then closed. No lease
+   * can be attached to it, and it does not limit calls and leases itself. The caller limits each of
+   * its clients, and node-wide limits apply to commands, reads, lease requests and waits.
    */
   connect(onEvent: ((event: PushedEvent) => void) | null, options?: ConnectOptions): Connection;
   /**
-   * Finds out who somebody at this address is. `done` comes once, and at once where no question and
-   * no password is in the way.
+   * Identifies the client at this address. Calls `done` once, synchronously unless it must wait for
+   * a read barrier or a password check.
    */
   identify(proof: Proof | null, address: string, done: (caller: Caller) => void): void;
-  /** Whether it is to be found out again who this is: what it has shown may count only now. */
+  /** Whether the caller must be identified again, because its credentials may now be valid. */
   isOutdated(caller: Caller): boolean;
-  /** False while everybody may do everything. */
+  /** False while every caller is allowed to do everything. */
   readonly enforcesPermissions: boolean;
-  /** Why the caller may not ask what every user may, or every administrator; null: it may. */
+  /**
+   * Returns null if the caller is a user (an administrator, with `isForAdmins`), or else the
+   * denial.
+   */
   refusalOf(caller: Caller | null, isForAdmins?: boolean): Failure | null;
   status(): CoordinatorStatus;
   position(): Position;
-  /** How many keys a range has on this node now, which tells what searching it costs. */
+  /** The number of keys in a range on this node, which indicates the cost of scanning it. */
   keysIn(range: KeyRange): number;
   /** For /metrics. */
   lockMetrics(): readonly LockGroupMetrics[];
   queueMetrics(): readonly ResultOf<"queue.inspect">[];
   /**
-   * How many findings of each kind the last diagnosis had, of all kinds there are; empty before the
-   * first. Asking has the next one made, unless it is fresh.
+   * The number of findings of every kind in the last diagnosis, or an empty list before the first
+   * diagnosis. A call starts a new diagnosis unless the last is still fresh.
    */
   findings(): readonly FindingCount[];
   /**
-   * Everything that was acknowledged anywhere before the call is in the copy. `isLocal`: what this
-   * node has, which may lack the newest writes, also where nobody leads.
+   * The copy contains every write that was acknowledged before the call. With `isLocal`, it is this
+   * node's own state instead, which needs no leader but may lack the newest writes.
    */
   copyState(isLocal: boolean, done: (copy: StateCopy | Failure) => void): void;
   /**
-   * What this node has, also where nobody leads. `revision` null: its present one. Fails with
-   * `HISTORY_GONE` or `REVISION_IN_FUTURE`.
+   * Copies this node's own keyspace, which needs no leader. A null `revision` means the current
+   * revision. Fails with `HISTORY_GONE` or `REVISION_IN_FUTURE`.
    */
   copyKeyspace(revision: number | null, done: (copy: KeyspaceCopy | Failure) => void): void;
-  /** `done(true)` when the leader has confirmed a read and this node has applied all before it. */
+  /** Calls `done(true)` once the leader has confirmed a read and this node has caught up to it. */
   probe(done: (confirmed: boolean) => void): void;
 }

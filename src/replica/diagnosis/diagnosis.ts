@@ -1,6 +1,6 @@
 /**
- * The diagnosis of this node: takes a survey when somebody asks and the last one is older than a
- * second, and adds what the members report. It costs nothing while nobody asks.
+ * This node's diagnosis. It takes a survey on demand if the last survey is more than a second old,
+ * and adds the members' reports. It costs nothing while nobody requests it.
  */
 import type { NodeId } from "../../base/ids.js";
 import type { Bytes } from "../../base/ports.js";
@@ -23,11 +23,11 @@ import { MAX_WORKERS, NODE_REPORT, type NodeHealth, type NodeReport } from "./no
 import { type Survey, takeSurvey } from "./survey.js";
 
 const FRESH_MS = 1_000;
-/** The next survey begins so many times later than the last one took: with very many locks, too. */
+/** The pause between surveys as a multiple of a survey's duration, which bounds the CPU share. */
 const REST = 20;
-/** So long other members have to answer. */
+/** How long the other members have to respond. */
 const ANSWERS_WITHIN_MS = 300;
-/** Steps of a survey in one event-loop iteration, if they take no longer than this. */
+/** The maximum number of survey steps, and their time budget, per event-loop iteration. */
 const MAX_STEPS = 20;
 const SLICE_MS = 3;
 
@@ -44,17 +44,17 @@ interface DiagnosisCore {
 }
 
 export interface Diagnosed extends Survey {
-  /** This process's time when it was taken. */
+  /** When the survey was taken, by this process's clock. */
   readonly takenMs: number;
   /** When the members were asked for their reports. */
   readonly reportedMs: number;
   readonly cluster: ClusterView;
 }
 
-/** null: the node is stopping, or has too much to do. */
+/** Receives null if the node is stopping or overloaded. */
 type Done = (diagnosed: Diagnosed | null) => void;
 
-/** What other members are asked before a survey begins. */
+/** Collects the replies of the other members before a survey starts. */
 class Answers {
   readonly reports = new Map<NodeId, NodeReport>();
   silent: readonly SilentLease[] = [];
@@ -73,7 +73,7 @@ export class Diagnosis {
   readonly #health: () => NodeHealth;
   readonly #members: MemberWatch;
   #last: Diagnosed | null = null;
-  /** How long the last survey counts as the present state, and the time spent on the next one. */
+  /** How long the last survey counts as current, and the time spent on the next survey. */
   #freshMs = FRESH_MS;
   #spentMs = 0;
   #waiting: Done[] = [];
@@ -87,13 +87,16 @@ export class Diagnosis {
     rpc.serve(NODE_REPORT, (_, respond) => respond(this.#report()));
   }
 
-  /** The last one, however old; null: there is none yet. Takes another if it is not fresh. */
+  /**
+   * Returns the last survey, however old, or null if there is none. Starts a new one if it is
+   * stale.
+   */
   get last(): Diagnosed | null {
     this.latest(() => {});
     return this.#last;
   }
 
-  /** Of the last one, by code and severity; also those that are not found. */
+  /** Counts the last survey's findings by code and severity, including zero counts. */
   counts(): FindingCount[] {
     const found = this.last?.findings;
     if (found === undefined) return [];
@@ -111,7 +114,7 @@ export class Diagnosis {
     );
   }
 
-  /** Calls `done` once, perhaps at once. */
+  /** Calls `done` once, possibly synchronously. */
   latest(done: Done): void {
     const nowMs = this.#core.time.nowMs();
     if (this.#last !== null && nowMs - this.#last.takenMs < this.#freshMs) {
@@ -128,7 +131,7 @@ export class Diagnosis {
     return { bytes, nowMs: clusterTime.estimateMs(), wallMs: time.wallMs(), isQuiet };
   }
 
-  /** The present state of the members, with the reports of the last survey. */
+  /** The current state of the members, with the reports from the last survey. */
   cluster(): ClusterView {
     const reports = new Map(
       this.#last?.cluster.members.flatMap(({ id, report }) =>
@@ -138,12 +141,12 @@ export class Diagnosis {
     return this.#clusterWith(reports, this.#last?.reportedMs ?? 0);
   }
 
-  /** What is wrong with the cluster now. */
+  /** Returns the current findings about the cluster. */
   clusterFindings(): Finding[] {
     return clusterFindings(this.moment(), this.cluster()).sort(byUrgency);
   }
 
-  /** Present while no leader is known: how long that is so. */
+  /** Returns how long this node has been without a leader, if it has none. */
   lastKnown(): { readonly lastKnown?: { readonly sinceMs: number } } {
     const sinceMs = this.#members.leaderlessMs(this.#core.time.nowMs());
     return sinceMs === 0 ? {} : { lastKnown: { sinceMs } };
@@ -204,7 +207,7 @@ export class Diagnosis {
     this.#continue(steps, answers, moment);
   }
 
-  /** As a long read, so that everything else goes first. */
+  /** Runs as a long read, so that all other work takes priority. */
   #continue(steps: ReturnType<typeof takeSurvey>, answers: Answers, moment: Moment): void {
     const { reads, time } = this.#core;
     const run = (): void => {

@@ -1,6 +1,6 @@
 /**
- * Answers why something of this name does not go on: what it is, its state in a sentence, what is
- * wrong with it, and what to type next.
+ * Explains why the lock, election, queue or job with a given name is not making progress: what it
+ * is, its current state, what is wrong, and which command to run next.
  */
 import { formatDuration, type ResultOf } from "holdfast-protocol";
 import {
@@ -32,7 +32,7 @@ export interface ExplainSources {
 export interface Question {
   readonly name: string;
   readonly diagnosed: Survey;
-  /** Of the holder, by lease. */
+  /** The holder's last keep-alive, by lease. */
   readonly lastKeepAlives: ReadonlyMap<string, LastKeepAlive>;
   readonly sees: (subject: { readonly kind: string; readonly name: string }) => boolean;
 }
@@ -57,7 +57,7 @@ export function explain(core: ExplainSources, question: Question): Explained {
       ? ""
       : `The cluster was restored from a backup and will not grant locks for another ${formatDuration(quietForMs)}.`,
     worst === undefined ? usesText(uses) : `${worst.cause} ${worst.advice}`,
-    // The last known state stands below what is wrong with the cluster.
+    // The last known state follows the problem with the cluster.
     lost === undefined ? "" : usesText(uses),
     chain?.cause ?? "",
     uses.length === 0 ? unusedText(moment, similar) : "",
@@ -91,7 +91,7 @@ function usesOf(
   return uses.filter(use => use !== null);
 }
 
-/** Its claims ended without an outcome, so no run is remembered: only their locks are. */
+/** Detects a job whose claims all ended without an outcome. Only its locks are remembered. */
 function returnedRun(machine: StateMachine, name: string): Use | null {
   let isJob = false;
   scanLocks(machine.state, `${name}/`, 1, facts => {
@@ -102,7 +102,7 @@ function returnedRun(machine: StateMachine, name: string): Use | null {
     : null;
 }
 
-/** As of now; only of silent workers the survey knows. */
+/** Uses the current state, except for silent workers, which only the survey knows about. */
 function ownFindings(
   machine: StateMachine,
   moment: Moment,

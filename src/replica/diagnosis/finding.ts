@@ -7,7 +7,7 @@ export type Finding = ResultOf<"diagnosis.list">["findings"][number];
 export type FindingCode = Finding["code"];
 export type Severity = Finding["severity"];
 
-/** All codes: each has a metric, also while nothing is found. */
+/** All codes. Each code has a metric, even while there are no findings. */
 export const FINDING_CODES: readonly FindingCode[] = [
   "no-majority",
   "disk-full",
@@ -27,19 +27,19 @@ export const FINDING_CODES: readonly FindingCode[] = [
   "dead-items",
 ];
 
-/** When something is looked at. */
+/** The time and circumstances of a diagnosis. */
 export interface Moment {
   readonly bytes: Bytes;
-  /** The present cluster time. */
+  /** The current cluster time. */
   readonly nowMs: number;
   readonly wallMs: number;
-  /** Since a restore nothing is granted yet: that nobody begins needs no other cause. */
+  /** Nothing is granted yet after a restore, which already explains why no work starts. */
   readonly isQuiet: boolean;
 }
 
 export const SEVERITIES: readonly Severity[] = ["critical", "warning", "notice"];
 
-/** Worst first; then those for which most wait, and the oldest. */
+/** Sorts by severity, then by the number of waiters, then by age. */
 export function byUrgency(a: Finding, b: Finding): number {
   return (
     SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity) ||
@@ -52,7 +52,7 @@ export function byUrgency(a: Finding, b: Finding): number {
 
 export const needsPerson = ({ severity }: Finding): boolean => severity !== "notice";
 
-/** The field for a command, if it can be typed. */
+/** Returns the `command` field, or nothing if the command cannot be typed in a shell. */
 export function command(
   { bytes }: Pick<Moment, "bytes">,
   ...words: readonly string[]

@@ -1,6 +1,6 @@
 /**
- * Findings about scheduled runs. The cluster does not know a job's schedule: the times between its
- * last runs show it.
+ * Findings about scheduled runs. The cluster does not know a job's schedule, and infers it from the
+ * intervals between recent runs.
  */
 import { formatDuration } from "holdfast-protocol";
 import type { SlotRun } from "../../state/index.js";
@@ -8,17 +8,17 @@ import { command, type Finding, type Moment } from "./finding.js";
 import { isTime, timeText } from "./runs.js";
 import { plural, shownText } from "./words.js";
 
-/** From so many runs on one can say when the next is due. */
+/** The number of runs needed to predict the next run. */
 const FEWEST_RUNS = 4;
-/** How many runs are looked at. */
+/** The number of recent runs that are examined. */
 export const RUNS_LOOKED_AT = 9;
-/** A run may begin late: by a part of the usual time between two, and by this at least. */
+/** A run may start late by this fraction of the usual interval, and by at least `MIN_LATE_MS`. */
 const LATE_PART = 0.25;
 const MIN_LATE_MS = 60_000;
-/** After so many missed runs the job was probably given up. */
+/** After this many missed runs, the job has probably been retired. */
 const GIVEN_UP = 10;
 
-/** `runs`: the last first. */
+/** `runs` is sorted newest first. */
 export function jobFindings(moment: Moment, name: string, runs: readonly SlotRun[]): Finding[] {
   const found = [failedRun(moment, name, runs), lateRun(moment, name, runs)];
   return found.filter(one => one !== null);
@@ -47,7 +47,7 @@ function failedRun(moment: Moment, name: string, [last]: readonly SlotRun[]): Fi
   };
 }
 
-/** The longest time between two of the last runs: so that weekends are no missed runs. */
+/** Uses the longest interval between recent runs, so that weekends do not count as missed runs. */
 export function usualGapMs(runs: readonly SlotRun[]): number | null {
   if (runs.length < FEWEST_RUNS || !runs.every(({ slot }) => isTime(slot))) return null;
   const gaps = runs.slice(1).map((run, at) => (runs[at]?.slot ?? 0) - run.slot);

@@ -6,11 +6,11 @@ import { command, type Finding, type Moment } from "./finding.js";
 import { ownerText, shownText, waitersText } from "./words.js";
 
 const MINUTE = 60_000;
-/** A shorter wait is nothing unusual, whatever the lock's past. */
+/** A shorter wait is never reported, regardless of the lock's history. */
 const SHORTEST_LONG_WAIT_MS = MINUTE;
-/** So many times the longest of the last grants is unusual. */
+/** A wait is unusual if it exceeds the longest recent grant by this factor. */
 const USUAL_FACTOR = 3;
-/** Progress that does not change: while others wait, and while nobody does. */
+/** How long progress may stay unchanged, with and without waiting requests. */
 const STUCK_MS = 10 * MINUTE;
 const STUCK_ALONE_MS = 60 * MINUTE;
 
@@ -18,7 +18,7 @@ const STUCK_ALONE_MS = 60 * MINUTE;
 export const isElection = ({ holder, waiter }: Pick<LockFacts, "holder" | "waiter">): boolean =>
   ((holder ?? waiter)?.value ?? "") !== "";
 
-/** A run of a job has a lock of its own: people know the job. */
+/** Each run of a job has its own lock, but users know the job's name, so report that. */
 function named(facts: LockFacts) {
   const claim = facts.holder?.request?.extra.claim ?? null;
   if (claim !== null) return { kind: "job", name: claim.job } as const;
@@ -50,7 +50,7 @@ const grantOf = ({ holder }: Held): readonly [option: string, value: string] =>
     ? ["--key", holder.key]
     : ["--token", String(holder.createRevision)];
 
-/** `sign`: of a holder that has been silent for half of its TTL. */
+/** Reports a holder that has sent no keep-alive for half of its TTL. */
 export function silentHolder(
   moment: Moment,
   facts: LockFacts,
@@ -64,7 +64,7 @@ export function silentHolder(
   return {
     ...about,
     code: "holder-silent",
-    // Nobody needs to act if it passes soon, or if nobody wants the lock.
+    // No action is needed if the lease expires soon, or if nobody is waiting for the lock.
     severity:
       about.waitingCount > 0 && lastKeepAlive.remainingMs > MINUTE / 2 ? "warning" : "notice",
     cause: `${who} is probably dead: ${silence}, and ${end}.${waits}`,
@@ -95,7 +95,7 @@ export function stuckProgress(moment: Moment, facts: LockFacts): Finding | null 
   };
 }
 
-/** `usualMs`: how long the longest of the last grants was held; null: unknown. */
+/** `usualMs` is the duration of the longest recent grant, or null if it is unknown. */
 export function longWait(moment: Moment, facts: LockFacts, usualMs: number | null): Finding | null {
   const waitedMs = waitOf(moment, facts);
   // Candidates of an election wait as long as its leader lives.
@@ -116,7 +116,7 @@ export function longWait(moment: Moment, facts: LockFacts, usualMs: number | nul
   };
 }
 
-/** Whether it is worth asking what is usual. */
+/** Whether the wait is long enough to justify looking up the usual hold time. */
 export const mayWaitLong = (moment: Moment, facts: LockFacts): boolean =>
   waitOf(moment, facts) >= SHORTEST_LONG_WAIT_MS;
 

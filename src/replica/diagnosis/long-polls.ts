@@ -1,14 +1,16 @@
-/** The calls of pages that wait for a change (`operations/live.ts`), and how often they look. */
+/**
+ * Tracks the web UI's long polls (`operations/live.ts`) and sets how often they check for changes.
+ */
 
 interface LongPoll {
   tick(nowMs: number): void;
 }
 
 const MAX_LONG_POLLS = 2_000;
-/** With many pages each one looks less often, so that all together cost the same. */
+/** The interval grows with the number of polls, so that their total cost stays constant. */
 const FASTEST_MS = 300;
 const PER_POLL_MS = 10;
-/** After so long a page is refreshed in any case. A client gives up a silent node after 4 s. */
+/** A poll always responds after this time, because a client abandons a silent node after 4 s. */
 const REFRESH_MS = 2_500;
 
 export class LongPolls {
@@ -20,7 +22,7 @@ export class LongPolls {
     return Math.max(FASTEST_MS, this.#longPolls.size * PER_POLL_MS);
   }
 
-  /** False: there are too many. */
+  /** Returns false if there are too many polls. */
   enter(poll: LongPoll): boolean {
     if (this.#longPolls.size >= MAX_LONG_POLLS) return false;
     this.#longPolls.add(poll);

@@ -10,7 +10,7 @@ const DAY = 86_400_000;
 const GIB = 1024 ** 3;
 /** A shorter absence is a restart or a brief interruption. */
 const AWAY_MS = 5_000;
-/** So far behind is more than a moment's load. */
+/** A longer lag cannot be explained by a brief load spike. */
 const BEHIND_MS = 5_000;
 const CERTIFICATE_SOON_MS = 14 * DAY;
 const CERTIFICATE_NOW_MS = 2 * DAY;
@@ -21,11 +21,11 @@ const HEAP_PART = 0.9;
 /** A member as this node sees it. */
 export interface MemberView extends LogMember {
   readonly isSelf: boolean;
-  /** For how long it has not been connected; 0: it is. */
+  /** How long the member has been disconnected, or 0 if it is connected. */
   readonly awayMs: number;
-  /** For how long it has lacked an entry that is applied here. */
+  /** How long the member has lacked an entry that this node has applied. */
   readonly behindMs: number;
-  /** Null: it has not answered. */
+  /** Null if the member has not responded. */
   readonly report: NodeReport | null;
 }
 
@@ -34,9 +34,9 @@ export interface ClusterView {
   readonly self: NodeId;
   readonly members: readonly MemberView[];
   readonly leader: NodeId | null;
-  /** For how long no leader has been known; 0: one is. */
+  /** How long no leader has been known, or 0 if there is a leader. */
   readonly leaderlessMs: number;
-  /** What this node waits for before it may vote; "": nothing. */
+  /** What this node is waiting for before it may vote, or "" if it is not waiting. */
   readonly waitingFor: string;
 }
 
@@ -62,7 +62,7 @@ export function reserveOf({ members, leader }: ClusterView): Reserve {
 export function clusterFindings(moment: Moment, cluster: ClusterView): Finding[] {
   const lost = withoutMajority(moment, cluster);
   const found = cluster.members.flatMap(member => [
-    // The finding about the majority names them.
+    // The `no-majority` finding already names the unreachable members.
     lost === null ? away(moment, cluster, member) : null,
     behind(moment, member),
     blocked(moment, member),
@@ -74,7 +74,7 @@ export function clusterFindings(moment: Moment, cluster: ClusterView): Finding[]
 const nameOf = ({ bytes }: Moment, { name, id }: LogMember): string =>
   name === "" ? formatNodeId(id) : shownText(bytes, bytes.utf8Encode(name));
 
-/** An election takes less time. */
+/** A normal election finishes within this time. */
 const ELECTION_MS = 3_000;
 
 function withoutMajority(moment: Moment, cluster: ClusterView): Finding | null {

@@ -1,6 +1,6 @@
 /**
- * Remembers since when members are away and no leader is known, as this node sees it. The log knows
- * only what is so now.
+ * Tracks how long members have been unreachable and how long there has been no leader, as seen by
+ * this node. The log reports only the current situation.
  */
 import type { NodeId } from "../../base/ids.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
@@ -9,7 +9,7 @@ import type { NodeReport } from "./node-report.js";
 
 const LOOK_EVERY_MS = 250;
 const SAMPLE_EVERY_MS = 1_000;
-/** Longer lags are shown as this. */
+/** The number of samples kept, which caps the lag that can be reported. */
 const MAX_SAMPLES = 300;
 
 /** How much of the log this node had applied at a time. */
@@ -20,9 +20,9 @@ interface Sample {
 
 export class MemberWatch {
   readonly #log: Pick<ReplicatedLog, "status" | "members">;
-  /** When each was last connected or, if it never was, first missed. */
+  /** When each member was last connected or, if it never was, first found missing. */
   readonly #lastSeenMs = new Map<NodeId, number>();
-  /** One for each change, the oldest first. */
+  /** One sample for each change, oldest first. */
   #samples: Sample[] = [];
   #leaderSeenMs = 0;
   #nextLookMs = 0;
@@ -50,7 +50,7 @@ export class MemberWatch {
     if (this.#samples.length > 2 * MAX_SAMPLES) this.#samples = this.#samples.slice(-MAX_SAMPLES);
   }
 
-  /** For how long a member has lacked an entry that is applied here; 0: it has all known ones. */
+  /** How long a member has lacked an entry that this node has applied, or 0 if it is up to date. */
   #behindMs(nowMs: number, report: NodeReport | null): number {
     if (report === null) return 0;
     const first = this.#samples.find(({ appliedIndex }) => appliedIndex > report.appliedIndex);
@@ -62,12 +62,12 @@ export class MemberWatch {
       if (!members.includes(id)) this.#lastSeenMs.delete(id);
   }
 
-  /** For how long no leader has been known; 0: one is. */
+  /** How long no leader has been known, or 0 if there is a leader. */
   leaderlessMs(nowMs: number): number {
     return this.#log.status().leader === null ? Math.max(1, nowMs - this.#leaderSeenMs) : 0;
   }
 
-  /** `reportedMs`: when the reports were made. */
+  /** `reportedMs` is the time at which the reports were made. */
   view(nowMs: number, reportedMs: number, reports: ReadonlyMap<NodeId, NodeReport>): ClusterView {
     const { clusterId, nodeId, leader, peers, waitingFor = "" } = this.#log.status();
     const connected = new Map(peers.map(peer => [peer.id, peer.connected]));

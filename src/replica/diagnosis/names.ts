@@ -7,14 +7,14 @@ import type { Survey } from "./survey.js";
 type Match = ResultOf<"diagnosis.find">["matches"][number];
 type Sees = (subject: Match) => boolean;
 
-/** So many names are compared letter by letter with one that nobody uses. */
+/** The maximum number of names whose edit distance to an unknown name is computed. */
 const MAX_COMPARED = 2_000;
 const LONGEST_COMPARED = 64;
 const MAX_SIMILAR = 5;
 
 function* names({ others, locks, free }: Survey): Generator<Match> {
   yield* others;
-  // Runs of jobs have locks of their own: the job stands for them.
+  // Each run of a job has its own lock. List the job instead of those locks.
   for (const { kind, name } of locks) if (runOfLock(name) === null) yield { kind, name };
   for (const name of free) if (runOfLock(name) === null) yield { kind: "lock", name };
 }

@@ -1,16 +1,16 @@
 /**
- * What a node tells the others about itself, for the diagnosis: how far it is, what will end soon,
- * and which workers wait there for items.
+ * What a node reports to the other members for the diagnosis: its progress in the log, resources
+ * that are about to run out, and the workers that are waiting on it for items.
  */
 import type { Reader, Writer } from "../../base/codec.js";
 import type { Method } from "../rpc/method.js";
 import { RPC } from "../rpc/wire.js";
 
-/** What the replica cannot know itself. Absent: unknown. */
+/** Facts that the replica cannot determine itself. A field is absent if it is unknown. */
 export interface NodeHealth {
-  /** On the disk of the data directory. */
+  /** The free space on the disk that holds the data directory. */
   readonly freeDiskBytes?: number;
-  /** In milliseconds since 1970, by purpose: `client`, `peer`. */
+  /** Expiry times in milliseconds since the Unix epoch, keyed by `client` or `peer`. */
   readonly certificateEnds?: Readonly<Record<string, number>>;
   readonly heapUsedBytes?: number;
   readonly heapLimitBytes?: number;
@@ -19,28 +19,28 @@ export interface NodeHealth {
 /** A worker that waits for an item. */
 export interface WaitingWorker {
   readonly queue: string;
-  /** "": it has none yet. */
+  /** Empty if the worker has no lease yet. */
   readonly lease: string;
   readonly owner: string;
 }
 
 export interface NodeReport extends NodeHealth {
-  /** The last entry that is applied there. */
+  /** The index of the last entry that the node has applied. */
   readonly appliedIndex: number;
   /** For how long the leader has not accepted its commands; 0 if it does, or if that is unknown. */
   readonly blockedMs: number;
-  /** The first ones. */
+  /** The first `MAX_WORKERS` waiting workers. */
   readonly workers: readonly WaitingWorker[];
 }
 
-/** More are not told of. */
+/** The maximum number of workers in a report. */
 export const MAX_WORKERS = 2_000;
 const TEXT = 4_096;
 const COUNTED = ["freeDiskBytes", "heapUsedBytes", "heapLimitBytes"] as const;
 
 function writeReport(to: Writer, report: NodeReport): void {
   to.count(report.appliedIndex);
-  // 0: unknown.
+  // 0 encodes an unknown value.
   for (const name of COUNTED) to.count((report[name] ?? -1) + 1);
   const ends = Object.entries(report.certificateEnds ?? {});
   to.count(ends.length);

@@ -4,10 +4,10 @@ import type { QueueItem, WorkQueueView } from "../../state/index.js";
 import { command, type Finding, type Moment } from "./finding.js";
 import { plural, shownText, waiting } from "./words.js";
 
-/** A worker that waits gets an item at once, so after this time there is none. */
+/** A waiting worker claims an item immediately, so a longer wait means that there is no worker. */
 const NO_WORKER_MS = 10_000;
 
-/** `blocking`: a dead item that its group waits for. */
+/** `blocking` is a dead item that blocks its group. */
 export function queueFindings(
   moment: Moment,
   queue: WorkQueueView,

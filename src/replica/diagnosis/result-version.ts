@@ -1,9 +1,9 @@
 /**
- * Tells whether a result has changed for those who look at it. Durations grow all the time and
- * leases are renewed all the time: that is no change.
+ * Determines whether a result has changed in a way that matters to a viewer. Durations grow and
+ * leases are renewed all the time, and neither counts as a change.
  */
 
-/** Durations that begin with an event, so that another value alone says nothing. */
+/** Durations that are measured from an event, so that their values change constantly. */
 const PASSING = new Set([
   "sinceMs",
   "waitingMs",
@@ -19,7 +19,7 @@ const PASSING = new Set([
   "graceMs",
   "checkedMs",
   "quietForMs",
-  // Of the whole keyspace.
+  // The revision of the whole keyspace changes with every write.
   "revision",
   "clusterTimeMs",
   "commitIndex",
@@ -29,7 +29,7 @@ const PASSING = new Set([
 const SENTENCES = new Set(["cause", "state", "answer"]);
 const DURATION = /\d+ (?:ms|s|min|h|d)\b/g;
 
-/** Equal for results that look the same. */
+/** Returns the same version for results that look the same. */
 export function resultVersion(result: object): string {
   let high = 0x811c9dc5;
   let low = 0x1b873593;

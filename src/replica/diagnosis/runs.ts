@@ -1,4 +1,4 @@
-/** Names of the locks by which runs of jobs are claimed, and slots that are times. */
+/** Recognizes the locks that represent runs of jobs, and formats slots that are timestamps. */
 
 const RUN = /^(.+)\/\d{20}$/s;
 const DAY_MS = 86_400_000;
@@ -7,10 +7,10 @@ const EARLIEST_MS = 10_957 * DAY_MS;
 /** The end of the year 9999. */
 const LATEST_MS = 2_932_896 * DAY_MS;
 
-/** The job whose run this lock is for; null: it is an ordinary lock. */
+/** Returns the job that this lock belongs to, or null for an ordinary lock. */
 export const runOfLock = (name: string): string | null => RUN.exec(name)?.[1] ?? null;
 
-/** By custom a slot is the time for which the run was scheduled. */
+/** By convention, a slot is the time for which the run was scheduled. */
 export const isTime = (slot: number): boolean => slot >= EARLIEST_MS && slot <= LATEST_MS;
 
 const two = (number: number): string => String(number).padStart(2, "0");
@@ -23,8 +23,9 @@ export function timeText(ms: number): string {
 }
 
 /**
- * The Gregorian date so many days after 1970-01-01. Years begin in March here, so that a leap day
- * is the last day of one: then the months' lengths repeat (31, 30, 31, 30, 31), 153 days for five.
+ * Returns the Gregorian date `days` days after 1970-01-01. Years start in March here, so that a
+ * leap day is the last day of the year. The month lengths then repeat (31, 30, 31, 30, 31) every
+ * 153 days.
  */
 function dateText(days: number): string {
   const shifted = days + 719_468; // from the 1st of March of the year 0

@@ -1,4 +1,4 @@
-/** A worker that has items of a queue and shows no sign of life. */
+/** The finding about a worker that holds items and has stopped sending keep-alives. */
 import { formatDuration } from "holdfast-protocol";
 import type { LastKeepAlive } from "../leases/lease-clock.js";
 import { command, type Finding, type Moment } from "./finding.js";

@@ -1,7 +1,7 @@
 /**
- * Looks at all locks, work queues and jobs, a small step at a time: 10,000 locks are some
- * milliseconds of work, spread over many event-loop iterations. The result is for lists, findings
- * and searches, and is shared by all who ask within a second.
+ * Examines all locks, work queues and jobs in small steps. 10,000 locks take a few milliseconds,
+ * spread over many event-loop iterations. Lists, findings and searches use the result, and all
+ * requests within a second share it.
  */
 import {
   holdingsOf,
@@ -24,16 +24,16 @@ import type { WaitingWorker } from "./node-report.js";
 import { queueFindings } from "./queue-findings.js";
 import { silentWorker } from "./silent-worker.js";
 
-/** How much is looked at in one step. */
+/** How much one step examines. */
 const LOCKS_A_STEP = 100;
 const OTHERS_A_STEP = 20;
-/** How much is looked at at all. */
+/** How much a whole survey examines at most. */
 const MAX_LOCKS = 100_000;
 const MAX_OTHERS = 20_000;
 const MAX_FINDINGS = 5_000;
-/** Locks for which nobody waits: beyond this many they are left out of the list. */
+/** The maximum number of locks without waiters in the list. */
 const MAX_IDLE = 20_000;
-/** Free locks whose last holders are remembered: only searches find them. */
+/** The maximum number of recently released locks, which only searches return. */
 const MAX_FREE = 20_000;
 const MAX_DEAD = 100;
 const MAX_HELD = 100;
@@ -41,9 +41,9 @@ const MAX_HELD = 100;
 export interface LockRow {
   readonly name: string;
   readonly kind: "lock" | "election";
-  /** Cluster time since when the first one waits; Infinity: nobody does. */
+  /** The cluster time at which the first waiter was queued, or Infinity if there is none. */
   readonly waitingSinceMs: number;
-  /** Cluster time since when it is held; Infinity: nobody holds it. */
+  /** The cluster time at which the lock was granted, or Infinity if it is free. */
   readonly heldSinceMs: number;
 }
 
@@ -56,20 +56,20 @@ export interface NamedRow {
 export type Workers = ReadonlyMap<string, string>;
 
 export interface Survey {
-  /** Worst first. */
+  /** Sorted most severe first. */
   readonly findings: readonly Finding[];
-  /** Longest wait first; then those that are held, the oldest grant first. */
+  /** Locks with the longest wait come first, followed by held locks, oldest grant first. */
   readonly locks: readonly LockRow[];
   /** The names of free locks that were held not long ago. */
   readonly free: readonly string[];
   readonly others: readonly NamedRow[];
   readonly workers: ReadonlyMap<string, Workers>;
-  /** There was more than is looked at. */
+  /** True if the survey reached a limit and did not examine everything. */
   readonly isPartial: boolean;
 }
 
 export interface SurveyInput {
-  /** A snapshot may replace it meanwhile. */
+  /** A function, because a snapshot may replace the machine during the survey. */
   readonly machine: () => StateMachine;
   readonly moment: Moment;
   readonly silent: readonly SilentLease[];
@@ -83,7 +83,7 @@ class Collected {
   readonly free: string[] = [];
   readonly others: NamedRow[] = [];
   readonly workers = new Map<string, Map<string, string>>();
-  /** Of the locks for which the cause is known already. */
+  /** The locks that already have a finding. */
   readonly explained = new Set<string>();
   isPartial = false;
 
@@ -179,7 +179,7 @@ function lock(machine: StateMachine, moment: Moment, facts: LockFacts, all: Coll
   all.add(lockFinding(machine, moment, facts));
 }
 
-/** What is wrong with a lock whose holder lives. */
+/** Returns the finding, if any, about a lock whose holder is alive. */
 export function lockFinding(
   machine: StateMachine,
   moment: Moment,

@@ -1,4 +1,4 @@
-/** What a name stands for, and its state in a sentence. */
+/** Describes the lock, election, queue or job with a given name in one sentence. */
 import { formatDuration, type ResultOf } from "holdfast-protocol";
 import {
   inspectLock,
@@ -70,7 +70,7 @@ export function queueUse(moment: Moment, queue: WorkQueueView, workers?: Workers
   return { kind: "queue", state: `The queue has ${who} and ${items}${oldest}.` };
 }
 
-/** `runs`: the last first. */
+/** The runs are sorted newest first. */
 export function jobUse(
   { bytes, nowMs: _nowMs, wallMs }: Moment,
   [last]: readonly SlotRun[],

@@ -1,4 +1,4 @@
-/** How findings are put into words: counts, names, and commands for a shell. */
+/** Formats the counts, names and shell commands in findings. */
 import { formatDuration } from "holdfast-protocol";
 import type { Bytes } from "../../base/ports.js";
 
@@ -16,10 +16,12 @@ export const plural = (count: number, one: string): string =>
 const MAX_SHOWN = 200;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: the range is ASCII.
 const BEYOND_ASCII = /[^\u0000-\u007f]/g;
-/** Bytes within a character of UTF-8, but not its first one. */
+/** True for a UTF-8 continuation byte. */
 const isInner = (text: string, at: number): boolean => (text.charCodeAt(at) & 0xc0) === 0x80;
 
-/** Texts of users within a sentence, which must stay UTF-8: other bytes are shown as `?`. */
+/**
+ * Shortens user text for use in a sentence. The result is UTF-8, with invalid bytes shown as `?`.
+ */
 export function shownText(bytes: Bytes, text: string): string {
   let end = MAX_SHOWN;
   while (end > 0 && isInner(text, end)) end--;
@@ -32,7 +34,7 @@ const PLAIN_WORD = /^[A-Za-z0-9_./:@%+=,][A-Za-z0-9_./:@%+=,-]*$/;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
 const CONTROL = /[\u0000-\u001f\u007f]/;
 
-/** A command line; null if a word cannot be typed. */
+/** Returns a shell command line, or null if one of the words cannot be typed. */
 export function commandText(bytes: Bytes, words: readonly string[]): string | null {
   if (words.some(word => CONTROL.test(word) || bytes.utf8Decode(word) === null)) return null;
   const quoted = words.map(word =>
@@ -41,7 +43,7 @@ export function commandText(bytes: Bytes, words: readonly string[]): string | nu
   return ["holdfast", ...quoted].join(" ");
 }
 
-/** Who holds something: its owner or, without one, its lease. */
+/** Names a holder by its owner or, if it has no owner, by its lease. */
 export function ownerText(bytes: Bytes, owner: string, lease: string): string {
   if (owner !== "") return shownText(bytes, owner);
   return lease === "" ? "its holder" : `lease ${lease}`;

@@ -1,7 +1,7 @@
 /**
  * The leader's side of keep-alives. All that arrive in one event-loop iteration, at this node or
  * forwarded by others, wait for one heartbeat round that begins afterwards. Only if that confirms
- * the leadership in the present term are the leases extended and the keep-alives answered. A round
+ * the leadership in the current term are the leases extended and the keep-alives answered. A round
  * that the log never answers delays no expiry for long.
  *
  * A lease whose expiry is proposed is never extended. It is reported as expired at once, so that
@@ -23,7 +23,7 @@ interface Round {
   readonly heard: readonly Heard[];
 }
 
-/** One request to the log to confirm the leadership, with the keep-alives that wait for it. */
+/** One request to the log to confirm leadership, with the keep-alives that are waiting for it. */
 interface Confirmation {
   readonly rounds: readonly Round[];
   /** In the lease clock's time, which hardly advances while this node is paused. */
@@ -36,9 +36,9 @@ export class KeepAliveService {
   readonly #limits: ReplicaLimits;
   readonly #scheduler: FlushScheduler;
   readonly #endOf: (lease: string) => EndReason;
-  /** Arrived in this event-loop iteration. */
+  /** The keep-alives that arrived in this event-loop iteration. */
   #arrived: Round[] = [];
-  /** Requested from the log, in order. A confirmation that is not in this set is over. */
+  /** The confirmations requested from the log, in order. All others have finished. */
   readonly #underWay = new Set<Confirmation>();
   confirmations = 0;
   extended = 0;
@@ -74,7 +74,7 @@ export class KeepAliveService {
     done(leases.map(lease => this.#clock.remainingMs(lease) ?? this.#endOf(lease)));
   }
 
-  /** At the end of an event-loop iteration: one confirmation for all that arrived in it. */
+  /** Requests one confirmation for all keep-alives of this event-loop iteration, at its end. */
   flush(): void {
     if (this.#arrived.length === 0) return;
     const rounds = this.#arrived;
@@ -89,7 +89,9 @@ export class KeepAliveService {
     });
   }
 
-  /** Drops what the log has not confirmed in time: its sender has given up. */
+  /**
+   * Drops keep-alives that the log has not confirmed in time, since their senders have given up.
+   */
   tick(): void {
     for (const confirmation of this.#underWay) {
       if (confirmation.deadlineMs > this.#clock.nowMs) break;

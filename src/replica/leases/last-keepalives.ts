@@ -1,7 +1,7 @@
 /**
- * What the leader knows of the clients behind leases: when each last renewed its lease. Only the
- * leader has the timers, so others ask it, once: this is for display, and what does not come in
- * time is unknown.
+ * Reports when each lease was last renewed. Only the leader has the timers, so other nodes ask the
+ * leader. The result is for display only, so a request is not retried, and a late reply counts as
+ * unknown.
  */
 import type { Reader, Writer } from "../../base/codec.js";
 import type { Clock } from "../../base/ports.js";
@@ -12,7 +12,7 @@ import type { PeerRpc } from "../rpc/peer-rpc.js";
 import { RPC } from "../rpc/wire.js";
 import type { LastKeepAlive, LeaseClock } from "./lease-clock.js";
 
-/** More leases than these are not asked for in one request. */
+/** The maximum number of leases in one request. */
 const MAX_LEASES = 1_000;
 /** This many leases are visited in one event-loop iteration. */
 const SLICE = 20_000;
@@ -44,7 +44,7 @@ function readLastKeepAlive(from: Reader): LastKeepAlive {
   };
 }
 
-/** In the order of the leases; null in place of one that has ended. */
+/** The reply lists the leases in request order, with null for a lease that has ended. */
 const LAST_KEEP_ALIVES: Method<readonly string[], KeepAliveReport> = {
   code: RPC.lastKeepAlives,
   isUrgent: false,
@@ -108,12 +108,12 @@ export interface LastKeepAlivesParts {
   readonly core: () => { readonly machine: Pick<StateMachine, "entryFormat"> };
 }
 
-/** Since this entry format all members know these requests. Others would never answer. */
+/** From this entry format on, all members support these requests. Older members never reply. */
 export const ASKS_SINCE_FORMAT = 4;
 
 export class LastKeepAlives {
   readonly #parts: LastKeepAlivesParts;
-  /** Wait for the walk over all leases that is under way; null: there is none. */
+  /** The callbacks waiting for the current scan of all leases, or null if no scan is running. */
   #asking: ((leases: Silent) => void)[] | null = null;
 
   constructor(parts: LastKeepAlivesParts) {
@@ -134,7 +134,7 @@ export class LastKeepAlives {
     return this.#parts.core().machine.entryFormat >= ASKS_SINCE_FORMAT;
   }
 
-  /** Calls `done` once, perhaps at once, with the signs by lease, as far as they are known. */
+  /** Calls `done` once, possibly synchronously, with the known last keep-alives by lease. */
   of(
     leases: readonly string[],
     done: (lastKeepAlives: ReadonlyMap<string, LastKeepAlive>) => void,
@@ -159,7 +159,7 @@ export class LastKeepAlives {
     if (!isSent) done(found);
   }
 
-  /** At most a thousand silent leases; null: no leader has answered. */
+  /** Reports up to a thousand silent leases, or null if no leader has answered. */
   silent(done: (leases: Silent) => void): void {
     const { rpc } = this.#parts;
     const isSent = this.#isUnderstood && rpc.callLeader<"silent", Silent>(SILENT, "silent", done);

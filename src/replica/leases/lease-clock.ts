@@ -16,21 +16,23 @@ import { FASTEST, type Pace, PacedClocks, paceOf } from "./paces.js";
  * a million at once would take longer than an election timeout.
  */
 const BEGUN_PER_TICK = 4_000;
-/** How often it is asked whether a lease may expire now. */
+/** How often a postponed expiry is checked again. */
 const POSTPONED_LOOK_MS = 1_000;
 
 class LeaseTimer implements Heard {
   readonly ttlMs: number;
   readonly pace: Pace;
-  /** In the time of its clock (`paces.ts`). */
+  /** Measured on the lease's own clock (`paces.ts`). */
   deadlineMs: number;
   /** Its expiry was proposed in this term, and the outcome is not known yet. */
   expiring = false;
   /** Keep-alives that arrived in time and wait for the confirmation of the leadership. */
   heard = 0;
-  /** When the client last renewed it or was given it, by the fastest clock. */
+  /** When the lease was last granted or renewed, on the fastest clock. */
   aliveAtMs: number;
-  /** False: this leader has not heard of the client yet; `aliveAtMs` is when it began to serve. */
+  /**
+   * False until this leader hears from the client. `aliveAtMs` is then the start of its service.
+   */
   isAliveKnown: boolean;
 
   constructor(ttlMs: number, deadlineMs: number, aliveAtMs: number, isAliveKnown: boolean) {
@@ -46,9 +48,9 @@ class LeaseTimer implements Heard {
 export interface LastKeepAlive {
   readonly ttlMs: number;
   readonly remainingMs: number;
-  /** For how long the client has been silent; at least so long if `isKnown` is false. */
+  /** How long the client has been silent. It is a lower bound if `isKnown` is false. */
   readonly silentMs: number;
-  /** False: the leader is new, and the client has not renewed the lease since. */
+  /** False if the leader is new and the client has not renewed the lease since the election. */
   readonly isKnown: boolean;
 }
 
@@ -78,22 +80,22 @@ export class LeaseClock {
   readonly #isPostponed: (lease: string) => boolean;
   readonly #timers = new Map<string, LeaseTimer>();
   /**
-   * By the fastest clock, so never later than the lease is due. A lease that has a slower clock or
-   * was extended meanwhile is inserted again when its turn comes.
+   * Ordered by the fastest clock, so a lease never comes up after its deadline. A lease that has a
+   * slower clock, or was extended in the meantime, is reinserted when it comes up.
    */
   readonly #heap = new DeadlineHeap<string>();
   /** Not null while this node serves. */
   #term: Term | null = null;
-  /** The leases from this id on may have no timer yet; null: all have one. */
+  /** Leases from this id on may not have a timer yet. Null once all leases have a timer. */
   #unbegun: { readonly leases: Leases; from: string } | null = null;
   readonly #clocks = new PacedClocks();
   #lookedAtMs = 0;
-  /** Keep-alives may have arrived meanwhile that nobody has read yet. */
+  /** After a late tick, unread keep-alives may be waiting in the sockets. */
   #wasLate = false;
   #hasGivenWay = false;
   expiriesProposed = 0;
 
-  /** `isPostponed`: whether a lease must not expire for now. */
+  /** `isPostponed` reports whether a lease must not expire yet. */
   constructor(
     time: NodeTime,
     limits: ReplicaLimits,
@@ -141,7 +143,7 @@ export class LeaseClock {
     });
   }
 
-  /** Makes it, if its turn has not come yet. */
+  /** Creates the timer if the initial pass over the leases has not reached it yet. */
   #timerOf(id: string): LeaseTimer | undefined {
     const timer = this.#timers.get(id);
     if (timer !== undefined || this.#unbegun === null) return timer;
@@ -164,7 +166,7 @@ export class LeaseClock {
     this.#begin(lease, this.nowMs, true);
   }
 
-  /** A waiting request was granted, and its lease has its full TTL again: no sign of its client. */
+  /** Restarts the TTL after a waiting request was granted. This does not count as a keep-alive. */
   restarted(lease: LeaseView): void {
     if (this.#term === null) return;
     this.#look();
@@ -207,7 +209,7 @@ export class LeaseClock {
     return timer.expiring ? 0 : Math.max(0, this.#leftMs(timer));
   }
 
-  /** Undefined: there is no such lease. */
+  /** Returns undefined if there is no such lease. */
   lastKeepAlive(id: string): LastKeepAlive | undefined {
     const timer = this.#timerOf(id);
     if (timer === undefined) return undefined;
@@ -271,7 +273,7 @@ export class LeaseClock {
    */
   expireDue(): boolean {
     if (this.#term === null) return true;
-    // Only once, since a busy leader may be late each time.
+    // Yield only once, since a busy leader may be late on every tick.
     this.#hasGivenWay = this.#wasLate && !this.#hasGivenWay;
     if (this.#hasGivenWay) return false;
     this.#wasLate = false;
@@ -310,9 +312,10 @@ export class LeaseClock {
   }
 
   /**
-   * An expired lease is removed from here by now. One that still exists is tried again, also if the
-   * command had no space for it, unless its expiry may still be in the log: that takes effect while
-   * this term lasts. One that got its full TTL meanwhile has a new deadline in the heap.
+   * A lease that expired has already been removed. If the lease still exists, for example because
+   * the command had no room for it, the expiry is retried. The exception is an expiry that may
+   * still be in the log, which takes effect while this term lasts. A lease whose TTL was restarted
+   * in the meantime has a new deadline in the heap.
    */
   #decided(id: string, fate: "applied" | "not-applied" | "unknown"): void {
     const timer = this.#timers.get(id);

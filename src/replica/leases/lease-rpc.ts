@@ -1,8 +1,8 @@
 /**
- * Requests about leases that only the leader can serve: renew them, or return their remaining time.
- * All requests of one event-loop iteration are sent in one call. Repeating one does no harm, so it
- * is sent again if there is no reply. When its time limit is over it fails, even if the leader or
- * the log may still answer.
+ * Sends the lease requests that only the leader can serve: renewals and queries for the remaining
+ * time. All requests of one event-loop iteration are sent in one call. They are idempotent, so a
+ * request without a reply is retried. A request fails at its time limit, even if the leader or the
+ * log may still answer.
  */
 import { Deadlines, type Timed } from "../deadlines.js";
 import type { FlushScheduler } from "../flush-scheduler.js";
@@ -13,7 +13,9 @@ import type { LeaseMethod, LeaseReplies, LeaseReply } from "./methods.js";
 
 /** What this node itself knows of leases. */
 export interface LocalLeases {
-  /** True once this node has applied everything that was committed before; false: no leader. */
+  /**
+   * Reports true once this node has applied all earlier commits, or false if there is no leader.
+   */
   barrier(done: (confirmed: boolean) => void): void;
   lives(lease: string): boolean;
 }
@@ -27,9 +29,9 @@ export interface LeaseRpcOptions {
 }
 
 /**
- * One reply for each lease, in order; null: no leader answered in time. A reply is undefined if the
- * lease was not renewed and its expiry is undecided. That happens only beside a lease that was
- * renewed: otherwise the request waits for the outcome.
+ * One reply for each lease, in order, or null if no leader answered in time. A reply is undefined
+ * if the lease was not renewed and its expiry is undecided. That happens only if another lease in
+ * the request was renewed. Otherwise the request waits for the outcome.
  */
 export type LeaseOutcomes = readonly (LeaseReply | undefined)[] | null;
 
@@ -49,9 +51,9 @@ const isTime = (reply: LeaseReply | undefined): boolean => typeof reply === "num
 class Group implements Timed {
   readonly leases: readonly string[];
   readonly deadlineMs: number;
-  /** null: it was answered. */
+  /** Null once the group has been answered. */
   waiter: LeaseWaiter | null;
-  /** It is not sent again before this time. Other groups do not wait for it. */
+  /** The group is not retried before this time. Other groups do not wait for it. */
   retryAtMs = 0;
 
   constructor(leases: readonly string[], waiter: LeaseWaiter, deadlineMs: number) {
@@ -103,7 +105,7 @@ export class LeaseRpc {
     return true;
   }
 
-  /** At the end of an event-loop iteration. */
+  /** Called at the end of an event-loop iteration. */
   flush(): void {
     if (this.#waiting.length === 0) return;
     const nowMs = this.#time.nowMs();
@@ -194,10 +196,10 @@ export class LeaseRpc {
   }
 
   /**
-   * A busy leader applies entries later than others do. It may not know a lease yet that was
-   * granted a moment ago and that the client has already. It also reports an expiry that is only
-   * proposed. So an end is reported only if this node,
-   * having applied everything that is committed by now, does not have the lease either.
+   * A busy leader applies entries later than its followers, so it may not know a new lease that the
+   * client already has. It also reports expiries that are only proposed. The end of a lease is
+   * therefore reported only if this node does not have the lease either, after applying everything
+   * that is committed.
    */
   #verify(unconfirmed: readonly Unconfirmed[]): void {
     this.#local.barrier(confirmed => {

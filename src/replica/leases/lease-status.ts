@@ -1,6 +1,6 @@
 /**
- * The status of the leases that a client names when it connects: one read and one request to the
- * leader for all.
+ * Reports the status of the leases that a client names when it connects, using one read and one
+ * request to the leader.
  */
 
 import { leaseEndReason } from "../../state/index.js";
@@ -10,7 +10,7 @@ import { linearizable } from "../operations/call.js";
 import { withRemaining } from "../operations/lease.js";
 import { endReason } from "../views.js";
 
-/** In the given order; null: no leader could answer in time. */
+/** Reports the statuses in the given order, or null if no leader answered in time. */
 export function reportLeaseStatus(
   core: ReplicaCore,
   leases: readonly string[],

@@ -31,7 +31,7 @@ export interface Listener {
 
 class Attachment {
   readonly listeners: Listener[] = [];
-  /** When the request that last extended it arrived, in this process's time; null: not known. */
+  /** When the last successful renewal arrived, by this process's clock, or null if unknown. */
   extendedAtMs: number | null = null;
 }
 
@@ -68,15 +68,15 @@ export class LeaseSubscriptions {
     if (attachment !== undefined) attachment.extendedAtMs = atMs;
   }
 
-  /** The least time that remains; null if this node knows of no renewal. */
+  /** Returns a lower bound on the remaining time, or null if this node knows of no renewal. */
   remainingMs(lease: string, ttlMs: number, nowMs: number): number | null {
     const at = this.#byLease.get(lease)?.extendedAtMs ?? null;
     return at === null ? null : Math.max(0, ttlMs - (nowMs - at));
   }
 
   /**
-   * A released grant is reported first, then grants that ended with its lease. The latter wait
-   * until the command is answered, when it is known whose it was.
+   * A released grant is reported before the grants that ended with its lease. Those are held back
+   * until the command is answered, because only then is the releasing connection known.
    */
   grantEnded(end: RequestEnd): void {
     const attachment = this.#byLease.get(end.lease);
@@ -116,10 +116,11 @@ export class LeaseSubscriptions {
   }
 
   /**
-   * The state was replaced: reports what became of grants, claims and leases, and requests to
-   * release. Their events were skipped, so nothing else would report them. A lease that neither
-   * state has may have been granted since: a client that comes from another node names it before
-   * this node knows it, and the response to its hello waits until it does.
+   * Reports what happened to grants, claims, leases and yield requests after a snapshot replaced
+   * the state. Their events were skipped, so nothing else would report them. A lease that is in
+   * neither state may have been granted since the snapshot. A client that comes from another node
+   * can name such a lease before this node knows it, and the response to its hello waits until
+   * then.
    */
   restored(before: StateMachine, machine: StateMachine): void {
     for (const lease of [...this.#byLease.keys()].sort()) {

@@ -24,7 +24,7 @@ const REASONS = (Object.keys(CODES) as EndReason[]).sort((a, b) => CODES[a] - CO
 
 const MAX_LEASES = 1_000_000;
 
-/** One reply a lease, in order; null: this node does not serve. */
+/** One reply per lease, in order, or null if this node is not the serving leader. */
 export type LeaseReplies = readonly LeaseReply[] | null;
 
 function writeReplies(to: Writer, replies: LeaseReplies): void {

@@ -21,10 +21,10 @@ const PACES = [
   { fromTtlMs: 0, fullMs: 200 },
 ] as const;
 
-/** The index of a lease's clock below. */
+/** The index of a lease's clock in `PacedClocks`. */
 export type Pace = number;
 
-/** The pace at which time advances most. */
+/** The pace at which time advances fastest. */
 export const FASTEST: Pace = 0;
 
 export const paceOf = (ttlMs: number): Pace =>

@@ -20,7 +20,7 @@ import {
 
 export type Loss = Omit<RequestEnd, "revision" | "heldMs">;
 
-/** For a grant that was held: the state does not remember it, or how it ended. */
+/** For a grant that was held, the state may have forgotten the grant or how it ended. */
 const reasonOf = (reason: EndReason | "waiting" | "never" | "ambiguous"): EndReason =>
   reason === "waiting" || reason === "never" || reason === "ambiguous" ? "forgotten" : reason;
 
@@ -44,7 +44,7 @@ export function* lostGrants(
   }
 }
 
-/** Requests to release that its holder has not seen. */
+/** Yields the release requests that the holder has not seen yet. */
 export function* newYields(
   lease: string,
   before: StateMachine,
@@ -65,10 +65,7 @@ export function* newYields(
 const isAsked = (was: LockRequestView, { token, asked }: LockRequestView): boolean =>
   was.token === token && was.asked?.untilMs === asked?.untilMs && was.asked?.by === asked?.by;
 
-/**
- * An item that is gone may have been finished by its worker: then the worker has forgotten it, and
- * ignores this.
- */
+/** A missing item may have been finished by its worker. That worker then ignores the event. */
 export function* lostClaims(
   lease: string,
   before: StateMachine,

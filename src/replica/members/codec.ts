@@ -11,7 +11,7 @@ import type { Method } from "../rpc/method.js";
 import { RPC } from "../rpc/wire.js";
 import type { Addition, MemberReply, MemberRequest, MemberView } from "./request.js";
 
-/** For ids and names of members and URLs: the API accepts nothing longer. */
+/** The limit for member ids, names and URLs. The API accepts nothing longer. */
 const MAX_TEXT_BYTES = 1024;
 const MAX_URLS = 64;
 const MAX_MESSAGE_BYTES = 64 * 1024;

@@ -1,6 +1,6 @@
 /**
- * The status of another member, which it reports over the link between the two. So a client asks
- * the one node that it trusts, and sends its password to no address that comes from the cluster.
+ * Fetches the status of another member over the peer link. A client therefore talks only to the
+ * node that it trusts, and never sends its password to an address supplied by the cluster.
  */
 import type { ResultOf } from "holdfast-protocol";
 import type { Reader, Writer } from "../../base/codec.js";

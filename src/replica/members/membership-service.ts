@@ -31,8 +31,8 @@ const WHAT: Readonly<Record<MemberRequest["kind"], string>> = {
 };
 
 /**
- * For the requests of this node's callers. All but one are refused at once, or wait for the same
- * transfer.
+ * Limits the requests of this node's callers. All but one are rejected immediately or wait for the
+ * same transfer.
  */
 const MAX_UNDER_WAY = 1_000;
 
@@ -51,7 +51,7 @@ export class MembershipService {
     rpc.serve(MEMBERS, (request, respond) => this.#lead(request, respond));
   }
 
-  /** Calls `done` once, possibly at once. */
+  /** Calls `done` once, possibly synchronously. */
   request(request: MemberRequest, done: Done): void {
     if (this.#underWay >= MAX_UNDER_WAY) {
       done(failed(overloaded("membership changes", MAX_UNDER_WAY)));
@@ -80,10 +80,10 @@ export class MembershipService {
   }
 
   /**
-   * For a change that removes the leader itself. The connection to it closes as soon as the removal
-   * is committed, often before its response arrives. But by then this node has a configuration
-   * without the leader in its log, which is written only after the joint one is committed. So it
-   * knows the outcome.
+   * Determines the outcome of a change that removes the leader itself. The connection to the leader
+   * closes as soon as the removal is committed, often before the response arrives. By then, this
+   * node's log contains a configuration without the leader. That configuration is written only
+   * after the joint configuration is committed, so the outcome is known.
    */
   #resultOfOwnRemoval(leader: NodeId, request: MemberRequest): () => MemberReply | null {
     if (request.kind === "add" || request.kind === "transfer") return () => null;
@@ -101,8 +101,8 @@ export class MembershipService {
   }
 
   /**
-   * A node that does not lead (any more) does not refuse finally: its view of the members may be
-   * outdated.
+   * A node that is not the leader never rejects a change permanently, because its member list may
+   * be outdated.
    */
   #lead(request: MemberRequest, done: Done): void {
     if (this.#log.leadership().leader !== this.#self()) {

@@ -100,7 +100,7 @@ function memberExists(change: MemberChange, { before, bytes }: Circumstances): F
   };
 }
 
-/** Refusals that concern one present or former member. */
+/** Rejections that concern one current or former member. */
 function ofMember(
   refusal:
     | "no-such-member"

@@ -15,10 +15,10 @@ export type MemberRequest =
 /** Members of 0.2.0 read neither an empty name nor `becomesVoter`. */
 export interface Addition {
   readonly kind: "add";
-  /** "": the member is known by its URLs, and brings the name of its process. */
+  /** If empty, the member is identified by its URLs and takes the name that it is started with. */
   readonly name: string;
   readonly peerUrls: readonly string[];
-  /** It is promoted once it has caught up. */
+  /** The member is promoted automatically once it has caught up. */
   readonly becomesVoter?: true;
 }
 
@@ -31,16 +31,18 @@ export interface MemberView {
   readonly clientUrls: readonly string[];
 }
 
-/** `member`: the changed member or the new leader; `members`: all members after the change. */
+/**
+ * `member` is the changed member or the new leader. `members` lists all members after the change.
+ */
 export type MemberReply =
   | { readonly ok: true; readonly member: string; readonly members: readonly MemberView[] }
   | { readonly ok: false; readonly failure: Failure };
 
-/** For messages. A member without a name is known by its URL. */
+/** Names a member in messages. A member without a name is identified by its URL. */
 export const shownName = ({ name, peerUrls }: LogMember, bytes: Bytes): string =>
   bytes.utf8Encode(name || (peerUrls[0] ?? ""));
 
-/** The log has names as text. */
+/** The log stores names as text, so they are converted to byte strings. */
 export function viewOf(member: LogMember, bytes: Bytes): MemberView {
   const { id, name, role, peerUrls, clientUrls } = member;
   return {

@@ -1,4 +1,4 @@
-/** Users, roles, tokens, and whether rights are enforced. */
+/** Operations on users, roles, tokens and the access control mode. */
 
 import type { OperationName, ParamsOf, ResultOf } from "holdfast-protocol";
 import { prefixEnd } from "../../base/byte-string.js";
@@ -31,8 +31,9 @@ type AnyCall = Pick<
 > & { readonly operation: OperationName };
 
 /**
- * One change through the log. No answers are kept: a salt or a token is drawn anew each time, so
- * the same request would be another command. `isRepeatable`: done twice, it comes to the same.
+ * Makes one change through the log. Responses are not stored, because each attempt generates a new
+ * salt or token and is therefore a different command. `isRepeatable` means that the change is
+ * idempotent.
  */
 function change(
   call: AnyCall,
@@ -60,7 +61,7 @@ type PlainName = Exclude<
   `${string}.${"get" | "list" | "create"}`
 >;
 
-/** An operation that is one change, and answers whether it changed anything. */
+/** An operation that makes one change and reports whether it changed anything. */
 const changing =
   <Name extends PlainName>(
     changeOf: (params: ParamsOf<Name>) => AccessChange | Failure,
@@ -80,7 +81,7 @@ export const configure: Handler<"auth.configure"> = (call, { mode }) =>
     call.succeed({ mode, changed }),
   );
 
-/** Hashed here: the log never has a password. */
+/** The password is hashed here, so that the log never contains it. */
 const withPassword =
   <Name extends "user.add" | "user.password">(kind: Name): Handler<Name> =>
   (call, params) => {
@@ -129,7 +130,7 @@ export const forbid = changing<"role.revoke">(({ role, ...fields }) => {
 export const revokeToken = changing<"token.revoke">(({ id }) => ({ kind: "token.revoke", id }));
 
 const TOKEN_TTL_MS = 90 * 86_400_000;
-/** Tokens are found by scanners of source code, and told from passwords, by how they begin. */
+/** The prefix lets secret scanners find tokens, and distinguishes tokens from passwords. */
 const TOKEN_PREFIX = "hfk_";
 const SESSION_PREFIX = "hfs_";
 const SESSION_TTL_MS = 3_600_000;
@@ -154,7 +155,7 @@ export const createToken: Handler<"token.create"> = (call, params) => {
   change(call, wanted, true, ({ id }) => call.succeed({ id, user, token, endsInMs: ttlMs }));
 };
 
-/** A session for who knows the password. The same password gets the same one for a while. */
+/** Exchanges a password for a session. Repeated logins get the same session for a while. */
 export const login: Handler<"auth.login"> = (call, { user, password }) => {
   const { core, caller } = call;
   const { passwords, sessions } = core.identification;
@@ -246,7 +247,7 @@ interface Page {
   readonly limit?: number;
 }
 
-/** Those of a map after a name, at most `limit`. */
+/** Returns at most `limit` entries of a map, starting after a name. */
 function pageOf<T>(
   map: { scan(from: string, to: null, visit: (key: string, value: T) => boolean): void },
   { afterName = "", limit = DEFAULT_SHOWN }: Page,
@@ -282,7 +283,7 @@ export const getRole = reading<"role.get">(({ core }, { role: name }) => {
 const permissionsOf = ({ permissions }: Role): ResultOf<"role.get">["permissions"] =>
   permissions.map(one => ({ ...rangeFields(one), verbs: verbsOf(one.verbs) }));
 
-/** As `role.grant` takes it. */
+/** Converts a range to the form that `role.grant` accepts. */
 function rangeFields({ from, to }: Permission) {
   if (to === `${from}\0`) return { key: from };
   if (from === "\0" && to === null) return { prefix: "" };

@@ -55,7 +55,7 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
     return this.#outcome !== null;
   }
 
-  /** What was read is judged by the rights that were in force when it was. */
+  /** A read is checked against the permissions that were in force when it ran. */
   succeed(result: ResultOf<Name>): void {
     const isRead = OPERATION_KINDS[this.operation] !== "write";
     const refused = isRead ? this.denied() : null;
@@ -63,7 +63,7 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
     else this.fail(refused);
   }
 
-  /** Why the caller may not have this now; null: it may. */
+  /** Returns the denial, or null if the caller is currently allowed to make this call. */
   denied(): Failure | null {
     return this.core.machine.access.mode === "on" ? denialOfCall(this) : null;
   }
@@ -197,7 +197,7 @@ export function linearizable(call: Fallible, read: () => void, isLong = false): 
   call.core.reads.read(new Read(call, read, isLong));
 }
 
-/** As {@link linearizable}, or with `consistency: "serializable"` on this node's present state. */
+/** Like {@link linearizable}, but a serializable read runs on this node's current state. */
 export function withState(call: Fallible, params: object, read: () => void, isLong = false): void {
   const { consistency } = params as { readonly consistency?: string };
   const task = new Read(call, read, isLong);
@@ -205,7 +205,9 @@ export function withState(call: Fallible, params: object, read: () => void, isLo
   else call.core.reads.readOwn(task);
 }
 
-/** An operation that only reads the state. `isLong`: whether it may take a millisecond or more. */
+/**
+ * An operation that only reads the state. `isLong` tells whether it may take over a millisecond.
+ */
 export function reading<Name extends OperationName>(
   answer: (call: PendingCall<Name>, params: ParamsOf<Name>) => ResultOf<Name> | Failure | Refusal,
   isLong: (params: ParamsOf<Name>) => boolean = () => false,

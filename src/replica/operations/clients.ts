@@ -1,4 +1,4 @@
-/** Lists for people: clients with what each holds and waits for, elections with their leaders. */
+/** Lists for operators: clients with their locks and items, and elections with their leaders. */
 
 import type { ParamsOf, ResultOf } from "holdfast-protocol";
 import {
@@ -24,7 +24,7 @@ type Tie = Client["holds"][number];
 
 const DEFAULT_SHOWN = 100;
 const MAX_TIES = 100;
-/** So many leases are looked at for one page, and so many keys on them: some milliseconds. */
+/** The maximum number of leases and keys examined for one page, which takes a few milliseconds. */
 const MAX_LOOKED_AT = 10_000;
 const MAX_KEYS = 100_000;
 const STEP = 500;
@@ -46,7 +46,7 @@ const GONE = invalid(
   "after names a lease that is not in the lock's queue; continue with `next` of the last page",
 );
 
-/** What the caller may know of, on one lease. */
+/** The locks and items of one lease that the caller may see. */
 class Ties {
   readonly #call: PendingCall<"client.list">;
   readonly #sees: Sees;
@@ -132,7 +132,7 @@ function clientOf(
 
 type Params = ParamsOf<"client.list">;
 
-/** Leases on which nothing hangs that the caller may know of are left out. */
+/** Omits leases that have nothing visible to the caller. */
 function pageOfAll(call: PendingCall<"client.list">, params: Params, ties: Ties): Page {
   const { machine } = call.core;
   const { after = "", limit = DEFAULT_SHOWN, search = "" } = params;
@@ -156,8 +156,9 @@ function pageOfAll(call: PendingCall<"client.list">, params: Params, ties: Ties)
 }
 
 /**
- * In the order of the lock's queue. `next` is a place in it, since the lease there may have left
- * before the next page is read. Null: `after` is a lease that is not in the queue.
+ * Lists clients in the order of the lock's queue. `next` is a position in that queue, because the
+ * lease at that position may leave before the next page is read. Returns null if `after` is a lease
+ * that is not in the queue.
  */
 function pageOfLock(call: PendingCall<"client.list">, params: Params, ties: Ties): Page | null {
   const { name = "", after = "", limit = DEFAULT_SHOWN } = params;
@@ -181,7 +182,9 @@ function pageOfLock(call: PendingCall<"client.list">, params: Params, ties: Ties
 type Place = Pick<QueuePosition, "revision" | "sub">;
 
 const FIRST: Place = { revision: 0, sub: 0 };
-/** Begins with a letter that no lease has, and is as short as a lease. */
+/**
+ * A position cursor starts with a letter that is not a hex digit, and is no longer than a lease id.
+ */
 const PLACE = /^p([0-9a-z]{1,11})\.([0-9a-z]{1,3})$/;
 
 const isBehind = (one: Place, other: Place): boolean =>
@@ -240,7 +243,7 @@ function electionOf(
   };
 }
 
-/** It leaves out what the caller may not see. */
+/** The list omits what the caller may not see. */
 export const CLIENT_OPERATIONS: Operations<"client"> = {
   "client.list": needing(anyUser, list),
 };

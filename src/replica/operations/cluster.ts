@@ -1,6 +1,6 @@
 /**
- * The status of a node and its cluster, from memory and without delay; and changes of the members,
- * which go to the leader's log.
+ * Cluster operations. Status is served immediately from memory, and membership changes go through
+ * the leader's log.
  */
 
 import { formatNodeId } from "../../base/ids.js";
@@ -59,7 +59,7 @@ export const members: Handler<"cluster.members"> = call =>
 
 type ChangeName = "cluster.add" | "cluster.promote" | "cluster.remove" | "cluster.update";
 
-/** Responses of these are not stored, so an idempotency key would have no effect: it is refused. */
+/** Responses to membership changes are not stored, so an idempotency key is rejected as useless. */
 function changeFailure({ core, context, operation }: Refusable): Failure | null {
   if (core.life.phase === "stopping") return shuttingDown();
   if (context.idempotencyKey === undefined) return null;

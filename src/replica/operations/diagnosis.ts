@@ -1,4 +1,4 @@
-/** Operations about what needs a person. They read this node's own state, also without a leader. */
+/** The diagnosis operations. They read this node's own state, so they work without a leader. */
 
 import {
   lockFacts,
@@ -26,7 +26,7 @@ type AnyCall = Pick<PendingCall<"diagnosis.list">, "core" | "caller" | "fail">;
 /** Whether the caller may see something of this kind and name. */
 export type Sees = (subject: { readonly kind: string; readonly name: string }) => boolean;
 
-/** The rights that limit what the caller sees. Returns null if it sees everything. */
+/** Returns the permissions that limit what the caller sees, or null if it sees everything. */
 function limitsOf({
   core,
   caller,

@@ -11,8 +11,8 @@ import { linearizable, PendingCall } from "./call.js";
 import { OPERATIONS } from "./table.js";
 
 /**
- * Runs a call that its caller may make, as far as this node knows. If it may not, that is said only
- * once this node has all that was committed before.
+ * Runs a call if this node's state allows it. A call is denied only after this node has applied
+ * everything that was committed before the call.
  */
 function admit<Name extends OperationName>(call: PendingCall<Name>, run: () => void): void {
   const { machine } = call.core;
@@ -48,7 +48,8 @@ export const dispatcher = (core: ReplicaCore): Dispatcher => ({
     const { nextNumber } = proposals;
     reads.callArrived();
     if (failure !== null) call.fail(failure);
-    // A node may need hours to start (it waits for other members): refuse instead of keeping calls.
+    // A node may wait hours for other members before it starts, so reject calls instead of
+    // queueing.
     else if (core.starting && OPERATION_TABLE[operation].needs !== "startup") call.fail(starting());
     else admit(call, () => run(call, params));
     if (proposals.nextNumber > nextNumber) connection.lastProposal = proposals.nextNumber - 1;

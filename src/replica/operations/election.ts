@@ -31,6 +31,6 @@ export const ELECTION_OPERATIONS: Operations<"election"> = {
   "election.resign": inLog(resign),
   "election.leader": needing(seeing, leader),
   "election.observe": needing(seeing, startObserving),
-  // It leaves out what the caller may not see.
+  // The list omits what the caller may not see.
   "election.list": needing(anyUser, listElections),
 };

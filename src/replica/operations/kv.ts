@@ -38,7 +38,7 @@ function setConditions(
   if (heldBy !== undefined) command.heldBy = heldBy;
 }
 
-/** With a TTL a lease is made for the key, which ends with it. */
+/** A put with a TTL creates a private lease for the key. */
 export const put = writing<"kv.put">(
   (params, { core }) => {
     const { ttlMs } = params;
@@ -58,7 +58,7 @@ function putCommand(params: ParamsOf<"kv.put">): PutCommand {
   return command;
 }
 
-/** Sets what a put leaves unchanged; also for puts in a transaction. */
+/** Sets which fields a put leaves unchanged. Puts in transactions use this too. */
 export function keep(put: Mutable<Keeping>, { keepValue, keepLease }: Keeping): void {
   if (keepValue === true) put.keepValue = true;
   if (keepLease === true) put.keepLease = true;

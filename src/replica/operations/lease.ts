@@ -31,7 +31,7 @@ import {
 } from "./call.js";
 import { inLog, needing, type Operations } from "./operation.js";
 
-/** Grants a lease. This node draws the id if the caller gave none. */
+/** Grants a lease. This node generates the id if the caller did not supply one. */
 class LeaseGrant implements Proposer {
   readonly #call: PendingCall<"lease.grant">;
   readonly #params: ParamsOf<"lease.grant">;
@@ -78,14 +78,14 @@ class LeaseGrant implements Proposer {
       return;
     }
     const { lease, ttlMs } = result;
-    // The request was repeated and the lease has ended since: no event would report that.
+    // This is a retry and the lease has ended since, which no event would report.
     if (call.core.machine.state.leases.get(lease) !== undefined) call.connection.attach(lease);
     if (call.core.justGranted === lease) {
       call.core.subscriptions.extended(lease, this.#arrivedMs);
       this.#answer(lease, ttlMs, ttlMs);
       return;
     }
-    // Granted when this request was first sent, so it has been running since then.
+    // The lease was granted on the first attempt, so its TTL has been running since then.
     askTimeLeft(call.core, lease, remainingMs => this.#answer(lease, ttlMs, remainingMs));
   }
 
@@ -227,8 +227,8 @@ export function askTimeLeft(
 }
 
 /**
- * The remaining time of the lease of a new claim. One that was created for it has its full TTL,
- * counted from when it was requested, at `sinceMs`. null: the claim is on an existing lease.
+ * Gets the remaining time of a new claim's lease. A lease created for the claim has its full TTL,
+ * counted from the request at `sinceMs`. Null means that the claim uses an existing lease.
  */
 export function withTimeLeft(
   core: ReplicaCore,

@@ -1,11 +1,11 @@
 /**
- * `live.next`: several reads in one call, for pages that stay up to date. It is answered once one
- * of them has another result than the caller has, or after some seconds, since lifetimes pass
- * without a change. So a page always has one call under way, on whichever node, and nothing to
- * resume.
+ * `live.next` combines several reads in one long poll, which keeps the web UI up to date. It
+ * responds when a result differs from the caller's version, or after a few seconds, because
+ * remaining times shrink without any change. The web UI therefore always has one call in progress,
+ * on any node, and has no state to resume.
  *
- *     first call, without versions      all results, at once
- *     next call, with their versions    a third of a second later at the earliest
+ * The first call has no versions and returns all results immediately. A call with versions returns
+ * after a third of a second at the earliest.
  */
 
 import { isOfNode, type OperationName, type ParamsOf, type ResultOf } from "holdfast-protocol";
@@ -77,7 +77,9 @@ class Live implements ConnectionResource {
       });
   }
 
-  /** On this node's own state: a page shows what is known, also without a leader. */
+  /**
+   * Reads this node's own state, so that the web UI shows the last known state without a leader.
+   */
   #read({ operation, params }: Read, done: (outcome: Outcome) => void): void {
     const { connection, caller } = this.#call;
     const own = isOfNode(operation) ? params : { consistency: "serializable", ...params };
@@ -109,7 +111,7 @@ function answerOf({ operation }: Read, at: number, outcome: Outcome): Answer {
 
 export const next: Handler<"live.next"> = (call, { reads }) => new Live(call, reads).start();
 
-/** The right is checked by each of its reads. */
+/** Each of the reads checks its own permission. */
 export const LIVE_OPERATIONS: Operations<"live"> = {
   "live.next": needing(anyUser, next),
 };

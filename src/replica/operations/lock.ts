@@ -155,7 +155,7 @@ export const inspect: Handler<"lock.inspect"> = (call, params) => {
 
 type KeepAliveReport = ReadonlyMap<string, LastKeepAlive>;
 
-/** Of so many clients the leader is asked. */
+/** The maximum number of clients whose last keep-alive is requested from the leader. */
 const MAX_LAST_KEEP_ALIVES = 200;
 
 function withLastKeepAlives(
@@ -214,7 +214,7 @@ function waitingOf(core: ReplicaCore, { name, waiterCount }: ListedQueue) {
   return enteredMs == null ? {} : { waitingMs: Math.max(0, core.clusterNowMs() - enteredMs) };
 }
 
-/** Only what the caller may see: the order says nothing about the others. */
+/** Lists only the locks that the caller may see, so the order reveals nothing about other locks. */
 function listByWait(call: PendingCall<"lock.list">, params: ParamsOf<"lock.list">): void {
   const { prefix = "", search = "", skip = 0, limit = SHORT_PAGE } = params;
   const wanted = search.toLowerCase();
@@ -226,7 +226,7 @@ function listByWait(call: PendingCall<"lock.list">, params: ParamsOf<"lock.list"
         name.startsWith(prefix) && name.toLowerCase().includes(wanted) && sees({ kind, name }),
     );
     const shown = found.slice(skip, skip + Math.min(limit, DEFAULT_SHOWN));
-    // The name itself is the first with this prefix, if it is still there.
+    // If the lock still exists, it is the first lock with its own name as the prefix.
     const queues = shown.flatMap(({ name }) =>
       listLocks(machine.state, name, "", 1).queues.filter(queue => queue.name === name),
     );

@@ -1,4 +1,4 @@
-/** An operation as this node serves it: each group of operations has a table of them. */
+/** How this node serves an operation. Each group of operations exports a table of these. */
 import type { OperationName } from "holdfast-protocol";
 import type { PermissionCheck } from "../access/operation-permissions.js";
 import type { Handler } from "./call.js";
@@ -8,21 +8,21 @@ export interface Operation<Name extends OperationName> {
   readonly permission: PermissionCheck<Name>;
 }
 
-/** Those of some groups. One that is missing does not compile. */
+/** The operations of some groups. A missing operation is a compile error. */
 export type Operations<Group extends string> = {
   readonly [Name in Extract<OperationName, `${Group}.${string}`>]: Operation<Name>;
 };
 
 /**
- * One that is a command of the log. Its declaration in src/state/command says which right it needs,
- * and that is checked when it is applied: here only whether the caller is a user at all.
+ * An operation that is a log command. Its declaration in src/state/command names the required
+ * permission, which is checked when the command is applied. Here the caller only has to be a user.
  */
 export const inLog = <Name extends OperationName>(run: Handler<Name>): Operation<Name> => ({
   run,
   permission: () => null,
 });
 
-/** One that is no command, with the right that it needs. */
+/** An operation that is not a log command, with the permission that it requires. */
 export const needing = <Name extends OperationName>(
   permission: PermissionCheck<Name>,
   run: Handler<Name>,

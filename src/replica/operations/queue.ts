@@ -48,13 +48,13 @@ export const push = writing<"queue.push">(
     result.kind === "pushed" ? pushResult(result, "items" in params) : null,
 );
 
-/** Also of a transaction's step. */
+/** Also used for a push in a transaction. */
 export const pushOf = (params: ParamsOf<"queue.push">) => ({
   name: params.name,
   items: "items" in params ? params.items : [params],
 });
 
-/** `isList`: a list was pushed, and so there is one in the answer. */
+/** `isList` means that a list was pushed, so the response contains a list too. */
 export function pushResult(
   { ids, duplicates }: PushedResult,
   isList: boolean,
@@ -136,7 +136,7 @@ export const nack = writing<"queue.nack">(
 
 export const configure = writing<"queue.configure">(
   ({ name, by, why, ...settings }, { core }) => {
-    // Older entries have no place for what people want to know.
+    // Entry formats before 4 cannot store who paused the queue, or why.
     const said = core.machine.entryFormat < 4 || settings.paused !== true ? {} : { by, why };
     return { kind: "queue.configure", name, settings, ...given(said) };
   },
@@ -158,7 +158,7 @@ export const nextNumbers = writing<"sequence.next">(
   result => (result.kind === "sequence" ? { first: result.first, last: result.last } : null),
 );
 
-/** Also of a transaction's step. */
+/** Also used for an allocation in a transaction. */
 export const drawOf = ({ name, count = 1, item }: ParamsOf<"sequence.next">) =>
   item === undefined ? { name, count } : { name, count, item };
 
@@ -186,7 +186,9 @@ export const dropSequence = writing<"sequence.drop">(
 
 type AnyCall = Pick<PendingCall<"queue.list">, "core" | "caller" | "fail">;
 
-/** Runs `answer` with the workers by queue: none, unless they are asked for. */
+/**
+ * Runs `answer` with the workers of each queue, which are empty unless the caller asked for them.
+ */
 function withWorkers(
   call: AnyCall,
   { workers }: { readonly workers?: boolean },
@@ -252,7 +254,7 @@ function viewOf(
   };
 }
 
-/** So many owners are named. */
+/** The maximum number of owners listed. */
 const MAX_OWNERS = 20;
 
 function workersView(workers: Workers = new Map()) {
@@ -260,7 +262,7 @@ function workersView(workers: Workers = new Map()) {
   return { workerCount: workers.size, workers: owners.sort().slice(0, MAX_OWNERS) };
 }
 
-/** So many queues have metrics of their own: the first ones by name. */
+/** Only this many queues, the first by name, get their own metrics. */
 const MEASURED_QUEUES = 100;
 
 export const queueMetrics = (core: ReplicaCore): readonly ResultOf<"queue.inspect">[] =>

@@ -58,7 +58,7 @@ class Claim implements Proposer {
     }
     const quietForMs = core.quietForMs();
     if (quietForMs > 0) {
-      // Not SLOT_TAKEN, by which the caller would leave the run to others.
+      // Do not use SLOT_TAKEN, which would tell the caller that another client is doing the run.
       this.#call.fail({
         code: "UNAVAILABLE",
         message: restoredText(quietForMs),
@@ -83,7 +83,7 @@ class Claim implements Proposer {
   applied(result: CommandResult): void {
     if (result.kind === "refused") this.#call.refuse(result);
     else if (result.kind === "granted") this.#granted(result.grant);
-    // The request was repeated after its claim had ended.
+    // The request was retried after its claim had ended.
     else if (result.kind === "entryEnded") this.#call.fail(this.#over(endReason(result.reason)));
     else this.#call.fail(unexpectedResult("slot.claim", result.kind));
   }

@@ -16,7 +16,7 @@ import { txn } from "./txn.js";
 
 export const OPERATIONS: { readonly [Name in OperationName]: Operation<Name> } = {
   ...KV_OPERATIONS,
-  // One that only reads is no command, and is checked as one all the same.
+  // A read-only transaction is not a command, but its permissions are checked in the same way.
   "kv.txn": inLog(txn),
   ...LEASE_OPERATIONS,
   ...LOCK_OPERATIONS,

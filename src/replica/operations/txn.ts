@@ -92,7 +92,7 @@ const isOneKey = ({ prefix, rangeEnd, toEnd }: SpanFields): boolean =>
 type LeaseSource = Pick<ReplicaCore, "drawLease">;
 
 function commandOf(params: ParamsOf<"kv.txn">, core: LeaseSource): TxnCommand | Failure {
-  // Members would read hundreds of thousands of steps from the log, only to refuse them.
+  // Otherwise every member would decode hundreds of thousands of steps only to reject them.
   if (stepsIn(params) > MAX_TXN_STEPS)
     return invalid(
       "success",
@@ -146,7 +146,7 @@ function named(fields: SpanFields, part: string): KeySpan {
   return sound(spanOf(fields));
 }
 
-/** The lease that a step names, or the one that is to be made for its key. */
+/** Returns the lease that a step names, or the lease to create for its key. */
 function leaseOfStep(
   { lease, ttlMs }: { readonly lease?: string; readonly ttlMs?: number },
   core: LeaseSource,
@@ -187,7 +187,7 @@ function stepOf(step: TxnOperation, core: LeaseSource): TxnStep {
 const appended = ({ key, revision, number }: AppendResult) =>
   number === undefined ? { key, revision } : { key, revision, number };
 
-/** `branches`: as they were asked for. */
+/** `branches` are the branches of the request. */
 function txnResult(result: TxnResult, branches: TxnBranches): ProtocolTxnResult {
   const { succeeded, revision, results } = result;
   const steps = (succeeded ? branches.success : branches.failure) ?? [];

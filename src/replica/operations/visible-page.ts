@@ -49,8 +49,9 @@ export function visiblePage<Item extends { readonly name: string }>(
 }
 
 /**
- * The names at which a range of keys that begins with `from` may become visible. A name is judged
- * by the keys below `name/`, so a permission for `team/` also covers `team`, which sorts before it.
+ * Returns the names at which a key range that starts at `from` may become visible. A name is
+ * checked against the keys under `name/`, so a permission for `team/` also covers `team`, which
+ * sorts before it.
  */
 function firstNames(from: string): string[] {
   const names = [from];
@@ -59,7 +60,7 @@ function firstNames(from: string): string[] {
   return names;
 }
 
-/** A position after all lesser names and before `name`. Names are bytes, so none has U+0100. */
+/** Returns a position after all smaller names and before `name`. Names never contain U+0100. */
 function justBefore(name: string): string {
   const [head, last] = [name.slice(0, -1), name.charCodeAt(name.length - 1)];
   return last === 0 ? head : `${head}${String.fromCharCode(last - 1)}\u0100`;

@@ -1,13 +1,13 @@
 /**
- * Group commit on the leader: all commands that arrive in one event-loop iteration, its own and
- * forwarded ones, become one log entry in the order of arrival, or several where one would exceed
- * the limits. Forwarded commands are not decoded. When an append is refused, nothing more is taken
- * in that iteration, so that no command overtakes an earlier one.
+ * Group commit on the leader. All commands that arrive in one event-loop iteration, local or
+ * forwarded, become one log entry in order of arrival, or several entries if one would exceed the
+ * limits. Forwarded commands are not decoded. After an append is rejected, no more commands are
+ * accepted in that iteration, so that no command overtakes an earlier command.
  *
  * Each entry costs every node a write, a sync and several system calls, however many commands it
- * has. So under load an entry collects more: it is appended when it has at least as many commands
- * as are not committed yet, at the latest when those are. A single command never waits.
- * See docs/internals/adr/0002-group-commit.md.
+ * contains. Under load an entry therefore keeps collecting commands. It is appended once it
+ * contains at least as many commands as are still uncommitted, or at the latest when those commit.
+ * A single command never waits. See docs/internals/adr/0002-group-commit.md.
  */
 import { assert } from "../../base/assert.js";
 import type { LogIndex, Term } from "../../base/ids.js";
@@ -57,7 +57,7 @@ export class EntryBatcher {
   #term: Term | null = null;
   #commands = 0;
   #refusal: AppendRefusal | null = null;
-  /** The event-loop iteration in which the present entry was begun has ended. */
+  /** The event-loop iteration in which the current entry was started has finished. */
   #held = false;
   readonly #underWay = new Ring<UnderWay>();
   #commandsUnderWay = 0;
@@ -98,7 +98,8 @@ export class EntryBatcher {
   }
 
   /**
-   * The end of the iteration: appends the entry unless it should wait, and accepts commands again.
+   * Runs at the end of the iteration. Appends the entry unless it should wait, and accepts commands
+   * again.
    */
   flush(): void {
     this.#held = this.#waitsForCompany();
@@ -111,9 +112,7 @@ export class EntryBatcher {
     if (this.#held) this.flush();
   }
 
-  /**
-   * The entry with this index is committed. What waited for it is appended by the next `flushHeld`.
-   */
+  /** The entry with this index is committed. The next `flushHeld` appends any entry that waited. */
   committed(index: LogIndex): void {
     for (let first = this.#underWay.peek(); first !== undefined; first = this.#underWay.peek()) {
       if (first.index > index) return;
@@ -130,7 +129,7 @@ export class EntryBatcher {
     if (this.#term !== null && term > this.#term) this.#append();
   }
 
-  /** Entries that are not committed yet may never be: nothing waits for them any more. */
+  /** Uncommitted entries may now never commit, so stop waiting for them. */
   leadershipChanged(): void {
     this.#underWay.clear();
     this.#commandsUnderWay = 0;
@@ -151,7 +150,7 @@ export class EntryBatcher {
     return this.#commands > 0 && this.#commands < this.#commandsUnderWay;
   }
 
-  /** Appends the present entry at once, within an event-loop iteration. */
+  /** Appends the current entry immediately, without waiting for the end of the iteration. */
   appendNow(): void {
     if (this.#term !== null && this.#commands > 0) this.#append();
   }

@@ -59,7 +59,7 @@ export class EntryFormat {
     return Math.max(this.#ports.applied(), BASE_ENTRY_FORMAT);
   }
 
-  /** `term`: in which this node leads and serves; null: it does not. */
+  /** `term` is the term in which this node is the serving leader, or null if it is not. */
   tick(term: Term | null): void {
     if (term === null || this.#ports.applied() >= ENTRY_FORMAT) return;
     if (this.#agreedIn === term) {

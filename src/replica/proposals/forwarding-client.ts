@@ -22,7 +22,7 @@ import { TAKEN, writeStreamHead } from "./streams.js";
 export interface ForwardingOutcome {
   /** Everything in the stream from `offset` on is not in the leader's log and never will be. */
   notTaken(stream: number, offset: number): void;
-  /** The node does not serve as the leader of that term: it has not accepted these. */
+  /** The other node is not the serving leader of that term, and did not accept these proposals. */
   refused(proposals: readonly Proposal[]): void;
   /** Commands may be submitted again. */
   ready(): void;
@@ -70,7 +70,7 @@ export class ForwardingClient {
     this.#writer = new Writer(bytes, 4096);
   }
 
-  /** Another node leads. Its first stream needs no request to open it. */
+  /** Switches to a new leader. The first stream to a leader needs no request to open it. */
   follow(now: Leadership): void {
     if (now.term === this.#term && now.leader === this.#leader) return;
     // The same leader in the same term continues with the same stream.

@@ -17,7 +17,7 @@ import { readStreamHead, TAKEN, writeTaken } from "./streams.js";
 
 type Answer = (bytes: Uint8Array) => void;
 
-/** The present stream of one origin process, within one term. */
+/** The current stream of one origin process within one term. */
 interface Session {
   stream: number;
   /** The next expected offset; the first `taken` commands are in the log. */
@@ -40,7 +40,7 @@ class Batch implements BatchSource {
   readonly #session: Session;
   readonly #answer: Answer;
   readonly #writer: Writer;
-  /** Commands without an outcome yet; one more while the request is still being read. */
+  /** The number of commands without an outcome, plus one while the request is still being read. */
   #open = 1;
   #refused = false;
 
@@ -164,8 +164,8 @@ export class ForwardingServer {
     }
     let session = this.#sessions.get(boot);
     if (session === undefined) {
-      // A forgotten session could make the reply to its next opening wrong. So beyond the limit no
-      // new origin is served.
+      // Evicting a session could make the reply to its next `openStream` wrong, so new origins are
+      // rejected at the limit instead.
       if (this.#sessions.size >= MAX_SESSIONS) return null;
       session = { stream: 1, next: 0, taken: 0, broken: false, takenBefore: 0 };
       this.#sessions.set(boot, session);

@@ -22,9 +22,9 @@ type Stage = (typeof STAGE)[keyof typeof STAGE];
  * applied or in a tick.
  */
 export interface Proposer {
-  /** On whose behalf; absent: nobody's, who may do nothing while rights are enforced. */
+  /** The caller on whose behalf the command runs. If absent, access control denies the command. */
   readonly caller?: Caller;
-  /** The connection that sent the command: it is not notified of what the command itself ends. */
+  /** The connection that sent the command. It is not notified of losses that the command causes. */
   readonly connection?: Listener | null;
   applied(result: CommandResult): void;
   /** The failure's code says whether it is certain that the command had no effect. */
@@ -36,20 +36,17 @@ export class Proposal {
   proposer: Proposer;
   /** May be proposed again although it may have taken effect: it has a request identity. */
   readonly repeatable: boolean;
-  /** Only this node may append it, as the leader of this term; null: any leader in any term. */
+  /** If set, only this node may append the command, as the leader of this term. */
   readonly onlyInTerm: number | null;
   readonly deadlineMs: number;
   bytes: Uint8Array;
   stage: Stage = STAGE.waiting;
-  /**
-   * A snapshot has skipped its entry: it may have taken effect, and the log will never show
-   * whether.
-   */
+  /** A snapshot skipped the entry, so the log will never show whether the command took effect. */
   mayBeApplied = false;
   /** Its position in the stream in which it was forwarded; see forwarding-client.ts. */
   stream = 0;
   offset = 0;
-  /** Callbacks for when it is settled; null: none, as nearly always. */
+  /** Callbacks to run when the proposal is settled. Nearly always null. */
   followers: (() => void)[] | null = null;
 
   constructor(

@@ -34,7 +34,7 @@ const NOBODY: Proposer = { applied() {}, failed() {} };
 export interface ProposalsOptions {
   readonly log: ReplicatedLog;
   readonly batcher: EntryBatcher;
-  /** Drawn at random by this process: distinguishes its commands from those of former ones. */
+  /** A random number that distinguishes this process's commands from those of earlier processes. */
   readonly boot: number;
   readonly bytes: Bytes;
   readonly limits: ReplicaLimits;
@@ -57,7 +57,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   #bytes = 0;
   /** The term of all submitted commands. */
   #term = 0;
-  /** In entries that are not appended yet, in order. */
+  /** The proposals in entries that are not appended yet, in order. */
   #gathered: Proposal[] = [];
   #lastRefusal: AppendRefusal | null = null;
   #stopping = false;
@@ -93,7 +93,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
     return blockedMs < BLOCKED_AFTER_MS ? 0 : Math.floor(blockedMs);
   }
 
-  /** Why a command of this size would be refused now; null: it would not. */
+  /** Returns the failure for a command of this size, or null if it would be accepted now. */
   admissionFailure(length: number): Failure | null {
     if (this.#stopping) return shuttingDown();
     if (this.pending >= this.#limits.maxPendingProposals) {
@@ -106,8 +106,9 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   }
 
   /**
-   * Takes a command that was encoded with `nextNumber`. `repeatable`: it may be proposed again even
-   * if it may have taken effect. `onlyInTerm`: it fails rather than be proposed in another term.
+   * Takes a command that was encoded with `nextNumber`. A `repeatable` command may be proposed
+   * again even if it may have taken effect. With `onlyInTerm`, it fails rather than being proposed
+   * in another term.
    */
   propose(
     encoded: Uint8Array,
@@ -170,7 +171,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   /** A command of this process was applied. */
   applied(number: number, result: CommandResult): void {
     const proposal = this.#table.get(number);
-    // A copy, or a command that already failed as unknown.
+    // A duplicate, or a command that has already failed with an unknown outcome.
     if (proposal === undefined || proposal.stage === STAGE.settled) return;
     // `REQUEST_EXPIRED` for a second copy says nothing about the first, which may have taken
     // effect.
@@ -211,14 +212,14 @@ export class Proposals implements BatchSource, ForwardingOutcome {
     });
   }
 
-  /** Once per tick: fails commands that are too late, and retries refused ones. */
+  /** Runs once per tick. Fails overdue commands and retries rejected commands. */
   tick(nowMs: number): void {
     this.#forwardingClient.tick(nowMs, this.pending > 0);
     for (let n = this.#table.oldestNumber; n < this.#table.nextNumber; n++) {
       const proposal = this.#table.get(n);
       if (proposal === undefined || proposal.deadlineMs > nowMs) break;
       if (proposal.stage === STAGE.waiting) this.#failWaiting(proposal, this.#whyNot());
-      // The log decides one that is bound to its term, or it fails when this node steps down.
+      // A command bound to its term is decided by the log, or fails when this node steps down.
       else if (proposal.stage === STAGE.handed && proposal.onlyInTerm === null)
         this.#failUnknown(proposal, "the call timed out");
     }
@@ -313,8 +314,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   }
 
   /**
-   * It is not in the log, or may be executed twice (it is repeatable): it waits again, at its old
-   * position.
+   * Requeues a proposal at its old position. It must be repeatable, or certainly not in the log.
    */
   #takeBack(proposal: Proposal): void {
     proposal.stage = STAGE.waiting;

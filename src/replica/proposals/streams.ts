@@ -2,13 +2,12 @@
 import type { Reader, Writer } from "../../base/codec.js";
 
 export const TAKEN = {
-  /** All of it is in the log of this term's leader. */
+  /** All commands of the request are in the log of this term's leader. */
   all: 0,
-  /** This node does not serve as the leader of that term: it has accepted nothing of it. */
+  /** The receiver is not the serving leader of that term, and accepted none of the commands. */
   notLeader: 1,
   /**
-   * It accepted only a part, or the request was out of order: open a new stream to learn which
-   * part.
+   * The request was out of order or only partly accepted. Open a new stream to learn which part.
    */
   broken: 2,
 } as const;

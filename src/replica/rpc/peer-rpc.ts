@@ -74,7 +74,7 @@ export class PeerRpc {
     log.request(node, this.#writer.finish(), replied, method.isUrgent);
   }
 
-  /** A leader is known and, if it is this node, serves already. */
+  /** True if a leader is known. If this node is the leader, it must also be serving. */
   get hasServingLeader(): boolean {
     const { log, self } = this.#ports;
     const { leader, serving } = log.leadership();

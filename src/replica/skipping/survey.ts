@@ -30,7 +30,7 @@ export class Survey {
     this.#asked = new Set();
   }
 
-  /** `mayBeLegacy`: some members may run 0.3.0. */
+  /** `mayBeLegacy` means that some members may run 0.3.0. */
   ask(mayBeLegacy: boolean): void {
     const { log, rpc, answered } = this.#ports;
     const reports = this.#reports;

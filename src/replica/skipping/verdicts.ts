@@ -32,7 +32,7 @@ export interface Verdict {
   readonly outcome: "skipped" | "applied";
   /** The members that have done so. Empty if no member has passed the command yet. */
   readonly by: readonly string[];
-  /** False if the evidence is the word of a minority, which may itself be wrong. */
+  /** False if the evidence comes from a minority, which may itself be wrong. */
   readonly isCertain: boolean;
 }
 

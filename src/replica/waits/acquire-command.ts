@@ -1,4 +1,4 @@
-/** The parameters of an acquire: their check, and the command that they become. */
+/** Validates the parameters of an acquire and converts them to a command. */
 import type { ParamsOf } from "holdfast-protocol";
 import type { AcquireCommand } from "../../state/index.js";
 import type { Failure } from "../coordinator/index.js";
@@ -25,7 +25,7 @@ export function acquireCommand(core: ReplicaCore, params: AcquireParams): Acquir
   };
 }
 
-/** Checks what the schema cannot express; null: valid. */
+/** Checks what the schema cannot express. Returns null if the parameters are valid. */
 export function invalidAcquire(params: ParamsOf<"lock.acquire">): Failure | null {
   const { name, names, mode, permits, lease, ttlMs } = params;
   if ((name === undefined) === (names === undefined))

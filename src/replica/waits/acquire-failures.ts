@@ -4,7 +4,7 @@ import type { Failure } from "../coordinator/index.js";
 import { leaseEnded } from "../operations/lease.js";
 import { endReason, heldText, holderOf, ordinal } from "../views.js";
 
-/** `clusterMs`: this node's estimate of the present cluster time. */
+/** `clusterMs` is this node's estimate of the current cluster time. */
 export function waitTimedOut(
   name: string,
   position: number,
@@ -12,7 +12,7 @@ export function waitTimedOut(
   clusterMs: number,
 ): Failure {
   const [blocking] = holders;
-  // With several names, the one that it waited for longest.
+  // With several names, report the lock that the request waited for longest.
   const lock = blocking === undefined ? name : lockNameOf(blocking.key);
   const shown = holders.map(holder => holderOf(holder, clusterMs));
   const [first] = shown;
@@ -31,8 +31,9 @@ export const waitCancelled = (name: string): Failure => ({
 });
 
 /**
- * The lease ended while the request was queued. null: this node does not know it. `isPrivate`: it
- * was made for this request, so its client has no use for a new one.
+ * The lease ended while the request was queued. Null means that this node does not know the lease.
+ * `isPrivate` means that the lease was created for this request, so the message does not advise
+ * creating a new lease.
  */
 export function queuedLeaseEnded(
   name: string,

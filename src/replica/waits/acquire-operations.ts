@@ -1,6 +1,6 @@
 /**
- * `lock.acquire` and `election.campaign` propose a lock request. `lock.wait` is for one that is in
- * the log already, and begins by reading its status.
+ * `lock.acquire` and `election.campaign` propose a lock request. `lock.wait` waits for a request
+ * that is already in the log, and starts by reading its status.
  */
 import { checkGrant, lockNameOf, requestPosition, requestStatus } from "../../state/index.js";
 import type { ReplicaCore } from "../core.js";

@@ -1,7 +1,7 @@
 /**
  * A call that acquires a lock, from its request to its response. The log decides which request is
- * granted, and whether a grant came before the end of a wait; the call follows it. What it begins
- * with is in acquire-operations.ts.
+ * granted, and whether a grant came before the end of a wait; the call follows it. The entry
+ * points are in acquire-operations.ts.
  *
  *   phase       event                               next phase   what happens
  *   ---------   ---------------------------------   ----------   ---------------------------------
@@ -69,9 +69,7 @@ export type AcquireCall = Pick<
 type CancelReason = "timeout" | "cancelled" | "disconnected";
 
 type Phase =
-  /**
-   * The command was proposed and has no result yet. `cancel`: why the caller has given up since.
-   */
+  /** The command is proposed and has no result yet. `cancel` is set if the caller has given up. */
   | { readonly at: "proposed"; readonly cancel: CancelReason | null }
   | { readonly at: "queued"; readonly key: string; readonly lease: string }
   | {
@@ -177,9 +175,9 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
   }
 
   /**
-   * The least remaining time of a private lease that was granted with this grant. null: not known,
-   * since the grant is an old one (found by the request's identity, or in a snapshot), or this node
-   * may have learned of it late.
+   * Returns a lower bound on the remaining time of the grant's private lease. Returns null if the
+   * grant is old (found by the request's identity, or in a snapshot), or if this node may have
+   * learned of it late.
    */
   #fullTimeLeft(grant: Grant, nowMs: number, before: Phase): number | null {
     const { core } = this.#call;
@@ -208,14 +206,16 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
     }
   }
 
-  /** The right that is missing by now, which ends a wait; null: none is. */
+  /** Returns the denial if the caller has lost the permission to wait, and otherwise null. */
   #refusal(): Refusal | null {
     const { core } = this.#call;
     if (core.machine.access.mode !== "on") return null;
     return checkPermission(core.machine.state, this.caller, acquireCommand(core, this.#params));
   }
 
-  /** The log ends requests whose user has lost the right: see src/state/access/end-revocations.ts. */
+  /**
+   * The log ends requests whose user lost the permission. See src/state/access/end-revocations.ts.
+   */
   recheck(): void {}
 
   moved(key: string): void {
@@ -285,15 +285,14 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
     const { core, connection, context } = this.#call;
     const { key, lease } = result;
     const cancel = this.#phase.at === "proposed" ? this.#phase.cancel : null;
-    // The time to wait counts from the first request, which may have come over another connection.
-    // It is measured in the state's cluster time: this node's estimate of the present may be far
-    // ahead of it.
+    // The wait is counted from the first attempt, which may have used another connection. It is
+    // measured in the state's cluster time, because this node's estimate may be far ahead.
     const waitedMs = Math.max(0, core.machine.clusterTimeMs - result.enteredMs);
     const nowMs = core.time.nowMs();
     this.#waitUntilMs = Math.min(this.#waitUntilMs, nowMs + this.#waitMs - waitedMs);
     const isLeft = connection.closed && cancel === null;
     if (isLeft && context.idempotencyKey === undefined) {
-      // Its own lease, or that of its client, decides how long it stays queued.
+      // The request stays queued as long as its private lease or its client's lease lives.
       this.#phase = DONE;
       return;
     }
@@ -375,9 +374,9 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
   }
 
   /**
-   * The request was cancelled. If not by this call, then by the same request over another
-   * connection, before the client came to this one. Nobody waits for a response there any more, so
-   * this call only reports that the time was over.
+   * The request was cancelled. If this call did not cancel it, an earlier attempt on another
+   * connection did, before the client reconnected here. Nobody is waiting for that attempt any
+   * more, so this call simply reports a timeout.
    */
   #unfulfilled(position: number, holders: readonly LockRequestView[]): Failure {
     const why = this.#cancelReason;

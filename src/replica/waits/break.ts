@@ -1,7 +1,7 @@
 /**
- * `lock.break`: at once, or in steps. The holder is asked first, and gets the remaining TTL of its
- * lease as a deadline, however often it renews the lease. Then the log ends the grant. The call
- * waits until the grant has ended, for whatever reason. See
+ * `lock.break`, either immediate or graceful. A graceful break first asks the holder to release the
+ * lock, with the remaining TTL of its lease as a deadline that renewals do not extend. Then the log
+ * ends the grant. The call waits until the grant has ended for any reason. See
  * docs/internals/adr/0007-deadline-of-a-break.md.
  */
 
@@ -29,7 +29,7 @@ import type { Proposer } from "../proposals/proposal.js";
 import { endReason } from "../views.js";
 import type { GrantEndWaiter } from "./grant-end-waiters.js";
 
-/** For the holder of a grant that this node does not know: the usual TTL of a session. */
+/** The deadline if this node does not know the grant, which is the usual TTL of a session. */
 const UNSEEN_MS = 15_000;
 
 class Break implements Proposer, GrantEndWaiter, ConnectionResource, Rechecked {
@@ -38,7 +38,9 @@ class Break implements Proposer, GrantEndWaiter, ConnectionResource, Rechecked {
   readonly #call: PendingCall<"lock.break">;
   readonly #params: ParamsOf<"lock.break">;
   #key: string | null = null;
-  /** Cancelled before the break was proposed: it is proposed all the same, but not waited for. */
+  /**
+   * Set if the call was cancelled early. The break is still proposed, but the call does not wait.
+   */
   #cancelled = false;
 
   constructor(call: PendingCall<"lock.break">, params: ParamsOf<"lock.break">) {
@@ -64,7 +66,7 @@ class Break implements Proposer, GrantEndWaiter, ConnectionResource, Rechecked {
     linearizable(this.#call, () => this.#measure(grant));
   }
 
-  /** If the grant is not held, the break is proposed all the same: its response may be stored. */
+  /** The break is proposed even if the grant is not held, because a stored response may exist. */
   #measure(grant: GrantRef): void {
     const standing = checkGrant(this.#call.core.machine.state, grant);
     if (!standing.held) {

@@ -8,7 +8,7 @@
  *              there was none               waiting      waits in `ItemWaits`
  *              there was none at the end    done         answers that there is none
  *   waiting    there may be items           claiming     claims them
- *              its caller has lost the right  done       the call fails
+ *              its permission was revoked   done         the call fails
  *              waitMs is over, cancelled    claiming     claims a last time, if the request has an
  *                                                        identity: that result is kept, so that a
  *                                                        late copy of the request claims nothing

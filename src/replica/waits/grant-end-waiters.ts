@@ -77,8 +77,8 @@ const byKey = ([a]: readonly [string, Ending], [b]: readonly [string, Ending]): 
   a < b ? -1 : 1;
 
 /**
- * A repeated break can only be sooner. A later grant under the same key is not being broken, or
- * ends later.
+ * A repeated break can only move the deadline earlier. A later grant with the same key is either
+ * not being broken or has a later deadline.
  */
 function isBreaking(machine: StateMachine, key: string, endsMs: number): boolean {
   const standing = checkGrant(machine.state, { key });

@@ -11,7 +11,7 @@ import type { Rechecked, Rechecks } from "../access/rechecks.js";
 export interface ItemWaiter extends Rechecked {
   readonly waiterId: number;
   readonly queue: string;
-  /** The lease and the owner that its request names, for people; "": none. */
+  /** The lease and owner from the request, for display. Empty if not given. */
   readonly lease: string;
   readonly owner: string;
   /** There may be items: claim up to `share` of them, so that other workers get some, too. */
@@ -26,7 +26,7 @@ interface ItemWaitsCore {
 }
 
 class Waiting {
-  /** By their numbers, which are in order of arrival. */
+  /** Ordered by waiter number, which is the order of arrival. */
   readonly waiters = new DeadlineHeap<number>();
   /** Calls that were woken and have no result yet. */
   claiming = 0;
@@ -49,7 +49,7 @@ export class ItemWaits {
     return this.#waiters.size;
   }
 
-  /** The first `most` that wait, in order of arrival. */
+  /** Returns the first `most` waiting workers, in order of arrival. */
   workers(most: number): { queue: string; lease: string; owner: string }[] {
     const found = [];
     for (const { queue, lease, owner } of this.#waiters.values()) {
@@ -59,7 +59,7 @@ export class ItemWaits {
     return found;
   }
 
-  /** `dueMs`: the end of its wait, in this process's time. */
+  /** `dueMs` is the deadline of the wait, by this process's clock. */
   enter(waiter: ItemWaiter, dueMs: number): void {
     const { waiterId, queue } = waiter;
     this.#waiters.set(waiterId, waiter);
@@ -77,7 +77,7 @@ export class ItemWaits {
     this.#forgetIfEmpty(queue);
   }
 
-  /** A call that was woken has its result. Items that it left go to the others. */
+  /** A woken call has its result. Any items that it did not claim go to the other calls. */
   claimed(queue: string): void {
     this.#waitingFor(queue).claiming--;
     this.changed(queue);
@@ -105,7 +105,7 @@ export class ItemWaits {
     }
   }
 
-  /** At the end of an event-loop iteration. */
+  /** Called at the end of an event-loop iteration. */
   flush(): void {
     for (const queue of this.#changed) {
       this.#changed.delete(queue);

@@ -7,11 +7,11 @@
  *
  *   phase        event                            next phase    what happens
  *   ----------   ------------------------------   -----------   -----------------------------------
- *   waiting      granted, or ended                (removed)     its calls hear of it
+ *   waiting      granted, or ended                (removed)     its calls are notified
  *                cancelled by a call              cancelling    proposes `lock.cancel`
  *                the last call left               (removed)     stays queued while its lease lives
  *                the last call was disconnected   cancelling    as above, and sets `isUnwanted`
- *   cancelling   cancelled                        (removed)     its calls hear of it
+ *   cancelling   cancelled                        (removed)     its calls are notified
  *                granted                          (removed)     its calls have the grant after all;
  *                                                               `isUnwanted`: the lock is released
  *                no answer in time                cancelFailed  its calls fail, the outcome unknown
@@ -47,7 +47,7 @@ import type { Proposer } from "../proposals/proposal.js";
 import type { NodeTime } from "../time.js";
 import { Positions } from "./positions.js";
 
-/** What this module uses of the replica's core. */
+/** The parts of the replica's core that this module uses. */
 export interface WaitsCore {
   readonly machine: StateMachine;
   readonly limits: ReplicaLimits;
@@ -87,7 +87,7 @@ class PendingWait implements LeaseWaiter {
   readonly hasOwnLease: boolean;
   readonly waiters: Waiter[] = [];
   phase: "waiting" | "cancelling" | "cancelFailed" = "waiting";
-  /** No call is left for the grant: if it comes all the same, the lock is released. */
+  /** No call is waiting any more. If the lock is granted anyway, it is released. */
   isUnwanted = false;
   position = 0;
 
@@ -111,7 +111,7 @@ export class PendingWaits {
   readonly #due = new DeadlineHeap<number>();
   readonly #keepAliveDue = new DeadlineHeap<string>();
   readonly #cancelDue = new DeadlineHeap<string>();
-  /** Locks that were granted to nobody, and whose release failed. */
+  /** Locks that were granted after their caller left, and whose release failed. */
   readonly #releaseDue = new DeadlineHeap<string>();
   readonly #positions = new Positions<PendingWait>();
   #nextWaiter = 1;
@@ -184,9 +184,9 @@ export class PendingWaits {
   }
 
   /**
-   * Releases a lock whose client has gone, or that `connection` did not receive, which is then not
-   * notified of the loss. Without `done` it is retried until it succeeds, since the lease may be
-   * kept alive for long.
+   * Releases a lock whose client has gone, or whose grant `connection` never received. That
+   * connection is not notified of the loss. Without `done`, the release is retried until it
+   * succeeds, since the lease may be kept alive for a long time.
    */
   release(
     key: string,
@@ -212,8 +212,7 @@ export class PendingWaits {
   requestEnded(end: RequestEnd): void {
     const wait = this.#byKey.get(end.key);
     if (wait === undefined) return;
-    // The result of our own `lock.cancel` follows and has more details; so does the event that it
-    // was requeued.
+    // The result of our own `lock.cancel`, or the requeue event, follows with more details.
     if (wait.phase === "cancelling" && end.reason === "cancelled") return;
     if (end.reason === "moved") return;
     this.#end(wait, end.reason, false);
@@ -356,7 +355,7 @@ export class PendingWaits {
   #stepOut(wait: PendingWait, waiter: Waiter): void {
     const at = wait.waiters.indexOf(waiter);
     if (at >= 0) wait.waiters.splice(at, 1);
-    // Not searched for each of thousands of calls that a connection ends at once.
+    // Skip the search if possible, because a closing connection may end thousands of calls.
     if (!waiter.wantsPosition) return;
     if (!wait.waiters.some(({ wantsPosition }) => wantsPosition)) this.#positions.remove(wait);
   }

@@ -1,9 +1,9 @@
-/** Why a call that may wait, and gets a lease, cannot begin. */
+/** Checks whether a call that may wait and needs a lease can be accepted. */
 import type { Failure } from "../coordinator/index.js";
 import { overloaded } from "../failure.js";
 import type { PendingCall } from "../operations/call.js";
 
-/** `waiting`: how many wait at this node already. */
+/** `waiting` is the number of calls that are already waiting on this node. */
 export function waitFailure(
   { core, connection }: Pick<PendingCall<"lock.acquire">, "core" | "connection">,
   { waitMs = 0, lease }: { readonly waitMs?: number; readonly lease?: string },

@@ -30,7 +30,7 @@ export class FanOut {
   readonly #touched = new Ring<WatchStream>();
   /** Streams to remove from the index, which must not change while it is searched. */
   readonly #leaving: WatchStream[] = [];
-  /** The changes so far of the newest revision of this iteration. */
+  /** The changes collected so far for the newest revision of this iteration. */
   #newest: Change[] = [];
   #pendingBytes = 0;
   #visitedBytes = 0;
@@ -93,7 +93,7 @@ export class FanOut {
     this.#isFull = false;
   }
 
-  /** Returns the stream's pending changes, and forgets all that the stream was still to get. */
+  /** Returns the stream's pending changes and clears everything that was queued for it. */
   take(stream: WatchStream): Change[] {
     const changes = stream.pending;
     this.#pendingBytes -= stream.pendingBytes;

@@ -25,18 +25,20 @@ import type { WatchStream } from "./watch-stream.js";
 
 const SLICES_PER_TURN = 16;
 /**
- * How many changes of the history are examined, matching or not: for one stream, and in one
- * iteration, after which no other stream gets its slice. One call of a cursor may exceed both.
- * Counted and not timed, so that a run can be repeated exactly.
+ * The maximum number of history changes examined, matching or not, per stream and per iteration.
+ * One call of a cursor may exceed both limits. Work is counted instead of timed, so that a run is
+ * exactly reproducible.
  */
 const LOOKS_PER_SLICE = 10_000;
 const LOOKS_PER_TURN = 40_000;
-/** Changes read from the history at a time: values may be large. */
+/**
+ * The number of changes read from the history at a time. It is small because values may be large.
+ */
 const STEP = 16;
 /** How many ended streams are taken out of the indexes in one iteration: about 2 ms. */
 const REMOVED_PER_TURN = 500;
 
-/** What this module uses of the replica's core. */
+/** The parts of the replica's core that this module uses. */
 export interface WatchCore {
   readonly machine: StateMachine;
   readonly limits: ReplicaLimits;
@@ -52,7 +54,7 @@ export class WatchHub {
   readonly #streams = new Map<number, WatchStream>();
   readonly #progress = new DeadlineHeap<number>();
   readonly #behind = new Ring<WatchStream>();
-  /** They have ended, and are still in the indexes. */
+  /** Streams that have ended but are still in the indexes. */
   readonly #ended = new Ring<WatchStream>();
   /**
    * The size of the changes sent to lagging streams, less the allowance of each iteration. A
@@ -83,7 +85,7 @@ export class WatchHub {
     return this.#revision;
   }
 
-  /** Why the stream cannot begin where it wants to; null: it can. */
+  /** Returns a failure if the stream cannot start at its requested revision, and otherwise null. */
   check(stream: WatchStream): Failure | null {
     if (this.#stopped !== null) return this.#stopped;
     if (stream.nextRevision > this.#core.machine.revision) return null;
@@ -107,8 +109,8 @@ export class WatchHub {
   }
 
   /**
-   * It gets nothing any more. A connection may end with 10,000 streams, and many connections at
-   * once, so the indexes are cleared a part at a time.
+   * Stops feeding the stream. Many connections with 10,000 streams each may close at once, so
+   * streams are removed from the indexes in batches.
    */
   remove(stream: WatchStream): void {
     if (stream.ended) return;
@@ -138,7 +140,7 @@ export class WatchHub {
     if (this.#streams.size > 0) this.#live.wrote(change);
   }
 
-  /** A request was granted without a change of its key: it had waited for another lock. */
+  /** A request that was waiting for another lock was granted without a change to its key. */
   granted(key: string): void {
     this.#live.granted(key);
   }
@@ -166,7 +168,7 @@ export class WatchHub {
     if (this.#live.hasTouched) this.#wake();
   }
 
-  /** At the end of an event-loop iteration: one slice each for some of the lagging streams. */
+  /** Sends one slice each to some of the lagging streams, at the end of an event-loop iteration. */
   catchUp(): void {
     if (this.#live.hasTouched) this.#sendTouched();
     this.#removeEnded();
@@ -230,7 +232,7 @@ export class WatchHub {
     for (const stream of [...this.#streams.values()]) stream.end(failure);
   }
 
-  /** Nothing is sent to a caller that has lost the right to it, however little time ago. */
+  /** Nothing is sent to a caller that has lost the permission, however recently. */
   #isRefused(stream: WatchStream): boolean {
     if (this.#core.rechecks.isDue(stream.caller)) stream.recheck();
     return stream.ended;
@@ -269,7 +271,9 @@ export class WatchHub {
     return this.#sendShared(stream) + this.#slice(stream);
   }
 
-  /** Sends what the stream was to get when it fell behind. Returns how many changes it examined. */
+  /**
+   * Sends the changes that were pending when the stream fell behind. Returns how many it examined.
+   */
   #sendShared(stream: WatchStream): number {
     const shared = stream.sharedRevision;
     if (shared === null) return 0;

@@ -25,7 +25,7 @@ export class InterestIndex<Stream extends Interested> {
     else others.add(stream);
   }
 
-  /** Does nothing if it is not there. */
+  /** Does nothing if the stream is not in the index. */
   remove(stream: Stream): void {
     const { interest } = stream;
     if ("from" in interest) {

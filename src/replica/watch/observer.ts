@@ -1,8 +1,9 @@
 /**
- * `election.observe`: every leader of an election in order. They are derived from the changes of
- * the queue's requests: a granted request names the revision of its grant in every change that ends
- * or renews it, and so does the present head. A request that was first and still waited for other
- * names is granted without a change here: the hub reports it.
+ * `election.observe` reports every leader of an election, in order. The leaders are derived from
+ * the changes to the queue's requests. A granted request carries the revision of its grant in every
+ * change that ends or updates it, and so does the current head of the queue. A request that was
+ * first in this queue but waiting for other locks is granted without a change here, so the hub
+ * reports that grant.
  */
 import type { Leader } from "holdfast-protocol";
 import {
@@ -23,7 +24,9 @@ import { WatchStream } from "./watch-stream.js";
 
 interface LeaderChange {
   readonly revision: number;
-  /** Within one revision, an end comes before a beginning, and that before a new value. */
+  /**
+   * Within one revision, the order is: a leader leaves, a leader starts, a new value is published.
+   */
   readonly order: 0 | 1 | 2;
   readonly leader: Leader | null;
 }
@@ -52,7 +55,7 @@ class Observer extends WatchStream {
     this.#from = nextRevision;
   }
 
-  /** Makes the present leader the first event. */
+  /** Makes the current leader the first event. */
   beginWithPresent(): void {
     this.#toldFirst = false;
   }
@@ -81,7 +84,7 @@ class Observer extends WatchStream {
       const turn = turns[i];
       const next = turns[i + 1];
       if (turn === undefined || turn.revision < this.#from) continue;
-      // There is a new leader at once, so only that one is reported.
+      // A new leader follows in the same revision, so report only the new leader.
       if (turn.leader === null && next?.revision === turn.revision && next.leader !== null)
         continue;
       this.#push(turn.revision, turn.leader);
@@ -127,7 +130,10 @@ class Observer extends WatchStream {
     turns.push({ revision: truth.grant.revision, order: 1, leader });
   }
 
-  /** Changes of waiting candidates are dropped at once, since a lagging observer keeps the rest. */
+  /**
+   * Changes to waiting candidates are dropped immediately, since a lagging observer buffers the
+   * rest.
+   */
   #concerns({ record, prev }: Change): boolean {
     return (leading(record) ?? leading(prev))?.request.name === this.#name;
   }

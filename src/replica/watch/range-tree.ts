@@ -27,14 +27,14 @@ export class RangeTree<T> {
     else this.#root = insert(this.#root, from, to, item);
   }
 
-  /** Does nothing if it is not there. */
+  /** Does nothing if the item is not in the tree. */
   delete(from: string, to: string | null, item: T): void {
     const found = this.#find(from, to);
     if (found === null || !found.items.delete(item)) return;
     if (found.items.size === 0) this.#root = remove(this.#root, from, to);
   }
 
-  /** Visits what was added with a range that contains `key`. */
+  /** Visits every item whose range contains `key`. */
   each(key: string, visit: (item: T) => void): void {
     eachIn(this.#root, key, visit);
   }
@@ -92,7 +92,7 @@ function remove<T>(node: Node<T> | null, from: string, to: string | null): Node<
 
 const heightOf = <T>(node: Node<T> | null): number => node?.height ?? 0;
 
-/** Renews what the node knows of those below it, and returns the root of the balanced branch. */
+/** Updates the node's summary of its subtree, and returns the root of the rebalanced subtree. */
 function balanced<T>(node: Node<T>): Node<T> {
   const { left, right } = node;
   const difference = heightOf(left) - heightOf(right);

@@ -12,7 +12,7 @@ type StreamCall = Pick<
   "core" | "connection" | "caller" | "denied" | "fail" | "succeed" | "onCancel"
 >;
 
-/** Why no further stream is accepted; null: it is. */
+/** Returns a failure if no more streams can be accepted, and otherwise null. */
 function full(call: StreamCall): Failure | null {
   const { limits } = call.core;
   const perConnection = call.connection.watches >= limits.maxWatchersPerConnection;
@@ -24,8 +24,8 @@ function full(call: StreamCall): Failure | null {
 }
 
 /**
- * Creates the stream at a linearizable point, or at once if it begins at a past revision that this
- * node has. `make` gets the revision to begin at.
+ * Creates the stream after a read barrier, or immediately if it starts at a past revision that this
+ * node has. `make` receives the starting revision.
  */
 export function startStream(
   call: StreamCall,

@@ -12,7 +12,7 @@ import type { Caller, Failure } from "../coordinator/index.js";
 
 /** What a stream uses of its connection. */
 export interface StreamConnection {
-  /** How many streams it has. */
+  /** The number of streams on the connection. */
   watches: number;
   /** True while it accepts no stream events. */
   readonly paused: boolean;
@@ -39,7 +39,7 @@ export abstract class WatchStream implements ConnectionResource, Rechecked {
   /** The next revision to receive. Not exact for a live stream without matching changes. */
   nextRevision: number;
   live = false;
-  /** It is behind, and queued for its next slice of the history. */
+  /** The stream is behind, and is queued for its next slice of the history. */
   queued = false;
   cursor: HistoryCursor | null = null;
   /** Live changes that were not sent yet, and their size. Only fan-out.ts changes them. */
@@ -54,9 +54,9 @@ export abstract class WatchStream implements ConnectionResource, Rechecked {
   followsGrants = false;
   /** There was such a grant in this event-loop iteration. */
   hasGrant = false;
-  /** Set before the hub has it. */
+  /** Set before the stream is added to the hub. */
   caller: Caller = UNKNOWN;
-  /** Why its caller may not watch this any more; null: it may. */
+  /** Returns the denial if the caller has lost the permission to watch, and otherwise null. */
   denial: () => Failure | null = () => null;
   ended = false;
   before: ConnectionResource | null = null;
@@ -76,11 +76,11 @@ export abstract class WatchStream implements ConnectionResource, Rechecked {
     this.nextRevision = nextRevision;
   }
 
-  /** Whole revisions, in order. */
+  /** Receives whole revisions, in order. */
   abstract changed(changes: readonly Change[]): void;
   /** `changed` was called for everything that was applied. */
   abstract caughtUp(revision: number): void;
-  /** No matching change up to and including `revision`. */
+  /** Called when there is no matching change up to and including `revision`. */
   abstract quiet(revision: number): void;
 
   push(event: PushedEvent): void {

@@ -22,7 +22,7 @@ class Watcher extends WatchStream {
   readonly #deletes: boolean;
   readonly #prev: boolean;
   readonly #keysOnly: boolean;
-  /** The size of the former values sent so far for the present revision. */
+  /** The size of the previous values sent so far for the current revision. */
   #prevBytes = 0;
   readonly #maxPrevBytes: number;
 
@@ -89,9 +89,10 @@ class Watcher extends WatchStream {
   }
 
   /**
-   * The record that the change replaced. One command may delete thousands of large values, and all
-   * changes of a revision are one message: beyond the size limit of a read's response, former
-   * records are left out, and for callers that split the message beyond that of a connection.
+   * Returns the record that the change replaced. One command may delete thousands of large values,
+   * and all changes of a revision form one message. Previous records are therefore omitted beyond
+   * the size limit of a read response or, if the caller splits messages, beyond the limit of a
+   * connection.
    */
   #before(prev: KvRecord | null): Pick<WatchedChange, "prev"> {
     if (!this.#prev || prev === null) return {};
