@@ -135,7 +135,8 @@ describe("locks", () => {
     expect(found(s)).toMatchObject({
       code: "wait-long",
       name: "a",
-      cause: "web1 has held the lock for 2 min; recent holders needed at most 30 s. 1 request has been waiting for 2 min.",
+      cause:
+        "web1 has held the lock for 2 min; recent holders needed at most 30 s. 1 request has been waiting for 2 min.",
       command: "holdfast yield a",
     });
   });
@@ -262,7 +263,9 @@ describe("jobs", () => {
       code: "run-failed",
       kind: "job",
       name: "report",
-      cause: expect.stringMatching(/^The last run, scheduled for 20.*Z, failed on web1: exit code 7\.$/),
+      cause: expect.stringMatching(
+        /^The last run, scheduled for 20.*Z, failed on web1: exit code 7\.$/,
+      ),
       command: "holdfast runs report",
     });
   });

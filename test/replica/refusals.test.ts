@@ -24,7 +24,9 @@ it("a lock of other settings is reported as what it is", () => {
         message: "pool is a semaphore with 3 permits; request it with the same settings",
       },
     },
-    { failure: { message: "pool is a semaphore with 3 permits; request it with the same settings" } },
+    {
+      failure: { message: "pool is a semaphore with 3 permits; request it with the same settings" },
+    },
     { failure: { message: "doc is a lock, not a semaphore; request it with the same settings" } },
   ]);
 });
@@ -90,7 +92,9 @@ it("a lock in its lock delay is reported as such, and not as held by a lease wit
   const asked = client.call("lock.acquire", { name: "disk", ttlMs: 1_000 });
   expect(s.code(asked)).toBe("LOCK_HELD");
   const failure = asked.outcome?.ok === false ? asked.outcome.failure : null;
-  expect(failure?.message).toMatch(/^disk is in lock-delay for another \d+ s because backup's lease expired;/);
+  expect(failure?.message).toMatch(
+    /^disk is in lock-delay for another \d+ s because backup's lease expired;/,
+  );
   const { holders } = failure?.details ?? {};
   const [holder] = holders as readonly object[];
   expect(holder).toMatchObject({ owner: "backup", shutForMs: expect.any(Number) });

@@ -29,7 +29,7 @@ export function silentWorker(
     sinceMs: silentMs,
     waitingCount: items,
     advice:
-      "Wait for the lease to expire, or revoke it so that another worker can retry the items.",
+      "Wait for the lease to expire, or revoke it once you are sure that the worker has exited.",
     ...command(moment, "queue", "items", queue),
   };
 }
