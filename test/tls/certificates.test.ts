@@ -225,5 +225,7 @@ test("incomplete TLS flags are refused", () => {
   expect(configurationFrom({ ...pair, cipherSuites: rsa }).clientTls?.ciphers).toMatch(
     /^TLS_AES.*:ECDHE-RSA-AES128-GCM-SHA256$/,
   );
-  expect(refusal({ ...pair, cipherSuites: "ECDHE-RSA-AES128-GCM-SHA256" })).toMatch(/is not supported; use one of/);
+  expect(refusal({ ...pair, cipherSuites: "ECDHE-RSA-AES128-GCM-SHA256" })).toMatch(
+    /is not supported; use one of/,
+  );
 });
