@@ -1,7 +1,7 @@
 /**
  * Lock metrics: how long requests waited, how long grants were held, and how they ended, grouped by
  * the first segment of the lock's name. Only the leader counts, when it applies an entry, so sums
- * over all nodes are right. The counts of a process are lost when it ends. The number of groups is
+ * over all nodes are correct. The counts are lost when the process exits. The number of groups is
  * limited.
  */
 import type { EndReason, Grant, RequestEnd } from "../state/index.js";

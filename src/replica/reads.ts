@@ -107,7 +107,7 @@ export class Reads {
     this.#scheduler = scheduler;
   }
 
-  /** If the task is refused, it fails later, not within this call. */
+  /** A rejected task fails later, never within this call. */
   read(task: ReadTask): void {
     if (!this.#admit(task)) return;
     this.#waiting.push(this.#timed(task));
@@ -119,7 +119,7 @@ export class Reads {
     if (this.#admit(task)) this.#confirm([this.#timed(task)]);
   }
 
-  /** A call of any kind has arrived, so somebody else needs the thread. */
+  /** Records that a call has arrived, which means that another client needs the thread. */
   callArrived(): void {
     this.#quietIterations = 0;
   }

@@ -62,7 +62,7 @@ export function askedOf(
   };
 }
 
-/** Who ended it and why, if given. */
+/** Returns who ended a grant and why, if that was recorded. */
 export function saidBy(blame: { readonly by: string; readonly why: string } | undefined): {
   readonly by?: string;
   readonly why?: string;

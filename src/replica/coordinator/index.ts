@@ -53,7 +53,7 @@ export interface Caller {
   readonly revision: number;
 }
 
-/** What accompanies a call besides its parameters. */
+/** The context of a call, in addition to its parameters. */
 export interface CallContext {
   /** Defaults to the connection's caller. */
   readonly caller?: Caller;
@@ -100,8 +100,8 @@ export interface LeaseStatus {
 }
 
 /**
- * What belongs to one connection (or one HTTP request): its calls in flight, its watches, its
- * attached leases. Events (`lost`, `position`, `watch`, …) go to `onEvent`.
+ * One connection or HTTP request, with its calls in progress, its watches and its attached leases.
+ * Events (`lost`, `position`, `watch`, …) go to `onEvent`.
  */
 export interface Connection {
   /** The caller, if the connection belongs to one client. Unauthenticated until it is set. */
@@ -242,7 +242,7 @@ export interface KeyspaceCopy {
   readonly revision: number;
   /** The compaction revision when the copy was taken, or 0 if nothing was compacted. */
   readonly compactRevision: number;
-  /** The keyspace's revision when it was taken. */
+  /** The keyspace's revision when the copy was taken. */
   readonly presentRevision: number;
   /**
    * Delivers the next bytes, which may be empty, or null at the end. Each step runs as a long read,
@@ -269,8 +269,8 @@ export interface Coordinator {
   /** False while every caller is allowed to do everything. */
   readonly enforcesPermissions: boolean;
   /**
-   * Returns null if the caller is a user (an administrator, with `isForAdmins`), or else the
-   * denial.
+   * Checks a request that any user may make or, with `isForAdmins`, any administrator. Returns the
+   * denial, or null if the request is allowed.
    */
   refusalOf(caller: Caller | null, isForAdmins?: boolean): Failure | null;
   status(): CoordinatorStatus;

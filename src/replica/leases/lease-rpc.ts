@@ -11,7 +11,7 @@ import type { PeerRpc } from "../rpc/peer-rpc.js";
 import type { NodeTime } from "../time.js";
 import type { LeaseMethod, LeaseReplies, LeaseReply } from "./methods.js";
 
-/** What this node itself knows of leases. */
+/** This node's own view of the leases. */
 export interface LocalLeases {
   /**
    * Reports true once this node has applied all earlier commits, or false if there is no leader.

@@ -1,7 +1,7 @@
 /**
- * What happened to the locks and items of one lease while this node was behind, by comparing the
- * states before and after a snapshot was installed. The events of the entries in between were never
- * reported here, and the clients concerned are still connected.
+ * Determines what happened to the locks and items of one lease while this node was behind, by
+ * comparing the states before and after a snapshot was installed. The events of the skipped entries
+ * were never reported here, and the affected clients are still connected.
  */
 import {
   type ClaimEnd,

@@ -51,9 +51,9 @@ const throughLog = writing<"kv.txn">(
 );
 
 /**
- * A transaction that may write is a command in the log. One that only reads is a read like
- * `kv.range`: in the log it would take time on every node. With an Idempotency-Key it goes through
- * the log all the same, so that its response is stored.
+ * A transaction that may write is a command in the log. A read-only transaction is served like
+ * `kv.range`, because in the log it would take time on every node. With an Idempotency-Key it goes
+ * through the log anyway, so that its response is stored.
  */
 export const txn: Handler<"kv.txn"> = (call, params) => {
   const { idempotencyKey } = call.context;

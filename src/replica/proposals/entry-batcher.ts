@@ -18,7 +18,7 @@ import type { ReplicaLimits } from "../limits.js";
 
 /** A source of commands; called once for each entry, in order. */
 export interface BatchSource {
-  /** The next `count` of its commands, in order, are in the log in that term, or were refused. */
+  /** The source's next `count` commands were appended in that term, in order, or were rejected. */
   appended(count: number, refusal: AppendRefusal | null): void;
 }
 
@@ -77,9 +77,9 @@ export class EntryBatcher {
   }
 
   /**
-   * Adds a command to an entry of `term`, in which this node must lead and serve. False if it was
-   * refused at once; otherwise the source is notified at the latest by the flush at the end of this
-   * event-loop iteration, which the caller must schedule.
+   * Adds a command to an entry of `term`, in which this node must be the serving leader. Returns
+   * false if the command is rejected immediately. Otherwise the source is notified no later than
+   * the flush at the end of this event-loop iteration, which the caller must schedule.
    */
   add(term: Term, command: Uint8Array, contributor: BatchSource): boolean {
     if (this.#term !== term) this.#open(term);

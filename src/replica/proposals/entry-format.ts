@@ -1,12 +1,12 @@
 /**
- * Chooses the format in which the leader writes log entries. A program that finds a newer format
- * than its own must stop, so a newer one is written only after every member has reported that it
- * reads it.
+ * Chooses the format in which the leader writes log entries. A node that encounters a format newer
+ * than its own must stop, so the leader writes a new format only after every member has reported
+ * that it can read it.
  *
- * Example: of n1, n2 and n3, n3 still runs the previous release. It answers with an older format,
- * so the leader continues with that, and asks again until n3 runs the new program. Once an entry of
- * the newer format is applied, the format is part of the state and holds for every later leader,
- * which need not ask. See docs/internals/adr/0011-versions-of-the-log-entry-format.md.
+ * For example, n1 and n2 are upgraded while n3 still runs the previous release. n3 reports an older
+ * format, so the leader keeps using that format and asks again until n3 is upgraded. Once an entry
+ * in the new format is applied, the format is part of the state, and later leaders need not ask.
+ * See docs/internals/adr/0011-versions-of-the-log-entry-format.md.
  */
 import type { NodeId, Term } from "../../base/ids.js";
 import type { ReplicatedLog } from "../../log/port/index.js";

@@ -30,7 +30,7 @@ export interface ForwardingOutcome {
 
 type Channel =
   | "open"
-  /** Something was lost or refused: the next stream must be opened first. */
+  /** A request was lost or rejected, so the next stream must be opened first. */
   | "broken"
   | "opening";
 

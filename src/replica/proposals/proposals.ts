@@ -227,7 +227,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
     if (this.#waiting > 0) this.#scheduler.schedule();
   }
 
-  /** Accepts no further commands, and refuses those that no leader has received. */
+  /** Stops accepting commands, and fails the commands that no leader has received. */
   stop(): void {
     this.#stopping = true;
     for (let n = this.#table.oldestNumber; n < this.#table.nextNumber; n++) {

@@ -67,7 +67,7 @@ function withLegacyFollowers(evidence: Evidence): Evidence {
   return { ...evidence, members };
 }
 
-/** What to do with a command that this member has reached. Returns null if it must wait. */
+/** Decides what to do with a command that this member has reached. Returns null if it must wait. */
 export function decide(given: Evidence, id: string, waitedMs: number): Verdict | null {
   const isOverdue = waitedMs >= CONNECT_WITHIN_MS;
   const evidence = isOverdue ? withLegacyFollowers(given) : given;

@@ -60,7 +60,7 @@ class Claim implements Proposer, ItemWaiter, ConnectionResource {
   #proposedMs = 0;
   /** `ItemWaits` has woken it and waits for the outcome. */
   #isWoken = false;
-  /** The wait is over: the next result is the response, whatever it is. */
+  /** The wait has finished, so the next result is the response, even if it is empty. */
   #isLast = false;
   #isCancelled = false;
   #isAbandoned = false;

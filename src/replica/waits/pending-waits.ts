@@ -1,6 +1,6 @@
 /**
  * The queued lock requests that calls of this node wait for, by key. Several calls may wait for one
- * request: the client has repeated it over another connection. A private lease is kept alive while
+ * request: the client has retried it over another connection. A private lease is kept alive while
  * a call waits.
  *
  * A wait ends through the log, which alone decides whether the grant came first:

@@ -36,7 +36,7 @@ class Observer extends WatchStream {
   readonly #name: string;
   /** Events before this revision are not sent. */
   readonly #from: number;
-  /** The leader reported last; "" for none. */
+  /** The last leader that was reported, or "" if there was none. */
   #present = "";
   #changes: Change[] = [];
   #toldFirst = true;

@@ -10,7 +10,7 @@ import type { Rechecked } from "../access/rechecks.js";
 import type { ConnectionResource } from "../connection-resources.js";
 import type { Caller, Failure } from "../coordinator/index.js";
 
-/** What a stream uses of its connection. */
+/** The parts of the connection that a stream uses. */
 export interface StreamConnection {
   /** The number of streams on the connection. */
   watches: number;
@@ -21,7 +21,7 @@ export interface StreamConnection {
   leave(resource: ConnectionResource): void;
 }
 
-/** What a stream uses of the hub. */
+/** The parts of the hub that a stream uses. */
 export interface StreamHub {
   remove(stream: WatchStream): void;
   resume(stream: WatchStream): void;
@@ -78,7 +78,7 @@ export abstract class WatchStream implements ConnectionResource, Rechecked {
 
   /** Receives whole revisions, in order. */
   abstract changed(changes: readonly Change[]): void;
-  /** `changed` was called for everything that was applied. */
+  /** Called once `changed` has received everything that was applied. */
   abstract caughtUp(revision: number): void;
   /** Called when there is no matching change up to and including `revision`. */
   abstract quiet(revision: number): void;
