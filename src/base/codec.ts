@@ -27,7 +27,7 @@ const MAX_COUNT_BYTES = 8;
 const SHORT_STRING = 12;
 const BLOCK_BYTES = 32 * 1024;
 /** A new block is started when the current block has less space left than this. */
-const LEAST_LEFT_BYTES = 4 * 1024;
+const MIN_LEFT_BYTES = 4 * 1024;
 
 /**
  * Writes into its own buffer, which doubles as needed and is reused. An argument that is out of
@@ -139,7 +139,7 @@ export class Writer {
   takeShared(): Uint8Array {
     const buffer = this.#buffer;
     const length = this.#length;
-    const isUsedUp = buffer.length - length < LEAST_LEFT_BYTES;
+    const isUsedUp = buffer.length - length < MIN_LEFT_BYTES;
     this.#buffer = isUsedUp ? this.#bytes.allocate(BLOCK_BYTES) : buffer.subarray(length);
     this.#length = 0;
     return buffer.subarray(0, length);

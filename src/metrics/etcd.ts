@@ -17,17 +17,17 @@ export class EtcdMetrics {
       gauge("etcd_server_is_leader", "1 if this node leads.", leader === nodeId ? 1 : 0),
       counter(
         "etcd_server_leader_changes_seen_total",
-        "Terms of leaders since this node was first asked.",
+        "Leader changes seen since this node was first scraped.",
         this.#leaderChanges(status),
       ),
       gauge(
         "etcd_server_proposals_committed_total",
-        "The last log entry that is known here to be committed.",
+        "The highest log index that this node knows to be committed.",
         commitIndex,
       ),
       gauge(
         "etcd_server_proposals_applied_total",
-        "The last log entry that is applied here.",
+        "The index of the last log entry that this node has applied.",
         appliedIndex,
       ),
       gauge(
@@ -44,7 +44,7 @@ export class EtcdMetrics {
       gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Size of the state.", bytes),
       gauge(
         "etcd_server_quota_backend_bytes",
-        "How large the state may become.",
+        "The maximum size of the state.",
         counters["state_max_state_bytes"] ?? 0,
       ),
     ];

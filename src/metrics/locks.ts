@@ -5,7 +5,7 @@ import type { LockGroupMetrics } from "../replica/coordinator/index.js";
 import { counter, type Family, histogram } from "./family.js";
 import { totalOf } from "./histogram.js";
 
-const SCOPE = "By the first segment of its name; by the node that leads.";
+const SCOPE = "Reported by the leader, and grouped by the first segment of the lock name.";
 
 /**
  * All groups after the first hundred (null) share the empty label. A group never contains a slash,
@@ -32,8 +32,12 @@ export function lockMetrics(tallies: readonly LockGroupMetrics[], codec: FieldCo
     })),
   );
   return [
-    durations("holdfast_lock_wait_seconds", "How long granted lock requests had waited.", "waited"),
-    durations("holdfast_lock_hold_seconds", "How long ended grants had lasted.", "held"),
+    durations(
+      "holdfast_lock_wait_seconds",
+      "The time that lock requests waited before they were granted.",
+      "waited",
+    ),
+    durations("holdfast_lock_hold_seconds", "The time for which locks were held.", "held"),
     counter("holdfast_lock_ends_total", `Ended grants by reason. ${SCOPE}`, ends),
   ];
 }

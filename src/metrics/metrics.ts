@@ -71,7 +71,7 @@ export class Metrics {
       ...queueMetrics(coordinator.queueMetrics(), jsonCodec),
       gauge(
         "holdfast_findings",
-        "What needs a person, as this node sees it: see holdfast why.",
+        "Problems that this node has detected. Run holdfast why for details.",
         coordinator
           .findings()
           .map(({ code, severity, count }) => ({ labels: { code, severity }, value: count })),
@@ -110,12 +110,12 @@ const listenerMetrics = (sources: MetricsSources): Family[] => [
   gauge("holdfast_open_connections", "Open connections by kind.", byKind(sources.connections())),
   gauge(
     "holdfast_max_open_connections",
-    "How many TCP connections of clients may be open at once.",
+    "The maximum number of open client connections.",
     sources.maxConnections,
   ),
   gauge(
     "holdfast_certificate_expiry_timestamp_seconds",
-    "When the node's certificates end, in seconds since 1970.",
+    "The expiry time of the node's certificates, in seconds since 1970.",
     byKind(sources.certificateExpiries?.() ?? {}, 1_000),
   ),
 ];
@@ -127,7 +127,7 @@ function diskMetrics({ freeDiskBytes, diskSyncs }: MetricsSources): Family[] {
     families.push(gauge("holdfast_disk_free_bytes", help, freeDiskBytes() ?? Number.NaN));
   }
   if (diskSyncs !== undefined) {
-    const help = "How long writes to the log took until they were on disk.";
+    const help = "The time taken to write and sync the log.";
     families.push(
       histogram("holdfast_disk_sync_duration_seconds", help, [[{ file: "log" }, diskSyncs]]),
       histogram("etcd_disk_wal_fsync_duration_seconds", help, [[{}, diskSyncs]]),

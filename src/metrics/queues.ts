@@ -30,7 +30,7 @@ export function queueMetrics(
     ),
     gauge(
       "holdfast_queue_waiting_seconds",
-      "For how long the next item has waited for a free worker.",
+      "How long the next item has been waiting for a worker.",
       labelled.map(({ queue, labels }) => ({ labels, value: (queue.waitingMs ?? 0) / 1_000 })),
     ),
   ];

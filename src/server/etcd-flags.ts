@@ -183,14 +183,14 @@ export const withTwoDashes = (words: readonly string[], known: readonly string[]
     return isFlag ? `-${word}` : word;
   });
 
-const LEAST_REVISIONS = 1_000;
+const MIN_REVISIONS = 1_000;
 
 /** Translates etcd flags to their Holdfast equivalents. Explicit Holdfast flags take precedence. */
 export function equivalentsOf({ ofEtcd = {} }: Flags): Flags {
   const { "auto-compaction-mode": mode, "auto-compaction-retention": retention = "" } = ofEtcd;
   const { cors = "", "host-whitelist": hosts = "*" } = ofEtcd;
   const keepsRevisions = mode === "revision" && /^[1-9]\d{0,8}$/.test(retention);
-  const revisions = Math.max(Number(retention), LEAST_REVISIONS);
+  const revisions = Math.max(Number(retention), MIN_REVISIONS);
   return {
     ...(keepsRevisions ? { historyRevisions: String(revisions) } : {}),
     ...(cors === "" ? {} : { allowedOrigins: cors }),

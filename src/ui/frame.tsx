@@ -1,13 +1,13 @@
 /** The frame around each view: cluster status, search and navigation. */
 import type { WireResultOf } from "holdfast-protocol";
 import { useEffect, useRef } from "preact/hooks";
+import { access } from "./access.js";
 import { isUnlocked, setUnlocked } from "./actions/action.js";
 import { ActionDialog } from "./actions/dialog.js";
 import { knowMembers, logout, needsLogin, trouble } from "./connection.js";
 import { useRead } from "./live.js";
 import { Login } from "./login.js";
 import { Link, notice, UserText } from "./parts.js";
-import { rights } from "./rights.js";
 import { LISTS, type List, listOf, OVERVIEW, place } from "./route.js";
 import { Search } from "./search.js";
 import { View } from "./view.js";
@@ -63,9 +63,9 @@ const Lock = () => (
 );
 
 const User = () =>
-  rights.value.user === undefined ? null : (
+  access.value.user === undefined ? null : (
     <span class="user">
-      <UserText text={rights.value.user} />
+      <UserText text={access.value.user} />
       <button type="button" class="quiet" onClick={logout}>
         Log out
       </button>

@@ -5,7 +5,7 @@ import { frame, MessageReader } from "../../src/etcd/grpc/frames.js";
 import { MessageType } from "../../src/etcd/v3/codec.js";
 import type { Message, MessageName, Reply } from "../../src/etcd/v3/messages.js";
 
-const MOST_BYTES = 64 * 1024 * 1024;
+const MAX_BYTES = 64 * 1024 * 1024;
 
 export interface Answer<Response extends MessageName> {
   readonly status: unknown;
@@ -25,7 +25,7 @@ export class Stream<Request extends MessageName, Response extends MessageName> {
     this.#stream = stream;
     this.#requests = new MessageType(request);
     const type = new MessageType(response);
-    const reader = new MessageReader(MOST_BYTES, false);
+    const reader = new MessageReader(MAX_BYTES, false);
     stream.on("error", () => {});
     stream.on("data", (chunk: Buffer) => {
       reader.push(chunk);

@@ -31,7 +31,7 @@ function conflictLines({ conflict }: KeyReport): string[] {
   const head = smallest
     ? "these contradict each other, whatever became of the rest:"
     : "these contradict each other, and maybe fewer of them do:";
-  const shown = operations.slice(-MOST_SHOWN);
+  const shown = operations.slice(-MAX_SHOWN);
   const left = operations.length - shown.length;
   const more = left === 0 ? [] : [`    (${count(left, "earlier operation")} not shown)`];
   const width = Math.max(...shown.map(({ process }) => process.length));
@@ -45,4 +45,4 @@ function conflictLines({ conflict }: KeyReport): string[] {
   ];
 }
 
-const MOST_SHOWN = 30;
+const MAX_SHOWN = 30;

@@ -10,7 +10,7 @@ import {
   lock,
   type Operation,
 } from "./index.js";
-import { MOST_OPERATIONS } from "./picture/selection.js";
+import { MAX_OPERATIONS } from "./picture/selection.js";
 import { reportLines } from "./report.js";
 import { generate, realRegister, seeded } from "./trials/generated.js";
 import { acquire, did, expire, get, lead, leader, put } from "./trials/lines.js";
@@ -121,7 +121,7 @@ describe("the chart", () => {
       return: one.return === null ? null : one.return + 100,
     }));
     const drawn = drawPage(checkAll({ operations: [...STALE, ...later] }), "x");
-    expect(bars(drawn).length).toBeLessThanOrEqual(MOST_OPERATIONS);
+    expect(bars(drawn).length).toBeLessThanOrEqual(MAX_OPERATIONS);
     expect(bars(drawn).filter(bar => bar.includes("conflict"))).toHaveLength(3);
     expect(drawn).toContain("1,005 operations, of which");
   });

@@ -38,18 +38,7 @@ test("operations that hash a password", () => {
 });
 
 test("operations whose responses do not prove a quorum", () => {
-  // Unlike the TypeScript client, the Python client does not treat these reads as local.
-  const others = [
-    "client.list",
-    "election.list",
-    "live.next",
-    "diagnosis.explain",
-    "diagnosis.find",
-    "diagnosis.list",
-  ];
-  expect([...tableOf("_core/call.py", "_LOCAL"), ...others].sort()).toEqual(
-    namesWhere(({ needs }) => needs !== "quorum"),
-  );
+  expect(tableOf("_core/call.py", "_LOCAL")).toEqual(namesWhere(({ needs }) => needs !== "quorum"));
 });
 
 test("errors after which the same request is repeated", () => {

@@ -11,9 +11,9 @@ import { Broken, hold } from "./target.js";
 /**
  * Far above what any input takes on a loaded machine, and far below what a stuck one would take.
  */
-const MOST_MS = 20_000;
+const MAX_MS = 20_000;
 /** Garbage included: the sum of all allocations while nothing was collected. */
-const MOST_GROWTH_BYTES = 256 * 1024 * 1024;
+const MAX_GROWTH_BYTES = 256 * 1024 * 1024;
 
 const box: { run: () => unknown } = { run: () => null };
 const context = createContext(box);
@@ -52,17 +52,17 @@ export async function withinBounds(run: () => string | Promise<string>): Promise
 function started(run: () => string | Promise<string>): string | Promise<string> {
   box.run = run;
   try {
-    return script.runInContext(context, { timeout: MOST_MS }) as string | Promise<string>;
+    return script.runInContext(context, { timeout: MAX_MS }) as string | Promise<string>;
   } catch (error) {
     const isStuck = (error as NodeJS.ErrnoException).code === "ERR_SCRIPT_EXECUTION_TIMEOUT";
-    throw isStuck ? new Broken(`it was still at it after ${MOST_MS} ms`) : error;
+    throw isStuck ? new Broken(`it was still at it after ${MAX_MS} ms`) : error;
   }
 }
 
 async function inTime(outcome: Promise<string>): Promise<string> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_resolve, reject) => {
-    timer = setTimeout(() => reject(new Broken(`no end came in ${MOST_MS} ms`)), MOST_MS);
+    timer = setTimeout(() => reject(new Broken(`no end came in ${MAX_MS} ms`)), MAX_MS);
   });
   try {
     return await Promise.race([outcome, late]);
@@ -73,7 +73,7 @@ async function inTime(outcome: Promise<string>): Promise<string> {
 
 function checkGrowth(before: number): void {
   const grown = heldBytes() - before;
-  hold(grown < MOST_GROWTH_BYTES, `it set aside ${Math.round(grown / 1024)} KiB`);
+  hold(grown < MAX_GROWTH_BYTES, `it set aside ${Math.round(grown / 1024)} KiB`);
 }
 
 /**

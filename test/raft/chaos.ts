@@ -47,7 +47,7 @@ const MIX = {
 } as const;
 
 /** The most nodes of one run, including those that were removed. */
-const MOST_NODES = 9;
+const MAX_NODES = 9;
 type Action = keyof typeof MIX;
 
 class Weights {
@@ -353,7 +353,7 @@ export class Chaos {
       return id === undefined || this.random.below(2) === 0 ? [] : [id];
     };
     const learners = of("learner");
-    const fresh = this.nodes.length < MOST_NODES && learners.length === 0;
+    const fresh = this.nodes.length < MAX_NODES && learners.length === 0;
     const add = fresh ? voters([this.nodes.length + 1]).members : [];
     const remove = members.length > 2 ? pick([...of("voter"), ...learners]) : [];
     const demote = members.length > 3 && this.random.below(4) === 0 ? pick(of("voter")) : [];

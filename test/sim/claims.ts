@@ -7,10 +7,10 @@
 import type { Held } from "../../clients/typescript/core/index.js";
 import type { Pending } from "../checker/core/index.js";
 import type { SimClient } from "./client.js";
-import { MOST_DRIFT_PPM } from "./process.js";
+import { MAX_DRIFT_PPM } from "./process.js";
 
 /** The fastest rate against true time that a reliable clock may have. */
-const FASTEST = 1 + MOST_DRIFT_PPM / 1_000_000;
+const FASTEST = 1 + MAX_DRIFT_PPM / 1_000_000;
 
 export interface Claim {
   readonly me: SimClient;

@@ -33,9 +33,9 @@ async function drain(): Promise<void> {
 /** Thrown when a run has reached the time at which it was to end early. */
 export const ENOUGH = Symbol("enough");
 
-const MOST_NOTES = 400;
+const MAX_NOTES = 400;
 /** A run has tens of thousands; one with this many does not end. */
-const MOST_EVENTS = 3_000_000;
+const MAX_EVENTS = 3_000_000;
 
 export class SimCluster {
   readonly seed: number;
@@ -182,7 +182,7 @@ export class SimCluster {
     this.#digest.update(line);
     this.onNote?.(this.nowMs, what);
     this.notes.push(line);
-    if (this.notes.length > 2 * MOST_NOTES) this.notes.splice(0, MOST_NOTES);
+    if (this.notes.length > 2 * MAX_NOTES) this.notes.splice(0, MAX_NOTES);
   }
 
   digest(): string {
@@ -222,7 +222,7 @@ export class SimCluster {
       }
       this.events += 1;
       if (this.nowMs > this.endsAtMs) throw ENOUGH;
-      if (this.events > MOST_EVENTS) this.truth.fail("never came: an end of events");
+      if (this.events > MAX_EVENTS) this.truth.fail("never came: an end of events");
       if (this.#dirty) await this.#settle();
     }
     return true;

@@ -17,9 +17,9 @@ const ANSWER_MS = 1_500;
 const SLOW_ANSWER_MS = 4_000;
 
 /** In entries; for a leader that is itself harmed, at most what it sends at once. */
-const MOST_LAG = 8;
+const MAX_LAG = 8;
 /** In entries: with more in the queue, a response takes longer than the limit. */
-const MOST_WAITING = 32;
+const MAX_WAITING = 32;
 /** A log that does not grow for this long is blocked. */
 const ADVANCE_MS = 300;
 /** A healthy node among other healthy ones must have caught up within this time, … */
@@ -132,7 +132,7 @@ export class Health {
     );
     const isLedByUnwell = this.#patients.some(one => one.node.serves && !well.includes(one));
     if (isLedByUnwell || !this.#isMajority(well)) this.#aloneMs = nowMs;
-    const mostLag = isLedByUnwell ? this.#atOnce() : MOST_LAG;
+    const mostLag = isLedByUnwell ? this.#atOnce() : MAX_LAG;
     const settled = well.filter(one => !this.#isBroughtUp(one, mostLag));
     const isMajority = this.#isMajority(settled);
     const hasLeader = isMajority && settled.some(({ node }) => node.serves);
@@ -162,7 +162,7 @@ export class Health {
     if (nowMs - this.#advancedMs > ADVANCE_MS) return false;
     return this.#patients.some(({ node }) => {
       const { lastIndex = 0, commitIndex = 0 } = node.log?.status() ?? {};
-      return node.serves && lastIndex - commitIndex > MOST_WAITING;
+      return node.serves && lastIndex - commitIndex > MAX_WAITING;
     });
   }
 
@@ -184,7 +184,7 @@ export class Health {
   /** In entries: each further message may wait a second for a disk that was made slow. */
   #atOnce(): number {
     const { windowEntries, sliceEntries } = this.#cluster.drawn;
-    return Math.min(MOST_LAG, windowEntries, sliceEntries);
+    return Math.min(MAX_LAG, windowEntries, sliceEntries);
   }
 
   /** Whether the node must have caught up with the others by now. */
@@ -204,7 +204,7 @@ export class Health {
   #isOutrun({ advancedMs }: Patient): boolean {
     return (
       this.#cluster.nowMs - advancedMs <= ADVANCE_MS &&
-      this.#patients.some(({ node }) => node.serves && windowOf(node) <= MOST_LAG)
+      this.#patients.some(({ node }) => node.serves && windowOf(node) <= MAX_LAG)
     );
   }
 

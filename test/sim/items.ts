@@ -18,7 +18,7 @@ import {
 import { sometimes } from "./coverage.js";
 
 /** The workload's queue setting: after so many failures an item is dead. */
-export const MOST_ATTEMPTS = 6;
+export const MAX_ATTEMPTS = 6;
 
 interface Known {
   readonly id: number;
@@ -187,7 +187,7 @@ export class Items {
 
   #failed(item: Known, isReturned: boolean): void {
     if (isReturned) item.attempts--;
-    const isDead = !isReturned && item.attempts >= MOST_ATTEMPTS;
+    const isDead = !isReturned && item.attempts >= MAX_ATTEMPTS;
     Object.assign(item, { state: isDead ? "dead" : "waiting", token: 0, lease: "" });
   }
 }

@@ -6,7 +6,7 @@ import type { MemoryDisk } from "../../src/testing/memory-disk.js";
 import type { SimCluster } from "./cluster.js";
 
 /** The newest two, and one that is being written. */
-const MOST_SNAPSHOTS = 3;
+const MAX_SNAPSHOTS = 3;
 /**
  * The log's bytes since the older snapshot, in multiples of the length at which a snapshot is due.
  */
@@ -36,7 +36,7 @@ export function leaksOf({ members: nodes, network }: SimCluster): string[] {
     const disk = own.present;
     const named = (form: RegExp): number => disk.paths().filter(path => form.test(path)).length;
     const snapshots = named(/snapshot-.*(?<!\.damaged)$/);
-    if (snapshots > MOST_SNAPSHOTS) leaks.push(`${snapshots} snapshots of ${name}`);
+    if (snapshots > MAX_SNAPSHOTS) leaks.push(`${snapshots} snapshots of ${name}`);
     const parts = named(/snapshot-.*\.part$/);
     if (parts > 0) leaks.push(`${parts} snapshots of ${name} that were begun and left`);
     const { snapshotAfterBytes = 0 } = limits.replicaLimits;

@@ -4,7 +4,7 @@
  */
 import type { EndReason, LeaseView } from "../../src/state/index.js";
 import { sometimes } from "./coverage.js";
-import { MOST_DRIFT_PPM } from "./process.js";
+import { MAX_DRIFT_PPM } from "./process.js";
 
 /** Lower bound of the ratio of two clock rates. */
 const CLOCK_RATE = 0.99;
@@ -14,7 +14,7 @@ const CLOCK_RATE = 0.99;
  */
 const LATE = 1 / CLOCK_RATE - CLOCK_RATE;
 /** … and how long after that its end must be in the log in a calm run. */
-const MOST_LATE_MS = 1_000;
+const MAX_LATE_MS = 1_000;
 /**
  * The same where the cluster or its links are slow for the whole run: there the end waits in the
  * log behind large values.
@@ -151,7 +151,7 @@ export class LeaseModel {
         this.#fail(`the lease ${id} ran out at ${nowMs}, and was to last to ${provenMs}`);
       // Even without any keep-alive, its first full TTL by the leader's clock has passed.
       const lastedMs = nowMs - grantedMs;
-      if (lastedMs * (1 + MOST_DRIFT_PPM / 1_000_000) < ttlMs)
+      if (lastedMs * (1 + MAX_DRIFT_PPM / 1_000_000) < ttlMs)
         this.#fail(`the lease ${id} of ${ttlMs} ms ran out after ${lastedMs} ms`);
     }
     sometimes("lease expired");
@@ -174,7 +174,7 @@ export class LeaseModel {
     // grant, by the node that waits with it.
     const keptMs = lockedMs + ttlMs * CLOCK_RATE;
     const deadMs = diedMs === undefined ? 0 : diedMs + ttlMs;
-    const mostMs = isSlow ? SLOW_LATE_MS : MOST_LATE_MS;
+    const mostMs = isSlow ? SLOW_LATE_MS : MAX_LATE_MS;
     const lateMs = LATE * ttlMs + (hasSlowLinks ? SLOW_LINKS_LATE_MS : mostMs);
     const lastMs = Math.max(fullMs, provenMs, keptMs, deadMs) + lateMs;
     if (this.#nowMs() > lastMs)

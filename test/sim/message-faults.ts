@@ -22,7 +22,7 @@ export interface MessageFaults {
 }
 
 /** A message that is to be swapped is sent after this time if no other follows. */
-const MOST_SWAPPED_MS = 100;
+const MAX_SWAPPED_MS = 100;
 
 export interface MessageFaultsHost {
   readonly loop: VirtualEventLoop;
@@ -124,7 +124,7 @@ export class FaultyConnection implements Connection {
     if (happens("twice")) out.push(frame);
     if (this.#overtaken === null && happens("swapped")) {
       this.#overtaken = frame;
-      loop.after(MOST_SWAPPED_MS, () => {
+      loop.after(MAX_SWAPPED_MS, () => {
         if (this.#overtaken !== frame) return;
         this.#overtaken = null;
         this.#send(frame);

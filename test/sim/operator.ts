@@ -23,8 +23,8 @@ const ALONE: readonly (Plan | null)[] = [
   ...["lonelyChange", "lonelyFarewell", "slowReplay"],
 ] as const;
 const SPARES = ["n4", "n5", "n6", "n7"];
-const MOST_VOTERS = 5;
-const MOST_MEMBERS = 6;
+const MAX_VOTERS = 5;
+const MAX_MEMBERS = 6;
 const PEER_PORT = 2380;
 const ANSWER_MS = 6_000;
 /** How often a change is retried while the refusal is temporary. */
@@ -37,7 +37,7 @@ const NARROW_LAG = 12;
 /**
  * A node that was blocked when all faults ended may cost one response, but not several in a row.
  */
-const MOST_UNKNOWN = 1;
+const MAX_UNKNOWN = 1;
 
 /** Temporary refusals. */
 const PASSES = ["CHANGE_PENDING", "LEARNER_BEHIND", "UNAVAILABLE", "NO_QUORUM", "OVERLOADED"];
@@ -144,7 +144,7 @@ export class Operator {
 
   async #add(me: SimClient): Promise<void> {
     const { membership, nodes } = this.#cluster;
-    if (membership.members.length >= MOST_MEMBERS) return;
+    if (membership.members.length >= MAX_MEMBERS) return;
     const isFree = (name: string): boolean => membership.members.every(one => one.name !== name);
     const known = nodes.filter(node => !node.isForgetful).map(({ name }) => name);
     const name = this.#pick([...new Set([...known, ...SPARES])].filter(isFree));
@@ -165,7 +165,7 @@ export class Operator {
   }
 
   async #promote(me: SimClient): Promise<void> {
-    if (this.#voters().length >= MOST_VOTERS) return;
+    if (this.#voters().length >= MAX_VOTERS) return;
     const learner = this.#pick(this.#of(MEMBER_ROLE.learner));
     if (learner === undefined) return;
     await this.#try(me, { kind: "promote", id: learner.id, replacing: null }, TRIES);
@@ -214,7 +214,7 @@ export class Operator {
     const { members } = this.#cluster.membership;
     const name = this.#pick(SPARES.filter(one => members.every(member => member.name !== one)));
     if (node === null || name === undefined || voters.length < 3 || !this.#harms()) return;
-    if (!node.isUp || node.stopping || voters.length >= MOST_VOTERS) return;
+    if (!node.isUp || node.stopping || voters.length >= MAX_VOTERS) return;
     this.#cluster.note(`kill ${node.name}`);
     node.kill();
     await this.#addAs(me, name, "now");
@@ -258,7 +258,7 @@ export class Operator {
         if (outcome === "done") return;
         last = outcome;
         if (isUnknown(outcome)) unknown += 1;
-        if (unknown > MOST_UNKNOWN)
+        if (unknown > MAX_UNKNOWN)
           this.#cluster.truth.fail("the outcome of the operator's last change is unknown");
         if (!LAST_PASSES.includes(outcome) && outcome !== "NO_SUCH_MEMBER")
           this.#cluster.truth.fail(`the operator's last change is refused: ${outcome}`);

@@ -7,7 +7,7 @@ import type { Cancel, Clock, EndOfTurn } from "../../src/base/ports.js";
 import type { VirtualEventLoop } from "../../src/testing/virtual-loop.js";
 
 /** The greatest difference between the clock rates of two processes, in parts per million. */
-export const MOST_DRIFT_PPM = 4_000;
+export const MAX_DRIFT_PPM = 4_000;
 
 export interface ProcessOptions {
   readonly loop: VirtualEventLoop;
@@ -26,7 +26,7 @@ export interface ProcessOptions {
 }
 
 export const drawDrift = (random: { below(bound: number): number }): number =>
-  random.below(2 * MOST_DRIFT_PPM + 1) - MOST_DRIFT_PPM;
+  random.below(2 * MAX_DRIFT_PPM + 1) - MAX_DRIFT_PPM;
 
 /** Computing time is charged in portions of this, so that most events cause no further one. */
 const PORTION_MS = 1;
@@ -34,7 +34,7 @@ const PORTION_MS = 1;
  * In one event. The product stops after 10 ms of one kind of work, once the present piece is done;
  * the most expensive request of the workloads takes 3 ms.
  */
-const MOST_EVENT_MS = 40;
+const MAX_EVENT_MS = 40;
 /** Smaller times count as none: sums of times are not exact. */
 const NO_MS = 1e-6;
 
@@ -124,7 +124,7 @@ export class Process implements Clock, EndOfTurn {
     this.#shownMs = this.monotonicMs();
     this.#sinceMs = this.#atMs();
     this.#rate = rateOf(driftPpm);
-    if (Math.abs(driftPpm) > MOST_DRIFT_PPM) this.clocksLie = true;
+    if (Math.abs(driftPpm) > MAX_DRIFT_PPM) this.clocksLie = true;
   }
 
   /** Sets its wall clock: by hand, or by a daemon that does not slew. */
@@ -197,7 +197,7 @@ export class Process implements Clock, EndOfTurn {
     this.#eventMs += ms;
     this.#owedMs += ms * this.#slowness;
     if (this.#owedMs < PORTION_MS) return;
-    if (this.#eventMs > MOST_EVENT_MS) this.#onLongEvent();
+    if (this.#eventMs > MAX_EVENT_MS) this.#onLongEvent();
     const owedMs = this.#owedMs;
     this.#owedMs = 0;
     this.waitFor(owedMs);

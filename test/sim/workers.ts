@@ -5,7 +5,7 @@
  */
 import type { ErrorCode } from "holdfast-protocol";
 import type { SimClient } from "./client.js";
-import { MOST_ATTEMPTS } from "./items.js";
+import { MAX_ATTEMPTS } from "./items.js";
 import { isCode, tolerateLockErrors } from "./lock-kinds.js";
 import { endWhen, pick, type Work, type Workload } from "./work.js";
 
@@ -15,7 +15,7 @@ const TTL_MS = 3_000;
 /** What follows an item has this behind its value, and is followed by nothing. */
 const NEXT = ":next";
 /** One per second, after all others have ended. */
-const MOST_REFUSALS = 20;
+const MAX_REFUSALS = 20;
 /** Errors of pushes to a full queue, and of acknowledgements that come too late. */
 const WORKING: readonly ErrorCode[] = ["QUEUE_FULL", "NOT_CLAIMED", "NO_SUCH_LEASE", "LEASE_FULL"];
 
@@ -91,7 +91,7 @@ export const workers: Workload = async (me, work) => {
   // If the state remains full, no client gets a lease to claim with, and the items remain.
   for (let refusals = 0; truth.items.left > 0 && !end.signal.aborted; await me.sleep(1_000)) {
     refusals = (await isRefused(me)) ? refusals + 1 : 0;
-    if (refusals === MOST_REFUSALS) end.abort();
+    if (refusals === MAX_REFUSALS) end.abort();
   }
   try {
     await working;
@@ -102,7 +102,7 @@ export const workers: Workload = async (me, work) => {
 
 /** With the settings that the model expects. False: a state that remains full accepts nothing. */
 export async function isConfigured(me: SimClient, work: Work, name: string): Promise<boolean> {
-  const settings = { maxAttempts: MOST_ATTEMPTS, retryMs: 20, retryMaxMs: 200 };
+  const settings = { maxAttempts: MAX_ATTEMPTS, retryMs: 20, retryMaxMs: 200 };
   while (!work.isOver()) {
     try {
       await me.client.queue(name).configure(settings);

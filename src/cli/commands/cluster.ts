@@ -92,7 +92,7 @@ const serves = ({ status }: MemberStatus): boolean =>
 
 const STATE = 2;
 /** The limit on findings to fetch. The most severe findings come first. */
-const MOST_FINDINGS = 100;
+const MAX_FINDINGS = 100;
 
 /** Returns yellow for a member that is starting, and red for any other that is not serving. */
 function colourOf(member: MemberStatus | undefined): Colour | null {
@@ -119,7 +119,7 @@ export function reserve(voters: number, serving: number): string {
  */
 async function describeLoss(client: Client): Promise<string> {
   try {
-    const list = await client.call("diagnosis.list", { limit: MOST_FINDINGS });
+    const list = await client.call("diagnosis.list", { limit: MAX_FINDINGS });
     if (list.cluster.hasLeader) return "";
     const found = list.findings.find(({ kind }) => kind === "cluster");
     // A missing leader becomes a finding only after it has lasted longer than an election.

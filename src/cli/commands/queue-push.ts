@@ -16,15 +16,15 @@ interface PushOptions extends CommonOptions {
 }
 
 /** The limits of one request, which pushes either all of its items or none. */
-const MOST_ITEMS = 1_000;
-const MOST_BYTES = 1_048_576;
+const MAX_ITEMS = 1_000;
+const MAX_BYTES = 1_048_576;
 
 /** Splits the items into batches that each fit in one request. */
 function* portionsOf(items: readonly Uint8Array[]): Generator<Uint8Array[]> {
   let portion: Uint8Array[] = [];
   let bytes = 0;
   for (const item of items) {
-    const isFull = portion.length === MOST_ITEMS || bytes + item.length > MOST_BYTES;
+    const isFull = portion.length === MAX_ITEMS || bytes + item.length > MAX_BYTES;
     if (isFull && portion.length > 0) {
       yield portion;
       portion = [];

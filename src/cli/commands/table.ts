@@ -15,7 +15,7 @@ interface CommandModule {
 const LOCKS = "Locks and jobs:";
 const KEYS = "Keys:";
 const QUEUES = "Work queues and sequences:";
-const RIGHTS = "Access control:";
+const ACCESS = "Access control:";
 export const CLUSTER = "Cluster:";
 export const OTHERS = "Other commands:";
 
@@ -69,7 +69,7 @@ export const COMMAND_MODULES: readonly CommandModule[] = [
   { names: ["dev"], group: CLUSTER, load: async () => [(await import("./dev.js")).devCommand] },
   {
     names: ["auth", "user", "role", "token"],
-    group: RIGHTS,
+    group: ACCESS,
     load: async () => (await import("./access.js")).accessCommands,
   },
   {

@@ -6,7 +6,7 @@ type Output = Pick<NodeJS.WriteStream, "isTTY" | "columns">;
 /** Some terminals report 0 if they do not know their width. */
 const UNKNOWN_COLUMNS = 80;
 /** Text is not wrapped in a narrower terminal, where that would not make it easier to read. */
-const LEAST_COLUMNS = 40;
+const MIN_COLUMNS = 40;
 const WIDEST = 100;
 
 /** Returns the terminal's width, or Infinity if the stream is not a terminal. */
@@ -18,7 +18,7 @@ export const columnsOf = ({ isTTY, columns }: Output): number =>
  * commands for the user to copy, and are not wrapped.
  */
 export function wrap(text: string, columns: number, indent = ""): string {
-  const width = columns < LEAST_COLUMNS ? Number.POSITIVE_INFINITY : columns;
+  const width = columns < MIN_COLUMNS ? Number.POSITIVE_INFINITY : columns;
   return text
     .split("\n")
     .map(line => (line.startsWith(" ") ? line : wrapLine(line, width, indent)))

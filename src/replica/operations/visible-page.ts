@@ -19,7 +19,7 @@ export interface Page<Item> {
 /** How many names are read at a time. */
 const STEP = 100;
 
-/** `rights` is null if the caller may see everything. */
+/** `permissions` is null if the caller may see everything. */
 export function visiblePage<Item extends { readonly name: string }>(
   { after, limit }: Place,
   permissions: Permissions | null,

@@ -13,7 +13,7 @@ export type Lookup = (host: string, found: Found) => void;
 /** With one or two name servers, the system resolver times out sooner than this. */
 const LOOKUP_LIMIT_MS = 15_000;
 /** More names than a cluster has members and URLs. */
-const MOST_KEPT = 1_024;
+const MAX_KEPT = 1_024;
 
 const systemLookup: Lookup = (host, found) => {
   lookup(host, { all: true }, (error, addresses) => found(error, error === null ? addresses : []));
@@ -75,6 +75,6 @@ export class HostNames {
     this.#known.delete(host);
     this.#known.set(host, addresses);
     const [oldest] = this.#known.keys();
-    if (this.#known.size > MOST_KEPT && oldest !== undefined) this.#known.delete(oldest);
+    if (this.#known.size > MAX_KEPT && oldest !== undefined) this.#known.delete(oldest);
   }
 }

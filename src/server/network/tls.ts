@@ -29,7 +29,7 @@ export interface PeerTls {
 const HANDSHAKE = Buffer.of(0x16, 0x03, 0x01);
 const WITHIN_MS = 3_000;
 /** The maximum number of connections without a certificate so far. */
-const MOST_UNKNOWN = 64;
+const MAX_UNKNOWN = 64;
 
 /** A resumed session would continue with a certificate that has been revoked meanwhile. */
 const withoutTickets = (certificates: SecureContextOptions): SecureContextOptions => ({
@@ -101,7 +101,7 @@ export class PeerHandshakes {
 
   accept(socket: Socket): void {
     socket.on("error", () => {});
-    if (this.#unknown.size >= MOST_UNKNOWN) return void socket.destroy();
+    if (this.#unknown.size >= MAX_UNKNOWN) return void socket.destroy();
     const name = nameOf(socket);
     this.#unknown.add(name);
     const timer = setTimeout(() => socket.destroy(), WITHIN_MS);

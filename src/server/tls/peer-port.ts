@@ -10,7 +10,7 @@ import { openOwnCertificates } from "./own-certificates.js";
 
 /** A rejected member keeps redialling, so the same message is logged at most this often. */
 const SAY_AGAIN_MS = 60_000;
-const MOST_REMEMBERED = 100;
+const MAX_REMEMBERED = 100;
 
 /** Returns a function that logs rejected peers, suppressing recent duplicates. */
 function sayer(logger: NodeLogger) {
@@ -19,7 +19,7 @@ function sayer(logger: NodeLogger) {
     const text = `rejected a peer connection from ${remote}: ${why}`;
     const now = performance.now();
     if (now - (saidAtMs.get(text) ?? Number.NEGATIVE_INFINITY) < SAY_AGAIN_MS) return;
-    if (saidAtMs.size >= MOST_REMEMBERED) saidAtMs.clear();
+    if (saidAtMs.size >= MAX_REMEMBERED) saidAtMs.clear();
     saidAtMs.set(text, now);
     logger.warn({ remote }, text);
   };

@@ -1,8 +1,8 @@
 /** The confirmation dialog, which explains an action's effects and may ask for a reason. */
 import { useEffect, useRef, useState } from "preact/hooks";
+import { access } from "../access.js";
 import { messageOf } from "../connection.js";
 import { notify, UserText } from "../parts.js";
-import { rights } from "../rights.js";
 import { type Action, type Field, isUnlocked, proposed, setUnlocked } from "./action.js";
 
 const OWN_NAME = "holdfast-name";
@@ -46,7 +46,7 @@ function Form({ action, close }: { readonly action: Action; readonly close: () =
   const [failure, setFailure] = useState("");
   const [isBusy, setBusy] = useState(false);
   const { reason, fields = [], isDangerous = false } = action;
-  const { user } = rights.value;
+  const { user } = access.value;
   const submit = async (form: HTMLFormElement): Promise<void> => {
     const data = new FormData(form);
     const text = (name: string): string => String(data.get(name) ?? "").trim();

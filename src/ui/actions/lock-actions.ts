@@ -1,7 +1,7 @@
 /** Actions on locks. */
 import type { Holder, WireForm, WireResultOf } from "holdfast-protocol";
+import { may } from "../access.js";
 import { connectAs, hf } from "../connection.js";
-import { may } from "../rights.js";
 import { asText, durationText, shown, type Text } from "../words.js";
 import type { Action, Said } from "./action.js";
 

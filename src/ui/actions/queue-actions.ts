@@ -1,7 +1,7 @@
 /** Actions on work queues. */
 import type { WireResultOf } from "holdfast-protocol";
+import { may } from "../access.js";
 import { hf } from "../connection.js";
-import { may } from "../rights.js";
 import { asText, countText, type Text } from "../words.js";
 import type { Action, Field } from "./action.js";
 

@@ -1,5 +1,6 @@
 /** The lock view: holders and their keep-alives, waiters, previous holders and blocking locks. */
 import type { Holder, WireForm, WireResultOf } from "holdfast-protocol";
+import { may } from "../access.js";
 import { type Action, proposed } from "../actions/action.js";
 import {
   askToYield,
@@ -10,7 +11,6 @@ import {
 } from "../actions/lock-actions.js";
 import { useRead } from "../live.js";
 import { Age, Card, Command, Empty, Owner, Rest, Shown, UserText, useElapsedMs } from "../parts.js";
-import { may } from "../rights.js";
 import { commandText, countText, durationText, type Text } from "../words.js";
 import { Blocking } from "./blocking.js";
 import { isSilent } from "./locks.js";

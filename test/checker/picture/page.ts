@@ -9,13 +9,13 @@ import { operationsToShow } from "./selection.js";
 import { SCRIPT, STYLE } from "./style.js";
 import { drawTimeline } from "./timeline.js";
 
-const MOST_KEYS = 10;
+const MAX_KEYS = 10;
 
 /** `title` names the history, for example by its file's name. */
 export function drawPage(report: Report, title: string): string {
   const bad = report.keys.filter(({ verdict }) => verdict === "violation");
   const all = bad.length > 0 ? bad : report.keys;
-  const drawn = all.slice(0, MOST_KEYS);
+  const drawn = all.slice(0, MAX_KEYS);
   const left = report.keys.length - drawn.length;
   const more = left === 0 ? "" : `<p>Not drawn: ${left} of ${report.keys.length} keys.</p>`;
   return `<!doctype html>

@@ -4,14 +4,14 @@
  */
 import type { KeyReport, Operation } from "../core/index.js";
 
-export const MOST_OPERATIONS = 160;
+export const MAX_OPERATIONS = 160;
 
 export function operationsToShow({ operations, conflict }: KeyReport): readonly Operation[] {
   const told = operations.filter(({ result }) => result !== "failed");
-  if (told.length <= MOST_OPERATIONS) return told;
+  if (told.length <= MAX_OPERATIONS) return told;
   const centres = conflict === null ? told.slice(0, 1) : conflict.operations.slice(-20);
   const shown = new Set<Operation>(centres);
-  const each = Math.floor((MOST_OPERATIONS - centres.length) / centres.length);
+  const each = Math.floor((MAX_OPERATIONS - centres.length) / centres.length);
   for (const centre of centres) for (const near of nearest(told, centre, each)) shown.add(near);
   return told.filter(one => shown.has(one));
 }

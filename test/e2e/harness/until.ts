@@ -8,7 +8,7 @@ export const pauseMs = (ms: number) => new Promise<void>(resolve => setTimeout(r
  * Between two questions. A longer wait is asked about less often, since each question may cost a
  * request, and at its end a few milliseconds matter less.
  */
-const [LEAST_PAUSE_MS, MOST_PAUSE_MS] = [10, 250];
+const [MIN_PAUSE_MS, MAX_PAUSE_MS] = [10, 250];
 const PAUSE_SHARE = 1 / 20;
 
 /**
@@ -34,6 +34,6 @@ export async function until<T>(
     if (waitedMs > limitMs) {
       throw new Error(`waited ${limitMs} ms in vain for ${what}`, { cause: trouble });
     }
-    await pauseMs(Math.min(Math.max(waitedMs * PAUSE_SHARE, LEAST_PAUSE_MS), MOST_PAUSE_MS));
+    await pauseMs(Math.min(Math.max(waitedMs * PAUSE_SHARE, MIN_PAUSE_MS), MAX_PAUSE_MS));
   }
 }

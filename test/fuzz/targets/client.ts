@@ -56,7 +56,7 @@ const CALLS = {
   ready: client => client.ready(),
 } as const satisfies Readonly<Record<string, (client: Client) => Promise<unknown>>>;
 
-const MOST_ITEMS = 20;
+const MAX_ITEMS = 20;
 
 /** Reads the first few values of a stream, as a user would. */
 async function take(stream: AsyncIterable<unknown>): Promise<unknown[]> {
@@ -64,7 +64,7 @@ async function take(stream: AsyncIterable<unknown>): Promise<unknown[]> {
   for await (const item of stream) {
     items.push(item);
     JSON.stringify(item);
-    if (items.length >= MOST_ITEMS) break;
+    if (items.length >= MAX_ITEMS) break;
   }
   return items;
 }

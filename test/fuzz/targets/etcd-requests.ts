@@ -44,7 +44,7 @@ const text = fc.oneof(
 );
 
 /** How deep transactions are nested. */
-const MOST_DEPTH = 4;
+const MAX_DEPTH = 4;
 
 function fieldOf(name: string, type: string, depth: number): fc.Arbitrary<unknown> {
   if (type.startsWith(".")) return messageOf(type.slice(1) as MessageName, depth + 1);
@@ -69,7 +69,7 @@ export function messageOf(message: MessageName, depth = 0): fc.Arbitrary<object>
   const fields = Object.entries(MESSAGES[message]) as [string, Field][];
   if (message === "RequestOp") return operation(fields, depth);
   const made = fields.map(([name, [, type, many]]) => {
-    const isDeep = type.startsWith(".") && depth >= MOST_DEPTH;
+    const isDeep = type.startsWith(".") && depth >= MAX_DEPTH;
     if (isDeep) return fc.constant([]);
     const one = fieldOf(name, type, depth);
     const value = many === undefined ? one : fc.array(one, { maxLength: 3 });
@@ -84,7 +84,7 @@ export function messageOf(message: MessageName, depth = 0): fc.Arbitrary<object>
 /** Of its fields only one is meant to be there. */
 function operation(fields: readonly [string, Field][], depth: number): fc.Arbitrary<object> {
   const kinds = fields
-    .filter(([name]) => depth < MOST_DEPTH || name !== "request_txn")
+    .filter(([name]) => depth < MAX_DEPTH || name !== "request_txn")
     .map(([name, [, type]]) => fieldOf(name, type, depth).map(value => ({ [name]: value })));
   return fc.oneof(
     { weight: 20, arbitrary: fc.oneof(...kinds) },

@@ -34,7 +34,7 @@ const KEYS = ["n", "m", "n/1", ...keysOfRequests("n"), ...keysOfRequests("m")];
 const LEASES = ["1", "1", "1", "2", "2", "2", "a3", "7fffffffffffffff"];
 const URLS = ["http://10.0.0.9:2380", "http://10.0.0.8:2380", "http://h:99999"];
 /** How deep transactions are nested. */
-const MOST_DEPTH = 3;
+const MAX_DEPTH = 3;
 
 function keysOfRequests(name: string): string[] {
   return [2, 3, 4, 5].map(revision => `${name}/${String(revision).padStart(20, "0")}`);
@@ -75,7 +75,7 @@ function madeOf(schema: Schema, within: Definitions, depth: number): fc.Arbitrar
       fc.constantFrom(minimum, maximum, Math.floor(maximum / 2)),
     );
   if (type === "array") {
-    const isDeep = depth >= MOST_DEPTH;
+    const isDeep = depth >= MAX_DEPTH;
     return fc.array(madeOf(isDeep ? {} : (items ?? {}), within, depth), {
       minLength: isDeep ? 0 : (schema.minItems ?? 0),
       maxLength: isDeep ? 0 : Math.min(3, schema.maxItems ?? 3),

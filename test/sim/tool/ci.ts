@@ -47,7 +47,7 @@ export async function ci({ jobs }: Options): Promise<boolean> {
 }
 
 /** The greatest share of histories that the checker may leave undecided. */
-const MOST_UNKNOWN = 0.01;
+const MAX_UNKNOWN = 0.01;
 
 /** Faults and plans that never struck, and too many histories without a verdict. */
 function idleOf(counts: ReadonlyMap<string, number>): readonly string[] {
@@ -58,7 +58,7 @@ function idleOf(counts: ReadonlyMap<string, number>): readonly string[] {
   const judged = counts.get("histories judged") ?? 0;
   const unknown = counts.get("histories unknown") ?? 0;
   const idle = never.map(what => `${what} never struck`);
-  if (unknown > judged * MOST_UNKNOWN)
+  if (unknown > judged * MAX_UNKNOWN)
     idle.push(`of ${judged} histories the checker gave ${unknown} up`);
   return idle;
 }

@@ -9,8 +9,8 @@ import { formatScript, type Overrides, type Script } from "../script.js";
 import { Pool } from "./pool.js";
 
 /** An upper estimate of the clients, strikes and kinds of faults of a draw. */
-const MOST_CLIENTS = 24;
-const MOST_STRIKES = 128;
+const MAX_CLIENTS = 24;
+const MAX_STRIKES = 128;
 const TIMES_MS = [400, 800, 1_500, 3_000, 5_000, 8_000];
 
 export async function shrinkTo(
@@ -49,9 +49,9 @@ export async function shrink(
   await accept({ operator: false });
   await accept({ turns: false });
   for (const workMs of TIMES_MS) if (await accept({ workMs })) break;
-  const clients = await fewest(upTo(0, MOST_CLIENTS), kept => accept({ clients: kept }));
+  const clients = await fewest(upTo(0, MAX_CLIENTS), kept => accept({ clients: kept }));
   if (clients !== null) await accept({ clients });
-  const strikes = upTo(1, MOST_STRIKES);
+  const strikes = upTo(1, MAX_STRIKES);
   const without = (kept: readonly number[]): Partial<Overrides> => ({
     skip: strikes.filter(one => !kept.includes(one)),
   });

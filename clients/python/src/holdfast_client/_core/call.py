@@ -73,6 +73,12 @@ _ONCE = frozenset(
 #: A response to these does not prove that the cluster has a quorum.
 _LOCAL = frozenset(
     [
+        "client.list",
+        "election.list",
+        "live.next",
+        "diagnosis.explain",
+        "diagnosis.find",
+        "diagnosis.list",
         "cluster.status",
         "cluster.members",
         "cluster.add",

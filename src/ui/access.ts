@@ -7,14 +7,14 @@ import type { Text } from "./words.js";
 type Permission = WireResultOf<"role.get">["permissions"][number];
 export type Verb = Permission["verbs"][number];
 
-interface Rights {
+interface Access {
   /** Absent if no user is logged in. */
   readonly user?: string;
   readonly mayAll: boolean;
   readonly permissions: readonly Permission[];
 }
 
-export const rights = signal<Rights>({ mayAll: false, permissions: [] });
+export const access = signal<Access>({ mayAll: false, permissions: [] });
 
 const encoder = new TextEncoder();
 /** Converts to a string with one character per byte, which sorts in key order. */
@@ -42,7 +42,7 @@ function rangeOf({ key, prefix, rangeEnd, toEnd }: Permission): [string, string 
  * `NAME/`.
  */
 export function may(verbs: readonly Verb[], name: Text): boolean {
-  const { mayAll, permissions } = rights.value;
+  const { mayAll, permissions } = access.value;
   if (mayAll) return true;
   const end = `${keyText(name)}0`;
   let covered = `${keyText(name)}/`;
@@ -65,11 +65,11 @@ async function findOut(): Promise<void> {
     const { user, roles } = await client.call("auth.whoami", {});
     const known = user === undefined ? {} : { user: String(user) };
     if (mode !== "on" || roles.includes("root")) {
-      rights.value = { ...known, mayAll: true, permissions: [] };
+      access.value = { ...known, mayAll: true, permissions: [] };
       return;
     }
     const found = await Promise.all(roles.map(role => client.call("role.get", { role })));
-    rights.value = {
+    access.value = {
       ...known,
       mayAll: false,
       permissions: found.flatMap(({ permissions }) => permissions),
