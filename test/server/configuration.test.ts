@@ -58,7 +58,9 @@ describe("configuration", () => {
       expect(refusal({ ...flags, insecure })).toBe("accepted");
     for (const insecure of ["false", "0", ""])
       expect(refusal({ ...flags, insecure })).toMatch(/^--listen-client-urls/);
-    expect(refusal({ ...flags, insecure: "no" })).toMatch(/^--insecure: "no" must be true or false/);
+    expect(refusal({ ...flags, insecure: "no" })).toMatch(
+      /^--insecure: "no" must be true or false/,
+    );
     expect(refusal({ listenPeerUrls: "http://192.0.2.1:2380" })).toMatch(/^--listen-peer-urls/);
   });
 
@@ -99,7 +101,10 @@ describe("configuration", () => {
     [{ listenClientUrls: "127.0.0.1:2379" }, /^--listen-client-urls: .*http:\/\//],
     [{ dataDir: "" }, /^--data-dir: is empty/],
     [{ listenClientUrls: "" }, /^--listen-client-urls: is empty/],
-    [{ advertiseClientUrls: Array(17).fill("http://a:1").join() }, /lists 17 URLs, but at most 16 are allowed/],
+    [
+      { advertiseClientUrls: Array(17).fill("http://a:1").join() },
+      /lists 17 URLs, but at most 16 are allowed/,
+    ],
     [{ listenClientUrls: "https://127.0.0.1:2379" }, /needs --cert-file and --key-file/],
     [{ listenPeerUrls: "http://127.0.0.1/" }, /needs a port, like http:\/\/127.0.0.1:2379$/],
     [{ listenPeerUrls: "http://127.0.0.1:2380/x" }, /only a host and a port/],

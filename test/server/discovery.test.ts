@@ -184,7 +184,9 @@ describe("DNS", () => {
     const flags = { name: "n1", dataDir: pathOf(directory, "late"), discoverySrv: "jobs.test" };
     const found = await discovered(flags, { resolver: late, wait: again, note });
     expect(found.initialCluster).toContain("n2=http://n2.jobs.test:2380");
-    expect(notes.join()).toMatch(/^warn: discovery: _etcd.* cannot be looked up: .* Retrying in 1 s$/);
+    expect(notes.join()).toMatch(
+      /^warn: discovery: _etcd.* cannot be looked up: .* Retrying in 1 s$/,
+    );
   });
 
   test("what is missing is named", async () => {

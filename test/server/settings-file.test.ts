@@ -56,7 +56,10 @@ test("flags and variables take precedence over the file", () => {
 test.each([
   ["name: n1\ndatadir: /x\n", /line 2: unknown flag "datadir"; did you mean data-dir\?/],
   ["client-transport-security: on\n", /line 1: client-transport-security must be a block/],
-  ["peer-transport-security:\n  certfile: a\n", /line 2: .*"peer-certfile"; did you mean peer-cert-file/],
+  [
+    "peer-transport-security:\n  certfile: a\n",
+    /line 2: .*"peer-certfile"; did you mean peer-cert-file/,
+  ],
   ["cert-file: a\nclient-transport-security:\n  cert-file: b\n", /line 3: cert-file is set twice/],
   ["zzz: 1\n", /line 1: unknown flag "zzz"; holdfast serve --help lists the flags/],
   ["yyy: x\nname: a\nzzz: 1\n", /line 1: .*"yyy".*\n.*, line 3: .*"zzz"/],
