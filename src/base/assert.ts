@@ -1,6 +1,6 @@
 /**
- * Assertions that stay enabled in production. A failed assertion is a bug, never a user's mistake.
- * It is not caught, so the process exits before it can do harm.
+ * Assertions that stay enabled in production. A failed assertion always indicates a bug, never a
+ * user's mistake. The error is not caught, so the process exits before the bug can do harm.
  */
 export class AssertionError extends Error {
   override readonly name = "AssertionError";

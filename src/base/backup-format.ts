@@ -1,13 +1,15 @@
 /**
- * The format of a backup: a header that says what it contains, then the state in pieces. The API
- * streams it, `holdfast backup verify` and `restore` read it. All numbers are little-endian.
+ * The format of a backup file. A header describes the backup, and the state follows in pieces. The
+ * API streams this format, and `holdfast backup verify` and `restore` read it. All numbers are
+ * little-endian.
  *
  *     HFBACKUP, version (4 bytes), length (4), that many bytes of JSON, checksum (4)
  *     length (4, up to 1 MiB), that many bytes of the state, checksum (4) … for each piece
  *     0 (4), size of the state (8), checksum (4)
  *
- * A checksum is the CRC-32 of all that stands before it in the file, without the other checksums.
- * So pieces that were lost or changed places are found, and a file that was cut short has no end.
+ * Each checksum is the CRC-32 of all preceding bytes in the file, excluding the other checksums.
+ * The checksums therefore reveal missing or reordered pieces. A truncated file is detected because
+ * it lacks the final record.
  */
 import { DecodeError, Reader, Writer } from "./codec.js";
 import type { Bytes, Checksum } from "./ports.js";
@@ -33,7 +35,7 @@ export interface BackupHeader {
   /** The last log entry that the backup includes, and the revision after that entry. */
   readonly index: number;
   readonly revision: number;
-  /** When the backup was started, according to that node's clock. */
+  /** The time at which the backup was started, by the clock of the node that created it. */
   readonly wallMs: number;
   readonly members: readonly BackupMember[];
 }
@@ -137,7 +139,8 @@ export class BackupDecoder {
     const { length } = this.#rest;
     if (this.#header !== null && this.#isComplete) return this.#header;
     const end = this.#offset + length;
-    // A longer file with a different signature has already been rejected.
+    // The length check is enough, because a longer file with the wrong signature has already been
+    // rejected.
     const isOther = this.#header === null && length < HEAD_BYTES;
     throw new DecodeError("backup", end, isOther ? "is no backup" : "cut short");
   }

@@ -1,6 +1,6 @@
 /**
- * Functions on byte strings (code units 0–255, one per byte; see `Bytes` in ports.ts), the form of
- * keys and values. The Bytes port converts text to byte strings.
+ * Functions on byte strings, which is how keys and values are represented. A byte string has one
+ * code unit (0–255) per byte. The `Bytes` port in ports.ts converts text to byte strings.
  */
 
 /**

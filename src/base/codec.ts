@@ -6,10 +6,10 @@
 import { assert } from "./assert.js";
 import type { Bytes } from "./ports.js";
 
-/** Invalid bytes. The only error that a Reader throws for bad input. */
+/** Reports invalid input bytes. This is the only error that a Reader throws for bad input. */
 export class DecodeError extends Error {
   override readonly name = "DecodeError";
-  /** The field, e.g. `entry.term`. */
+  /** The name of the invalid field, such as `entry.term`. */
   readonly what: string;
   /** The position in bytes from the start of the decoded data. */
   readonly offset: number;
@@ -30,9 +30,9 @@ const BLOCK_BYTES = 32 * 1024;
 const MIN_LEFT_BYTES = 4 * 1024;
 
 /**
- * Writes into its own buffer, which doubles as needed and is reused. An argument that is out of
- * range is a bug. The methods for wide integers assert the range, whereas `u8` and `u16` keep only
- * the low bits.
+ * Encodes values into a reusable buffer that doubles in size as needed. Passing a number that is
+ * out of range is a bug. The methods for wide integers assert the range, whereas `u8` and `u16`
+ * keep only the low bits.
  */
 export class Writer {
   readonly #bytes: Bytes;
@@ -44,7 +44,7 @@ export class Writer {
     this.#buffer = bytes.allocate(initialBytes);
   }
 
-  /** Bytes written since the start or the last `finish` or `reset`. */
+  /** The number of bytes written since construction or since the last `finish` or `reset`. */
   get length(): number {
     return this.#length;
   }
@@ -68,7 +68,7 @@ export class Writer {
     this.#length += 4;
   }
 
-  /** A 53-bit integer in eight bytes. */
+  /** Writes a 53-bit integer in eight bytes. */
   u53(value: number): void {
     assert(Number.isSafeInteger(value) && value >= 0, "a u53 must be from 0 to 2^53-1");
     this.#reserve(8);
@@ -98,7 +98,7 @@ export class Writer {
     this.u8(value ? 1 : 0);
   }
 
-  /** Writes a length as a count, followed by a byte string. Its code units must be 0 to 255. */
+  /** Writes the length as a varint, then the byte string. Its code units must be 0 to 255. */
   string(text: string): void {
     const length = text.length;
     this.count(length);
@@ -111,7 +111,7 @@ export class Writer {
     this.#length += length;
   }
 
-  /** Writes a length as a count, followed by the bytes. */
+  /** Writes the length as a varint, then the bytes. */
   array(from: Uint8Array): void {
     this.count(from.length);
     this.raw(from);
@@ -133,8 +133,9 @@ export class Writer {
   }
 
   /**
-   * Returns the written bytes as a view of a block that later results share, which is cheaper than
-   * a copy. Use this only for short-lived data, because each view keeps its whole block alive.
+   * Returns the written bytes as a view into a shared block of memory, which is cheaper than
+   * allocating a copy. Use this method only for short-lived data, because each view keeps the whole
+   * block alive.
    */
   takeShared(): Uint8Array {
     const buffer = this.#buffer;
@@ -145,7 +146,7 @@ export class Writer {
     return buffer.subarray(0, length);
   }
 
-  /** A view of what was written, valid until the next call of any method. */
+  /** Returns a view of the written bytes, which is valid until the next call of any method. */
   view(): Uint8Array {
     return this.#buffer.subarray(0, this.#length);
   }
@@ -193,7 +194,7 @@ export class Reader {
     this.#end = end;
   }
 
-  /** Starts again with other bytes, so that one Reader can serve a whole connection or file. */
+  /** Switches to new input, so that one Reader can be reused for a whole connection or file. */
   reset(from: Uint8Array, start = 0, end: number = from.length): void {
     assert(start >= 0 && start <= end && end <= from.length, "a Reader's range is out of bounds");
     this.#from = from;
@@ -239,7 +240,7 @@ export class Reader {
     return value;
   }
 
-  /** A varint from 0 to `max` (default 2^53-1), in its shortest form. */
+  /** Reads a varint from 0 to `max` (default 2^53-1), which must be in its shortest encoding. */
   count(what: string, max: number = Number.MAX_SAFE_INTEGER): number {
     this.#need(1, what);
     const first = this.#from[this.#offset] as number;
@@ -259,7 +260,7 @@ export class Reader {
     return value === 1;
   }
 
-  /** A byte string of at most `maxBytes`. */
+  /** Reads a byte string of at most `maxBytes`. */
   string(what: string, maxBytes: number): string {
     const length = this.#length(what, maxBytes);
     const start = this.#offset;
@@ -267,21 +268,21 @@ export class Reader {
     return this.#bytes.latin1Read(this.#from, start, this.#offset);
   }
 
-  /** A view of at most `maxBytes` bytes. Copy it to keep it. */
+  /** Reads at most `maxBytes` bytes. The result is a view, so copy it if you need to keep it. */
   array(what: string, maxBytes: number): Uint8Array {
     return this.#take(this.#length(what, maxBytes));
   }
 
-  /** A view of exactly `length` bytes. */
+  /** Reads exactly `length` bytes and returns them as a view. */
   raw(what: string, length: number): Uint8Array {
     this.#need(length, what);
     return this.#take(length);
   }
 
   /**
-   * The number of items in a list, at most `max`, each of which takes at least `itemBytes` (1 or
-   * more). Throws if the remaining bytes cannot contain that many, so that a false number causes no
-   * large allocation.
+   * Reads the number of items in a list, which may be at most `max`. `itemBytes` (1 or more) is the
+   * minimum size of an item. Throws if the remaining input is too short for that many items, so
+   * that a corrupt number cannot cause a large allocation.
    */
   items(what: string, max: number, itemBytes = 1): number {
     const start = this.#offset;

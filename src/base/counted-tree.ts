@@ -1,14 +1,14 @@
 /**
  * An ordered tree with O(log n) rank and position queries and O(1) clones, used for lock queues. It
- * is weight-balanced (Adams), with the parameters 3 and 2 that Hirai and Yamamoto proved sound in
- * 2011. Its nodes are immutable, so later changes do not affect a clone or a cursor.
+ * is weight-balanced (Adams), with the parameters 3 and 2 that Hirai and Yamamoto (2011) proved
+ * sound. Its nodes are immutable, so later changes do not affect a clone or a cursor.
  */
 interface Node<K, V> {
   readonly key: K;
   readonly value: V;
   readonly left: Node<K, V> | null;
   readonly right: Node<K, V> | null;
-  /** Nodes in this subtree, itself included. */
+  /** The number of nodes in this subtree, including this node. */
   readonly size: number;
 }
 
@@ -22,7 +22,8 @@ export class CountedTree<K, V> {
   #root: Tree<K, V> = null;
 
   /**
-   * `compare` is a total order: negative, zero or positive as `a` is before, equal or after `b`.
+   * `compare` must define a total order. It returns a negative number if `a` sorts before `b`, zero
+   * if they are equal, and a positive number otherwise.
    */
   constructor(compare: (a: K, b: K) => number) {
     this.#compare = compare;
@@ -40,14 +41,14 @@ export class CountedTree<K, V> {
     return this.#find(key) !== null;
   }
 
-  /** Inserts or replaces. True when `key` is new. */
+  /** Inserts or replaces the value of `key`. Returns true if the key is new. */
   set(key: K, value: V): boolean {
     const before = this.size;
     this.#root = insert(this.#root, key, value, this.#compare);
     return this.size > before;
   }
 
-  /** True if `key` was there. */
+  /** Removes `key`. Returns true if the key was in the tree. */
   delete(key: K): boolean {
     if (!this.has(key)) return false;
     this.#root = remove(this.#root, key, this.#compare);
@@ -58,7 +59,7 @@ export class CountedTree<K, V> {
     this.#root = null;
   }
 
-  /** How many keys are before `key`, which need not be in the tree. */
+  /** Returns the number of keys that sort before `key`. `key` does not have to be in the tree. */
   rank(key: K): number {
     let node = this.#root;
     let before = 0;
@@ -75,12 +76,12 @@ export class CountedTree<K, V> {
     return before;
   }
 
-  /** The value at `position`, 0 being the first; undefined outside. */
+  /** Returns the value at the zero-based `position`, or undefined if it is out of range. */
   at(position: number): V | undefined {
     return nodeAt(this.#root, position)?.value;
   }
 
-  /** The key at `position`, 0 being the first; undefined outside. */
+  /** Returns the key at the zero-based `position`, or undefined if it is out of range. */
   keyAt(position: number): K | undefined {
     return nodeAt(this.#root, position)?.key;
   }
@@ -90,7 +91,7 @@ export class CountedTree<K, V> {
     return TreeCursor.at(this.#root, position);
   }
 
-  /** A copy in O(1). Changes to one tree do not affect the other. */
+  /** Returns a copy in O(1). Changes to one tree do not affect the other. */
   clone(): CountedTree<K, V> {
     const copy = new CountedTree<K, V>(this.#compare);
     copy.#root = this.#root;
@@ -113,7 +114,10 @@ export class CountedTree<K, V> {
  * c = tree.cursorAt(0); !c.done; c.next()) use(c.key, c.value)`.
  */
 export class TreeCursor<K, V> {
-  /** The unvisited nodes whose left subtrees are finished. The last is the current node. */
+  /**
+   * A stack of the nodes that are still to be visited and whose left subtrees are finished. The
+   * current node is on top.
+   */
   readonly #path: Node<K, V>[] = [];
 
   static at<K, V>(root: Node<K, V> | null, position: number): TreeCursor<K, V> {
@@ -210,7 +214,8 @@ function remove<K, V>(node: Tree<K, V>, key: K, compare: (a: K, b: K) => number)
   if (order > 0) return balance(node.key, node.value, node.left, remove(node.right, key, compare));
   if (node.left === null) return node.right;
   if (node.right === null) return node.left;
-  // Replaced by the neighbour from the heavier side, so that at most one rotation follows.
+  // Replace the deleted node with its neighbour from the larger subtree, so that rebalancing needs
+  // at most one rotation.
   if (node.left.size > node.right.size) {
     const last = extreme(node.left, "right");
     return balance(last.key, last.value, withoutLast(node.left), node.right);
@@ -235,7 +240,10 @@ function withoutLast<K, V>(node: Node<K, V>): Tree<K, V> {
   return balance(node.key, node.value, node.left, withoutLast(node.right));
 }
 
-/** Joins two subtrees of which one may have changed by one node, with a rotation if need be. */
+/**
+ * Joins two subtrees under a new node, and rotates if they are out of balance. One of the subtrees
+ * may have grown or shrunk by one node.
+ */
 function balance<K, V>(key: K, value: V, left: Tree<K, V>, right: Tree<K, V>): Node<K, V> {
   const l = sizeOf(left) + 1;
   const r = sizeOf(right) + 1;

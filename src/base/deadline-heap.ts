@@ -1,8 +1,10 @@
 /**
- * A binary heap of deadlines by (deadline, id), with an index by id, so that a deadline can be
- * changed or removed in O(log n). Ids of one heap are all strings or all numbers; equal deadlines
- * are ordered by `<` on ids, whatever the history. Not copy-on-write: if deadlines are part of a
- * snapshot, the heap is rebuilt from it.
+ * A binary heap of deadlines. It is also indexed by ID, so a deadline can be changed or removed in
+ * O(log n). The IDs in one heap must be all strings or all numbers. Equal deadlines are ordered by
+ * ID (with `<`), regardless of the order of insertion.
+ *
+ * The heap is not copy-on-write. If deadlines are part of a snapshot, the heap is rebuilt from that
+ * snapshot.
  */
 import { assert } from "./assert.js";
 
@@ -19,13 +21,13 @@ export class DeadlineHeap<Id extends string | number> {
     return this.#places.has(id);
   }
 
-  /** The deadline of `id`, or undefined. */
+  /** Returns the deadline of `id`, or undefined if `id` is not in the heap. */
   deadlineOf(id: Id): number | undefined {
     const place = this.#places.get(id);
     return place === undefined ? undefined : this.#deadlines[place];
   }
 
-  /** Inserts `id`, or moves it to another deadline. */
+  /** Inserts `id`, or changes its deadline if it is already in the heap. */
   set(id: Id, deadline: number): void {
     const place = this.#places.get(id);
     if (place === undefined) {
@@ -37,7 +39,7 @@ export class DeadlineHeap<Id extends string | number> {
     }
   }
 
-  /** True when `id` was there. */
+  /** Removes `id`. Returns true if it was in the heap. */
   delete(id: Id): boolean {
     const place = this.#places.get(id);
     if (place === undefined) return false;
@@ -49,17 +51,20 @@ export class DeadlineHeap<Id extends string | number> {
     return true;
   }
 
-  /** The id of the least (deadline, id); undefined if empty. */
+  /** Returns the ID with the earliest deadline, or undefined if the heap is empty. */
   nextId(): Id | undefined {
     return this.#ids[0];
   }
 
-  /** The least deadline, or Infinity when empty. */
+  /** Returns the earliest deadline, or Infinity if the heap is empty. */
   nextDeadline(): number {
     return this.#deadlines[0] ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Removes the least one if its deadline is at or before `now`. Returns its id, or undefined. */
+  /**
+   * Removes the earliest entry and returns its ID, if its deadline is at or before `now`. Otherwise
+   * returns undefined.
+   */
   popDue(now: number): Id | undefined {
     const id = this.#ids[0];
     if (id === undefined || this.nextDeadline() > now) return undefined;

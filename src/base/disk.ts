@@ -1,10 +1,11 @@
 /**
- * The Disk port, which is the part of a file system that storage needs. It guarantees only what
- * POSIX does: written bytes are durable after a sync of the file, and a created, renamed or removed
- * name is durable after a sync of its directory. src/server/disk is the real implementation, and
- * src/testing/memory-disk injects faults. Every operation completes asynchronously and exactly
- * once, unless its name ends in "Now". A crashed or closed disk may never complete pending
- * operations.
+ * The Disk port, which provides the file system operations that storage needs. It guarantees only
+ * what POSIX guarantees. Written bytes are durable after the file is synced. Creating, renaming or
+ * removing a file is durable after its directory is synced.
+ *
+ * Every operation completes asynchronously and exactly once, unless its name ends in "Now". A
+ * crashed or closed disk may never complete pending operations. src/server/disk is the real
+ * implementation, and src/testing/memory-disk injects faults.
  */
 
 export const DISK_ERROR_CODE = {
@@ -12,28 +13,30 @@ export const DISK_ERROR_CODE = {
   exists: "EXISTS",
   /** No space is left on the device, or the quota is used up. */
   full: "FULL",
-  /** The process or the file system does not let the file grow further. */
+  /** The file has reached a size limit of the process or of the file system. */
   tooLarge: "TOO_LARGE",
-  /** Another process holds the directory. */
+  /** Another process has locked the directory. */
   locked: "LOCKED",
   denied: "DENIED",
   /** The process or the system has reached its limit of open files and sockets. */
   descriptors: "DESCRIPTORS",
-  /** The device failed, or any other error. Unsynced data may be lost. */
+  /**
+   * The device failed, or an error occurred that has no code of its own. Unsynced data may be lost.
+   */
   io: "IO",
 } as const;
 export type DiskErrorCode = (typeof DISK_ERROR_CODE)[keyof typeof DISK_ERROR_CODE];
 
 export interface DiskError {
   readonly code: DiskErrorCode;
-  /** The file or directory concerned. */
+  /** The path of the affected file or directory. */
   readonly path: string;
-  /** The system's message. */
+  /** The error message from the operating system. */
   readonly message: string;
 }
 
 export type DiskDone = (error: DiskError | null) => void;
-/** `value` is null exactly when `error` is not. */
+/** The completion callback of an operation. Exactly one of `error` and `value` is null. */
 export type DiskResult<T> = (error: DiskError | null, value: T | null) => void;
 
 /**
@@ -44,50 +47,55 @@ export type DiskResult<T> = (error: DiskError | null, value: T | null) => void;
 export type OpenMode = "read" | "create" | "createSynced";
 
 /**
- * An open file. Positions and lengths are in bytes, up to 2^53-1. The buffers belong to the disk
- * until the completion.
+ * An open file. Positions and lengths are in bytes, up to 2^53-1. The caller must not touch a
+ * buffer until the operation that uses it has completed.
  */
 export interface DiskFile {
   readonly path: string;
   size(done: DiskResult<number>): void;
   /**
-   * Fills `into` from `position`; the value is the number of bytes read, which is less only at the
-   * end.
+   * Reads from `position` into `into`, and reports the number of bytes read. Fewer bytes than
+   * requested are read only at the end of the file.
    */
   read(into: Uint8Array, position: number, done: DiskResult<number>): void;
   /**
-   * Writes all parts one after the other from `position`. On failure any part of it may be written.
+   * Writes the parts consecutively, starting at `position`. After a failure, any portion of the
+   * data may have been written.
    */
   write(parts: readonly Uint8Array[], position: number, done: DiskDone): void;
-  /** Makes everything durable that was written before the call (fdatasync). */
+  /** Makes all earlier writes durable (fdatasync). */
   sync(done: DiskDone): void;
-  /** Writes, and syncs if the write has succeeded. */
+  /** Writes the parts, then syncs the file if the write succeeded. */
   writeAndSync(parts: readonly Uint8Array[], position: number, done: DiskDone): void;
   /** Like `writeAndSync`, but blocks the calling thread. */
   writeAndSyncNow(parts: readonly Uint8Array[], position: number): DiskError | null;
-  /** Call this once, when no operation is pending. It does not sync the file. */
+  /** Closes the file without syncing it. Call this once, when no operation is pending. */
   close(done: DiskDone): void;
 }
 
 export interface DirectoryLock {
-  /** Call it once, with nothing in progress in the directory. */
+  /** Releases the lock. Call this once, when no operation in the directory is in progress. */
   release(done: () => void): void;
 }
 
 export interface Disk {
   /**
-   * Creates the directory and its parents; existing ones are no error. Durable when it completes.
+   * Creates the directory and any missing parents, and makes them durable before it completes. It
+   * is not an error if the directory already exists.
    */
   makeDirectory(path: string, done: DiskDone): void;
-  /** Locks the directory against every other process, until released or until this process dies. */
+  /** Locks the directory exclusively, until the lock is released or this process exits. */
   lock(directory: string, done: DiskResult<DirectoryLock>): void;
-  /** The names of the files in the directory, in no order. */
+  /** Lists the names of the files in the directory, in no particular order. */
   list(directory: string, done: DiskResult<readonly string[]>): void;
-  /** Makes the names in the directory durable. */
+  /** Syncs the directory, which makes the creation, renaming and removal of its files durable. */
   syncDirectory(directory: string, done: DiskDone): void;
   open(path: string, mode: OpenMode, done: DiskResult<DiskFile>): void;
-  /** Atomic; an existing file named `to` is replaced. Both are in the same directory. */
+  /**
+   * Renames a file atomically, replacing `to` if it exists. Both paths must be in the same
+   * directory.
+   */
   rename(from: string, to: string, done: DiskDone): void;
-  /** Removes the name; a process that has the file open can go on reading it. */
+  /** Unlinks the file. A process that has the file open can still read it. */
   remove(path: string, done: DiskDone): void;
 }

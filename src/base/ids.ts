@@ -1,6 +1,6 @@
 /**
- * Branded ids. The brand exists for the compiler only; at run time an id is a number or a string.
- * The constructors assert the range of new values and of results of arithmetic.
+ * Branded ID types. The brand exists only at compile time, so at run time an ID is a plain number
+ * or string. The constructor functions assert that a new or computed value is in range.
  */
 import { assert } from "./assert.js";
 
@@ -11,9 +11,9 @@ export type Branded<T, Name extends string> = T & { readonly [brand]: Name };
 export type Term = Branded<number, "Term">;
 /** A position in the replicated log: 0 is before the first entry. */
 export type LogIndex = Branded<number, "LogIndex">;
-/** A node of the cluster: a positive integer below 2^53, shown to people as lowercase hex. */
+/** The ID of a node: a positive integer below 2^53, displayed as lowercase hex. */
 export type NodeId = Branded<number, "NodeId">;
-/** A lease: lowercase hex without leading zeros, at most 63 bits. */
+/** The ID of a lease: lowercase hex without leading zeros, at most 63 bits. */
 export type LeaseId = Branded<string, "LeaseId">;
 
 /** True for integers from 0 to 2^53-1. */
@@ -33,7 +33,7 @@ export function nodeId(value: number): NodeId {
   return count(value, "a node id") as NodeId;
 }
 
-/** A node id as shown to people and in URLs: lowercase hex. */
+/** Formats a node ID as lowercase hex, for display and for URLs. */
 export const formatNodeId = (id: NodeId): string => id.toString(16);
 
 const LEASE_ID_FORM = /^[1-9a-f][0-9a-f]{0,15}$/;

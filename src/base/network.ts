@@ -7,22 +7,22 @@
 import type { Cancel } from "./ports.js";
 
 export interface Address {
-  /** An IP literal or a name. */
+  /** An IP address or a host name. */
   readonly host: string;
-  /** 0…65535; for listening, 0 means any free port. */
+  /** 0 to 65535. When listening, 0 selects any free port. */
   readonly port: number;
 }
 
 export const NETWORK_ERROR_CODE = {
   /** Nothing is listening at that address. */
   refused: "REFUSED",
-  /** No answer in time. */
+  /** The connection attempt timed out. */
   timeout: "TIMEOUT",
-  /** The name or the host cannot be reached. */
+  /** The name cannot be resolved, or the host cannot be reached. */
   unreachable: "UNREACHABLE",
   /** Another socket listens on that address. */
   inUse: "IN_USE",
-  /** The system does not allow it. */
+  /** The operating system denied permission. */
   denied: "DENIED",
   failed: "FAILED",
 } as const;
@@ -31,13 +31,15 @@ export type NetworkErrorCode = (typeof NETWORK_ERROR_CODE)[keyof typeof NETWORK_
 export interface NetworkError {
   readonly code: NetworkErrorCode;
   readonly address: Address;
-  /** The system's message. */
+  /** The error message from the operating system. */
   readonly message: string;
 }
 
 /**
- * Why a connection closed. `ended` means that the other side closed it or exited (FIN), `reset`
- * that it was aborted or the network failed, and `local` that this side closed it.
+ * The reason why a connection closed:
+ * - `ended`: the other side closed the connection or exited (FIN).
+ * - `reset`: the connection was aborted, or the network failed.
+ * - `local`: this side closed the connection.
  */
 export type CloseReason = "ended" | "reset" | "local";
 
@@ -47,7 +49,10 @@ export interface ConnectionEvents {
   received(chunk: Uint8Array): void;
   /** Reports that the send buffer is empty again, after a `write` that returned false. */
   drained(): void;
-  /** The last event, exactly once, also after `close` and `destroy`. */
+  /**
+   * Reports that the connection has closed. This is always the last event. It is delivered exactly
+   * once, even after `close` or `destroy`.
+   */
   closed(reason: CloseReason): void;
 }
 
@@ -64,14 +69,17 @@ export interface Connection {
    * closed.
    */
   write(parts: readonly Uint8Array[]): boolean;
-  /** Written bytes that are still in this process. */
+  /** The number of written bytes that are still buffered in this process. */
   readonly bufferedBytes: number;
-  /** Suspends `received` events, and therefore also `ended`, until `resume` is called. */
+  /**
+   * Suspends `received` events until `resume` is called. A close by the other side (`ended`) is not
+   * reported during the pause either.
+   */
   pause(): void;
   resume(): void;
-  /** Sends pending data, then closes. Nothing is received any more. */
+  /** Sends pending data, then closes the connection. No more data is received. */
   close(): void;
-  /** Closes at once; pending data is lost. Nothing is received any more. */
+  /** Closes the connection immediately and discards pending data. No more data is received. */
   destroy(): void;
 }
 
@@ -84,8 +92,8 @@ export interface Listener {
 
 export interface Network {
   /**
-   * Listens; `accepted` is called for each incoming connection. One of the two arguments of `done`
-   * is null.
+   * Starts listening, and calls `accepted` for each incoming connection. `done` receives either an
+   * error or the listener, and its other argument is null.
    */
   listen(
     address: Address,
@@ -93,8 +101,8 @@ export interface Network {
     done: (error: NetworkError | null, listener: Listener | null) => void,
   ): void;
   /**
-   * Connects within `timeoutMs`. One of the two arguments of `done` is null. It is not called after
-   * a cancel.
+   * Opens a connection, with a timeout of `timeoutMs`. `done` receives either an error or the
+   * connection, and its other argument is null. `done` is not called if the attempt is cancelled.
    */
   connect(
     to: Address,

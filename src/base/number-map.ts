@@ -1,16 +1,21 @@
 /**
- * An unordered map from numbers to values, without iteration, for short-lived entries on the hot
- * path. V8's Map is unsuitable there, because it links each outgrown table to its successor. Once
- * one table is in the old generation, every later entry is retained until the next full collection,
- * which was measured to cost ten times the CPU for a small map under churn. This map releases
- * deleted entries immediately.
+ * An unordered map from numbers to values, for short-lived entries on the hot path. It does not
+ * support iteration, and it releases deleted entries immediately.
+ *
+ * V8's Map is unsuitable for such entries, because it links each outgrown hash table to its
+ * successor. Once one of those tables is in the old generation, every later entry is retained until
+ * the next full garbage collection. For a small map with frequent changes, that was measured to
+ * cost ten times the CPU.
  */
 import { assert } from "./assert.js";
 
 const SMALLEST = 16;
 const EMPTY = -1;
 
-/** Open addressing, at most half full; a deletion moves later entries back. */
+/**
+ * Uses open addressing in a table that is at most half full. A deletion shifts later entries back
+ * to fill the gap.
+ */
 export class NumberMap<T> {
   #keys: number[] = new Array<number>(SMALLEST).fill(EMPTY);
   #values: (T | undefined)[] = new Array<T | undefined>(SMALLEST).fill(undefined);
@@ -53,7 +58,7 @@ export class NumberMap<T> {
     this.#size = 0;
   }
 
-  /** The index of the key, or the empty slot where it would be. */
+  /** Returns the slot that contains `key`, or the empty slot where `key` would be inserted. */
   #placeOf(key: number): number {
     const keys = this.#keys;
     const mask = keys.length - 1;
@@ -64,7 +69,7 @@ export class NumberMap<T> {
     return at;
   }
 
-  /** Moves entries back that were displaced by the deleted one. */
+  /** Fills the slot of a deleted entry by shifting back the entries that had probed past it. */
   #closeUp(emptied: number): void {
     const keys = this.#keys;
     const values = this.#values;
@@ -96,7 +101,10 @@ export class NumberMap<T> {
   }
 }
 
-/** Consecutive numbers are neighbours; others are spread by their upper bits as well. */
+/**
+ * Returns the preferred slot for `key`. Consecutive keys get neighbouring slots. The upper bits are
+ * mixed in to spread out other keys.
+ */
 function home(key: number, mask: number): number {
   const upper = key > 0xffff_ffff ? Math.floor(key / 0x1_0000_0000) : 0;
   return ((key ^ (key >>> 16) ^ Math.imul(upper, 0x9e37_79b1)) >>> 0) & mask;

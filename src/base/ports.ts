@@ -1,47 +1,60 @@
 /**
- * The interfaces through which modules use the system. The server provides the real ones, the
- * simulator and the tests their own. Disk and Network have separate files.
+ * The interfaces through which modules access the system. The server provides the real
+ * implementations, while the simulator and the tests provide their own. The Disk and Network
+ * interfaces are in separate files.
  */
 
-/** Cancels the operation that returned it. Does nothing if called again or too late. */
+/**
+ * Cancels the operation that returned this function. Does nothing if the operation has already
+ * finished or been cancelled.
+ */
 export type Cancel = () => void;
 
 export interface Clock {
-  /** Milliseconds since an arbitrary start of this process; never goes back; may be fractional. */
+  /**
+   * Returns the milliseconds since an arbitrary starting point in this process. The value never
+   * decreases and may be fractional.
+   */
   monotonicMs(): number;
-  /** Milliseconds since 1970 by the machine's wall clock. For display and schedules only. */
+  /**
+   * Returns the wall-clock time in milliseconds since 1970. Use it only for display and schedules.
+   */
   wallMs(): number;
   /**
-   * Calls back once, not before `delayMs` (0 … 2^31-1) have passed, in a separate event-loop
+   * Runs the callback once, after at least `delayMs` (0 to 2^31-1), in a later event-loop
    * iteration.
    */
   after(delayMs: number, callback: () => void): Cancel;
 }
 
-/** A stream of random integers. Each purpose has its own stream, so that they are independent. */
+/**
+ * A stream of random integers. Each use of randomness gets its own stream, so that one use cannot
+ * affect another.
+ */
 export interface Random {
-  /** An integer from 0 to bound-1; `bound` from 1 to 2^48. */
+  /** Returns an integer from 0 to `bound` - 1. `bound` must be from 1 to 2^48. */
   below(bound: number): number;
 }
 
 /**
- * Text and bytes. A *byte string* is a JavaScript string of code units 0–255, one per byte. Keys
- * and values have this form (a million 32-byte values cost a third of what byte arrays cost).
+ * Converts between text and bytes. A *byte string* is a JavaScript string with one code unit
+ * (0–255) per byte. Keys and values are stored as byte strings, because a million 32-byte values
+ * take only a third of the memory that they would take as byte arrays.
  */
 export interface Bytes {
-  /** A zeroed array with its own memory, never a view of a pool. */
+  /** Allocates a zero-filled array with its own memory. The array is never a view into a pool. */
   allocate(length: number): Uint8Array;
-  /** The bytes from `start` to `end` as a byte string. */
+  /** Returns the bytes from `start` to `end` as a byte string. */
   latin1Read(from: Uint8Array, start: number, end: number): string;
-  /** Writes a byte string at `offset`; the caller has made sure that it fits. */
+  /** Writes a byte string at `offset`. The caller must ensure that the string fits. */
   latin1Write(into: Uint8Array, offset: number, text: string): void;
-  /** Text to the byte string of its UTF-8 form. Lone surrogates become U+FFFD. */
+  /** Encodes text as UTF-8 and returns a byte string. Lone surrogates become U+FFFD. */
   utf8Encode(text: string): string;
-  /** The byte string's text, or null when it is not valid UTF-8. */
+  /** Decodes a byte string as UTF-8. Returns null if it is not valid UTF-8. */
   utf8Decode(bytes: string): string | null;
 }
 
-/** Cryptography for users and tokens. */
+/** The cryptographic functions that passwords and tokens need. */
 export interface Secrets {
   /** Generates a secret of 43 random characters (256 bits). */
   draw(): string;
@@ -52,12 +65,18 @@ export interface Secrets {
    * `hash` has at most 512 characters.
    */
   hashPassword(password: string, done: (hash: string) => void): void;
-  /** Checks a password against a hash. An empty hash takes just as long and never matches. */
+  /**
+   * Checks a password against a hash. An empty hash never matches, but checking it takes as long as
+   * checking a real hash.
+   */
   checkPassword(password: string, hash: string, done: (fits: boolean) => void): void;
 }
 
 export interface Checksum {
-  /** CRC-32 (IEEE) of `bytes`, continued from `seed` (default 0); an unsigned 32-bit integer. */
+  /**
+   * Returns the CRC-32 (IEEE) of `bytes` as an unsigned 32-bit integer. To continue an earlier
+   * checksum, pass it as `seed` (default 0).
+   */
   crc32(bytes: Uint8Array, seed?: number): number;
 }
 
@@ -67,9 +86,11 @@ export type TurnStage = (typeof STAGE)[keyof typeof STAGE];
 
 export interface EndOfTurn {
   /**
-   * Calls back once at the end of the event-loop iteration, after all ready input has been handled.
-   * `stage` defaults to the first stage. If this is called from such a callback, the new callback
-   * runs in the same iteration only if its stage is later, and otherwise in the next iteration.
+   * Runs the callback once at the end of the event-loop iteration, after all available input has
+   * been handled. `stage` defaults to the first stage.
+   *
+   * A scheduled callback may schedule another callback. The new callback runs in the same iteration
+   * if it belongs to a later stage. Otherwise it runs in the next iteration.
    */
   schedule(callback: () => void, stage?: TurnStage): void;
 }

@@ -1,8 +1,8 @@
 /**
- * A seeded generator of integers: xoshiro128** (Blackman and Vigna, 2018), seeded by splitmix32,
- * all in 32-bit integer arithmetic, so that a seed gives the same numbers on every machine. Not for
- * secrets. Used by the simulator, the tests and raft's election timeouts, with one stream for each
- * purpose.
+ * A seeded generator of random integers: xoshiro128** (Blackman and Vigna, 2018), seeded by
+ * splitmix32. It uses only 32-bit integer arithmetic, so a seed produces the same numbers on every
+ * machine. Do not use it for secrets. The simulator, the tests and Raft's election timeouts use it,
+ * with a separate stream for each purpose.
  */
 import { assert } from "./assert.js";
 import type { Random } from "./ports.js";
@@ -26,7 +26,8 @@ export class SeededRandom implements Random {
     this.#a = next();
     this.#b = next();
     this.#c = next();
-    this.#d = next() | 1; // The state must not be all zero, which is a fixed point.
+    // The state must not be all zeros, because the generator would never leave that state.
+    this.#d = next() | 1;
   }
 
   /** An integer from 0 to 2^32-1. */
@@ -53,7 +54,7 @@ export class SeededRandom implements Random {
     }
   }
 
-  /** True in `numerator` of `denominator` cases. */
+  /** Returns true with the probability `numerator` / `denominator`. */
   chance(numerator: number, denominator: number): boolean {
     return this.below(denominator) < numerator;
   }

@@ -1,6 +1,6 @@
 /**
- * A FIFO queue in an array that doubles as needed. If it has a limit, a push beyond it is refused,
- * and the caller decides what that means. No removal in the middle.
+ * A FIFO queue, stored in an array that doubles in size as needed. If the queue has a limit and is
+ * full, `push` fails and the caller decides what to do. Items cannot be removed from the middle.
  */
 import { assert } from "./assert.js";
 
@@ -8,12 +8,14 @@ const SMALLEST = 8;
 
 export class Ring<T> {
   readonly #bound: number;
-  /** Its length is a power of two, so that indexes wrap with a mask. */
+  /**
+   * The length of this array is a power of two, so that indexes can wrap around with a bit mask.
+   */
   #slots: (T | undefined)[];
   #head = 0;
   #length = 0;
 
-  /** `bound`: the maximum number of items; default: no limit. */
+  /** `bound` is the maximum number of items. By default there is no limit. */
   constructor(bound: number = Number.POSITIVE_INFINITY) {
     assert(bound >= 1, "a ring's bound must be at least 1");
     this.#bound = bound;
@@ -37,7 +39,7 @@ export class Ring<T> {
     return true;
   }
 
-  /** Removes and returns the oldest item; undefined if empty. */
+  /** Removes and returns the oldest item, or returns undefined if the ring is empty. */
   shift(): T | undefined {
     if (this.#length === 0) return undefined;
     const item = this.#slots[this.#head];
@@ -47,7 +49,7 @@ export class Ring<T> {
     return item;
   }
 
-  /** Removes and returns the newest item; undefined if empty. */
+  /** Removes and returns the newest item, or returns undefined if the ring is empty. */
   pop(): T | undefined {
     if (this.#length === 0) return undefined;
     this.#length--;
@@ -62,7 +64,7 @@ export class Ring<T> {
     return this.#length === 0 ? undefined : this.#slots[this.#head];
   }
 
-  /** The item at `position`, 0 being the oldest; undefined outside. */
+  /** Returns the item at `position` (0 is the oldest), or undefined if it is out of range. */
   at(position: number): T | undefined {
     if (position < 0 || position >= this.#length) return undefined;
     return this.#slots[(this.#head + position) & (this.#slots.length - 1)];

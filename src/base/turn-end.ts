@@ -20,8 +20,9 @@ export class TurnEnd {
   }
 
   /**
-   * Runs the stages in order. Callbacks that are added to a later stage run in this call too. All
-   * others wait for the next call, as do the remaining callbacks if one throws.
+   * Runs the stages in order. A callback that is added to a later stage during this call also runs
+   * in this call. Any other new callback waits for the next call. If a callback throws, the
+   * remaining callbacks also wait for the next call.
    */
   run(): void {
     for (let stage = 0; stage < this.#stages.length; stage += 1) {

@@ -1,7 +1,7 @@
 /**
  * The state of one node, and the transitions between roles. The handlers in election/, replication/
- * and reads/ operate on this state, and raft.ts is the interface. Nothing is sent from here.
- * Messages are put into `outbox`, or into `deferred` if they must wait for the disk.
+ * and reads/ operate on this state, and raft.ts is the public interface. This file never sends
+ * messages. It queues them in `outbox`, or in `deferred` if they must wait for a disk write.
  */
 import { assert } from "../base/assert.js";
 import { type LogIndex, logIndex, type NodeId, type Term, term } from "../base/ids.js";
@@ -36,9 +36,12 @@ export interface RaftStart {
   readonly configuration: Configuration;
   /** The index and term of the entry before `entries`. Both are 0 if the log is complete. */
   readonly snapshot: { readonly index: LogIndex; readonly term: Term };
-  /** Contiguous from `snapshot.index` + 1. May hold an uncommitted tail. */
+  /** The log entries, contiguous from `snapshot.index` + 1. The last entries may be uncommitted. */
   readonly entries: readonly Entry[];
-  /** The known commit index, at most the last entry. Defaults to the snapshot's index. */
+  /**
+   * The last known commit index, which must not exceed the index of the last entry. Defaults to the
+   * snapshot's index.
+   */
   readonly committed?: LogIndex;
   readonly options: RaftOptions;
   /** A random stream that only this node uses. */
@@ -72,24 +75,29 @@ export class Core {
   readonly forwarding: Forwarding;
 
   /**
-   * Ticks since the last message from a leader, granted vote or campaign. On a leader, ticks since
-   * the last CheckQuorum.
+   * Ticks since this node last heard from a leader, granted a vote or started a campaign. On a
+   * leader, ticks since the last CheckQuorum.
    */
   electionElapsed = 0;
   heartbeatElapsed = 0;
-  /** A follower campaigns when `electionElapsed` reaches it. */
+  /** The current election timeout. A follower campaigns when `electionElapsed` reaches it. */
   timeoutTicks = 0;
   /**
-   * Ticks until the pre-vote that follows a closed connection to the leader, or -1 if none is due.
+   * Ticks left until this node starts a pre-vote because its connection to the leader closed, or -1
+   * if no such pre-vote is scheduled.
    */
   failoverTicks = -1;
   /**
-   * Set when this node rejected a candidate with a shorter log and has no leader. It must then
-   * be able to campaign even if its own configuration does not list it as a voter: it may hold
-   * the only up-to-date log in reach. See test/raft/testdata/30-the-newest-log-is-a-learners.txt.
+   * Set when this node has no leader and has rejected a candidate with a shorter log. This node may
+   * then hold the only up-to-date log that is reachable. It must therefore be able to campaign,
+   * even if its own configuration does not list it as a voter. See
+   * test/raft/testdata/30-the-newest-log-is-a-learners.txt.
    */
   mustCampaign = false;
-  /** True if this node has withdrawn for another pre-candidate since it last followed a leader. */
+  /**
+   * True if this node has withdrawn its pre-vote in favour of another pre-candidate since it last
+   * followed a leader.
+   */
   hasYieldedPreVote = false;
   /** The cause of the last campaign, for log messages. */
   campaignCause: CampaignCause = "timeout";
@@ -102,10 +110,10 @@ export class Core {
   transferSent = false;
 
   /**
-   * The last index known to be durable, counting only Readys taken in this term, or 0 before the
-   * first has completed. Entries that were durable in an earlier term may have been overwritten
-   * since. Only a leader may rely on this value, because only a leader's log is never truncated
-   * within its term.
+   * The last log index that is known to be durable, or 0 if no write has completed in this term.
+   * Only Readys taken in this term count, because entries that were durable in an earlier term may
+   * have been overwritten since. Only a leader may rely on this value, because a follower's log can
+   * be truncated even within a term.
    */
   durable: LogIndex = logIndex(0);
   /** The greatest term known to be durable. */
@@ -116,7 +124,10 @@ export class Core {
   hardStateDirty = false;
   cutFrom: LogIndex | null = null;
   installed: SnapshotMetadata | null = null;
-  /** The index up to which this follower's log matches the leader's, if not yet acknowledged. */
+  /**
+   * The index that this follower still has to acknowledge to the leader, or null if there is none.
+   * The two logs match up to this index.
+   */
   acknowledge: LogIndex | null = null;
   snapshotRequests: SnapshotRequest[] = [];
   reads: ReadState[] = [];
@@ -131,7 +142,8 @@ export class Core {
     this.durableTerm = hardState.term;
     this.votedFor = hardState.votedFor;
     this.log = new MemoryLog(snapshot.index, snapshot.term, entries);
-    // A snapshot can become durable before its term does. The node cannot have voted in that term.
+    // A snapshot can become durable before its term is stored in the hard state. In that case the
+    // node cannot have voted in that term.
     if (this.log.lastTerm > this.term) this.enterTerm(this.log.lastTerm, null);
     assert(this.log.lastTerm <= this.term, "a node's term is not behind its log");
     this.membership = new Membership(snapshot.index, start.configuration);
@@ -152,8 +164,8 @@ export class Core {
   }
 
   /**
-   * A node may campaign without being a voter, but its own vote then does not count (thesis section
-   * 4.2.2).
+   * True if this node may campaign. A node can campaign without being a voter, but its own vote
+   * then does not count (thesis section 4.2.2).
    */
   get mayCampaign(): boolean {
     return this.mustCampaign || this.membership.mayVoteAfter(this.log.committed, this.id);
@@ -169,22 +181,22 @@ export class Core {
     return this.holdsFor(this.tracker.reachableOf);
   }
 
-  /** True if a quorum has the property. */
+  /** True if `property` is true for a quorum of the voters. */
   holdsFor(property: (id: NodeId) => boolean): boolean {
     return verdict(this.membership.voters, property) === "won";
   }
 
   /**
-   * True if this node has a leader, or is a leader that can reach a quorum. Such a node rejects
-   * candidates, so that a node that has merely lost its connection to the leader cannot depose it
-   * (thesis section 4.2.3).
+   * True if this node has a leader, or is itself a leader that can reach a quorum. Such a node
+   * rejects candidates. This prevents a node that has merely lost its own connection to the leader
+   * from deposing that leader (thesis section 4.2.3).
    */
   get hearsLeader(): boolean {
     if (this.isLeader) return this.reachesQuorum;
     return this.leader !== null && this.electionElapsed < this.options.electionTicksMin;
   }
 
-  /** Picks a new random timeout. Called on each change of role and after each timeout. */
+  /** Picks a new random election timeout. Called on each change of role and after each timeout. */
   drawTimeout(): void {
     const { electionTicksMin, electionTicksMax } = this.options;
     this.electionElapsed = 0;
@@ -213,7 +225,7 @@ export class Core {
     this.votes.record(this.id, true);
   }
 
-  /** Campaigns in the next term. Its own vote counts once it is durable. */
+  /** Starts an election in the next term. This node's own vote counts once the vote is durable. */
   becomeCandidate(): void {
     assert(this.role !== "leader", "a leader does not campaign");
     this.leaveRole();
@@ -254,7 +266,7 @@ export class Core {
     this.failoverTicks = -1;
   }
 
-  /** Sets the leader. Reads that were forwarded to the previous leader fail. */
+  /** Records the new leader. Reads that were forwarded to the previous leader fail. */
   follow(leader: NodeId | null): void {
     if (leader !== null) {
       this.mustCampaign = false;
@@ -312,7 +324,7 @@ export class Core {
     if (this.notice(entry)) this.membershipChanged();
   }
 
-  /** Truncates the log from `index` on, because the leader's entries conflict with it. */
+  /** Removes the entries from `index` on, because they conflict with the leader's entries. */
   cutLog(index: LogIndex): void {
     assert(!this.isLeader, "a leader's log is never cut");
     if (index <= this.log.submittedToStorage) {
@@ -332,7 +344,10 @@ export class Core {
     this.tracker.setNodes(this.membership.nodes, this.log.lastIndex);
   }
 
-  /** Counts the leader's own durable entries like a follower's acknowledgement. */
+  /**
+   * Updates the leader's own progress from its durable entries, as if it were a follower that had
+   * acknowledged them.
+   */
   countOwnLog(): void {
     const own = this.tracker.find(this.id);
     if (own === undefined) return;

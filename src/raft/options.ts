@@ -1,17 +1,21 @@
 /**
- * The settings of a Raft node. Units are in the names; the caller defines the length of a tick (20
- * ms in Holdfast).
+ * The settings of a Raft node. Each name includes the unit. The caller defines the length of a
+ * tick, which is 20 ms in Holdfast.
  */
 import { assert } from "../base/assert.js";
 
 export interface RaftOptions {
   readonly heartbeatTicks: number;
   /**
-   * Also the interval of CheckQuorum, the time for which followers protect a leader, and the
-   * timeout of a leadership transfer.
+   * The minimum election timeout. It is also used as the interval of CheckQuorum, as the timeout of
+   * a leadership transfer, and as the time for which a follower rejects candidates after hearing
+   * from its leader.
    */
   readonly electionTicksMin: number;
-  /** Timeouts are drawn from min to max, both included. */
+  /**
+   * The maximum election timeout. Each timeout is random, from the minimum to the maximum
+   * inclusive.
+   */
   readonly electionTicksMax: number;
   /** The maximum delay before a pre-vote when the connection to the leader has closed. */
   readonly failoverTicksMax: number;
@@ -20,22 +24,26 @@ export interface RaftOptions {
   /** The maximum number of entries that are in flight to one follower. */
   readonly windowEntries: number;
   readonly windowBytes: number;
-  /** If more of the log than this is not applied here yet, `propose` refuses with "full". */
+  /** The limit on unapplied entries in this node's log. Above it, `propose` fails with "full". */
   readonly unappliedBytes: number;
-  /** Applied entries kept in memory for lagging followers. */
+  /** The size of the applied entries that are kept in memory for lagging followers. */
   readonly tailBytes: number;
   /**
-   * The maximum size of the entries that are kept for lagging followers, if they have responded
-   * recently or are receiving a snapshot and will need the entries after it.
+   * The maximum size of the entries that are kept for a lagging follower. It applies if the
+   * follower has responded recently, or if it is receiving a snapshot and will need the entries
+   * that follow the snapshot.
    */
   readonly laggingTailBytes: number;
   /**
-   * How long entries are kept for a follower that does not respond, in case it is restarting.
-   * Without them it would need a snapshot, and a follower whose heap cannot hold two copies of the
-   * state must restart to load one.
+   * How long the leader keeps entries for an unresponsive follower, in case the follower is
+   * restarting. Without those entries the follower would need a snapshot. Loading a snapshot forces
+   * another restart if the follower's heap cannot hold two copies of the state.
    */
   readonly awayTicks: number;
-  /** The maximum size of the committed entries in one Ready, which always contains at least one. */
+  /**
+   * The maximum size of the committed entries in one Ready. A single larger entry is still
+   * returned.
+   */
   readonly committedBytes: number;
 }
 

@@ -32,21 +32,22 @@ import { isReady, takeReady } from "./take.js";
 import { answerStale, entersTerm } from "./terms.js";
 
 /**
- * The position of a proposal in the log. It is committed when an entry of this term commits there.
+ * The position of a proposal in the log. The proposal is committed when an entry with this term is
+ * committed at this index.
  */
 export interface Proposed {
   readonly index: LogIndex;
   readonly term: Term;
 }
 
-/** A refused proposal has had no effect and never will. */
+/** The reason why a proposal was rejected. A rejected proposal never takes effect. */
 export type ProposalRefusal =
   | "not-leader"
-  /** This node leads, but knows that it has lost its connections to a quorum. */
+  /** This node is the leader, but knows that it has lost its connections to a quorum. */
   | "no-quorum"
   /** This node is transferring its leadership. */
   | "transferring"
-  /** Too many bytes of the log are not applied yet. */
+  /** The log contains too many bytes that have not been applied yet. */
   | "full";
 
 export type ConfigurationRefusal =
@@ -65,10 +66,10 @@ export interface RaftStatus extends Leadership {
   readonly committed: LogIndex;
   readonly applied: LogIndex;
   readonly lastIndex: LogIndex;
-  /** The entry before the first one in memory. */
+  /** The index just before the first entry that is in memory. */
   readonly baseIndex: LogIndex;
   readonly transferee: NodeId | null;
-  /** Why this node campaigned last. */
+  /** The cause of this node's last campaign. */
   readonly campaignCause: CampaignCause;
 }
 
@@ -83,8 +84,9 @@ export class Raft {
   }
 
   /**
-   * Takes a message from a peer, as returned by `decodeMessage`, or the report that a snapshot has
-   * been received and is durable. Messages for other nodes and invalid ones are dropped.
+   * Handles a message from a peer, as returned by `decodeMessage`. Also handles the `snapshot`
+   * message, which reports that a received snapshot is durable. Drops messages that are invalid or
+   * addressed to another node.
    */
   step(message: Message): void {
     const { core } = this;
@@ -102,7 +104,7 @@ export class Raft {
     }
   }
 
-  /** The message has this node's own term, except for pre-votes. */
+  /** Passes a message to its handler. Except for pre-votes, its term equals this node's term. */
   private dispatch(message: Exclude<Message, { type: "snapshot" }>): void {
     const { core } = this;
     switch (message.type) {
@@ -148,7 +150,7 @@ export class Raft {
     }
   }
 
-  /** A message from the leader of this term has arrived. */
+  /** Called when a message arrives from the leader of the current term. */
   private leaderSeen(leader: NodeId): void {
     const { core } = this;
     assert(!core.isLeader, "a term has one leader");
@@ -159,12 +161,18 @@ export class Raft {
     core.failoverTicks = -1;
   }
 
-  /** A tick has passed. A gap in the ticks counts as at most one heartbeat. */
+  /**
+   * Advances the clock by one tick. After a pause, the caller must make up for at most one
+   * heartbeat interval of missed ticks.
+   */
   tick(): void {
     tick(this.core);
   }
 
-  /** Campaigns now, beginning with a pre-vote. For tests and the first start of a cluster. */
+  /**
+   * Starts a campaign immediately, beginning with a pre-vote. Used by tests and when a cluster
+   * first starts.
+   */
   campaign(): void {
     if (this.core.isLeader) return;
     this.core.campaignCause = "asked";
@@ -190,9 +198,11 @@ export class Raft {
 
   /**
    * Begins a membership change on the leader. Only one change can be in progress. A change of
-   * voters goes through a joint configuration, which the leader leaves automatically once it is
-   * committed. The change is complete when a non-joint configuration at or after the returned index
-   * is committed. A leader that is no longer a voter then steps down.
+   * voters goes through a joint configuration, and the leader automatically appends the final
+   * configuration once the joint configuration is committed.
+   *
+   * The change is complete when a non-joint configuration at or after the returned index is
+   * committed. If the leader is no longer a voter, it then steps down.
    */
   changeMembership(change: MembershipChange): Proposed | ProposalRefusal | ChangeRefusal {
     const { core } = this;
@@ -203,8 +213,8 @@ export class Raft {
   }
 
   /**
-   * Changes the data that is recorded about the members, but not who they are. Only the leader can
-   * do this, and only one change can be in progress.
+   * Updates the details of existing members, without changing the set of members or their roles.
+   * Only the leader can call this method, and only one change can be in progress.
    */
   proposeConfiguration(next: Configuration): Proposed | ConfigurationRefusal {
     const { core } = this;
@@ -231,8 +241,9 @@ export class Raft {
   }
 
   /**
-   * Requests a read index, on any node. The request is answered exactly once in `Ready.reads`, at
-   * the latest when the leader changes or an election timeout after it was forwarded.
+   * Requests a read index. This works on any node. The request is answered exactly once, in
+   * `Ready.reads`. The answer comes at the latest when the leader changes, or one election timeout
+   * after the request was forwarded to the leader.
    */
   readIndex(context: number): void {
     const { core } = this;
@@ -252,14 +263,16 @@ export class Raft {
   }
 
   /**
-   * Transfers the leadership to `to`, and rejects proposals until that has happened or an election
-   * timeout has passed. Returns null if the transfer has begun or `to` is already the leader.
+   * Transfers the leadership to `to`. Proposals are rejected until the transfer completes or an
+   * election timeout has passed. Returns null if the transfer has begun or `to` is already the
+   * leader.
    */
   transferLeadership(to: NodeId): TransferRefusal | null {
     const { core } = this;
     if (!core.isLeader) return "not-leader";
     if (!core.membership.voters.incoming.includes(to)) return "not-a-voter";
-    // An unreachable successor does not take over, so writes need not wait for it.
+    // Skip the transfer if the successor is unreachable. It could not take over, so there is no
+    // reason to block writes.
     if (to !== core.id && core.tracker.reachableOf(to)) startTransfer(core, to);
     return null;
   }
@@ -270,22 +283,22 @@ export class Raft {
   }
 
   /**
-   * An established connection to `peer` closed, and this node did not close it. Sent messages may
-   * be lost; nothing more arrives over it.
+   * Reports that an established connection to `peer` was closed, other than by this node. Messages
+   * that were sent on the connection may be lost, and no more messages will arrive on it.
    */
   linkReset(peer: NodeId): void {
     this.unreachable(peer);
     if (this.core.role === "follower" && this.core.leader === peer) leaderLost(this.core);
   }
 
-  /** A message to `peer` could not be sent, since there is no connection. */
+  /** Reports that a message to `peer` could not be sent because there is no connection. */
   unreachable(peer: NodeId): void {
     const { core } = this;
     const progress = core.tracker.find(peer);
     if (progress === undefined || peer === core.id) return;
     progress.reachable = false;
-    // Writes need not wait for an unreachable successor. If it campaigns anyway, it is treated like
-    // any other candidate.
+    // Cancel a transfer to an unreachable successor, so that writes can resume. If the successor
+    // campaigns anyway, it is treated like any other candidate.
     if (core.transferee === peer) core.transferee = null;
     if (core.isLeader && progress.state !== "snapshot") progress.becomeProbe();
   }
@@ -315,13 +328,14 @@ export class Raft {
     }
   }
 
-  /** True if `take` would return something. */
+  /** True if there is work for `take` to return. */
   get hasReady(): boolean {
     return isReady(this.core, this.reported);
   }
 
   /**
-   * Returns everything to be done since the last call, once. README.md says how to carry it out.
+   * Returns the work that has accumulated since the last call. Each piece of work is returned only
+   * once. README.md explains how to carry it out.
    */
   take(): Ready {
     const ready = takeReady(this.core, this.reported);
@@ -329,7 +343,7 @@ export class Raft {
     return ready;
   }
 
-  /** Reports that all Readys up to the one with this term and last index are durable. */
+  /** Reports that the Ready with this term and last index is durable, as are all earlier Readys. */
   persisted(at: Term, index: LogIndex): void {
     const { core } = this;
     if (at > core.durableTerm) core.durableTerm = at;
@@ -345,7 +359,8 @@ export class Raft {
   }
 
   /**
-   * The state machine has applied everything up to `index`. Drops entries that no follower needs.
+   * Reports that the state machine has applied all entries up to `index`. Drops entries that no
+   * follower needs.
    */
   applied(index: LogIndex): void {
     const { core } = this;
@@ -355,7 +370,7 @@ export class Raft {
     core.log.trim(tailBytes, wantedFrom(core), laggingTailBytes);
   }
 
-  /** Drops the log up to `index`, as far as it is applied, whatever the limits. */
+  /** Drops the applied entries up to `index`, regardless of the retention limits. */
   compact(index: LogIndex): void {
     this.core.log.dropTo(index);
   }
@@ -365,12 +380,18 @@ export class Raft {
     return this.core.membership.current;
   }
 
-  /** The log index of that configuration; if it came with a snapshot, the snapshot's index. */
+  /**
+   * The log index of the current configuration. If the configuration came from a snapshot, this is
+   * the snapshot's index.
+   */
   get configurationIndex(): LogIndex {
     return this.core.membership.currentIndex;
   }
 
-  /** True if a membership change is in progress, or this leader cannot rule that out yet. */
+  /**
+   * True if a membership change is in progress, or if this leader does not know yet whether an
+   * earlier change is committed.
+   */
   get isChanging(): boolean {
     return isChanging(this.core);
   }
@@ -391,7 +412,7 @@ export class Raft {
     return this.core.leader;
   }
 
-  /** Everything up to this index is final. */
+  /** The commit index. All entries up to this index are final. */
   get committed(): LogIndex {
     return this.core.log.committed;
   }
@@ -400,7 +421,7 @@ export class Raft {
     return this.core.log.lastIndex;
   }
 
-  /** The size of the entries that may still be lost. */
+  /** The size in bytes of the uncommitted entries, which may still be lost. */
   get uncommittedBytes(): number {
     const { log } = this.core;
     return log.bytesBetween(log.committed, log.lastIndex);

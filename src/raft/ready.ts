@@ -12,15 +12,15 @@ export interface Leadership {
   readonly leader: NodeId | null;
 }
 
-/** The reply to one `readIndex` or `confirmLeadership`. Each gets exactly one. */
+/** The reply to a `readIndex` or `confirmLeadership` call. Each call gets exactly one reply. */
 export interface ReadState {
-  /** The caller's own number, as given. */
+  /** The number that the caller passed with the request. */
   readonly context: number;
   /** False if the leader was unknown or changed, or the request was lost. The caller may retry. */
   readonly confirmed: boolean;
   /** The term of the leader that confirmed the request, or this node's term if it failed. */
   readonly term: Term;
-  /** Confirmed reads may be served once this index is applied. 0 when not confirmed. */
+  /** A confirmed read may be served once this index is applied. It is 0 if `confirmed` is false. */
   readonly index: LogIndex;
 }
 
@@ -34,7 +34,8 @@ export interface SnapshotRequest {
 }
 
 /**
- * Readys are carried out in the order in which they were taken: README.md, "The caller's duties".
+ * The work that the caller must do. Process Readys in the order in which they were taken. See "The
+ * caller's duties" in README.md.
  */
 export interface Ready {
   /** The node's term when this Ready was taken. Pass it to `persisted`. */
@@ -55,19 +56,22 @@ export interface Ready {
    */
   readonly snapshot: SnapshotMetadata | null;
   readonly hardState: HardState | null;
-  /** Durable entries from this index on contradict the leader and must be cut. */
+  /**
+   * The index from which the stored log must be truncated, because its entries conflict with the
+   * leader's log. Null if no truncation is needed.
+   */
   readonly cutFrom: LogIndex | null;
-  /** Entries to append. They directly follow the entries that storage has left after truncating. */
+  /** The entries to append. They directly follow the stored log, after any truncation. */
   readonly entries: readonly Entry[];
-  /** To be sent at once, before anything is durable. */
+  /** Messages to send immediately, without waiting for the disk. */
   readonly messages: readonly Message[];
-  /** To be sent when this Ready and all before it are durable. */
+  /** Messages to send once this Ready and all earlier Readys are durable. */
   readonly messagesAfterPersist: readonly Message[];
-  /** Newly committed entries, in order. If there are many, the next Ready contains the rest. */
+  /** Newly committed entries, in order. Entries beyond the size limit follow in the next Ready. */
   readonly committed: readonly Entry[];
   readonly snapshotRequests: readonly SnapshotRequest[];
   readonly reads: readonly ReadState[];
   readonly confirmations: readonly ReadState[];
-  /** Set when term or leader changed since the last Ready. */
+  /** The new leadership if the term or the leader changed since the last Ready, otherwise null. */
   readonly leadership: Leadership | null;
 }

@@ -73,14 +73,17 @@ export function takeReady(core: Core, reported: Leadership): Ready {
   return ready;
 }
 
-/** Returns a list for the Ready. An empty one is kept and filled later. */
+/**
+ * Returns the list to put in the Ready. An empty list is not handed over, because the node keeps it
+ * and fills it later.
+ */
 function taken<T>(list: readonly T[]): readonly T[] {
   return list.length > 0 ? list : NOTHING;
 }
 
 const NOTHING: readonly never[] = [];
 
-/** Replaces the lists that the Ready has taken. */
+/** Gives the node new, empty lists in place of the lists that were handed to the Ready. */
 function handedOver(core: Core): void {
   core.hardStateDirty = false;
   core.installed = null;
@@ -92,7 +95,9 @@ function handedOver(core: Core): void {
   if (core.confirmations.length > 0) core.confirmations = [];
 }
 
-/** Sends a follower's acknowledgement of this iteration's appends, and its reads. */
+/**
+ * Sends the leader this follower's acknowledgement of the latest appends, and its forwarded reads.
+ */
 function speakToLeader(core: Core): void {
   const { leader, acknowledge } = core;
   core.acknowledge = null;

@@ -1,6 +1,6 @@
 /**
- * Handles messages from other terms. The node usually adopts a higher term, and it reports its own
- * term to the sender of a lower one.
+ * Handles messages from other terms. If a message has a higher term, the node usually adopts that
+ * term. If it has a lower term, the node reports its own term to the sender.
  */
 import { logIndex } from "../base/ids.js";
 import type { Core } from "./core.js";
@@ -8,8 +8,9 @@ import type { Message } from "./message/message.js";
 
 /**
  * Handles a message with a higher term, and returns true if the message must be processed further.
- * Two kinds of message do not change this node's term: a pre-vote or its grant, which only names a
- * possible future term, and a vote request that is ignored because this node has a leader.
+ * Two kinds of message do not change this node's term:
+ * - A pre-vote or a granted pre-vote, because it only names a possible future term.
+ * - A vote request that is ignored because this node has a leader.
  */
 export function entersTerm(core: Core, message: Message): boolean {
   switch (message.type) {
@@ -34,9 +35,10 @@ export function entersTerm(core: Core, message: Message): boolean {
 }
 
 /**
- * Replies to a message with a lower term. A deposed leader or a late candidate must learn the
- * current term. So must a leader whose follower is in a higher term: the leader steps down, and the
- * next election brings both into the same term. All other such messages are dropped.
+ * Replies to a message with a lower term if its sender needs to learn the current term. That
+ * applies to a deposed leader and to a late candidate. It also applies to an active leader whose
+ * follower is in a higher term. That leader steps down, and the next election brings both nodes
+ * into the same term. All other messages with a lower term are dropped.
  */
 export function answerStale(core: Core, message: Message): void {
   const { from: to } = message;

@@ -19,9 +19,9 @@ export function onPreVote(core: Core, message: PreVote): void {
   if (core.role === "pre-candidate") {
     if (!yieldsTo(core, message)) {
       replyPreVote(core, from, core.term, false);
-      // The rival has lost the leader too, or it would not campaign, but it may have rejected this
-      // node's pre-vote earlier. It will grant a new request now. Without one, both nodes would
-      // wait for a timeout.
+      // The rival is campaigning, so it has lost the leader too. It may have rejected this node's
+      // pre-vote while it still had a leader, but it would grant the pre-vote now. Send the request
+      // again, because otherwise both nodes would wait for an election timeout.
       requestPreVote(core, from);
       return;
     }
@@ -35,19 +35,23 @@ export function onPreVote(core: Core, message: PreVote): void {
 }
 
 /**
- * Called after rejecting a candidate with a shorter log. That candidate may be unable to win
- * without this node's vote, so this node must be able to campaign itself.
+ * Called after this node has rejected a candidate with a shorter log. That candidate may be unable
+ * to win without this node's vote, so this node must be allowed to campaign instead.
  */
 function refusedForItsLog(core: Core, rival: NodeId): void {
-  // A leader does not need to remember this, because the candidate will retry if the leader steps
-  // down. See test/raft/testdata/33-a-removed-leader-does-not-campaign.txt.
+  // A leader does not need to remember the rejection, because the candidate will retry if the
+  // leader steps down. See test/raft/testdata/33-a-removed-leader-does-not-campaign.txt.
   if (core.isLeader) return;
   core.mustCampaign = true;
-  // The rival may have rejected this node's pre-vote while it still had a leader.
+  // Ask again, because the rival may have rejected this node's pre-vote while the rival still had a
+  // leader.
   if (core.role === "pre-candidate") requestPreVote(core, rival);
 }
 
-/** If two nodes campaign, the one with the greater (last term, last index, id) continues. */
+/**
+ * True if this node should withdraw in favour of `rival`. When two nodes campaign, the node with
+ * the greater (last term, last index, ID) continues.
+ */
 function yieldsTo(core: Core, rival: PreVote): boolean {
   if (rival.lastTerm !== core.log.lastTerm) return rival.lastTerm > core.log.lastTerm;
   if (rival.lastIndex !== core.log.lastIndex) return rival.lastIndex > core.log.lastIndex;
@@ -70,7 +74,10 @@ export function onPreVoteReply(core: Core, message: PreVoteReply): void {
   countPreVotes(core);
 }
 
-/** The message has this node's term, because a higher term has already been adopted. */
+/**
+ * Handles a vote request. Its term equals this node's term, because the node adopts a higher term
+ * before this function is called.
+ */
 export function onVote(core: Core, message: Vote): void {
   const { from, lastIndex, lastTerm } = message;
   const granted = isFreeFor(core, from) && core.log.isCoveredBy(lastIndex, lastTerm);

@@ -5,11 +5,12 @@
 import { term } from "../../base/ids.js";
 import type { Core } from "../core.js";
 
-/** Begins with pre-votes. Does nothing if the node may not campaign. */
+/** Starts a campaign by requesting pre-votes. Does nothing if the node may not campaign. */
 export function startPreVote(core: Core): void {
   if (!core.mayCampaign) {
-    // This node may be a voter in a configuration that it has not received yet, so it must stop
-    // waiting for a leader that is gone.
+    // Forget the leader even though this node cannot campaign. The node may be a voter in a
+    // configuration that it has not received yet, so it must stop waiting for a leader that is
+    // gone.
     core.follow(null);
     core.drawTimeout();
     return;

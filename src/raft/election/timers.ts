@@ -1,6 +1,4 @@
-/**
- * Ticks in each role, and a follower's reaction when its connection to the leader closes.
- */
+/** Handles clock ticks for each role, and a follower's loss of its connection to the leader. */
 import type { NodeId } from "../../base/ids.js";
 import type { Core } from "../core.js";
 import { settleRounds } from "../reads/read-requests.js";
@@ -16,13 +14,14 @@ export function tick(core: Core): void {
 
 function tickOther(core: Core): void {
   if (core.failoverTicks > 0) core.failoverTicks -= 1;
-  // A candidate whose disk is slower than an election timeout would otherwise begin a new term
-  // before it could win this one.
+  // Hold the election timer until the new term is durable. Otherwise, if a disk write took longer
+  // than an election timeout, the candidate would start another term before it could win the
+  // current term.
   if (core.role === "candidate" && core.durableTerm < core.term) core.electionElapsed = 0;
   if (isSoleVoter(core) && core.leader === null) {
-    // A single voter needs no other node, only its own disk. If it has a leader, that leader is
-    // removing itself and will transfer its leadership. Waiting for the transfer lets the old
-    // leader respond to its callers. See
+    // The only voter of a cluster can elect itself without waiting for any other node. If it still
+    // has a leader, however, that leader is removing itself and will transfer its leadership.
+    // Waiting for the transfer lets the old leader respond to its callers. See
     // test/raft/testdata/27-the-leader-of-two-removes-itself.txt.
     if (core.role !== "candidate") startPreVote(core);
   } else if (core.failoverTicks === 0 || core.electionElapsed >= core.timeoutTicks) {
@@ -53,7 +52,7 @@ function tickLeader(core: Core): void {
   if (core.electionElapsed >= core.options.electionTicksMin) {
     core.electionElapsed = 0;
     if (!checkQuorum(core)) return;
-    // The requesters have timed out by now and will retry.
+    // The nodes that requested the waiting reads have timed out by now and will retry.
     if (!core.hasCommittedInTerm)
       for (const request of core.rounds.takeReads()) core.refuse(request);
   }
@@ -72,7 +71,7 @@ function tickLeader(core: Core): void {
   }
 }
 
-/** Steps down and returns false unless a quorum has responded since the last check. */
+/** Returns true if a quorum has responded since the last check. Otherwise the leader steps down. */
 function checkQuorum(core: Core): boolean {
   if (!core.holdsFor(core.tracker.heardOf)) {
     core.becomeFollower(core.term, null);
@@ -100,8 +99,8 @@ function tickSnapshots(core: Core): void {
 }
 
 /**
- * Handles the close of an established link to the leader. The node forgets the leader and campaigns
- * after a few random ticks, at most once per election timeout.
+ * Called when an established connection to the leader closes. The node forgets the leader and
+ * campaigns after a small random number of ticks. It does so at most once per election timeout.
  */
 export function leaderLost(core: Core): void {
   core.follow(null);

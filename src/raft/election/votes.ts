@@ -1,4 +1,6 @@
-/** The replies to one vote or pre-vote. A late refusal does not revoke a grant. */
+/**
+ * Records the replies to one vote or pre-vote. A late rejection does not revoke an earlier grant.
+ */
 import type { NodeId } from "../../base/ids.js";
 import { type AnswerOf, type Verdict, type Voters, verdict } from "../quorum/quorum.js";
 

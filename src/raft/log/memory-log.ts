@@ -13,7 +13,7 @@ import { assert } from "../../base/assert.js";
 import { type LogIndex, logIndex, type Term, term } from "../../base/ids.js";
 import { ENTRY_KIND, type Entry } from "../message/entry.js";
 
-/** Counted for each entry in addition to its payload. */
+/** The number of bytes that is added to the payload size when the size of an entry is counted. */
 const ENTRY_OVERHEAD_BYTES = 64;
 const NONE: readonly Entry[] = [];
 /** Replaces a dropped entry, so that its payload can be garbage-collected. */
@@ -29,7 +29,7 @@ export class MemoryLog {
   baseTerm: Term;
   /** The last entry that is durable on a quorum, and therefore final. Never decreases. */
   committed: LogIndex;
-  /** The last committed entry given to the caller. */
+  /** The last committed entry that was passed to the caller to be applied. */
   applying: LogIndex;
   /** The last entry that the caller has applied. */
   applied: LogIndex;
@@ -39,7 +39,7 @@ export class MemoryLog {
   private entries: Entry[] = [];
   /** ends[i] is the total size of all entries up to and including entries[i]. */
   private ends: number[] = [];
-  /** The index in the arrays of entry baseIndex + 1. */
+  /** The position of entry `baseIndex` + 1 in the `entries` and `ends` arrays. */
   private head = 0;
   private baseEnd = 0;
 
@@ -100,16 +100,18 @@ export class MemoryLog {
   }
 
   /**
-   * True if a log that ends with (index, at) contains every entry of this log that may be
-   * committed. This is Raft's "at least as up to date" comparison.
+   * True if another log, whose last entry has this `index` and the term `at`, is at least as up to
+   * date as this log, as Raft defines it. The other log then contains every entry of this log that
+   * may be committed.
    */
   isCoveredBy(index: LogIndex, at: Term): boolean {
     return at > this.lastTerm || (at === this.lastTerm && index >= this.lastIndex);
   }
 
   /**
-   * The greatest index up to `index` whose term is at most `at`. Beyond it this log cannot agree
-   * with one whose entry at `index` has term `at`. Stops at the base.
+   * Returns the highest index, up to `index`, whose entry has a term of at most `at`. If another
+   * log has the term `at` at `index`, the two logs cannot match beyond the returned index. The
+   * search stops at `baseIndex`.
    */
   lastNotPast(index: LogIndex, at: Term): LogIndex {
     let i: number = Math.min(index, this.lastIndex);
@@ -117,14 +119,14 @@ export class MemoryLog {
     return logIndex(Math.max(i, Math.min(index, this.baseIndex)));
   }
 
-  /** Bytes of the entries after `after` up to `to`, without those that were dropped. */
+  /** The size in bytes of the entries from `after` + 1 to `to`, excluding dropped entries. */
   bytesBetween(after: LogIndex, to: LogIndex): number {
     return Math.max(0, this.endOf(to) - this.endOf(after));
   }
 
   /**
-   * Entries from `from` to at most `to`, limited to `maxBytes` but at least one. The array is
-   * shared and must not be modified.
+   * Returns the entries from `from` up to at most `to`. Their size is limited to `maxBytes`, but at
+   * least one entry is always returned. The array is shared and must not be modified.
    */
   slice(from: number, to: number, maxBytes: number): readonly Entry[] {
     assert(from > this.baseIndex, "a slice begins within memory");
@@ -135,7 +137,8 @@ export class MemoryLog {
     const limit = this.endOf(from - 1) + maxBytes;
     if ((this.ends[end] ?? 0) > limit) end = this.lastWithin(start, end, limit);
     const last = from + end - start;
-    // Storage and all followers at the same position request the same slice in one iteration.
+    // Cache the slice, because storage and all followers at the same position request the same
+    // slice within one event-loop iteration.
     if (this.cachedFrom !== from || this.cachedTo !== last) {
       this.cached = this.entries.slice(start, end + 1);
       this.cachedFrom = from;
@@ -144,7 +147,10 @@ export class MemoryLog {
     return this.cached;
   }
 
-  /** The last position from `start` to `end` whose sum is within `limit`, or `start`. */
+  /**
+   * Returns the last position from `start` to `end` whose cumulative size is within `limit`, or
+   * `start` if there is none.
+   */
   private lastWithin(start: number, end: number, limit: number): number {
     let low = start;
     let high = end;
@@ -162,7 +168,10 @@ export class MemoryLog {
     this.committed = index;
   }
 
-  /** The next committed entries to be applied, at most `maxBytes` of them but at least one. */
+  /**
+   * Returns the next committed entries to apply. Their size is limited to `maxBytes`, but a single
+   * larger entry is still returned.
+   */
   takeCommitted(maxBytes: number): readonly Entry[] {
     if (this.applying === this.committed) return NONE;
     const entries = this.slice(this.applying + 1, this.committed, maxBytes);
@@ -188,8 +197,8 @@ export class MemoryLog {
   }
 
   /**
-   * Drops applied entries from the front until at most `bytes` of log remain. Entries from `wanted`
-   * on are kept up to `wantedBytes`.
+   * Drops the oldest applied entries until at most `bytes` of log remain. Entries from index
+   * `wanted` on are kept up to the separate limit `wantedBytes`.
    */
   trim(bytes: number, wanted: LogIndex, wantedBytes: number): void {
     const lastEnd = this.endOf(this.lastIndex);
@@ -215,7 +224,7 @@ export class MemoryLog {
     this.baseIndex = logIndex(to);
     this.head = last + 1;
     this.entries.fill(DROPPED, last + 1 - dropped, last + 1);
-    // Compacting the array only when half of it is unused costs one move per entry on average.
+    // Compact the array only when half of it is unused, which costs one move per entry on average.
     if (this.head * 2 >= this.entries.length) {
       this.entries = this.entries.slice(this.head);
       this.ends = this.ends.slice(this.head);

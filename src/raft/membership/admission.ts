@@ -17,7 +17,9 @@ export type ChangeRefusal =
   /** Too few of the new voters are reachable and up to date. */
   | "would-lose-quorum";
 
-/** Returns the configuration to append, or the reason for rejecting the change. Has no effects. */
+/**
+ * Returns the configuration to append, or the reason for rejecting the change. Has no side effects.
+ */
 export function admitted(core: Core, change: MembershipChange): Configuration | ChangeRefusal {
   if (isChanging(core)) return "change-pending";
   const next = changed(core.membership.current, change, (core.log.lastIndex + 1) as LogIndex);
@@ -26,16 +28,17 @@ export function admitted(core: Core, change: MembershipChange): Configuration | 
   if (!isJoint(next)) return next;
   const voters = next.members.filter(({ role }) => role === MEMBER_ROLE.voter);
   const ids = voters.map(({ id }) => id);
-  // A voter that is receiving a snapshot answers heartbeats, but holds up every write until it is
-  // done. See test/raft/testdata/29-lagging-members-do-not-count-for-a-change.txt.
+  // A responsive voter is not enough. A voter that is receiving a snapshot answers heartbeats, but
+  // it would delay every write until the snapshot is installed. See
+  // test/raft/testdata/29-lagging-members-do-not-count-for-a-change.txt.
   const counts = (id: NodeId): boolean =>
     id === core.id || (isLive(core, id) && hasCaughtUp(core, id));
   return majorityVerdict(ids, counts) === "won" ? next : "would-lose-quorum";
 }
 
 /**
- * Until a leader has committed an entry in its term, it does not know which earlier changes are
- * committed.
+ * True if a membership change may be in progress. That includes a new leader, which does not know
+ * which earlier changes are committed until it has committed an entry in its own term.
  */
 export function isChanging({ membership, log, hasCommittedInTerm }: Core): boolean {
   return !hasCommittedInTerm || membership.currentIndex > log.committed || membership.isJoint;

@@ -1,8 +1,8 @@
 /**
  * Computes the configuration that results from a membership change, without side effects. Every
  * change of voters goes through a joint configuration, in which both the old and the new voters
- * must agree (thesis section 4.3). {@link left} computes the configuration that follows it.
- * admission.ts checks whether the new voters are reachable.
+ * must agree (thesis section 4.3). {@link left} computes the final configuration that follows the
+ * joint configuration. admission.ts checks whether the new voters are reachable.
  */
 import type { LogIndex, NodeId } from "../../base/ids.js";
 import {
@@ -16,13 +16,13 @@ import {
 /** A new member, which is added as a learner. */
 export type NewMember = Omit<Member, "role" | "since">;
 
-/** Everything named in one change happens at once. */
+/** A membership change. All of its parts take effect together. */
 export interface MembershipChange {
   /** New members. They start as learners, which receive the log but do not vote. */
   readonly add?: readonly NewMember[];
-  /** Learners to become voters. */
+  /** Learners to promote to voters. */
   readonly promote?: readonly NodeId[];
-  /** Voters to become learners. */
+  /** Voters to demote to learners. */
   readonly demote?: readonly NodeId[];
   /** Voters or learners to remove. Their IDs are never reused. */
   readonly remove?: readonly NodeId[];
@@ -40,7 +40,10 @@ export type ChangeFlaw =
   /** No voter would be left. */
   | "no-voters";
 
-/** Returns the configuration that starts `change` at log index `index`, or why it is invalid. */
+/**
+ * Returns the configuration that starts `change` at log index `index`, or the reason why the change
+ * is invalid.
+ */
 export function changed(
   current: Configuration,
   change: MembershipChange,
@@ -69,7 +72,7 @@ export function changed(
   return { members, outgoingVoters: same ? [] : before, removed: newest(removed) };
 }
 
-/** The configuration that follows a joint one, in which only the incoming voters count. */
+/** Returns the final configuration that follows `joint`. Only the incoming voters vote in it. */
 export function left(joint: Configuration): Configuration {
   const isLeaving = ({ role }: Member): boolean => role === MEMBER_ROLE.leaving;
   const gone = joint.members.filter(isLeaving).map(({ id }) => id);
@@ -80,7 +83,7 @@ export function left(joint: Configuration): Configuration {
   };
 }
 
-/** True if both have the same members in the same roles. */
+/** True if both configurations have the same members in the same roles. */
 export function isSameMembership(current: Configuration, next: Configuration): boolean {
   return (
     current.members.length === next.members.length &&

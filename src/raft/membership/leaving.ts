@@ -1,6 +1,7 @@
 /**
- * Completes a membership change on the leader. The leader leaves a joint configuration once it is
- * committed, and steps down if it is no longer a voter. Called whenever a Ready is taken.
+ * Completes a membership change on the leader. Once a joint configuration is committed, the leader
+ * appends the final configuration. The leader then steps down if it is no longer a voter. This code
+ * runs whenever a Ready is taken.
  */
 import type { Core } from "../core.js";
 import { encodeConfiguration } from "../message/configuration.js";
@@ -9,7 +10,9 @@ import { settleRounds } from "../reads/read-requests.js";
 import { bestSuccessor } from "../replication/transfer.js";
 import { left } from "./change.js";
 
-/** True if the current joint configuration is committed, so the leader may append the final one. */
+/**
+ * True if the joint configuration is committed, so the leader may append the final configuration.
+ */
 export function mayLeaveJoint({ membership, log, transferee }: Core): boolean {
   return membership.isJoint && membership.currentIndex <= log.committed && transferee === null;
 }
@@ -22,22 +25,25 @@ export function leaveJoint(core: Core): void {
 }
 
 /**
- * A leader that is no longer a voter leads until that change is committed (thesis section 4.2.2).
+ * True if the leader must step down because it is no longer a voter. It keeps leading until the
+ * change that removed its vote is committed (thesis section 4.2.2).
  */
 export function mustStepDown({ isVoter, membership, log, hasCommittedInTerm }: Core): boolean {
-  // A leader that won without being a voter holds entries that others lack. These are committed
-  // first. See test/raft/testdata/30-the-newest-log-is-a-learners.txt.
+  // A leader that was elected without being a voter holds entries that other nodes lack. It must
+  // commit those entries before it steps down. See
+  // test/raft/testdata/30-the-newest-log-is-a-learners.txt.
   return !isVoter && membership.currentIndex <= log.committed && hasCommittedInTerm;
 }
 
 /**
- * Call this after sending the commit index, so that the successor knows, or will know, that the
- * change is committed.
+ * Transfers the leadership and steps down. Call this after sending the commit index, so that the
+ * successor learns that the change is committed.
  */
 export function stepDown(core: Core): void {
   if (!mustStepDown(core)) return;
-  // While writes are in flight, no node has acknowledged every entry, so do not wait for that. All
-  // earlier messages reach the successor before this one.
+  // Do not wait for the successor to acknowledge every entry, because that never happens while
+  // writes are in flight. The successor receives all earlier messages before the request to
+  // campaign.
   const to = bestSuccessor(core);
   if (to !== null) core.outbox.push({ type: "timeout-now", from: core.id, to, term: core.term });
   core.becomeFollower(core.term, null);

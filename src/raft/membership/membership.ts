@@ -1,7 +1,8 @@
 /**
  * The current configuration and its predecessors. A configuration takes effect when its entry is in
- * the log, whether or not it is committed (thesis section 4.1), so truncating the log restores the
- * previous one. This file does not decide which changes are allowed.
+ * the log, whether or not the entry is committed (thesis section 4.1). Truncating that entry
+ * therefore restores the previous configuration. This file does not decide which changes are
+ * allowed.
  */
 import { assert } from "../../base/assert.js";
 import type { LogIndex, NodeId } from "../../base/ids.js";
@@ -16,9 +17,9 @@ interface Step {
 export class Membership {
   /** Ordered by index and never empty. The last element is the current configuration. */
   private steps: Step[];
-  /** Computed from the current configuration. */
+  /** The voters of the current configuration. */
   voters: Voters = { incoming: [], outgoing: [] };
-  /** The nodes that receive the log, which are all members, in ascending order of ID. */
+  /** All members, in ascending order of ID. Every member receives the log. */
   nodes: Configuration["members"] = [];
 
   constructor(index: LogIndex, configuration: Configuration) {
@@ -44,9 +45,9 @@ export class Membership {
   }
 
   /**
-   * True if `id` is a voter in the committed configuration or in a later one, any of which may
-   * still become current. A node that the newest, uncommitted configuration removes may have the
-   * only copy of that configuration (thesis section 4.2.2).
+   * True if `id` is a voter in the committed configuration or in any later configuration. Any of
+   * these may still become current. This matters when an uncommitted configuration removes a node,
+   * because the removed node may hold the only copy of that configuration (thesis section 4.2.2).
    */
   mayVoteAfter(committed: LogIndex, id: NodeId): boolean {
     for (let at = this.steps.length - 1; at >= 0; at--) {
@@ -60,7 +61,10 @@ export class Membership {
     return false;
   }
 
-  /** The configuration that was current at `index`, or the oldest one that is still kept. */
+  /**
+   * Returns the configuration that was current at `index`. If that configuration has been dropped,
+   * returns the oldest remaining configuration.
+   */
   at(index: LogIndex): Configuration {
     let found = this.steps[0];
     for (const step of this.steps) if (step.index <= index) found = step;
@@ -83,14 +87,17 @@ export class Membership {
     return true;
   }
 
-  /** Drops the configurations that were superseded by `index`, which can no longer be truncated. */
+  /**
+   * Drops the configurations that were replaced at or before `index`. They are no longer needed,
+   * because the log up to `index` can never be truncated.
+   */
   settled(index: LogIndex): void {
     while (this.steps.length > 1 && (this.steps[1]?.index ?? index + 1) <= index) {
       this.steps.shift();
     }
   }
 
-  /** Forgets all configurations except that of a snapshot, which has replaced the log. */
+  /** Replaces all configurations with the configuration of a snapshot that has replaced the log. */
   restore(index: LogIndex, configuration: Configuration): void {
     this.steps = [{ index, configuration }];
     this.derive();

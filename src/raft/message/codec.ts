@@ -53,8 +53,8 @@ function head(message: Message, bodyBytes: number): WireWriter {
 }
 
 /**
- * Encodes a message as parts that are written consecutively. All parts but the first are the
- * entries' payloads themselves, not copies, so they must not change until they are written.
+ * Encodes a message as a list of parts to be written consecutively. Every part after the first is
+ * an entry's payload. Payloads are not copied, so they must not change until they are written.
  */
 export function encodeMessage(message: Message): Uint8Array[] {
   if (message.type === "append") return encodeAppend(message);
@@ -161,10 +161,11 @@ function encodeAppend(message: Append): Uint8Array[] {
 }
 
 /**
- * Returns the message or throws DecodeError. Payloads are views of `bytes` that the log keeps as
- * long as it keeps the entries, so `bytes` should not be part of a larger buffer. Validates
- * everything that Raft relies on: IDs, ranges, readable configurations, and contiguous entries
- * whose terms never decrease and never exceed the message's term.
+ * Decodes a message, or throws DecodeError. The payloads are views into `bytes` and stay in memory
+ * as long as the log keeps their entries, so `bytes` should not be part of a larger buffer.
+ *
+ * Validates everything that Raft relies on: IDs, ranges and configurations. Entries must be
+ * contiguous, and their terms must never decrease or exceed the message's term.
  */
 export function decodeMessage(bytes: Uint8Array): Message {
   const reader = new WireReader(bytes);

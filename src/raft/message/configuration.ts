@@ -13,23 +13,28 @@ import {
 } from "./entry.js";
 import { COUNT_BYTES, textBytes, WireReader, WireWriter } from "./wire.js";
 
-/** For clusters whose membership has never changed. It lacks `since`, `removed` and `leaving`. */
+/**
+ * The format version for clusters whose membership has never changed. It lacks `since`, `removed`
+ * and `leaving`.
+ */
 const FIRST_VERSION = 1;
-/** For clusters without members that need the newest format. */
+/** The format version that is used when no member needs the features of {@link VERSION}. */
 const SECOND_VERSION = 2;
-/** Adds learners that are promoted automatically, and members without a name. */
+/** The newest format version. It adds automatically promoted learners and unnamed members. */
 const VERSION = 3;
 const FIXED_BYTES = 1 + 2 + 2;
-/** The index of a role is its number in the format. */
+/** A role is encoded as its index in this array. */
 const ROLES: readonly MemberRole[] = [MEMBER_ROLE.learner, MEMBER_ROLE.voter, MEMBER_ROLE.leaving];
-/** Stored in place of a role, from {@link VERSION} on, for a learner with `becomesVoter`. */
+/**
+ * The role number that encodes a learner with `becomesVoter`. It exists from {@link VERSION} on.
+ */
 const BECOMES_VOTER = 3;
 const MAX_URLS = 255;
 const MAX_MEMBERS = 0xffff;
 
 /**
- * The oldest version that can encode it, so that older programs can read a cluster that never
- * changed.
+ * Returns the oldest format version that can encode the configuration. Older releases can then
+ * still read the data of a cluster whose membership never changed.
  */
 function versionOf({ members, removed }: Configuration): number {
   if (members.some(member => member.name === "" || isFutureVoter(member))) return VERSION;
@@ -49,7 +54,7 @@ export function configurationBytes(configuration: Configuration): number {
 }
 
 /**
- * Asserts the invariants of {@link Configuration}: ascending IDs, and sizes that fit the format.
+ * Encodes a configuration. Asserts that its IDs are ascending and that its sizes fit the format.
  */
 export function encodeConfiguration(configuration: Configuration): Uint8Array {
   const writer = new WireWriter(configurationBytes(configuration));

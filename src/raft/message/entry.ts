@@ -1,7 +1,6 @@
 /**
- * The contents of the log: entries, the durable vote, the configuration and snapshot metadata.
- * These types are shared with storage and peer. None of the three modules interprets or copies a
- * payload.
+ * The contents of the log: entries, the durable vote, the configuration and snapshot metadata. The
+ * raft, storage and peer modules share these types. None of them interprets or copies a payload.
  */
 import type { LogIndex, NodeId, Term } from "../../base/ids.js";
 
@@ -13,14 +12,14 @@ export interface Entry {
   /** Indices are contiguous and start at 1. */
   readonly index: LogIndex;
   readonly kind: EntryKind;
-  /** Empty (length 0) in the first entry of a new leader. Must never be changed. */
+  /** The payload must never be modified. It is empty in the first entry of a new leader. */
   readonly payload: Uint8Array;
 }
 
-/** Must be durable before the node sends messages that depend on it. */
+/** The term and vote, which must be durable before the node sends messages that depend on them. */
 export interface HardState {
   readonly term: Term;
-  /** The node that this one voted for in `term`, or null. */
+  /** The candidate that this node voted for in `term`, or null if it has not voted. */
   readonly votedFor: NodeId | null;
 }
 
@@ -36,8 +35,8 @@ export type MemberRole = (typeof MEMBER_ROLE)[keyof typeof MEMBER_ROLE];
 export interface Member {
   readonly id: NodeId;
   /**
-   * Empty if the member was added without a name and has not started yet. It then adopts the name
-   * of its process.
+   * The member's name. It is empty if the member was added without a name and has not started yet.
+   * Such a member takes the name that its process is started with.
    */
   readonly name: string;
   readonly role: MemberRole;
@@ -49,23 +48,24 @@ export interface Member {
   /**
    * The index of the configuration that added this member, or 0 for the initial members. The
    * member's log starts with a snapshot at or after this index, because older configurations do not
-   * contain it.
+   * list the member.
    */
   readonly since: LogIndex;
-  /** Set on a learner that the leader promotes once it has caught up. */
+  /** Set on a learner that the leader should promote as soon as the learner has caught up. */
   readonly becomesVoter?: true;
 }
 
 export interface Configuration {
-  /** In ascending order of id, without duplicates. */
+  /** The members, in ascending order of ID and without duplicates. */
   readonly members: readonly Member[];
   /**
-   * The previous voters, ascending, all of them members; empty unless the configuration is joint.
+   * The previous voters of a joint configuration, in ascending order. All of them are still
+   * members. The list is empty if the configuration is not joint.
    */
   readonly outgoingVoters: readonly NodeId[];
   /**
-   * Former members, oldest first, without duplicates. If one reconnects, it is told that it was
-   * removed.
+   * Former members, oldest first and without duplicates. A former member that reconnects is
+   * informed that it was removed.
    */
   readonly removed: readonly NodeId[];
 }

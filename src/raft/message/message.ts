@@ -1,14 +1,14 @@
 /**
- * The messages between Raft nodes, as plain data; codec.ts encodes them. Every message has its
- * sender's term, except where a field's comment says otherwise. Any message may be lost, repeated
- * or overtaken by others.
+ * The messages between Raft nodes, as plain data. codec.ts encodes them. Every message carries its
+ * sender's term, unless a field's comment says otherwise. Any message may be lost, duplicated or
+ * reordered.
  */
 import type { LogIndex, NodeId, Term } from "../../base/ids.js";
 import type { Entry, SnapshotMetadata } from "./entry.js";
 
 /**
- * Asks whether the receiver would vote for the sender in `term`. Changes nothing there (thesis
- * section 9.6).
+ * Asks whether the receiver would vote for the sender in `term`. The request does not change the
+ * receiver's term or vote (thesis section 9.6).
  */
 export interface PreVote {
   readonly type: "pre-vote";
@@ -36,11 +36,11 @@ export interface Vote {
   readonly term: Term;
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
-  /** The leader itself asked for this election, so nodes that have a leader need not refuse. */
+  /** True if the leader requested this election. Nodes then vote even if they have a leader. */
   readonly forced: boolean;
 }
 
-/** A grant is sent only when the vote is durable. */
+/** The reply to a vote request. A vote is granted only after it is durable. */
 export interface VoteReply {
   readonly type: "vote-reply";
   readonly from: NodeId;
@@ -57,7 +57,7 @@ export interface Append {
   readonly previousIndex: LogIndex;
   readonly previousTerm: Term;
   readonly commit: LogIndex;
-  /** Contiguous, the first at `previousIndex` + 1. May be empty (a probe). */
+  /** Contiguous entries, starting at `previousIndex` + 1. The list is empty in a probe. */
   readonly entries: readonly Entry[];
 }
 
@@ -67,12 +67,15 @@ export interface AppendReply {
   readonly to: NodeId;
   readonly term: Term;
   /**
-   * If accepted, the index up to which this log is durable and matches the leader's. If rejected,
-   * the `previousIndex` that did not match.
+   * If the append was accepted, the index up to which the follower's log is durable and matches the
+   * leader's log. If it was rejected, the `previousIndex` that did not match.
    */
   readonly index: LogIndex;
   readonly rejected: boolean;
-  /** If rejected, the highest index up to which the logs may match, and the term at that index. */
+  /**
+   * If the append was rejected, the highest index up to which the logs may match. `hintTerm` is the
+   * term at that index.
+   */
   readonly hintIndex: LogIndex;
   readonly hintTerm: Term;
 }
@@ -83,14 +86,17 @@ export interface Heartbeat {
   readonly to: NodeId;
   readonly term: Term;
   /**
-   * The leader's commit index and the term of that entry. A follower that has this entry may commit
-   * it.
+   * The leader's commit index. The message also carries the term of that entry, so a follower that
+   * has the same entry may commit it.
    */
   readonly commit: LogIndex;
   readonly commitTerm: Term;
-  /** The newest read round; a reply confirms it and all before it. */
+  /** The newest read round. A reply confirms this round and all earlier rounds. */
   readonly round: number;
-  /** The last index that the receiver has acknowledged in this term. Its log cannot be shorter. */
+  /**
+   * The last index that the receiver has acknowledged in this term. The receiver's log must reach
+   * at least this index.
+   */
   readonly held: LogIndex;
 }
 
@@ -102,7 +108,10 @@ export interface HeartbeatReply {
   readonly round: number;
 }
 
-/** The commit index alone, sent in the event-loop iteration in which it advanced. Has no reply. */
+/**
+ * Carries only the commit index. The leader sends this message in the event-loop iteration in which
+ * the index advanced, and expects no reply.
+ */
 export interface Commit {
   readonly type: "commit";
   readonly from: NodeId;
@@ -112,13 +121,13 @@ export interface Commit {
   readonly commitTerm: Term;
 }
 
-/** A follower requests a read index from the leader, once for all reads that wait on it. */
+/** A follower's request for a read index. One request covers a whole batch of reads. */
 export interface Read {
   readonly type: "read";
   readonly from: NodeId;
   readonly to: NodeId;
   readonly term: Term;
-  /** The follower's own number, returned in the reply. */
+  /** A batch number that the follower chooses and the leader returns in the reply. */
   readonly batch: number;
 }
 
@@ -130,7 +139,8 @@ export interface ReadReply {
   readonly batch: number;
   readonly confirmed: boolean;
   /**
-   * The index that must be applied before the reads are served, or 0 if they were not confirmed.
+   * The index that must be applied before the reads are served, or 0 if the leader could not
+   * confirm the reads.
    */
   readonly index: LogIndex;
 }
@@ -147,14 +157,15 @@ export interface TimeoutNow {
 }
 
 /**
- * Passed to the receiver's Raft when the whole snapshot has arrived, on its own connection, and is
- * durable there. Its encoded form can be the header of that transfer.
+ * Reports a received snapshot to the receiver's Raft node. The snapshot itself arrives over a
+ * separate connection, and this message is delivered once the whole snapshot is durable. The
+ * encoded message can serve as the header of the transfer.
  */
 export interface Snapshot {
   readonly type: "snapshot";
   readonly from: NodeId;
   readonly to: NodeId;
-  /** Any term of the sender since the snapshot was requested. */
+  /** The sender's term when the snapshot was requested, or any later term of the sender. */
   readonly term: Term;
   readonly metadata: SnapshotMetadata;
 }

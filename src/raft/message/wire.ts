@@ -41,7 +41,7 @@ export class WireWriter {
     this.offset += 4;
   }
 
-  /** An integer from 0 to 2^53-1, in 8 bytes. */
+  /** Writes an integer from 0 to 2^53-1 in 8 bytes. */
   count(value: number): void {
     const high = Math.floor(value / TWO_32);
     this.view.setUint32(this.offset, value - high * TWO_32, true);
@@ -56,7 +56,7 @@ export class WireWriter {
     for (let i = 0; i < value.length; i++) this.u16(value.charCodeAt(i));
   }
 
-  /** Asserts that the precomputed size was right. */
+  /** Returns the written bytes, and asserts that the precomputed size was correct. */
   finish(): Uint8Array {
     assert(this.offset === this.bytes.length, "an encoded message fills its array exactly");
     return this.bytes;
@@ -124,7 +124,7 @@ export class WireReader {
     return value;
   }
 
-  /** A view of the next `length` bytes, not a copy. */
+  /** Returns the next `length` bytes as a view, without copying them. */
   slice(length: number): Uint8Array {
     const at = this.take(length);
     return this.bytes.subarray(at, at + length);

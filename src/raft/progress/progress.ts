@@ -12,11 +12,17 @@ export type ProgressState = "probe" | "replicate" | "snapshot";
 
 export class Progress {
   state: ProgressState = "probe";
-  /** The follower's log matches ours up to here, durably. Never decreases within a term. */
+  /**
+   * The index up to which the follower's log is durable and matches the leader's log. It never
+   * decreases within a term.
+   */
   match: LogIndex = logIndex(0);
-  /** The next entry to send: match < next. In `probe` it is a guess. */
+  /**
+   * The index of the next entry to send, always greater than `match`. In the `probe` state, this
+   * index is a guess.
+   */
   next: LogIndex = logIndex(1);
-  /** In `probe`, true while an append is awaiting its reply. */
+  /** True while an append is awaiting its reply in the `probe` state. */
   paused = false;
   /** The highest commit index sent to the follower. */
   sentCommit: LogIndex = logIndex(0);
@@ -24,27 +30,38 @@ export class Progress {
   answeredRound = 0;
   /** True if the follower has responded since the last CheckQuorum. */
   recentlyHeard = false;
-  /** Ticks since the follower's last message, or since the start of the term if there was none. */
+  /**
+   * Ticks since the follower's last message, or since the start of the term if it has sent none.
+   */
   silentTicks = 0;
   /**
-   * False if the connection to it is known to be down. Unlike the other fields, this outlives
-   * terms.
+   * False if the connection to the follower is known to be down. Unlike the other fields, this
+   * field is not reset in a new term.
    */
   reachable = true;
-  /** In `snapshot`, the lowest index that the snapshot must cover. */
+  /** In the `snapshot` state, the lowest index that the snapshot must cover. */
   snapshotIndex: LogIndex = logIndex(0);
-  /** In `snapshot`, the ticks that the follower has left to acknowledge a delivered snapshot. */
+  /**
+   * In the `snapshot` state, the ticks that the follower has left to acknowledge a delivered
+   * snapshot.
+   */
   snapshotTicks = 0;
-  /** `match` at the last heartbeat reply. If it has not changed since, something was lost. */
+  /**
+   * The value of `match` at the last heartbeat reply. If `match` has not advanced by the next
+   * reply, an append or its acknowledgement may have been lost.
+   */
   matchAtHeartbeat: LogIndex = logIndex(0);
 
-  /** The follower's log starts with a snapshot at or after `since`, which is 0 for a full log. */
+  /**
+   * The follower's log starts with a snapshot at or after `since`. `since` is 0 if the follower can
+   * receive the log from the first entry.
+   */
   constructor(
     readonly id: NodeId,
     readonly since: LogIndex,
   ) {}
 
-  /** A new leader knows nothing but its own last index. */
+  /** Resets the progress for a new term. A new leader knows only its own last index. */
   reset(lastIndex: LogIndex): void {
     this.state = "probe";
     this.match = logIndex(0);
@@ -80,7 +97,7 @@ export class Progress {
     this.snapshotTicks = 0;
   }
 
-  /** Records that the follower's log matches up to `index`. Returns true if that is new. */
+  /** Records that the follower's log matches up to `index`. Returns true if `match` advanced. */
   accepted(index: LogIndex): boolean {
     const news = index > this.match;
     if (news) this.match = index;
@@ -94,8 +111,9 @@ export class Progress {
   }
 
   /**
-   * Records that the follower rejected an append after `index`, and that the logs may match up to
-   * `agreeing`. Returns true if `next` moved back, or false if the rejection is outdated.
+   * Records that the follower rejected the append that follows entry `index`. `agreeing` is the
+   * highest index up to which the logs may match. Returns true if `next` moved back, or false if
+   * the rejection is outdated.
    */
   refused(index: LogIndex, agreeing: LogIndex): boolean {
     if (this.state === "snapshot" || index <= this.match) return false;

@@ -1,12 +1,13 @@
 /**
- * The progress of every node that receives the log, this one included, in ascending order of id.
- * Kept in all roles, since the knowledge of connections outlives a leadership.
+ * The progress of every node that receives the log, including this node, in ascending order of ID.
+ * A node keeps the tracker in every role, because it must remember which peers are reachable when
+ * the leader changes.
  */
 import type { LogIndex, NodeId } from "../../base/ids.js";
 import type { NumberOf } from "../quorum/quorum.js";
 import { Progress } from "./progress.js";
 
-/** See `Member.since`. */
+/** A node whose progress is tracked. See `Member.since` for the meaning of `since`. */
 export interface Tracked {
   readonly id: NodeId;
   readonly since: LogIndex;
@@ -16,7 +17,7 @@ export class Tracker {
   private all: Progress[] = [];
   private byId = new Map<NodeId, Progress>();
 
-  /** In ascending order of ID. */
+  /** The progress of all nodes, in ascending order of ID. */
   get list(): readonly Progress[] {
     return this.all;
   }

@@ -5,7 +5,9 @@
  */
 import type { NodeId } from "../../base/ids.js";
 
-/** The voters. Both lists ascend; `outgoing` is empty unless the configuration is joint. */
+/**
+ * The voters, each list in ascending order. `outgoing` is empty unless the configuration is joint.
+ */
 export interface Voters {
   readonly incoming: readonly NodeId[];
   readonly outgoing: readonly NodeId[];
@@ -16,19 +18,21 @@ export type NumberOf = (id: NodeId) => number;
 /** Returns a node's vote, or null if it has not replied yet. */
 export type AnswerOf = (id: NodeId) => boolean | null;
 
-/** The greatest number that a quorum has reached; infinity without voters. */
+/** Returns the greatest number that a quorum has reached, or Infinity if there are no voters. */
 export function reachedByQuorum(voters: Voters, numberOf: NumberOf): number {
   const incoming = reachedByMajority(voters.incoming, numberOf);
   if (voters.outgoing.length === 0) return incoming;
   return Math.min(incoming, reachedByMajority(voters.outgoing, numberOf));
 }
 
-/** Infinity without voters, so that an empty half of a joint configuration decides nothing. */
+/**
+ * Returns the greatest number that a majority of `voters` has reached. Returns Infinity if there
+ * are no voters, so that an empty half of a joint configuration does not affect the result.
+ */
 function reachedByMajority(voters: readonly NodeId[], numberOf: NumberOf): number {
   const size = voters.length;
   if (size === 0) return Number.POSITIVE_INFINITY;
-  // Insertion sort in descending order, because the sets are small and this allocates only the
-  // array.
+  // Sort in descending order. Insertion sort suits these small sets and allocates only the array.
   const sorted: number[] = [];
   for (const id of voters) {
     const value = numberOf(id);
@@ -43,7 +47,10 @@ function reachedByMajority(voters: readonly NodeId[], numberOf: NumberOf): numbe
   return sorted[size >> 1] ?? 0;
 }
 
-/** The state of a vote. It is lost as soon as the outstanding replies can no longer win it. */
+/**
+ * Returns the outcome of a vote so far. The vote is lost as soon as it can no longer be won with
+ * the outstanding replies.
+ */
 export function verdict(voters: Voters, answerOf: AnswerOf): Verdict {
   const incoming = majorityVerdict(voters.incoming, answerOf);
   const outgoing = majorityVerdict(voters.outgoing, answerOf);

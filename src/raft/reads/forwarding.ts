@@ -1,7 +1,8 @@
 /**
- * Reads that a follower forwards to the leader. One batch is in flight at a time, and later reads
- * are collected for the next. A batch is resent at every heartbeat interval, which is harmless, and
- * abandoned after an election timeout.
+ * Reads that a follower forwards to the leader. Only one batch is in flight at a time, and reads
+ * that arrive in the meantime go into the next batch. An unanswered batch is resent at every
+ * heartbeat interval, which is safe because duplicates are harmless. The batch is abandoned after
+ * an election timeout.
  */
 export class Forwarding {
   private waiting: number[] = [];
@@ -9,8 +10,8 @@ export class Forwarding {
   private ticksOut = 0;
 
   /**
-   * `batch` starts at a random number, so that replies to an earlier process of this node do not
-   * match.
+   * `batch` starts at a random number, so that a reply to a request from before a restart is not
+   * mistaken for a reply to a new request.
    */
   constructor(private batch: number) {}
 
@@ -18,7 +19,7 @@ export class Forwarding {
     this.waiting.push(context);
   }
 
-  /** The number of the batch to be sent now, or null. */
+  /** Returns the number of the batch to send now, or null if there is nothing to send. */
   next(): number | null {
     if (this.out.length > 0 || this.waiting.length === 0) return null;
     this.out = this.waiting;
@@ -40,7 +41,9 @@ export class Forwarding {
     return contexts;
   }
 
-  /** Counts a tick. Returns the batch to be sent again now, or null. */
+  /**
+   * Counts a tick. Returns the number of the batch if it must be resent now, and otherwise null.
+   */
   tick(heartbeatTicks: number): number | null {
     if (this.out.length === 0) return null;
     this.ticksOut += 1;
@@ -51,7 +54,7 @@ export class Forwarding {
     return this.out.length > 0 && this.ticksOut >= limitTicks;
   }
 
-  /** Everything unanswered, oldest first. */
+  /** Removes and returns the contexts of all unanswered reads, oldest first. */
   abandon(): readonly number[] {
     if (this.out.length === 0 && this.waiting.length === 0) return NO_CONTEXTS;
     const lost = [...this.out, ...this.waiting];

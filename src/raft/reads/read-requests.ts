@@ -4,7 +4,7 @@ import type { Read, ReadReply } from "../message/message.js";
 import { reachedByQuorum } from "../quorum/quorum.js";
 import { broadcastHeartbeat } from "../replication/heartbeat.js";
 
-/** Begins a round if something waits for one, at the end of an event-loop iteration. */
+/** Begins a read round if any request is waiting. Called at the end of an event-loop iteration. */
 export function startRound(core: Core): void {
   const { rounds } = core;
   if (rounds.hasOpen || !rounds.hasWaiting(core.hasCommittedInTerm)) return;
@@ -31,7 +31,10 @@ export function settleRounds(core: Core): void {
   }
 }
 
-/** Handles a follower's request for a read index, which covers all of its pending reads. */
+/**
+ * Handles a follower's request for a read index. One request covers all of the follower's pending
+ * reads.
+ */
 export function onRead(core: Core, message: Read): void {
   if (core.isLeader) {
     core.rounds.add({ kind: "forwarded", context: message.batch, from: message.from });

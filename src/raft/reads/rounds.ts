@@ -1,8 +1,8 @@
 /**
- * The leader's read rounds (thesis section 6.4). A request joins the next round that begins, and is
- * answered when a quorum has replied to the heartbeat of that round or a later one. While a round
- * is open, new requests are collected for the next. A regular heartbeat always begins a new round,
- * so that a lost message delays requests only briefly.
+ * The leader's read rounds (thesis section 6.4). A request joins the next round that begins. It is
+ * answered when a quorum has replied to the heartbeat of that round or of a later round. Requests
+ * that arrive while a round is open wait for the next round. A regular heartbeat always begins a
+ * new round, so that a lost message delays requests only briefly.
  */
 import type { LogIndex, NodeId } from "../../base/ids.js";
 
@@ -27,12 +27,15 @@ export interface Round {
 }
 
 export class ReadRounds {
-  /** The newest round begun; 0 before the first of the term. */
+  /** The number of the most recent round, or 0 if no round has begun in this term. */
   newest = 0;
-  /** Reads wait for the leader's first own-term commit as well; confirmations do not. */
+  /**
+   * The reads that are waiting for a round. Unlike confirmations, reads must also wait until the
+   * leader has committed an entry in its own term.
+   */
   private reads: ReadRequest[] = [];
   private confirmations: ReadRequest[] = [];
-  /** Begun and not answered yet, in ascending order. */
+  /** The rounds that have begun and are not answered yet, in ascending order. */
   private open: Round[] = [];
 
   add(request: ReadRequest): void {
@@ -40,7 +43,10 @@ export class ReadRounds {
     else if (request.kind === "read" || !this.waits(request)) this.reads.push(request);
   }
 
-  /** Detects duplicates, because a follower resends its batch until it is answered. */
+  /**
+   * True if the same request is already waiting. Duplicates occur because a follower resends its
+   * batch until the batch is answered.
+   */
   private waits({ context, from }: ReadRequest): boolean {
     return this.reads.some(one => one.from === from && one.context === context);
   }
@@ -56,13 +62,13 @@ export class ReadRounds {
     return this.open.length > 0;
   }
 
-  /** True if a round begun now would have a request. */
+  /** True if a waiting request could join a round that began now. */
   hasWaiting(readsAllowed: boolean): boolean {
     return this.confirmations.length > 0 || (readsAllowed && this.reads.length > 0);
   }
 
   /**
-   * Begins a round for all requests that may join it. Its heartbeats must be sent after this call.
+   * Begins a round with all eligible requests. The round's heartbeats must be sent after this call.
    */
   begin(readsAllowed: boolean, commit: LogIndex): void {
     let requests = this.confirmations;
@@ -83,8 +89,8 @@ export class ReadRounds {
   }
 
   /**
-   * Removes and returns all unanswered requests when the leadership ends, in order within each
-   * kind.
+   * Removes and returns all unanswered requests when this node stops being the leader. Requests of
+   * the same kind keep their order.
    */
   abandon(): readonly ReadRequest[] {
     const lost: ReadRequest[] = [];

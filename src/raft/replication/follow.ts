@@ -1,4 +1,4 @@
-/** Handles the leader's entries and completely received snapshots on a follower. */
+/** A follower's handling of entries from the leader and of snapshots that have fully arrived. */
 import { type LogIndex, logIndex, type NodeId } from "../../base/ids.js";
 import type { Core } from "../core.js";
 import type { Append, AppendReply, Snapshot } from "../message/message.js";
@@ -8,8 +8,8 @@ export function onAppend(core: Core, message: Append): void {
   const { previousIndex, entries } = message;
   const last = logIndex(previousIndex + entries.length);
   if (last <= log.committed) {
-    // The append contains nothing new. Its previous entry may no longer be in memory, but committed
-    // entries always match.
+    // The append starts before the commit index, so its previous entry may no longer be in memory.
+    // Committed entries always match the leader's log, so acknowledge the commit index.
     acknowledge(core, log.committed);
     return;
   }
@@ -28,12 +28,18 @@ export function onAppend(core: Core, message: Append): void {
   acknowledge(core, last);
 }
 
-/** Sends one acknowledgement per event-loop iteration, for the last entry, once it is durable. */
+/**
+ * Schedules an acknowledgement. Only one is sent per event-loop iteration. It names the last entry
+ * and is sent once that entry is durable.
+ */
 function acknowledge(core: Core, index: LogIndex): void {
   if (core.acknowledge === null || index > core.acknowledge) core.acknowledge = index;
 }
 
-/** Reports how far the logs may match, so that the leader skips a whole term at a time. */
+/**
+ * Rejects an append. The reply says how far the logs may match, so that the leader can skip back a
+ * whole term at a time.
+ */
 function refuse(core: Core, message: Append): void {
   const hintIndex = core.log.lastNotPast(message.previousIndex, message.previousTerm);
   core.outbox.push({
@@ -49,8 +55,9 @@ function refuse(core: Core, message: Append): void {
 }
 
 /**
- * Handles a snapshot that is already durable on this node. Its content was committed, so it is
- * accepted regardless of the term in which it was sent. Its sender need not be the leader.
+ * Handles a snapshot that is already durable on this node. A snapshot contains only committed
+ * entries, so it is accepted regardless of the term in which it was sent. The sender does not have
+ * to be the leader.
  */
 export function onSnapshot(core: Core, message: Snapshot): void {
   const { metadata } = message;
@@ -59,9 +66,9 @@ export function onSnapshot(core: Core, message: Snapshot): void {
     if (core.log.termAt(index) === term) {
       core.log.commitTo(index);
     } else {
-      // A leader that lacks committed entries was deposed and does not know it yet. The pending
-      // writes of a candidate refer to the log that is being replaced, so it must not win this
-      // term.
+      // Become a follower in either role. A leader that lacks committed entries has been deposed
+      // without knowing it. A candidate must not win this term, because its pending disk writes
+      // refer to the log that is being replaced.
       if (core.role !== "follower") core.becomeFollower(core.term, null);
       core.log.restore(index, term);
       core.membership.restore(index, metadata.configuration);
@@ -70,12 +77,16 @@ export function onSnapshot(core: Core, message: Snapshot): void {
       core.installed = metadata;
     }
   }
-  // This node may not have had a leader since it started, and the sender may still be the leader.
+  // If this node knows no leader, for example just after it started, reply to the sender, which may
+  // still be the leader.
   const to = core.leader ?? message.from;
   if (to !== core.id) core.deferred.push(accepts(core, to, core.log.committed));
 }
 
-/** Acknowledges the leader's log up to `index`; to be sent when that is durable. */
+/**
+ * Builds a reply that acknowledges the leader's log up to `index`. Send the reply only when those
+ * entries are durable.
+ */
 export function accepts(core: Core, to: NodeId, index: LogIndex): AppendReply {
   return {
     type: "append-reply",

@@ -1,5 +1,5 @@
 /**
- * Heartbeats: they show that the leader is alive, and contain the commit index and the read round.
+ * Heartbeats show that the leader is alive. They also carry the commit index and the read round.
  */
 import type { Core } from "../core.js";
 import type { Commit, Heartbeat } from "../message/message.js";
@@ -19,8 +19,8 @@ export function broadcastHeartbeat(core: Core): void {
       round: core.rounds.newest,
       held: progress.match,
     });
-    // A heartbeat can overtake entries (src/peer/link.ts). A follower that may not have received
-    // them yet is therefore sent the commit index again, after the entries.
+    // A heartbeat can overtake entries (src/peer/link.ts). If the follower may not have received
+    // the committed entries yet, the commit index must be sent again after those entries.
     if (progress.state === "replicate" && committed <= progress.match) {
       progress.sentCommit = committed;
     }

@@ -13,7 +13,8 @@ export function onAppendReply(core: Core, message: AppendReply): void {
   if (progress === undefined || message.index > core.log.lastIndex) return;
   progress.heard();
   if (message.rejected) {
-    // After the hint the follower's terms are smaller than ours, or its log has ended.
+    // Beyond the hint, the follower either has no entries or has entries with lower terms than the
+    // leader's entries.
     const agreeing = core.log.lastNotPast(message.hintIndex, message.hintTerm);
     progress.refused(message.index, agreeing);
     return;
@@ -26,8 +27,8 @@ export function onAppendReply(core: Core, message: AppendReply): void {
 
 /**
  * Commits the entries that are durable on a quorum, provided that the last of them is from the
- * leader's own term. An entry from an earlier term can be on a majority and still be overwritten
- * (thesis section 3.6.2).
+ * leader's own term. An entry from an earlier term can still be overwritten even if a majority has
+ * stored it (thesis section 3.6.2).
  */
 export function advanceCommit(core: Core): void {
   const reached = reachedByQuorum(core.membership.voters, core.tracker.matchOf);

@@ -1,6 +1,6 @@
 /**
- * The leader's messages to its followers. They are built once per event-loop iteration, when
- * the Ready is taken, so that everything that arrived in it is sent together.
+ * Builds the leader's messages to its followers. This happens once per event-loop iteration, when
+ * the Ready is taken, so that all proposals from that iteration are sent together.
  */
 import { type LogIndex, logIndex } from "../../base/ids.js";
 import type { Core } from "../core.js";
@@ -8,8 +8,9 @@ import type { Entry } from "../message/entry.js";
 import type { Progress } from "../progress/progress.js";
 
 /**
- * Sends each follower the entries that it lacks, as far as its window allows. Each Ready contains
- * only one such message per follower, so that the caller can handle other input in between.
+ * Sends each follower its missing entries, up to the limit of its flow-control window. A Ready
+ * contains at most one append per follower, so that the caller can handle other input between
+ * appends.
  */
 export function sendToFollowers(core: Core): void {
   for (const progress of core.tracker.list) {
@@ -54,8 +55,8 @@ function sendEntries(core: Core, progress: Progress): void {
 }
 
 /**
- * True if the follower's next entry is no longer in memory or predates its membership (`since`).
- * See docs/internals/adr/0004-new-members-start-from-a-snapshot.md.
+ * True if the follower's next entry is no longer in memory, or is older than the entry that added
+ * the follower (`since`). See docs/internals/adr/0004-new-members-start-from-a-snapshot.md.
  */
 const needsSnapshot = (core: Core, { next, since }: Progress): boolean =>
   next <= Math.max(core.log.baseIndex, since);
@@ -79,9 +80,9 @@ function sendAppend(core: Core, progress: Progress, entries: readonly Entry[]): 
 }
 
 /**
- * The oldest entry that any follower still needs. This is 1 while a follower is receiving a
- * snapshot, and the index after the last entry if nothing is needed. Followers that have not
- * responded for `awayTicks` are ignored, and get a snapshot when they return.
+ * Returns the index of the oldest entry that any follower still needs. Returns 1 while a follower
+ * is receiving a snapshot, and the last index plus one if no entry is needed. Followers that have
+ * not responded for `awayTicks` are ignored. They get a snapshot when they return.
  */
 export function wantedFrom(core: Core): LogIndex {
   let oldest = logIndex(core.log.lastIndex + 1);
@@ -127,15 +128,17 @@ function sendCommit(core: Core, progress: Progress): void {
 
 /**
  * Sends an empty append to a follower that answers heartbeats but has not acknowledged the entries
- * in flight. The reply shows whether the follower lost them or is merely slow. The entries are not
- * resent before that. For example, a megabyte takes 0.8 s at 10 Mbit/s, and each of the 13
- * heartbeat replies in that time would otherwise trigger another megabyte.
+ * in flight. The reply shows whether the follower lost the entries or is merely slow.
+ *
+ * Resending the entries without this check would flood a slow link. For example, a megabyte takes
+ * 0.8 s at 10 Mbit/s, and each of the 13 heartbeat replies in that time would trigger another
+ * megabyte.
  */
 export function nudge(core: Core, progress: Progress): void {
   const stuck = progress.match === progress.matchAtHeartbeat && progress.inFlight > 0;
   progress.matchAtHeartbeat = progress.match;
   if (progress.state === "probe" && progress.paused) {
-    // Nothing is in flight after a failed snapshot, so request another one.
+    // Nothing is in flight after a failed snapshot transfer, so request a new snapshot.
     if (needsSnapshot(core, progress)) progress.paused = false;
     else sendAppend(core, progress, NO_ENTRIES);
   } else if (stuck && progress.state === "replicate") {

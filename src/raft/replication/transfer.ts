@@ -25,7 +25,9 @@ export function startTransfer(core: Core, to: NodeId): void {
   sendTimeoutNow(core);
 }
 
-/** Sent once, when the successor has the whole log. */
+/**
+ * Asks the successor to campaign. The request is sent once, when the successor has the whole log.
+ */
 export function sendTimeoutNow(core: Core): void {
   const to = core.transferee;
   if (to === null || core.transferSent) return;
