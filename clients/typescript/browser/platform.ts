@@ -1,4 +1,4 @@
-/** The platform of a browser, for pages and workers. */
+/** The `Platform` implementation for browser pages and web workers. */
 import type { Cancel, Platform } from "../core/index.js";
 import { schedule } from "./schedule.js";
 import { dial } from "./socket.js";

@@ -1,7 +1,7 @@
 /**
  * Diagnoses a failed WebSocket handshake by requesting the same URL over HTTP. If the page's origin
- * is allowed, the response contains the node's error message. If the page may not read the
- * response, the node has rejected its origin.
+ * is allowed, the response contains the node's error message. If the browser does not let the page
+ * read the response, the node has rejected the page's origin.
  */
 
 /** The timeout is short because the failed handshake has already taken time. */
@@ -39,16 +39,16 @@ const request = (url: string, mode: RequestMode): Promise<Response> =>
   });
 
 function messageOf({ error }: ErrorResponse): string {
-  // This is the node's normal response to a request without an upgrade header, so it would have
-  // accepted the upgrade.
+  // This error is the node's normal response to a request without an upgrade header. The node would
+  // therefore have accepted an upgrade request.
   if (error?.code === "INVALID_REQUEST")
     return "the node responds over HTTP, but the WebSocket failed";
   return `${String(error?.code)}: ${String(error?.message)}`;
 }
 
 /**
- * A node also rejects unknown host names, to prevent DNS rebinding, and checks them before the
- * origin. The message therefore mentions both flags.
+ * A node also rejects unknown host names, to prevent DNS rebinding, and it checks the host name
+ * before the origin. The message therefore mentions the flags for both checks.
  */
 function closedToThisPage(url: string): string {
   const { hostname } = new URL(url);

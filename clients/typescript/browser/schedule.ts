@@ -1,8 +1,9 @@
 /**
- * Schedules callbacks for the end of an event-loop iteration by posting a message, which browsers
- * do not throttle as they do timers. There is no further iteration after `pagehide`, so callbacks
- * then run within that event. A client that is closed in a `pagehide` handler can thus still notify
- * its node.
+ * Schedules callbacks for the end of an event-loop iteration by posting a message. Browsers
+ * throttle timers, but they do not throttle messages.
+ *
+ * There is no further iteration after `pagehide`, so from then on callbacks run within that event.
+ * A client that is closed in a `pagehide` handler can thus still notify its node.
  */
 
 type Callback = () => void;
@@ -15,7 +16,8 @@ class IterationEnd {
   constructor() {
     const next = (): void => this.#waiting.shift()?.();
     if (typeof MessageChannel === "undefined") {
-      // jsdom and React Native have no MessageChannel, but do not throttle timers either.
+      // jsdom and React Native have no MessageChannel. A timer works there, because they do not
+      // throttle timers.
       this.#ring = () => void setTimeout(next, 0);
     } else {
       const { port1, port2 } = new MessageChannel();
@@ -28,7 +30,7 @@ class IterationEnd {
       this.#isLeaving = true;
       for (const callback of this.#waiting.splice(0)) queueMicrotask(callback);
     });
-    // The page was cached, and is shown again.
+    // The browser has restored the page from its cache.
     globalThis.addEventListener?.("pageshow", () => {
       this.#isLeaving = false;
     });
@@ -47,7 +49,8 @@ class IterationEnd {
 let iterationEnd: IterationEnd | null = null;
 
 /**
- * Calls back once, after everything that is ready in this event-loop iteration has been handled.
+ * Runs the callback once, after all events that are ready in this event-loop iteration have been
+ * handled.
  */
 export function schedule(callback: Callback): void {
   // Created lazily, because server-side rendering may load this module without using it.

@@ -1,7 +1,8 @@
 /**
- * Connections over the browser's own WebSocket. A browser does not tell a page why a handshake
- * failed, not even that the node answered 403. So after a failed handshake the client asks once
- * over HTTP (`refusal.ts`), before it reports the connection as closed.
+ * Opens connections with the browser's native WebSocket. A browser does not tell a page why a
+ * handshake failed, even if the node responded with 403. After a failed handshake, the client
+ * therefore sends one HTTP request to find the reason (`refusal.ts`) before it reports the
+ * connection as closed.
  */
 import type { Wire, WireEvents } from "../core/index.js";
 import { whyRefused } from "./refusal.js";
@@ -9,8 +10,8 @@ import { whyRefused } from "./refusal.js";
 const SUBPROTOCOL = "holdfast.v1.msgpack";
 
 /**
- * URLs that have been opened before. The page is allowed to use them, so failures need no
- * diagnosis.
+ * The URLs that have been opened successfully before. The page is allowed to use these URLs, so
+ * later failures need no diagnosis.
  */
 const opened = new Set<string>();
 
@@ -52,7 +53,7 @@ export function dial(url: string, events: WireEvents): Wire {
  */
 function neverWas(error: unknown, events: WireEvents): Wire {
   const why = error instanceof Error ? error.message : String(error);
-  // No callback may run within `dial`.
+  // Defer the callback, because callbacks must not run before `dial` returns.
   queueMicrotask(() => events.onClose(`the browser blocked the connection: ${why}`));
   return { send: () => {}, close: () => {} };
 }

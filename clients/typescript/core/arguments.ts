@@ -1,7 +1,7 @@
 /**
- * Validates arguments before a request is sent. The checks cover only arguments that would
- * otherwise be misinterpreted, silently ignored, or reported under their protocol name. The node
- * validates everything else. Calls without options skip the checks.
+ * Validates arguments before a request is sent. An argument is checked here only if a mistake would
+ * otherwise be misinterpreted, silently ignored, or reported under the parameter's name in the
+ * protocol. The node validates everything else. Calls without options skip the checks.
  */
 import { HoldfastError } from "./errors.js";
 
@@ -14,7 +14,7 @@ export function invalid(parameter: string, expected: string): HoldfastError {
   });
 }
 
-/** Throws `INVALID_PARAMETER`. */
+/** Throws `INVALID_PARAMETER` unless `value` is a string. */
 export function checkText(parameter: string, value: unknown): void {
   if (typeof value !== "string") throw invalid(parameter, "a string");
 }
@@ -51,7 +51,8 @@ export const callOptions = (...names: readonly string[]): Options =>
 
 /**
  * Returns an error if `options` contains an unknown name. A misspelled option would otherwise be
- * ignored, along with a condition or limit that the caller relies on. Undefined values are allowed.
+ * ignored, and the caller would lose a condition or limit that it relies on. Options whose value is
+ * undefined are allowed.
  */
 export function unknownOption(options: unknown, known: Options): HoldfastError | null {
   if (options === undefined) return null;
@@ -62,7 +63,7 @@ export function unknownOption(options: unknown, known: Options): HoldfastError |
   return null;
 }
 
-/** Throws the error of {@link unknownOption}. */
+/** Throws the error that {@link unknownOption} returns, if there is one. */
 export function checkOptions(options: unknown, known: Options): void {
   const error = unknownOption(options, known);
   if (error !== null) throw error;

@@ -92,7 +92,7 @@ class ClientImpl implements Client {
   #clusterId: string | null = null;
   #closing: Promise<void> | null = null;
 
-  /** `isGuess` is true if the caller gave no endpoints, so that `urls` are the defaults. */
+  /** `isGuess` is true if the caller gave no endpoints, in which case `urls` are the defaults. */
   constructor(
     platform: Platform,
     urls: readonly string[],
@@ -229,7 +229,7 @@ class ClientImpl implements Client {
 
   async ready(options?: CallOptions): Promise<void> {
     while (this.state !== "ready") {
-      // The smallest request that needs a quorum.
+      // This is the smallest request that needs a quorum.
       const params = { name: "holdfast/ready" };
       const response = this.#context.request("election.leader", params, options, () => undefined);
       // An authentication or permission error also shows that the node has a quorum.
@@ -316,7 +316,10 @@ function isRefusal(error: unknown): boolean {
   throw error;
 }
 
-/** Validates `owner` and `labels` early, because they are not sent until the first lease grant. */
+/**
+ * Validates `owner` and `labels` when the client is created. The node cannot report a mistake until
+ * the client requests its first lease.
+ */
 function checkShown({ owner, labels }: ConnectOptions): void {
   if (owner !== undefined) checkText("owner", owner);
   if (labels === undefined) return;

@@ -8,9 +8,15 @@ import type { Requests } from "./request/requests.js";
 import type { LeaseKeepAlive } from "./session/keepalive.js";
 import type { CallOptions } from "./types.js";
 
-/** A node hashes passwords one at a time and slowly on purpose, so these responses take longest. */
+/**
+ * The response timeout for operations that hash a password. These operations are the slowest,
+ * because a node hashes one password at a time with a deliberately slow algorithm.
+ */
 const HASHED_WITHIN_MS = 30_000;
-/** A long poll is answered after 2.5 seconds if nothing changes. */
+/**
+ * The response timeout for a long poll, which the node answers after 2.5 seconds if nothing
+ * changes.
+ */
 const CHANGED_WITHIN_MS = 9_000;
 
 export class ClientContext {
@@ -26,7 +32,10 @@ export class ClientContext {
   readonly requesting = new Set<() => Promise<void>>();
   /** Set once the client starts closing. No session can obtain a lease afterwards. */
   closing: HoldfastError | null = null;
-  /** Rejections that are deferred until `close` has released everything. Null after that. */
+  /**
+   * The rejections that are deferred until `close` has released all locks and leases. Null once the
+   * release has finished.
+   */
   #last: (() => void)[] | null = [];
 
   constructor(
@@ -34,7 +43,7 @@ export class ClientContext {
     requests: Requests,
     keepAlive: LeaseKeepAlive,
     timeoutMs: number,
-    /** `owner` and `labels`, if given. */
+    /** The `owner` and `labels` options, if the caller gave them. */
     shown: Readonly<Record<string, unknown>>,
   ) {
     this.platform = platform;
@@ -53,7 +62,7 @@ export class ClientContext {
     else this.#last.push(reject);
   }
 
-  /** The client has released everything. */
+  /** Runs the deferred rejections. Called when the client has released all locks and leases. */
   released(): void {
     const last = this.#last ?? [];
     this.#last = null;
@@ -68,7 +77,8 @@ export class ClientContext {
     decode: (ok: Fields, call: Call) => T,
   ): Promise<T> {
     const call = new Call(op, params, decode);
-    // A caller without types may name an operation that only a newer node knows.
+    // An untyped caller may request an operation that is missing from this table because only newer
+    // nodes support it.
     const properties: OperationProperties | undefined = OPERATION_TABLE[op];
     if (properties?.cost === "hash") call.answerWithinMs = HASHED_WITHIN_MS;
     if (properties?.wait === "longPoll") call.answerWithinMs = CHANGED_WITHIN_MS;

@@ -1,6 +1,7 @@
 /**
- * The error classes of the client. They follow the protocol's error table. `instanceof` checks a
- * mark on the object, so that it works across two copies of the package.
+ * The error classes of the client, which follow the protocol's error table. `instanceof` checks a
+ * marker property on the error instead of its prototype, so that the check also works for errors
+ * from another copy of the package.
  */
 import {
   ERRORS,
@@ -53,8 +54,8 @@ export class HoldfastError extends Error {
   }
 
   /**
-   * Checks the mark instead of the prototype, so that `instanceof` also recognises errors from
-   * another copy of the package.
+   * Checks a marker property instead of the prototype, so that `instanceof` also recognises errors
+   * from another copy of the package.
    */
   static override [Symbol.hasInstance](value: unknown): boolean {
     // biome-ignore lint/complexity/noThisInStatic: `this` is the class given to instanceof.
@@ -63,7 +64,7 @@ export class HoldfastError extends Error {
 }
 
 /**
- * The lock was not granted within `waitMs`, or was not free for a request that does not wait
+ * The lock was not granted within `waitMs`, or a request that does not wait found the lock held
  * (`LOCK_HELD`). The request is no longer queued.
  */
 export class WaitTimeoutError extends HoldfastError {
@@ -93,7 +94,7 @@ export class WaitTimeoutError extends HoldfastError {
  */
 export type LossReason = "expired" | "revoked" | "broken" | "unproven";
 
-/** The lock is no longer held, or the client can no longer be sure that it is. */
+/** The lock is no longer held, or the client can no longer be sure that it holds the lock. */
 export class LockLostError extends HoldfastError {
   static override readonly kind: string = "LockLostError";
   override readonly name: string = "LockLostError";
@@ -106,12 +107,12 @@ export class LockLostError extends HoldfastError {
 }
 
 /**
- * The abort reason of a `yieldSignal`. Another client has asked the holder to release the lock,
- * which is still held.
+ * The abort reason of a `yieldSignal`. Another client has asked the holder to release the lock. The
+ * holder still holds the lock.
  */
 export class YieldAsked extends Error {
   override readonly name: string = "YieldAsked";
-  /** Who asked, and why, as stated by that client. */
+  /** The name and the reason that the requesting client gave for its request. */
   declare readonly by?: string | undefined;
   declare readonly why?: string | undefined;
   /** How long the requesting client intends to wait, measured from the arrival of this event. */
@@ -127,7 +128,7 @@ export class YieldAsked extends Error {
   }
 }
 
-/** The call may or may not have taken effect. Check the current state before retrying it. */
+/** The call may or may not have taken effect. Check the current state before retrying the call. */
 export class OutcomeUnknownError extends HoldfastError {
   static override readonly kind: string = "OutcomeUnknownError";
   override readonly name: string = "OutcomeUnknownError";

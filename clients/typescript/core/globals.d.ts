@@ -1,7 +1,7 @@
 /**
- * Declares the few globals that every JavaScript platform provides but the ECMAScript library does
- * not. None of them depends on the environment. Clocks, timers, random numbers and sockets come
- * from `Platform` instead.
+ * Declares the few globals that every JavaScript platform provides but that are missing from the
+ * ECMAScript library types. None of these globals depends on the environment. Clocks, timers,
+ * random numbers and sockets come from `Platform` instead.
  */
 interface AbortSignal {
   readonly aborted: boolean;

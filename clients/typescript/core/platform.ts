@@ -1,33 +1,37 @@
 /**
  * Everything that the client needs from its platform: two clocks, a timer, a callback at the end of
  * an event-loop iteration, random numbers and connections. `node/` and `browser/` provide the real
- * implementations. The simulator and `holdfast/testing` provide virtual clocks and connections that
- * they can cut. Nothing else in `core/` reads a clock or sets a timer.
+ * implementations. The simulator and `holdfast/testing` provide virtual clocks, and connections
+ * that a test can cut. No other code in `core/` reads a clock or sets a timer.
  */
 
 import type { TakenError } from "./errors.js";
 
-/** Cancels the operation that returned it. Does nothing if called again or too late. */
+/**
+ * Cancels the operation that returned this function. Does nothing if the operation has already been
+ * cancelled or has finished.
+ */
 export type Cancel = () => void;
 
-/** One connection. */
+/** A connection to a node. */
 export interface Wire {
   /** Sends one frame. Never throws; a frame for a closed connection is lost. */
   send(frame: Uint8Array): void;
   /** Closes the connection. `onClose` may or may not be called afterwards. */
   close(): void;
   /**
-   * How much of an incomplete frame has arrived. Absent if the platform does not report it; then a
-   * connection may be considered dead while a large response arrives slowly.
+   * How many bytes of an incomplete frame have arrived. Absent if the platform does not report this
+   * number. In that case, a connection may be considered dead while a large response arrives
+   * slowly.
    */
   readonly partialBytes?: number | undefined;
 }
 
-/** The events of one connection. None may be called from within `dial`. */
+/** The event callbacks of one connection. The platform must not call them before `dial` returns. */
 export interface WireEvents {
   /** The connection is open and uses the subprotocol `holdfast.v1.msgpack`. */
   onOpen(): void;
-  /** One frame came in. The bytes may be reused by the platform after the call. */
+  /** Called when a frame arrives. The platform may reuse the buffer after the call returns. */
   onFrame(frame: Uint8Array): void;
   /**
    * The connection has closed or could not be opened. No further events follow. `reason` is a
@@ -46,18 +50,20 @@ export interface Platform {
   /** Milliseconds since 1970. Used only to detect that the machine may have been suspended. */
   wallMs(): number;
   /**
-   * Returns the total suspended time that `monotonicMs` does not include, since an arbitrary
-   * origin. If the platform lacks this method, setting the wall clock forward counts as a
-   * suspension.
+   * Returns how long the machine has been suspended in total, since an arbitrary origin. Only time
+   * that is missing from `monotonicMs` is counted. If the platform lacks this method, setting the
+   * wall clock forward counts as a suspension.
    */
   sleptMs?(): number;
   /**
-   * Calls back once after at least `delayMs` (0 to 2^31-1). Frames that have arrived by then must
-   * be delivered first, so that a timeout never fires for a response that has already arrived.
+   * Runs the callback once, after at least `delayMs` (0 to 2^31-1). Frames that have arrived by
+   * then must be delivered first, so that a timeout never fires for a response that has already
+   * arrived.
    */
   after(delayMs: number, callback: () => void): Cancel;
   /**
-   * Calls back once, when everything that is ready in this event-loop iteration has been handled.
+   * Runs the callback once, after all events that are ready in this event-loop iteration have been
+   * handled.
    */
   schedule(callback: () => void): void;
   /** Returns a random integer from 0 to `bound - 1`. `bound` ranges from 1 to 2^32. */

@@ -67,13 +67,16 @@ export interface Coordination {
    */
   lock(name: string | readonly string[], options?: LockOptions): Lock;
   /**
-   * Returns a semaphore that up to `permits` clients can hold at the same time, in queue order. The
-   * first request sets the number of permits, and a request with a different number fails with
-   * `RULE_MISMATCH`. The holders of a semaphore are not ordered, so its tokens cannot be used for
-   * fencing. Guard writes with `heldBy` instead.
+   * Returns a semaphore that up to `permits` clients can hold at the same time. Permits are granted
+   * in queue order. The first request sets the number of permits, and a request with a different
+   * number fails with `RULE_MISMATCH`. The holders of a semaphore are not ordered, so their tokens
+   * cannot be used for fencing. Guard writes with `heldBy` instead.
    */
   semaphore(name: string, options: { readonly permits: number }): Lock;
-  /** Returns the election with this name. A lock with the same name is the same resource. */
+  /**
+   * Returns the election with this name. An election and a lock with the same name are the same
+   * resource.
+   */
   election(name: string): Election;
   /**
    * Fires with a `LockLostError` when the session is lost or closed. A client that has lost its
@@ -105,7 +108,7 @@ export interface Client extends Session {
   /** Creates a separate session, for work whose locks should be released or lost together. */
   session(options?: { readonly ttlMs?: number; readonly marginMs?: number }): Session;
   readonly kv: Kv;
-  /** The scheduled runs of a job. Claims use the client's default session. */
+  /** Returns a handle for the scheduled runs of a job. Claims use the client's default session. */
   schedule(job: string, options?: ScheduleOptions): Schedule;
   /** Returns a handle for the work queue with this name, without sending a request. */
   queue<T = unknown>(name: string, options?: { readonly codec?: QueueCodec<T> }): Queue<T>;
@@ -113,7 +116,7 @@ export interface Client extends Session {
   sequence(name: string): Sequence;
   /** Returns a handle for the instances of the named service, without sending a request. */
   registry<T = unknown>(name: string): Registry<T>;
-  /** Leases for tools that manage them directly. The client does not renew them. */
+  /** The API for tools that manage leases directly. The client does not renew these leases. */
   readonly leases: Leases;
   readonly cluster: Cluster;
   /** Lists the locks that are held, sorted by name. */

@@ -6,12 +6,12 @@ const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 type EndingSignal = (typeof SIGNALS)[number];
 
 /**
- * All copies of this package share one listener. Otherwise each copy would assume that the other
+ * All copies of this package share one listener. Otherwise each copy would assume that another copy
  * handles the signal.
  */
 const SHARED = Symbol.for("holdfast-client.signals");
 
-/** The part of `process` that is needed. */
+/** The subset of `process` that this module uses. */
 export type SignalSource = Pick<
   NodeJS.EventEmitter,
   "prependListener" | "removeListener" | "listenerCount"
@@ -27,7 +27,7 @@ export function closeAtSignals(client: Client, source: SignalSource = process): 
   source[SHARED].add(client);
 }
 
-/** One listener for all open clients of a process. */
+/** A single signal listener that is shared by all open clients of a process. */
 class ClientsOfProcess {
   readonly #source: SignalSource;
   readonly #open = new Set<Client>();
@@ -54,8 +54,8 @@ class ClientsOfProcess {
       this.#end(signal);
       return;
     }
-    // If the program handles the signal itself, it may still need its locks. This listener runs
-    // first, so listeners added with `once` are still counted.
+    // If the program handles the signal itself, the program may still need its locks. This listener
+    // runs first, so the count still includes listeners that were added with `once`.
     if (this.#source.listenerCount(signal) > 1 + listenersOfSignalExit()) return;
     this.#isClosing = true;
     const closed = [...this.#open].map(client => client.close());
@@ -77,9 +77,10 @@ class ClientsOfProcess {
 }
 
 /**
- * Counts the listeners of the widely used package `signal-exit`, which also terminates the process
- * only if there is no other listener. Without this exception, each would wait for the other.
- * Version 3 publishes its count on `process`, and version 4 on `globalThis`.
+ * Counts the listeners of the widely used package `signal-exit`. Like this module, that package
+ * terminates the process only if there is no other listener. If its listeners were not excluded,
+ * each side would leave the signal to the other. Version 3 publishes its count on `process`, and
+ * version 4 publishes it on `globalThis`.
  */
 function listenersOfSignalExit(): number {
   const places = [

@@ -1,7 +1,7 @@
 /** The default owner, which identifies this process to operators who inspect its locks. */
 import { hostname, userInfo } from "node:os";
 
-/** `user@host:pid` */
+/** Returns the default owner, in the form `user@host:pid`. */
 export const defaultOwner = (): string =>
   `${orUnknown(userName)}@${orUnknown(() => hostname().slice(0, 128))}:${process.pid}`;
 

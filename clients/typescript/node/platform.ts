@@ -97,7 +97,8 @@ function dial(url: string, events: WireEvents, tls: Certificates): Wire {
 }
 
 /**
- * Pending data is still sent; if the peer does not answer the close, the socket is closed anyway.
+ * Closes the socket after sending any pending data. If the peer does not complete the closing
+ * handshake, the socket is closed anyway.
  */
 function endSocket(socket: WebSocket): void {
   if (socket.readyState !== WebSocket.OPEN) {
@@ -108,15 +109,19 @@ function endSocket(socket: WebSocket): void {
   setTimeout(() => socket.terminate(), 1000).unref();
 }
 
-/** Deno also runs immediates before it reads its sockets, so it needs a second timer. */
+/**
+ * Unlike Node, Deno runs both timers and immediates before it reads its sockets, so Deno needs a
+ * second timer.
+ */
 const afterSocketsAreRead: (callback: () => void) => void =
   "deno" in process.versions
     ? callback => setTimeout(() => setImmediate(callback), 0)
     : callback => setImmediate(callback);
 
 /**
- * Node runs overdue timers before it reads its sockets. After the event loop was blocked, a timeout
- * would fire although the response has arrived. So the callback runs after the sockets were read.
+ * Node runs overdue timers before it reads its sockets. After the event loop has been blocked, a
+ * timeout could therefore fire although the response has arrived. To prevent such a timeout, this
+ * function runs the callback only after the sockets have been read.
  */
 function after(delayMs: number, callback: () => void): Cancel {
   let isCancelled = false;

@@ -26,7 +26,10 @@ export function reasonOf(error: Error): string {
 }
 
 const MAX_BYTES = 16_384;
-/** Timeouts and rate limits are temporary; other errors of a request are permanent. */
+/**
+ * The HTTP statuses for timeouts and rate limits, which are temporary. Other client errors are
+ * permanent.
+ */
 const PASSING = new Set([408, 425, 429]);
 
 /** Interprets the response of a server that did not accept the upgrade. Never rejects. */

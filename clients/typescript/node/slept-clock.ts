@@ -9,9 +9,9 @@ import type { Platform } from "../core/index.js";
  * and, unlike the wall clock, cannot be set. On other systems, Node's monotonic clock keeps
  * running.
  *
- * Returns an empty object if the uptime has only whole seconds, which is too coarse. That is the
- * case in Bun, in Deno, and in Node without /proc. Under `node --permission`, /proc cannot be
- * checked and is treated as missing.
+ * Returns an empty object if the uptime has a resolution of one second, which is too coarse. That
+ * is the case in Bun, in Deno, and in Node without /proc. Under `node --permission`, /proc cannot
+ * be checked and is treated as missing.
  */
 export function sleptClock({
   platform,

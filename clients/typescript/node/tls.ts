@@ -1,4 +1,7 @@
-/** TLS to the nodes: which certificates are trusted and presented, and what a failure means. */
+/**
+ * Configures TLS for connections to the nodes. This module selects the certificates to trust and to
+ * present, and explains TLS failures.
+ */
 import { readFileSync } from "node:fs";
 import type { PeerCertificate } from "node:tls";
 import { pemText } from "holdfast-protocol";
@@ -9,7 +12,7 @@ import type { Pem, TlsOptions } from "./tls-options.js";
 const NAMES = ["ca", "cert", "key", "caFile", "certFile", "keyFile", "serverName"] as const;
 const KNOWN: ReadonlySet<string> = new Set(NAMES);
 
-/** Throws `INVALID_PARAMETER` or `UNKNOWN_FIELD`. */
+/** Validates the TLS options. Throws `INVALID_PARAMETER` or `UNKNOWN_FIELD`. */
 export function checkTls(tls: TlsOptions): void {
   checkOptions(tls, KNOWN);
   const hasCertificate = tls.cert !== undefined || tls.certFile !== undefined;

@@ -1,7 +1,8 @@
 /**
  * A lock that is held both in Redis and in Holdfast. If either part is lost, the whole lock is
- * lost, because this process cannot know which part other processes rely on. The remaining part is
- * kept until the release, so that processes that rely on it wait while the work stops.
+ * lost, because this process cannot know which part other processes rely on. The remaining part
+ * stays held until the lock is released. Processes that rely on that part therefore keep waiting
+ * while the holder stops its work.
  */
 import { asError, ExecutionError } from "./errors.js";
 import type { Hold, Wanted } from "./hold.js";
@@ -17,8 +18,8 @@ export class BothHold<L extends RedisLock> implements Hold {
   readonly #loss = new Loss();
   #lock: L;
   /**
-   * The expiry in Redis as a `Date.now()` value. It is copied because redlock's lock object reports
-   * 0 once it has been replaced.
+   * The lock's expiry in Redis, as a `Date.now()` value. The value is copied because redlock's lock
+   * object reports 0 once `extend` has replaced the object.
    */
   #untilMs: number;
   /**
@@ -119,7 +120,10 @@ export class BothHold<L extends RedisLock> implements Hold {
     this.#loss.declare(`${this.#what}: ${how}`, cause);
   }
 
-  /** Sets timers for the expiry in Redis and for the next extension well before it. */
+  /**
+   * Sets one timer for the lock's expiry in Redis, and another timer to extend the lock well before
+   * that expiry.
+   */
   #plan(): void {
     clearTimeout(this.#expiry);
     clearTimeout(this.#extension);

@@ -1,12 +1,12 @@
 /**
- * Combines two locks for the first step of a migration. The combined lock is held while it is held
- * in both Redis and Holdfast. docs/guides/migrating-from-redlock.md explains which programs may run
- * together.
+ * Combines two locks for the first step of a migration. The combined lock counts as held only while
+ * it is held in both Redis and Holdfast. docs/guides/migrating-from-redlock.md explains which
+ * programs may run together.
  *
- * The Holdfast lock is acquired first, because it is renewed automatically, whereas a Redis lock
- * would expire while the client waits for the other lock. All clients use this order, so they
- * cannot deadlock. The locks are released in reverse order, so that the next holder finds the Redis
- * lock free.
+ * The Holdfast lock is acquired first, because it is renewed automatically. A Redis lock would
+ * expire while the client waits for the Holdfast lock. All clients use this order, so they cannot
+ * deadlock. The locks are released in reverse order, so that the next holder finds the Redis lock
+ * free.
  */
 import { BothHold } from "./both-hold.js";
 import { asError, ExecutionError, invalid } from "./errors.js";
@@ -18,12 +18,12 @@ import { namesOf, withoutSpent } from "./settings.js";
 
 /**
  * Creates a locker that acquires each lock from both `redis` and `ours`, under the same names and
- * with the settings of `ours`. A lock's `token` comes from Holdfast and its `value` from Redis. If
- * either part is lost, the lock is lost. Acquiring both parts takes at most `retryCount ×
+ * with the settings of `ours`. A lock's `token` comes from Holdfast and its `value` comes from
+ * Redis. If either part is lost, the lock is lost. Acquiring both parts takes at most `retryCount ×
  * (retryDelay + retryJitter)`.
  *
- * The locker emits the "error" events of both, and `quit` closes both. Throws `INVALID_PARAMETER`
- * if `redis` is from redlock 4.
+ * The locker forwards the "error" events of `redis` and `ours`, and `quit` closes both of them.
+ * Throws `INVALID_PARAMETER` if `redis` is from redlock 4.
  */
 export function both<L extends RedisLock>(redis: RedisRedlock<L>, ours: Redlock): Locker {
   checkVersion(redis);
@@ -31,8 +31,8 @@ export function both<L extends RedisLock>(redis: RedisRedlock<L>, ours: Redlock)
 }
 
 /**
- * Rejects redlock 4. Its `acquire` takes a callback as the third argument and its locks have no
- * `attempts`, so it would take Redis locks that are never released.
+ * Rejects an instance of redlock 4. In that version, `acquire` takes a callback as the third
+ * argument and locks have no `attempts`. Using it would take Redis locks that are never released.
  */
 function checkVersion(redis: object): void {
   if (!("lockWithOptions" in redis)) return;

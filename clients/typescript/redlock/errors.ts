@@ -6,7 +6,8 @@ import { HoldfastError } from "../core/index.js";
 import type { Attempts } from "./types.js";
 
 /**
- * Another client holds one of the resources. `cause` names the holder, if the cluster returned it.
+ * Another client holds one of the resources. `cause` names the holder, if the cluster reported the
+ * holder.
  */
 export class ResourceLockedError extends Error {
   override readonly name = "ResourceLockedError";

@@ -1,6 +1,7 @@
 /**
- * A redlock lock backed by a Holdfast grant, on a lease whose TTL is the lock's duration. The
- * session keeps the lease alive, so a local timer expires the lock if it is not extended.
+ * A redlock lock backed by a Holdfast grant. The TTL of the grant's lease is the lock's duration.
+ * Because the session keeps the lease alive, a local timer is needed to expire a lock that is not
+ * extended.
  */
 import { performance } from "node:perf_hooks";
 import { type Held, HoldfastError, LockLostError, WaitTimeoutError } from "../core/index.js";
@@ -41,8 +42,9 @@ export class GrantTaker implements Taker {
   }
 
   /**
-   * Waits indefinitely if `waitMs` is null. A session is lost if no node is reachable for the
-   * lock's duration, which may be short. The wait then continues on a new session.
+   * Acquires the lock, waiting indefinitely if `waitMs` is null. The session is lost if no node is
+   * reachable for the lock's duration, which may be short. The wait then continues on a new
+   * session.
    */
   async #acquire(
     names: readonly string[],
@@ -146,7 +148,10 @@ class Grant implements Hold {
     );
   }
 
-  /** Returns why the release failed or the lock was lost earlier, or null on success. */
+  /**
+   * Releases the lock. Returns null on success. Returns an error if the release failed or the lock
+   * was lost earlier.
+   */
   async #release(): Promise<Error | null> {
     try {
       const { heldToTheEnd } = await this.#held.release();
@@ -161,7 +166,8 @@ class Grant implements Hold {
   /** Checks the clocks, and returns why the lock is no longer held, or null if it is held. */
   #over(): ExecutionError | null {
     if (this.#loss.error === null && !this.#givenBack) {
-      // Fires the grant's signal, if the lease cannot be proven now.
+      // Reading `remainingMs` fires the grant's signal if the lease is no longer guaranteed to be
+      // valid.
       void this.#held.remainingMs;
       if (performance.now() >= this.#lapsesAtMs) this.#lapsed();
     }
@@ -196,7 +202,9 @@ class Grant implements Hold {
   }
 }
 
-/** The votes of one cluster, in redlock's terms. */
+/**
+ * Reports the results of attempts as redlock-style votes. The cluster casts one vote per attempt.
+ */
 class Votes {
   readonly what: string;
   readonly #cluster: unknown;
@@ -233,7 +241,10 @@ function endedWithSession(error: unknown): boolean {
   );
 }
 
-/** An invalid argument, independent of the state of the lock. */
+/**
+ * Returns whether `error` reports an invalid argument, which does not depend on the state of the
+ * lock.
+ */
 function isWrongArgument(error: unknown): boolean {
   return error instanceof HoldfastError && error.code === "INVALID_PARAMETER";
 }

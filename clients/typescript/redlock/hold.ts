@@ -20,13 +20,13 @@ export interface Hold {
   /** Makes the lock expire `durationMs` from now. */
   lapseAfter(durationMs: number): void;
   /**
-   * Checks that the lock is still held and, if it has an expiry, moves it to `durationMs` from now.
-   * Rejects with an `ExecutionError`.
+   * Checks that the lock is still held. If the lock has an expiry, moves the expiry to `durationMs`
+   * from now. Rejects with an `ExecutionError` on failure.
    */
   prolong(durationMs: number, settings: Settings): Promise<Attempts>;
   /**
-   * Releases the lock. Rejects with an `ExecutionError` if it was lost earlier or the release is
-   * not confirmed.
+   * Releases the lock. Rejects with an `ExecutionError` if the lock was lost earlier or the release
+   * is not confirmed.
    */
   giveBack(settings: Settings): Promise<Attempts>;
 }
@@ -40,7 +40,7 @@ export interface Wanted {
   readonly resources: readonly string[];
   readonly durationMs: number;
   readonly settings: Settings;
-  /** How long before the end of its lease a lock counts as lost. */
+  /** The safety margin. The lock counts as lost this long before its lease expires. */
   readonly marginMs: number;
 }
 

@@ -1,4 +1,7 @@
-/** `holdfast-client/redlock`: the API of npm's `redlock` 5 over a Holdfast client, in Node. */
+/**
+ * The entry point of `holdfast-client/redlock`, which implements the API of the npm package
+ * `redlock` 5 on top of a Holdfast client. It runs in Node.
+ */
 export { both } from "./both.js";
 export { ExecutionError, ResourceLockedError } from "./errors.js";
 export { Lock } from "./lock.js";

@@ -21,20 +21,24 @@ export class Lock {
     this.#hold = hold;
   }
 
-  /** Identifies the grant; different for each lock. */
+  /** A value that identifies the grant and is unique to this lock. */
   get value(): string {
     return this.#hold.value;
   }
 
-  /** The fencing token, greater than that of every earlier holder. redlock has no equivalent. */
+  /**
+   * The fencing token, which is greater than the token of every earlier holder. redlock has no
+   * equivalent.
+   */
   get token(): number {
     return this.#hold.token;
   }
 
   /**
-   * The `Date.now()` value until which the lock is currently guaranteed: the end of its duration or
-   * of its last lease renewal, whichever is earlier. The value is 0 once the lock is released,
-   * expired or lost, or `extend` has replaced this object.
+   * The `Date.now()` value until which the lock is currently guaranteed. This is the end of the
+   * lock's duration or the end of the period covered by the last lease renewal, whichever is
+   * earlier. The value is 0 once the lock is released, expired or lost, and after `extend` has
+   * replaced this object.
    */
   get expiration(): number {
     return this.#isReplaced ? 0 : this.#hold.expiration;

@@ -1,6 +1,7 @@
 /**
- * redlock's API over a {@link Taker}, shared by `Redlock` and `both`. It decides when a lock ends
- * and which error is thrown; the taker acquires and keeps locks.
+ * Implements redlock's API on top of a {@link Taker}, for both `Redlock` and `both`. The locker
+ * decides when a lock expires or is released, and which error is thrown. The taker acquires the
+ * locks and keeps them alive.
  */
 import { EventEmitter } from "node:events";
 import { ExecutionError } from "./errors.js";
@@ -69,9 +70,9 @@ export abstract class Locker extends EventEmitter {
 
   /**
    * Confirms with the cluster that the lock is held, and moves its expiry to `duration` ms from
-   * now, which may be earlier than before. Returns a new object that replaces `lock`. The lease
-   * keeps its original TTL. Rejects with an `ExecutionError` if the lock is no longer held, or if
-   * no node responds, in which case the expiry is unchanged.
+   * now. The new expiry may be earlier than the old expiry. Returns a new object that replaces
+   * `lock`. The lease keeps its original TTL. Rejects with an `ExecutionError` if the lock is no
+   * longer held or if no node responds. If no node responds, the expiry is unchanged.
    */
   async extend(lock: Lock, duration: number, settings?: Partial<Settings>): Promise<Lock> {
     checkDuration(duration);
@@ -90,13 +91,14 @@ export abstract class Locker extends EventEmitter {
 
   /**
    * Acquires the lock, runs `routine`, and releases the lock. The lock is renewed while the routine
-   * runs. If it is lost, the signal fires with an `ExecutionError` as both its `error` and its
-   * `reason`. If renewal fails, the signal fires before any other client can acquire the lock. The
-   * lead time is `automaticExtensionThreshold` or a fifth of the duration, whichever is less.
+   * runs. If the lock is lost, the signal fires with an `ExecutionError` as both its `error` and
+   * its `reason`. If renewal fails, the signal fires before any other client can acquire the lock.
+   * The lead time is `automaticExtensionThreshold` or a fifth of the duration, whichever is less.
    *
-   * Rethrows the routine's exception, whether or not the release succeeds. Otherwise returns the
-   * routine's result, or rejects with the `ExecutionError` if the lock was lost. A failed release
-   * is reported by the "error" event. Acquiring fails with the same errors as `acquire`.
+   * If the routine throws, its exception is rethrown whether or not the release succeeds. Otherwise
+   * the call returns the routine's result, or rejects with the `ExecutionError` if the lock was
+   * lost. A failed release is reported by the "error" event. If the lock cannot be acquired, the
+   * call fails with the same errors as `acquire`.
    */
   using<T>(resources: readonly string[], duration: number, routine: Routine<T>): Promise<T>;
   using<T>(

@@ -1,4 +1,7 @@
-/** The signal of a lock: fires once, with an `ExecutionError` as its reason and as its `error`. */
+/**
+ * The abort signal of a lock. The signal fires once, with an `ExecutionError` as both its `reason`
+ * and its `error`.
+ */
 import { ExecutionError } from "./errors.js";
 import type { RedlockAbortSignal } from "./types.js";
 
@@ -14,12 +17,12 @@ export class Loss {
     return this.#error;
   }
 
-  /** Only the first call counts. */
+  /** Fires the signal. Only the first call has an effect. */
   declare(message: string, cause?: unknown): ExecutionError {
     if (this.#error !== null) return this.#error;
     const error = new ExecutionError(message, [], cause);
     this.#error = error;
-    // Set before the listeners run.
+    // Set `error` before the listeners run.
     this.signal.error = error;
     this.#controller.abort(error);
     return error;

@@ -1,6 +1,6 @@
 /**
- * The lock in Redis: the parts of npm's `redlock` that are used, and the attempts to acquire a lock
- * there.
+ * Acquires the Redis part of a combined lock, and declares the parts of the npm package `redlock`
+ * that are needed to do so.
  */
 import { setTimeout as pauseMs } from "node:timers/promises";
 import { asError, ExecutionError } from "./errors.js";
@@ -27,13 +27,14 @@ export interface RedisWanted {
   readonly durationMs: number;
   /** `retryCount` is the number of attempts that are left. */
   readonly settings: Settings;
-  /** Aborting ends the attempts, with the signal's reason. */
+  /** When this signal fires, the attempts stop and the call rejects with the signal's reason. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Calls redlock once per attempt. Its `acquire` measures the duration from the first attempt, so a
- * lock acquired after many retries would already have expired.
+ * Acquires the lock by calling redlock once per attempt. redlock's own retries are not used,
+ * because its `acquire` measures the duration from the first attempt. A lock acquired after many
+ * retries would already have expired.
  */
 export async function acquireInRedis<L extends RedisLock>(
   redis: RedisRedlock<L>,
@@ -73,7 +74,7 @@ export function attemptsOf(error: unknown): Attempts {
   return Array.isArray(attempts) ? (attempts as Attempts) : [];
 }
 
-/** Whether Redis itself reported that the lock is gone, and did not just fail to respond. */
+/** Returns true if Redis reported that the lock is gone, as opposed to failing to respond. */
 export async function saysGone(error: unknown): Promise<boolean> {
   const last = await attemptsOf(error).at(-1);
   if (last === undefined) return false;

@@ -1,4 +1,4 @@
-/** `Redlock` over one Holdfast cluster. */
+/** The `Redlock` class, backed by one Holdfast cluster. */
 import { invalid } from "./errors.js";
 import { GrantTaker } from "./grant.js";
 import type { Taker } from "./hold.js";
@@ -19,7 +19,8 @@ export class Redlock extends Locker {
     super(settings);
     this.clients = new Set(Symbol.iterator in Object(clients) ? clients : []);
     const [client] = this.clients;
-    // This catches Redis clients, which are passed if a migration changed only the import.
+    // This check catches Redis clients, which a program still passes if its migration changed only
+    // the import.
     if (this.clients.size !== 1 || typeof client?.session !== "function")
       throw invalid("clients", "exactly one Holdfast client, as in new Redlock([connect()])");
     this.taker = new GrantTaker(client, error => void this.emit("error", error));

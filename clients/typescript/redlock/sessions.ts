@@ -24,14 +24,17 @@ export class Sessions {
   readonly #client: HoldfastClient;
   /** The usable sessions. A lost session is replaced. */
   readonly #shared = new Map<string, Shared>();
-  /** Longest idle first. */
+  /** The idle sessions, starting with the session that has been idle the longest. */
   readonly #idle = new Set<Shared>();
 
   constructor(client: HoldfastClient) {
     this.#client = client;
   }
 
-  /** Throws `INVALID_PARAMETER` for times outside a lease's limits. */
+  /**
+   * Borrows a session from the pool. Throws `INVALID_PARAMETER` if the TTL or margin is outside the
+   * limits for a lease.
+   */
   lend(ttlMs: number, marginMs: number): Loan {
     const shared = this.#find(`${ttlMs}/${marginMs}`, { ttlMs, marginMs });
     shared.users += 1;

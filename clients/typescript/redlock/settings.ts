@@ -8,7 +8,10 @@ import type { Settings } from "./types.js";
 const MIN_MS = 1000;
 const MAX_MS = 86_400_000;
 const LONGEST_WAIT_MS = 2_147_483_647;
-/** As in redlock: how much longer than the threshold a duration must be. */
+/**
+ * The minimum amount by which a duration must exceed `automaticExtensionThreshold`. redlock uses
+ * the same value.
+ */
 const ABOVE_THRESHOLD_MS = 100;
 
 export const DEFAULTS: Settings = Object.freeze({
@@ -49,7 +52,7 @@ export function waitMsOf(settings: Settings): number | null {
   return waitMs <= LONGEST_WAIT_MS ? waitMs : null;
 }
 
-/** The retries that are left when `spentMs` of their time have passed. */
+/** Returns `settings` with `retryCount` reduced to account for `spentMs` of waiting. */
 export function withoutSpent(settings: Settings, spentMs: number): Settings {
   const { retryCount, retryDelay, retryJitter } = settings;
   const oneMs = retryDelay + retryJitter;
@@ -57,7 +60,9 @@ export function withoutSpent(settings: Settings, spentMs: number): Settings {
   return { ...settings, retryCount: Math.max(retryCount - Math.floor(spentMs / oneMs), 0) };
 }
 
-/** A duration is a lease's TTL, which has these limits. */
+/**
+ * Checks that the duration is within the limits for a lease's TTL, because it is used as the TTL.
+ */
 export function checkDuration(durationMs: number): void {
   if (Number.isInteger(durationMs) && durationMs >= MIN_MS && durationMs <= MAX_MS) return;
   throw invalid("duration", "an integer from 1,000 to 86,400,000 (milliseconds)");
@@ -69,21 +74,28 @@ export function checkThreshold(durationMs: number, settings: Settings): void {
   throw invalid("duration", "at least 100 more than automaticExtensionThreshold");
 }
 
-/** The names to lock, without duplicates. The cluster checks their number. */
+/**
+ * Returns the names to lock, without duplicates. The cluster enforces the limit on the number of
+ * names.
+ */
 export function namesOf(resources: readonly string[]): readonly string[] {
   if (!Array.isArray(resources) || resources.length === 0)
     throw invalid("resources", "an array of one or more names");
   return [...new Set(resources)];
 }
 
-/** How long before the end of its lease an acquired lock counts as lost. */
+/**
+ * Returns the safety margin for a lock from `acquire`. The lock counts as lost this long before its
+ * lease expires.
+ */
 export function driftMsOf(durationMs: number, settings: Settings): number {
   return Math.min(Math.round(settings.driftFactor * durationMs) + 2, durationMs / 2);
 }
 
 /**
- * Returns the margin for `using`, which is the time that the routine has to stop. It is capped so
- * that a keep-alive, sent after a third of the duration, can still be answered in time.
+ * Returns the safety margin for `using`, which is how long the routine has to stop. The margin is
+ * capped so that a keep-alive, which is sent after a third of the duration, can still be answered
+ * in time.
  */
 export function thresholdMsOf(durationMs: number, settings: Settings): number {
   return Math.min(settings.automaticExtensionThreshold, durationMs / 5);

@@ -1,6 +1,6 @@
 /**
- * The types of npm's `redlock` 5, over Holdfast clients. Times are milliseconds. The classes are in
- * `redlock.ts`, `lock.ts` and `errors.ts`.
+ * The types of the npm package `redlock` 5, adapted to Holdfast clients. Times are in milliseconds.
+ * The classes are in `redlock.ts`, `lock.ts` and `errors.ts`.
  */
 import type { Client } from "../core/index.js";
 import type { Lock } from "./lock.js";
@@ -12,9 +12,9 @@ export type HoldfastClient = Pick<Client, "session" | "close">;
 
 export interface Settings {
   /**
-   * A lock from `acquire` counts as lost this fraction of its duration, plus 2 ms, before its lease
-   * expires. This is in addition to the 1 % allowed for clock drift. Must be at least 0 and less
-   * than 0.5. Default: 0.01.
+   * Sets the safety margin of a lock from `acquire`. The lock counts as lost `duration ×
+   * driftFactor + 2` ms before its lease expires. This margin is in addition to the 1 % allowed for
+   * clock drift. Must be at least 0 and less than 0.5. Default: 0.01.
    */
   readonly driftFactor: number;
   /**
@@ -28,8 +28,9 @@ export interface Settings {
   /** See `retryCount`. Default 100. */
   readonly retryJitter: number;
   /**
-   * In `using`, the signal fires this long before the lease can expire, or a fifth of the duration
-   * before if that is less. Must be at least 100 below the duration. Default: 500.
+   * In `using`, how long before the lease can expire the signal fires. The effective value is
+   * capped at a fifth of the duration. Must be at least 100 ms less than the duration. Default:
+   * 500.
    */
   readonly automaticExtensionThreshold: number;
 }
@@ -52,7 +53,7 @@ export interface ExecutionResult {
 export type RedlockAbortSignal = AbortSignal & { error?: Error };
 
 export interface UsingContext {
-  /** The lock under which the routine runs, for its `token`. */
+  /** The lock that is held while the routine runs. Use it to read the fencing `token`. */
   readonly lock: Lock;
 }
 

@@ -38,7 +38,7 @@ class SharedListener {
   }
 }
 
-/** Calls back once when `signal` fires. Returns a function that removes the callback. */
+/** Runs the callback once when `signal` fires. Returns a function that removes the callback. */
 export function onAbort(signal: AbortSignal, callback: Callback): () => void {
   const shared = listenersOf.get(signal) ?? new SharedListener(signal);
   listenersOf.set(signal, shared);

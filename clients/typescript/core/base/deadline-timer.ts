@@ -1,6 +1,6 @@
 /**
- * One timer for many deadlines. It fires at the earliest deadline, and the owner then checks all of
- * them. Obsolete deadlines therefore do not need to be removed.
+ * A single timer that serves many deadlines. The timer fires at the earliest deadline, and its
+ * owner then checks all deadlines. Obsolete deadlines therefore do not need to be removed.
  */
 import type { Cancel, Platform } from "../platform.js";
 

@@ -1,6 +1,9 @@
-/** Lists with cheap removal: in the middle of a linked list, and at the head of a queue. */
+/**
+ * Two containers with cheap removal: a linked list, from which any item can be removed, and a FIFO
+ * queue.
+ */
 
-/** The links of an item; only the list sets them. */
+/** An item's pointers to its neighbours in the list. Only the list may set these pointers. */
 export interface Linked<Item> {
   before: Item | null;
   after: Item | null;
@@ -18,7 +21,7 @@ export class LinkedList<Item extends Linked<Item>> {
     return this.#first;
   }
 
-  /** Appends an item that is in no list. */
+  /** Appends an item. The item must not already be in a list. */
   add(item: Item): void {
     item.before = this.#last;
     if (this.#last === null) this.#first = item;
@@ -26,7 +29,7 @@ export class LinkedList<Item extends Linked<Item>> {
     this.#last = item;
   }
 
-  /** Removes the item; does nothing if it is in no list. */
+  /** Removes the item. Does nothing if the item is not in a list. */
   remove(item: Item): void {
     const { before, after } = item;
     if (before === null && this.#first !== item) return;

@@ -1,8 +1,8 @@
-/** Public types of leases that callers manage, and of the cluster. */
+/** Public types for the cluster API and for leases that the caller manages directly. */
 import type { ResultOf } from "holdfast-protocol";
 import type { CallOptions } from "../types.js";
 
-/** A live lease. */
+/** The status of a lease that is still alive. */
 export interface LeaseTime {
   readonly lease: string;
   readonly ttlMs: number;
@@ -72,11 +72,11 @@ export interface NewMember {
  * Cluster status as seen by the connected node, and membership changes.
  *
  * Membership changes are atomic, and the call resolves when the change is complete. Only one change
- * can be in progress; a second one fails with `CHANGE_PENDING`. Identify a member by its id or
- * name; an unknown member fails with `NO_SUCH_MEMBER`.
+ * can be in progress at a time; a second change fails with `CHANGE_PENDING`. Identify a member by
+ * its id or name. A call that names an unknown member fails with `NO_SUCH_MEMBER`.
  *
- * Nodes do not store the responses to these calls, so the client cannot retry them safely. If a
- * response is lost, the call rejects with `OUTCOME_UNKNOWN`; check the result with `members()`.
+ * Nodes do not store the responses to these calls, so the client cannot retry the calls safely. If
+ * a response is lost, the call rejects with `OUTCOME_UNKNOWN`; check the result with `members()`.
  */
 export interface Cluster {
   status(options?: CallOptions): Promise<ClusterStatus>;

@@ -1,4 +1,6 @@
-/** The status of the connected node, and changes of the cluster's members. */
+/**
+ * Implements the calls that report the connected node's status and change the cluster's membership.
+ */
 import type { OperationName } from "holdfast-protocol";
 import { asIs, type ClientContext } from "../context.js";
 import { Call } from "../request/call.js";

@@ -12,10 +12,10 @@ import { fieldsOf, isFields, MessageError } from "../protocol/parse.js";
 export type Welcome = WelcomeMessage["welcome"];
 
 export interface AttemptTarget {
-  /** The index in the list of endpoints. */
+  /** The index of this endpoint in the list of endpoints. */
   readonly at: number;
   readonly url: string;
-  /** The time limit from dialling to the welcome. */
+  /** The maximum time between dialling the endpoint and receiving the node's welcome message. */
   readonly withinMs: number;
 }
 
@@ -26,18 +26,20 @@ export interface HelloFields {
 }
 
 export interface AttemptOwner {
-  /** The connection is open; the welcome may take a while. */
+  /** Called when the connection opens. The node's welcome message may arrive much later. */
   onOpen(attempt: ConnectionAttempt): void;
   /**
-   * The welcome has arrived, together with the messages in `rest`. Further events go to the
-   * listener passed to `listen`.
+   * Called when the node's welcome message arrives. `rest` contains the other messages of the same
+   * frame. Further events go to the listener passed to `listen`.
    */
   onWelcome(attempt: ConnectionAttempt, welcome: Welcome, rest: readonly unknown[]): void;
-  /** The attempt has failed. `refusal` is set if the node rejected this client permanently. */
+  /**
+   * Called when the attempt fails. `refusal` is set if the node rejected this client permanently.
+   */
   onFailed(attempt: ConnectionAttempt, reason: string, refusal?: HoldfastError): void;
 }
 
-/** Receives the events of a connection that is used. */
+/** Receives the events of a connection after the client has started to use the connection. */
 export interface WireListener {
   onFrame(frame: Uint8Array): void;
   onClose(reason: string): void;
@@ -69,7 +71,10 @@ export class ConnectionAttempt {
     return this.#platform.monotonicMs() - this.#startedAtMs;
   }
 
-  /** Whether the hello named every current lease. The node sends events only for those. */
+  /**
+   * Whether the hello message listed all of the client's current leases. The node sends events only
+   * for the listed leases.
+   */
   get coversAllLeases(): boolean {
     const named = new Set(this.#leasesInHello);
     return this.#hello.leases().every(lease => named.has(lease));
@@ -150,7 +155,7 @@ export class ConnectionAttempt {
     };
   }
 
-  /** The first frame begins with the welcome. */
+  /** Handles the first frame, which must begin with the node's welcome message. */
   #receive(frame: Uint8Array): void {
     let welcome: Welcome;
     let rest: readonly unknown[];

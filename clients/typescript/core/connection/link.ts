@@ -2,12 +2,13 @@
  * Manages the client's single connection and the search for a node. `Link` only transfers frames,
  * and dials only when a request needs a connection.
  *
- * Endpoints are dialled in turn. If one is slow, the next is dialled in parallel, and the first
- * node to send a welcome is used. Any node can serve requests, but the leader saves a hop. If the
- * welcome identifies another endpoint as the leader, the client switches to it before sending
- * anything.
+ * Endpoints are dialled in turn. If an endpoint is slow, the next endpoint is dialled in parallel.
+ * The client uses the first node that sends a welcome message. Any node can serve requests, but
+ * connecting to the leader saves a network hop. If the welcome identifies another endpoint as the
+ * leader, the client switches to the leader before sending any request.
  *
- * While a lease is valid, a slow connection stays in use until replacement.ts finds a better one.
+ * While a lease is valid, a slow connection stays in use until replacement.ts finds a better
+ * connection.
  */
 import { LIMITS } from "holdfast-protocol";
 import type { HoldfastError } from "../errors.js";
@@ -21,21 +22,23 @@ import { type Probe, Replacement } from "./replacement.js";
 export type { Welcome } from "./connection-attempt.js";
 
 export interface LinkOwner {
-  /** Whether anything needs a connection. */
+  /** Returns whether the client currently needs a connection. */
   isNeeded(): boolean;
-  /** The leases to name in the hello. */
+  /** Returns the ids of the leases to list in the hello message. */
   leases(): readonly string[];
-  /** Returns a keep-alive to test a candidate connection with, or null if no lease is valid. */
+  /**
+   * Returns a keep-alive request for testing a candidate connection, or null if no lease is valid.
+   */
   probe(): Probe | null;
   /** Allocates a request id for the keep-alives that `probe` returns. */
   nextRequestId(): number;
   onOpen(welcome: Welcome): void;
   onMessages(messages: readonly unknown[]): void;
-  /** An open connection has closed. */
+  /** Called when an open connection closes. */
   onDown(): void;
   /**
-   * No endpoint has been reachable for `forMs`. `refusal` is set if all endpoints rejected this
-   * client permanently.
+   * Called when no endpoint has been reachable for `forMs`. `refusal` is set if all endpoints
+   * rejected this client permanently.
    */
   onUnreachable(forMs: number, refusal: HoldfastError | null): void;
 }
@@ -53,28 +56,35 @@ export interface LinkOptions {
 }
 
 /**
- * The timeout from dialling to the welcome. Nodes up to 0.3.0 delay a welcome by up to 1 s to
- * report the status of leases.
+ * The maximum time between dialling a node and receiving its welcome message. Nodes up to version
+ * 0.3.0 delay the welcome by up to 1 s in order to report the status of leases.
  */
 const WELCOME_WITHIN_MS = 3000;
 /**
- * The welcome timeout with TLS or a password. After a node restarts, the handshakes and logins of
- * all its clients queue up.
+ * The timeout for the welcome message when the client uses TLS or a password. This timeout is
+ * longer because the handshakes and logins of all clients queue up after a node restarts.
  */
 const SLOW_WELCOME_WITHIN_MS = 10_000;
-/** The welcome timeout when switching to the leader. It is short because any node can serve. */
+/**
+ * The timeout for the welcome message when switching to the leader. This timeout is short because
+ * any other node can also serve requests.
+ */
 const LEADER_WELCOME_WITHIN_MS = 500;
 /**
  * The delay before the next endpoint is dialled in parallel. A host that is down may never respond.
  */
 const NEXT_BESIDE_MS = 300;
 /**
- * The longer delay that applies once a connection is open, if the welcome must report on leases.
+ * The delay before the next endpoint is dialled in parallel, if a connection is already open and
+ * its welcome message must report the status of leases.
  */
 const NEXT_BESIDE_LEASES_MS = 1200;
-/** The longer delay that applies once a connection is open, if the node must check a password. */
+/**
+ * The delay before the next endpoint is dialled in parallel, if a connection is already open and
+ * its node must check a password.
+ */
 const NEXT_BESIDE_PASSWORD_MS = 3000;
-/** A connection that breaks sooner counts as a failed attempt. */
+/** A connection that breaks within this time counts as a failed connection attempt. */
 const LASTING_MS = 1000;
 /** Rejections within this time after a token renewal are assumed to refer to the old token. */
 const RENEWED_MS = 5000;
@@ -83,8 +93,8 @@ const LONGEST_PAUSE_MS = 2000;
 /** After this long without progress, an incomplete frame is not expected to complete. */
 const STALLED_MS = 2000;
 /**
- * An incomplete frame up to this size is ignored. It may be a ping, or data that was read together
- * with the previous frame.
+ * An incomplete frame up to this size does not count as a response in transit. The bytes may belong
+ * to a ping, or may have been read together with the previous frame.
  */
 const SMALL_BYTES = 1024;
 
@@ -106,7 +116,7 @@ export class Link {
   /** The last failure of each endpoint since the client was last connected. */
   readonly #failures = new Map<string, string>();
   #state: State = "idle";
-  /** The next endpoint to dial, and how many of this round are left. */
+  /** The next endpoint to dial, and how many endpoints remain to be dialled in this round. */
   #next: number;
   #left = 0;
   #failedRounds = 0;
@@ -126,7 +136,10 @@ export class Link {
    * the leader, so that the search terminates.
    */
   #seeksLeader = false;
-  /** Not null while the open connection is in doubt. */
+  /**
+   * The search for a better connection, which runs while the open connection is suspected to be
+   * dead or slow. Null at all other times.
+   */
   #replacement: Replacement | null = null;
 
   constructor(platform: Platform, options: LinkOptions, owner: LinkOwner) {
@@ -161,7 +174,7 @@ export class Link {
     return bytes > SMALL_BYTES && nowMs - this.#partialAtMs < STALLED_MS;
   }
 
-  /** A human-readable explanation of why there is no connection, or "" if nothing has failed. */
+  /** A human-readable explanation of why there is no connection, or "" if no attempt has failed. */
   get lastFailure(): string {
     const urlsByReason = new Map<string, string[]>();
     for (const [url, reason] of this.#failures) {
@@ -177,7 +190,7 @@ export class Link {
     if (this.#state === "idle") this.#beginRound();
   }
 
-  /** Sends one frame, if the connection is open. Throws if it cannot be encoded. */
+  /** Sends one frame if the connection is open. Throws if the frame cannot be encoded. */
   send(frame: Uint8Array): void {
     if (this.#state === "open") this.#wire?.send(frame);
   }
@@ -206,10 +219,10 @@ export class Link {
   }
 
   /**
-   * Reports that the open connection is dead or slow, or that its node cannot serve. If a lease is
-   * valid, a late response may still renew it, so the connection is kept until another connection
-   * has renewed the lease. Otherwise it is closed immediately. Call this repeatedly while the
-   * problem lasts.
+   * Reports that the open connection is dead or slow, or that its node cannot serve requests. If a
+   * lease is valid, a late response may still renew the lease, so the connection is kept until
+   * another connection has renewed the lease. If no lease is valid, the connection is closed
+   * immediately. Call this method repeatedly while the problem lasts.
    */
   doubt(reason: string): void {
     if (this.#current === null) return;
@@ -234,7 +247,7 @@ export class Link {
     this.#replacement.start();
   }
 
-  /** The open connection has responded after all, so it needs no replacement. */
+  /** Stops the search for a replacement, because a response has arrived on the open connection. */
   trust(): void {
     this.#replacement?.stop();
     this.#replacement = null;
@@ -258,7 +271,7 @@ export class Link {
     this.#wire = null;
   }
 
-  // The search for a node.
+  // The following methods search for a node.
 
   #beginRound(): void {
     this.#left = this.#options.urls.length;
@@ -267,7 +280,9 @@ export class Link {
     this.#dialNext();
   }
 
-  /** Dials the next endpoint of this round, in parallel to those that have not answered yet. */
+  /**
+   * Dials the next endpoint of this round, in parallel with the attempts that are still pending.
+   */
   #dialNext(leaderWithinMs?: number): void {
     this.#state = "dialling";
     const at = this.#next;
@@ -324,7 +339,7 @@ export class Link {
     else this.#state = "idle";
   }
 
-  /** Waits before the next round over all endpoints, with exponential backoff. */
+  /** Waits, with exponential backoff, before dialling all endpoints again. */
   #pause(): void {
     const doublings = Math.min(this.#failedRounds - 1, 10);
     const longest = Math.min(FIRST_PAUSE_MS * 2 ** doublings, LONGEST_PAUSE_MS);
@@ -337,7 +352,8 @@ export class Link {
 
   #welcomed(attempt: ConnectionAttempt, welcome: Welcome, rest: readonly unknown[]): void {
     const { urls, hasPassword = false } = this.#options;
-    // If connecting is slow and a lease is at risk, do not reconnect just to save a hop.
+    // If connecting is slow and a lease is at risk, do not switch to the leader just to save a
+    // network hop.
     const isUrgent = attempt.elapsedMs > LEADER_WELCOME_WITHIN_MS && this.#owner.probe() !== null;
     const leader = this.#seeksLeader || hasPassword || isUrgent ? -1 : leaderAmong(urls, welcome);
     this.#seeksLeader = leader >= 0 && leader !== attempt.target.at;
@@ -354,7 +370,7 @@ export class Link {
     this.#use(attempt, welcome, rest);
   }
 
-  /** Switches to a candidate that has renewed the leases. */
+  /** Switches to a candidate connection that has successfully renewed the leases. */
   #replace(attempt: ConnectionAttempt, welcome: Welcome): void {
     this.#drop();
     this.#state = "pausing";
@@ -379,7 +395,7 @@ export class Link {
     if (this.isOpen && rest.length > 0) this.#read(() => this.#owner.onMessages(rest));
   }
 
-  // The open connection.
+  // The following methods handle the open connection.
 
   #receive(frame: Uint8Array): void {
     this.#heardAtMs = this.#platform.monotonicMs();
@@ -396,12 +412,12 @@ export class Link {
     }
   }
 
-  /** The open connection has closed. */
+  /** Handles the loss of the open connection. */
   #down(reason: string): void {
     if (this.#state !== "open") return;
     if (this.#current !== null) this.#failures.set(endpointOf(this.#current), reason);
     this.#drop();
-    // Nothing dials until the next step is decided.
+    // This state prevents new connection attempts until the code below has decided what to do next.
     this.#state = "pausing";
     this.#sinceMs = this.#platform.monotonicMs();
     const hasLasted = this.#sinceMs - this.#openedAtMs >= LASTING_MS;

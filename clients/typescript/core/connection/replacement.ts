@@ -1,7 +1,8 @@
 /**
- * Searches for a replacement for a slow or silent connection, which stays in use during the search.
- * A welcome is not enough, because the new node may be just as slow or have no quorum. Each
- * candidate therefore sends a keep-alive and nothing else, and the first to get a response wins.
+ * Searches for a replacement for a slow or unresponsive connection. The old connection stays in use
+ * during the search. A welcome message does not prove that a candidate connection is better,
+ * because its node may be just as slow or have no quorum. Each candidate therefore sends only a
+ * keep-alive, and the first candidate to get a response replaces the old connection.
  */
 import { isTransient } from "holdfast-protocol";
 import { errorFrom } from "../errors.js";
@@ -11,20 +12,27 @@ import { fieldsOf, MessageError } from "../protocol/parse.js";
 import type { Fields } from "../request/call.js";
 import type { AttemptOwner, ConnectionAttempt, Welcome } from "./connection-attempt.js";
 
-/** A keep-alive for a candidate connection. */
+/** A keep-alive request that tests a candidate connection. */
 export interface Probe {
   readonly params: Fields;
-  /** Renews the leases from the response. */
+  /** Handles the response to the keep-alive, which extends the leases. */
   onAnswer(ok: Fields): void;
 }
 
 export interface ReplacementOwner {
-  /** Creates an attempt for the endpoint with this index, without starting it. */
+  /**
+   * Creates a connection attempt for the endpoint with this index, but does not start the attempt.
+   */
   attempt(at: number, owner: AttemptOwner): ConnectionAttempt;
-  /** Returns null if no lease is valid any more. */
+  /**
+   * Returns a keep-alive request for testing a candidate, or null if no lease is valid any more.
+   */
   probe(): Probe | null;
   onFailed(attempt: ConnectionAttempt, reason: string): void;
-  /** The search is over, and the owner takes over `attempt`. No request is in flight on it. */
+  /**
+   * Called when the search succeeds. The owner takes over the connection of `attempt`, which has no
+   * request in flight.
+   */
   onFound(attempt: ConnectionAttempt, welcome: Welcome): void;
 }
 
@@ -39,7 +47,10 @@ export interface ReplacementPlan {
 
 /** The pause before a keep-alive that failed temporarily is retried. */
 const RETRY_MS = 100;
-/** A candidate that does not respond to its keep-alive within this time is dialled again. */
+/**
+ * If a candidate gets no response to its keep-alive within this time, its endpoint is dialled
+ * again.
+ */
 const MAX_SILENCE_MS = 4000;
 const FIRST_PAUSE_MS = 100;
 const MAX_PAUSE_MS = 2000;
@@ -61,7 +72,7 @@ export class Replacement {
     this.#dialNext();
   }
 
-  /** Closes all candidates. No event follows. */
+  /** Closes all candidate connections. No further events are delivered. */
   stop(): void {
     this.#timer?.();
     for (const candidate of this.#candidates) candidate.stop();
@@ -85,7 +96,7 @@ export class Replacement {
   }
 }
 
-/** Tries one endpoint until it answers a keep-alive or is stopped. */
+/** Keeps trying one endpoint until the node responds to a keep-alive or the search is stopped. */
 class Candidate {
   readonly #platform: Platform;
   readonly #at: number;
@@ -152,7 +163,10 @@ class Candidate {
     this.#wire?.send(encodeFrame([{ id: this.#requestId, op: "lease.keepalive", params }]));
   }
 
-  /** Ignores events, because the client rechecks its grants after every reconnect. */
+  /**
+   * Handles the messages on a candidate connection. Events are ignored, because the client rechecks
+   * its grants after every reconnect.
+   */
   #receive(attempt: ConnectionAttempt, welcome: Welcome, messages: readonly unknown[]): void {
     const response = messages
       .map(message => fieldsOf(message, "a message"))
@@ -171,11 +185,13 @@ class Candidate {
   }
 
   #found(attempt: ConnectionAttempt, welcome: Welcome): void {
-    // If the response ended a lease, a callback of that lease may have stopped the search.
+    // If the response reported that a lease has ended, a callback of that lease may have stopped
+    // the search.
     if (this.#isStopped) return;
     this.#timer?.();
     if (!attempt.coversAllLeases) {
-      // A lease was granted on the old connection meanwhile. Its losses would go unreported here.
+      // A lease was granted on the old connection in the meantime. The candidate's hello did not
+      // list that lease, so the node would not report its lost locks on this connection.
       attempt.drop();
       this.dial();
       return;

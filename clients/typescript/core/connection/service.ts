@@ -11,9 +11,15 @@ import type { ClientState } from "../types.js";
 import type { Link } from "./link.js";
 
 const CHECK_EVERY_MS = 250;
-/** How long to stay with a node that has no quorum. This is longer than an election. */
+/**
+ * How long the client stays connected to a node that has no quorum. This time is longer than an
+ * election takes.
+ */
 const LEAVE_AFTER_MS = 1500;
-/** With a short lease the client leaves the node sooner, but it always stays this long. */
+/**
+ * The minimum time that the client stays connected to a node without a quorum. A client with a
+ * short lease leaves such a node early, but never before this time has passed.
+ */
 const MIN_STAY_MS = 400;
 
 export class Service {

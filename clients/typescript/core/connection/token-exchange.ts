@@ -1,7 +1,8 @@
 /**
  * Handles token rotation while the client is running. The new token may become available a few
  * seconds after the old token expires, for example if another program writes the token file. Until
- * then, the client reconnects periodically and asks for the token each time.
+ * the new token is available, the client reconnects periodically and fetches the token again for
+ * each connection.
  */
 
 import type { Platform } from "../platform.js";

@@ -1,7 +1,8 @@
 /**
- * A registered service instance, stored as a key on its own lease. Two processes may briefly use
- * the same id, for example during a rolling restart, and the last to register wins. After
- * registering, an instance writes the key only if it still owns the key or the key is absent.
+ * A registered service instance, stored as a key with its own lease. Two processes may briefly use
+ * the same id, for example during a rolling restart. In that case, the process that registers last
+ * owns the key. After registering, an instance writes the key only if it still owns the key or the
+ * key is absent.
  */
 
 import { onAbort } from "../base/callbacks.js";
@@ -120,7 +121,7 @@ export class Instance<T> implements Registration<T> {
     return this.signal.reason;
   }
 
-  /** Registers the instance again on a new lease whenever its lease is lost. */
+  /** Registers the instance again with a new lease whenever the current lease is lost. */
   async #keep(signal: AbortSignal): Promise<void> {
     let lost: AbortSignal | null = signal;
     while (lost !== null) {
@@ -130,7 +131,7 @@ export class Instance<T> implements Registration<T> {
     }
   }
 
-  /** Resolves with null if the registration has ended permanently. */
+  /** Registers the instance again. Resolves with null if the registration has ended permanently. */
   #registerAgain(): Promise<AbortSignal | null> {
     this.#registering ??= this.#tryAgain().finally(() => {
       this.#registering = null;
@@ -152,14 +153,14 @@ export class Instance<T> implements Registration<T> {
     return null;
   }
 
-  /** Watches the key to detect that another process has taken it over or that it was deleted. */
+  /** Watches the key, to detect when the key is deleted or another process takes it over. */
   async #follow(): Promise<void> {
     while (!this.signal.aborted) {
       const { signal } = this;
       try {
         const changes = this.#kv.watch({ key: this.#key, from: this.#revision + 1, signal });
         for await (const change of changes) {
-          // This instance has overwritten that change.
+          // Ignore a change that this instance has already overwritten.
           if (change.revision <= this.#revision) continue;
           if (change.kind === "delete") await this.#registerAgain();
           else if (!this.#isOwn(change)) this.#lose();

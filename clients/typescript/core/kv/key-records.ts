@@ -1,4 +1,4 @@
-/** Keys and their changes as callers see them. */
+/** The objects that represent keys and key changes in the public API. */
 
 import { listOf, pageOf } from "../protocol/parse.js";
 import { bytesOf, textOf } from "../protocol/text.js";

@@ -10,7 +10,10 @@ import type { CallOptions, Session } from "../types.js";
  * `NOT_HELD` or `NOT_CLAIMED`.
  */
 export interface Guard {
-  /** Writes only if the key has this `modRevision`, is `"absent"`, or `"exists"`. */
+  /**
+   * Writes only if the key has this `modRevision`. With `"absent"`, the key must not exist. With
+   * `"exists"`, the key must exist.
+   */
   readonly ifRevision?: number | "absent" | "exists";
   /**
    * Writes only if this lock is still held, or this queue item is still claimed. The cluster checks
@@ -23,8 +26,8 @@ export interface PutOptions extends Guard, CallOptions {
   /** Deletes the key when this session is closed or its lease expires. */
   readonly session?: Session;
   /**
-   * Deletes the key after this time, from 1,000 to 86,400,000. Cannot be combined with `session`. A
-   * later put of the key replaces this setting.
+   * Deletes the key after this many milliseconds, from 1,000 to 86,400,000. Cannot be combined with
+   * `session`. A later put of the key replaces this setting.
    */
   readonly ttlMs?: number;
 }
@@ -43,7 +46,7 @@ export interface Kv {
     value: Value,
     options?: PutOptions,
   ): Promise<{ readonly revision: number; readonly created: boolean }>;
-  /** Deletes the key, and resolves with whether it existed. */
+  /** Deletes the key. Resolves with true if the key existed. */
   delete(key: Key, options?: Guard & CallOptions): Promise<boolean>;
   /** Creates the key `<prefix>/<20 digits>`. The number increases with each write. */
   append(
@@ -53,9 +56,9 @@ export interface Kv {
   ): Promise<{ readonly key: string; readonly revision: number }>;
   /**
    * Lists all keys with a prefix, in order, at a single revision. Pages are fetched automatically,
-   * up to 20,000 entries ahead of the consumer. Throws `HISTORY_GONE` if a longer list is consumed
-   * so slowly that the revision leaves the history. To avoid this, collect the entries before
-   * processing them.
+   * up to 20,000 entries ahead of the consumer. If the list is longer and is consumed slowly, its
+   * revision may be compacted out of the history, and the iteration throws `HISTORY_GONE`. To avoid
+   * this error, collect the entries before processing them.
    */
   list(options: ListOptions): EntryList;
   /**
@@ -65,15 +68,16 @@ export interface Kv {
    */
   watch(options: WatchOptions): AsyncIterable<Change>;
   /**
-   * Returns a map of all keys with a prefix that is kept up to date, for example for configuration.
+   * Returns an automatically updated map of all keys with a prefix. Use it for configuration, for
+   * example.
    */
   live(options: LiveMapOptions): Promise<LiveMap>;
-  /** Compares, then executes one of two branches, all at one revision. */
+  /** Evaluates the comparisons and then executes one of two branches, all at a single revision. */
   txn(txn: Txn, options?: CallOptions): Promise<TxnResult>;
 }
 
 export interface EntryList extends AsyncIterable<Entry> {
-  /** The revision of the list. It is 0 until the first page has arrived. */
+  /** The revision at which the keys are listed, or 0 until the first page has arrived. */
   readonly revision: number;
 }
 
@@ -134,20 +138,20 @@ export type Txn = WireParamsOf<"kv.txn">;
 
 export type TxnResult = WireResultOf<"kv.txn">;
 
-/** The result of a condition that is satisfied. */
+/** The type of the value that a condition returns when it is satisfied. */
 export type Truthy<T> = Exclude<T, undefined | null | false | 0 | "">;
 
 export interface LiveMapOptions extends CallOptions {
-  /** The map contains all keys with this prefix. */
+  /** The prefix of the keys that the map contains. */
   readonly prefix: string;
   /** Closes the map when aborted. */
   readonly signal?: AbortSignal;
 }
 
 /**
- * A map of all keys with a prefix, indexed by the rest of the key. The map always reflects a single
- * revision, so the writes of a transaction become visible together. While the cluster is
- * unreachable, the map keeps its last contents.
+ * A map of all keys with a prefix, indexed by the part of the key after the prefix. The map always
+ * reflects a single revision, so the writes of a transaction become visible together. While the
+ * cluster is unreachable, the map keeps its last contents.
  */
 export interface LiveMap extends Iterable<readonly [string, Entry]> {
   readonly prefix: string;
@@ -227,8 +231,9 @@ export interface Registry<T = unknown> {
   readonly name: string;
   /**
    * Registers an instance with a value, such as its address. The client registers the instance
-   * again automatically if its lease expires during an outage or its key is deleted. If another
-   * process is registered with the same `id`, this registration replaces it.
+   * again automatically if the instance's lease expires during an outage or its key is deleted. If
+   * another process is registered with the same `id`, this registration replaces the other
+   * process's registration.
    */
   register(value: T, options?: RegisterOptions): Promise<Registration<T>>;
   members(options?: CallOptions): Promise<Members<T>>;

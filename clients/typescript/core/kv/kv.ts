@@ -1,4 +1,4 @@
-/** The keyspace: reads, guarded writes, lists and watches. */
+/** Implements the key-value API: reads, conditional writes, lists and watches. */
 import { callOptions, invalid, type Options, unknownOption } from "../arguments.js";
 import type { ClientContext } from "../context.js";
 import type { HoldfastError } from "../errors.js";
@@ -124,7 +124,10 @@ export class KvImpl implements Kv {
     return this.#context.request("kv.txn", params, options, ok => ok as unknown as TxnResult);
   }
 
-  /** Sends synchronously unless a lease must be requested first, so that calls keep their order. */
+  /**
+   * Sends the request synchronously, so that calls keep their order. The request is delayed only if
+   * the session must first obtain a lease.
+   */
   #onLease<T>(
     options: (CallOptions & { readonly session?: Session }) | undefined,
     send: (lease: { readonly lease?: string }, options: CallOptions | undefined) => Promise<T>,

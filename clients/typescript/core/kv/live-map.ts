@@ -1,7 +1,7 @@
 /**
- * A map of all keys with a prefix that is kept up to date. It starts from a list at one revision. A
- * watch then reports the changes of each revision together, and they are applied in one step, so a
- * transaction is never partly visible.
+ * An automatically updated map of all keys with a prefix. The map is first filled by listing the
+ * keys at one revision. A watch then reports the changes of each later revision together. The map
+ * applies these changes in one step, so a transaction is never partly visible.
  */
 import { callOptions, checkOptions, checkText } from "../arguments.js";
 import { notify, onAbort } from "../base/callbacks.js";
@@ -172,7 +172,10 @@ export class LiveMapImpl implements LiveMap {
     this.#notify(names);
   }
 
-  /** Reloads the map when the changes missed during a disconnect are no longer in the history. */
+  /**
+   * Reloads the map. This is necessary if the client missed changes while it was disconnected and
+   * the history no longer contains them.
+   */
   async #readAgain(): Promise<void> {
     while (!this.signal.aborted) {
       try {

@@ -1,6 +1,7 @@
 /**
- * Reads the pages of a list ahead of the consumer. All pages are read at one revision, which
- * eventually leaves the history, so a slow consumer might otherwise never reach the end.
+ * Fetches the pages of a list before the consumer needs them. All pages are read at one revision,
+ * which is eventually compacted out of the history. Without read-ahead, a slow consumer might never
+ * reach the end of the list.
  */
 
 import { copyOf } from "../request/for-caller.js";

@@ -57,11 +57,14 @@ export class RegistryImpl<T> implements Registry<T> {
   }
 }
 
-/** Parses and sorts only what has changed, and only when the list is read. */
+/**
+ * The list of a service's instances. It parses and sorts only the entries that have changed, and
+ * does so only when the list is read.
+ */
 class MemberList<T> implements Members<T> {
   readonly #map: LiveMap;
   #list: readonly Member<T>[] = [];
-  /** The names that have changed since the list was made. */
+  /** The names of the entries that have changed since the list was last built. */
   readonly #changed = new Set<string>();
 
   constructor(map: LiveMap) {
@@ -105,8 +108,8 @@ class MemberList<T> implements Members<T> {
 }
 
 /**
- * Returns null if the key is absent, is nested (and so belongs to another service), or does not
- * contain JSON.
+ * Parses the entry of one instance. Returns null if the key is absent or does not contain JSON.
+ * Also returns null for a nested key, which belongs to another service.
  */
 function memberOf<T>(map: LiveMap, id: string): Member<T> | null {
   const entry = map.entry(id);

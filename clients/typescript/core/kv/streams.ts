@@ -15,7 +15,10 @@ import { rejectionOf } from "../request/for-caller.js";
 import type { Requests } from "../request/requests.js";
 import type { StreamSink } from "../request/stream-sinks.js";
 
-/** The stream is paused above this many buffered items, and resumed below `FEW_UNREAD`. */
+/**
+ * The stream is paused when more than this many items are buffered. It resumes when fewer than
+ * `FEW_UNREAD` items remain.
+ */
 const MAX_UNREAD = 4096;
 const FEW_UNREAD = 512;
 /**
@@ -29,7 +32,7 @@ const LONGEST_TURN_MS = 10;
 
 export interface StreamPlan<Item> {
   readonly op: OperationName;
-  /** The parameters except `from`. */
+  /** The parameters of the request that starts the stream, except `from`. */
   readonly params: Readonly<Record<string, unknown>>;
   /** The first revision to report. By default, the stream reports changes after it starts. */
   readonly from?: number;
@@ -39,8 +42,8 @@ export interface StreamPlan<Item> {
   /** Returns the approximate size of an item in bytes. Omit this for small items. */
   lengthOf?(item: Item): number;
   /**
-   * Provide this if only the newest item matters, so that the stream may restart from the current
-   * state. Returns whether `item` equals the last delivered item.
+   * Returns whether `item` equals the last delivered item. Provide this method if only the newest
+   * item matters. The stream is then allowed to restart from the current state.
    */
   isSame?(item: Item, last: Item): boolean;
 }
@@ -64,11 +67,14 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
   #unreadLength = 0;
   readonly #readers = new Fifo<Reader<Item>>();
   #stopListening: (() => void) | null = null;
-  /** In the state `closing`, nothing is delivered until the stream fails with the close error. */
+  /**
+   * In the state `closing`, the stream delivers no more items, and only waits to fail with the
+   * client's close error.
+   */
   #state: "new" | "live" | "closing" | "over" = "new";
   #isConnected = false;
   #error: { readonly reason: unknown } | null = null;
-  /** The first revision that has not been delivered, or 0 if that is not yet known. */
+  /** The first revision that has not been delivered, or 0 if that revision is not yet known. */
   #next: number;
   #call: Call | null = null;
   /** The last delivered item, if {@link StreamPlan.isSame} needs it. */
@@ -153,8 +159,8 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
   }
 
   /**
-   * Fails the stream. If resumed, it would miss all changes until the other cluster reaches its
-   * revision.
+   * Fails the stream, because the client is now connected to a different cluster. A resumed stream
+   * would miss all changes until that cluster reaches the stream's revision.
    */
   onOtherCluster(error: HoldfastError): void {
     if (this.#state === "live" && this.#next > 0) this.#broken(error);
@@ -183,7 +189,7 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
     const items = this.#plan.items(event);
     const revision = event.revision;
     if (typeof revision === "number") {
-      // An item that a node repeats is not delivered again.
+      // If a node sends an item again, do not deliver the duplicate.
       if (this.#plan.resumesFromStart && revision < this.#next) return;
       this.#next = revision + 1;
     }
@@ -256,8 +262,9 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
   }
 
   /**
-   * Whether the stream may restart from the current state. After many unrelated writes, its
-   * revision can leave the history although its last item is still current.
+   * Whether the stream may restart from the current state. After many unrelated writes, the
+   * stream's revision can be compacted out of the history even though its last item is still
+   * current.
    */
   get #mayBeginAnew(): boolean {
     return this.#plan.isSame !== undefined && this.#plan.from === undefined && this.#next > 0;

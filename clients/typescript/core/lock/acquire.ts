@@ -1,7 +1,7 @@
 /**
- * Acquires a lock, a leadership or a scheduled run. The flow sends the request, creates the grant
- * from the response, releases a grant whose caller has given up, and queues again if the lease is
- * lost.
+ * Acquires a lock, a leadership or a scheduled run. This module sends the request and creates the
+ * grant from the response. It also releases a grant whose caller has given up, and queues the
+ * request again if the lease is lost.
  */
 import type { OperationName } from "holdfast-protocol";
 import { callOptions, invalid, unknownOption } from "../arguments.js";
@@ -20,7 +20,10 @@ import type { WaitOptions } from "./lock-types.js";
 import { noticeWaiting } from "./waiting-notice.js";
 
 const LONGEST_WAIT_MS = 2_147_483_647;
-/** The protocol's value for a wait without limit; callers omit `waitMs`. */
+/**
+ * The protocol's `waitMs` value for an unlimited wait. Callers express the same by omitting
+ * `waitMs`.
+ */
 const FOR_EVER = -1;
 
 const WAIT_OPTIONS = callOptions("waitMs", "onWaiting");
@@ -71,7 +74,8 @@ export class AcquireFlow<H extends HeldGrant> {
     if (lease !== null) return this.#send(lease, base, Math.ceil(waitMs), options);
     const sinceMs = context.platform.monotonicMs();
     const timeoutMs = options?.timeoutMs ?? context.timeoutMs;
-    // A caller that waits this long for the lock also waits this long for the cluster.
+    // A caller that is willing to wait `waitMs` for the lock also waits that long for the cluster
+    // to become available.
     const withinMs = Math.max(timeoutMs, waitMs < Number.POSITIVE_INFINITY ? waitMs : 0);
     return this.#session.obtain({ ...options, timeoutMs: withinMs }).then(granted => {
       const spentMs = context.platform.monotonicMs() - sinceMs;
@@ -137,9 +141,9 @@ export class AcquireFlow<H extends HeldGrant> {
   };
 
   /**
-   * Handles a grant that arrived while the lease was unproven. The caller receives the grant only
-   * after a successful keep-alive, and may time out first. Meanwhile the grant is attached to the
-   * lease, so that its loss is not missed.
+   * Handles a grant that arrived while its lease was not guaranteed to be valid. The caller
+   * receives the grant only after a successful keep-alive, and may time out first. In the meantime,
+   * the grant is attached to the lease so that the client notices if the grant is lost.
    */
   #onceProven(held: H, lease: Lease, call: Call): Promise<H> {
     const { signal } = call;
@@ -188,8 +192,8 @@ export class AcquireFlow<H extends HeldGrant> {
     };
     const { key } = ok;
     const release = (): Promise<unknown> => end(this.#release, { key });
-    // Finish a claim as unused, because a release would count as an abandoned run and might close
-    // it. Older nodes support only the release.
+    // Finish the claim of a scheduled run as unused. A release would count as an abandoned run,
+    // which might close the run permanently. Older nodes support only the release.
     const given =
       this.#op === "slot.claim"
         ? end("slot.finish", { key, outcome: "unused" }).catch(release)
@@ -198,7 +202,8 @@ export class AcquireFlow<H extends HeldGrant> {
   };
 
   /**
-   * Handles a queued request that was dropped with its lease. A default session queues it again.
+   * Handles a queued request that the cluster dropped because its lease ended. On a default
+   * session, the request is queued again.
    */
   readonly #recover = (error: HoldfastError, call: Call): boolean => {
     if (!endedWithLease(this.#context, error, call) || !this.#session.renews) return false;
@@ -214,7 +219,9 @@ export class AcquireFlow<H extends HeldGrant> {
     return true;
   };
 
-  /** Obtains a new lease within the call's remaining `waitMs`, if it has a limit. */
+  /**
+   * Obtains a new lease. If the call has a `waitMs`, the remainder of that time limits the attempt.
+   */
   async #obtainAnew(call: Call): Promise<Lease> {
     const { platform } = this.#context;
     const { waitEndMs, deadlineMs, signal } = call;
@@ -240,9 +247,9 @@ function wrongWait(options: WaitOptions | undefined): HoldfastError | null {
 }
 
 /**
- * Returns whether `call` failed because its lease ended. This includes a lock that was granted, but
- * whose response was lost before the lease ended. Also marks the lease as ended, because the client
- * may not know yet.
+ * Returns whether `call` failed because its lease ended. This includes the case in which the lock
+ * was granted, the response was lost, and the lease then ended. Also marks the lease as ended,
+ * because the client may not have been notified yet.
  */
 export function endedWithLease(
   { keepAlive }: ClientContext,

@@ -1,4 +1,4 @@
-/** Elections: an exclusive lock whose holder publishes a value. */
+/** Implements elections. An election is an exclusive lock whose holder publishes a value. */
 
 import { checkFunction, checkText } from "../arguments.js";
 import type { ClientContext } from "../context.js";
@@ -47,7 +47,8 @@ export class ElectionImpl implements Election {
         if (isNew && this.#session.isClosed && options?.signal?.aborted !== true) return;
         throw error;
       }
-      // After the first term, keep trying through any outage until aborted or closed.
+      // After the first term, keep campaigning through any outage, until the call is aborted or the
+      // session is closed.
       waitOptions = { ...options, timeoutMs: Number.POSITIVE_INFINITY };
       try {
         return await runHolding(leadership, fn);
@@ -80,7 +81,7 @@ export class ElectionImpl implements Election {
   }
 }
 
-/** Returns whether both have the same term and the same value. */
+/** Returns whether the two leaders have the same term and the same value. */
 function isSameLeader(one: Leader | null, other: Leader | null): boolean {
   if (one === null || other === null) return one === other;
   return one.key === other.key && one.value === other.value;

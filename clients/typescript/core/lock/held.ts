@@ -1,5 +1,6 @@
 /**
- * A grant as its holder sees it: whether it is still guaranteed to be held, and how it is released.
+ * The holder's view of a grant. This module tracks whether the lock is still guaranteed to be held,
+ * and releases the lock.
  */
 import { LIMITS, type OperationName } from "holdfast-protocol";
 import { checkText } from "../arguments.js";
@@ -26,15 +27,17 @@ export class HeldGrant implements Held, LeasedGrant {
   readonly token: number;
   protected readonly context: ClientContext;
   readonly actor: string;
-  /** The links in the lease's list of grants. */
+  /** The pointers to the neighbouring grants in the lease's list of grants. */
   before: LeasedGrant | null = null;
   after: LeasedGrant | null = null;
   readonly #lease: Lease;
-  /** All keys of a grant with several names. Empty for a single name. */
+  /**
+   * The keys of a grant that covers several lock names. Empty if the grant covers a single name.
+   */
   readonly #keys: readonly string[];
   #controller: AbortController | null = null;
   #yield: AbortController | null = null;
-  /** The newest request to yield. */
+  /** The most recent request to release the lock. */
   #yieldRequest: YieldAsked | null = null;
   #graceEndMs = 0;
   readonly #yieldListeners = new Set<(yieldRequest: YieldAsked) => void>();
@@ -45,7 +48,10 @@ export class HeldGrant implements Held, LeasedGrant {
   #release: Promise<Released> | null = null;
   #releaseCall: Call | null = null;
   #onStalled: (() => void) | null = null;
-  /** The loss, wrapped around the error that it caused in the holder's work. */
+  /**
+   * The `LockLostError` that wraps the error that the holder's work threw because the lock was
+   * lost.
+   */
   #lossOfWork: LockLostError | null = null;
 
   constructor(context: ClientContext, lease: Lease, granted: Fields, actor: string) {
@@ -149,7 +155,10 @@ export class HeldGrant implements Held, LeasedGrant {
     if (!this.#isSendingProgress) void this.#sendProgress();
   }
 
-  /** Sends one report at a time and skips all but the latest pending report. Ignores errors. */
+  /**
+   * Sends progress reports one at a time. If several reports are pending, only the latest is sent.
+   * Ignores errors.
+   */
   async #sendProgress(): Promise<void> {
     this.#isSendingProgress = true;
     while (this.#progress !== null && this.#lost === null && this.#release === null) {
@@ -183,7 +192,7 @@ export class HeldGrant implements Held, LeasedGrant {
       if (refusal !== null) return Promise.reject(refusal);
       this.#release = this.#giveBack(options);
     } else if (call !== null && call.late !== null) {
-      // An earlier caller timed out, and its release is still in progress.
+      // An earlier caller timed out, and the release that it started is still in progress.
       if (this.#lease.hasEnded) return Promise.resolve(NOT_TO_THE_END);
       return lateOutcome(this.context, call, options) as Promise<Released>;
     }
@@ -192,8 +201,8 @@ export class HeldGrant implements Held, LeasedGrant {
   }
 
   /**
-   * Releases the lock after the work has finished. During an outage, this resolves early and the
-   * release continues in the background, so that the result of the work is not delayed.
+   * Releases the lock after the work has finished. During an outage, the promise resolves early and
+   * the release continues in the background, so that the result of the work is not delayed.
    */
   releaseAfterWork(): Promise<void> {
     return new Promise(resolve => {
@@ -228,7 +237,7 @@ export class HeldGrant implements Held, LeasedGrant {
     this.#gone();
   }
 
-  /** The operation that releases this grant. */
+  /** The name of the operation that releases this grant. */
   protected get releasing(): OperationName {
     return "lock.release";
   }
@@ -252,7 +261,7 @@ export class HeldGrant implements Held, LeasedGrant {
 
   readonly #released = (ok: Fields, call: Call): Released => {
     if (ok.released === true) return { heldToTheEnd: true };
-    // Released by the first copy of this request, whose response was lost.
+    // An earlier attempt of this request released the lock, but its response was lost.
     if (call.isOutcomeUnknown && isFields(ok.ended) && ok.ended.reason === "released")
       return { heldToTheEnd: true };
     this.#lost ??= this.#lossOf((ok.ended ?? {}) as Fields);
@@ -260,7 +269,8 @@ export class HeldGrant implements Held, LeasedGrant {
   };
 
   /**
-   * The lock was granted to this client, so `NO_SUCH_GRANT` means that the node has forgotten it.
+   * The lock was granted to this client, so `NO_SUCH_GRANT` means that the node no longer has a
+   * record of the grant.
    */
   readonly #forgotten = (error: HoldfastError, call: Call): boolean => {
     if (error.code !== "NO_SUCH_GRANT") return false;
@@ -268,15 +278,18 @@ export class HeldGrant implements Held, LeasedGrant {
     return true;
   };
 
-  /** The loss of the lock, if detected by the clocks, an event or the release. Used by `run`. */
+  /**
+   * The error that describes the loss of the lock, or null if no loss has been detected. A loss is
+   * detected by the clocks, by an event or by the release. Used by `run`.
+   */
   get loss(): LockLostError | null {
     return this.#lost;
   }
 
   /**
    * Returns the error to throw when the work failed with `error`. If the loss of the lock caused
-   * the failure, as with the AbortError of a `fetch`, the result is a `LockLostError` with `error`
-   * as its cause.
+   * the failure, the result is a `LockLostError` with `error` as its cause. An example is the
+   * AbortError of a `fetch` that was given the lock's signal.
    */
   errorOfWork(error: unknown): unknown {
     const loss = this.#lost;
@@ -340,7 +353,10 @@ export class HeldClaim extends HeldGrant implements Claim {
     return this.#finish("failed", note, options);
   }
 
-  /** A release would count as an abandoned run, so it is only the fallback for older nodes. */
+  /**
+   * A release would count as an abandoned run, so a release is used only as a fallback for older
+   * nodes.
+   */
   override giveBackUnused(): void {
     this.#finish("unused", undefined, undefined).catch(() => this.abandon());
   }
@@ -357,9 +373,9 @@ export class HeldClaim extends HeldGrant implements Claim {
 }
 
 /**
- * Returns whether `error` was caused by the loss of `held`. It may be the loss itself, an abort
- * triggered by the loss, or a write that the cluster rejected because the grant had ended. Such a
- * rejection can arrive before the client learns of the loss.
+ * Returns whether `error` was caused by the loss of `held`. The error may be the `LockLostError`
+ * itself, an abort triggered by the loss, or the cluster's rejection of a write after the grant
+ * ended. Such a rejection can arrive before the client learns of the loss.
  */
 export function isLossOf(error: unknown, held: HeldGrant): boolean {
   const { loss } = held;

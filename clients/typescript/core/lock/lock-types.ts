@@ -7,14 +7,14 @@ export interface WaitOptions extends CallOptions {
   /**
    * How long to wait for the lock, from 0 (do not wait) to 2,147,483,647. Default: no limit.
    *
-   * A client can have 8,600 waiting requests. Beyond that, a request without `waitMs` fails
-   * immediately with `TOO_MANY_REQUESTS`, and a request with `waitMs` is held back in the client
-   * until there is room or its time is up.
+   * A client can have 8,600 waiting requests. Beyond that limit, a request without `waitMs` fails
+   * immediately with `TOO_MANY_REQUESTS`. A request with `waitMs` is held back in the client until
+   * there is room or `waitMs` expires.
    */
   readonly waitMs?: number;
   /**
-   * Called when the position in the queue changes, at most once a second, for the first 100
-   * positions.
+   * Called when the request's position in the queue changes, at most once a second. Only the first
+   * 100 positions are reported.
    */
   onWaiting?(waiting: Waiting): void;
 }
@@ -26,7 +26,7 @@ export interface Waiting {
   readonly holders: readonly Holder[];
 }
 
-/** A holder, or a waiting request. */
+/** A holder of a lock, or a request that is waiting for the lock. */
 export interface Holder {
   readonly key: string;
   readonly token: number;
@@ -35,7 +35,7 @@ export interface Holder {
   readonly owner?: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly actor?: string;
-  /** How long it has held the lock, or waited for it. */
+  /** How long the holder has held the lock, or how long the request has been waiting. */
   readonly sinceMs: number;
   /** Absent for an exclusive lock. */
   readonly mode?: "shared" | "permit";
@@ -60,8 +60,8 @@ export interface Holder {
   /** The time until the grant is revoked, even if its lease is renewed. */
   readonly endsInMs?: number;
   /**
-   * The remaining lock delay. The holder's lease has expired and it no longer holds the lock, but
-   * no other client is granted the lock during this time.
+   * The remaining lock delay. The holder's lease has expired, so the holder no longer holds the
+   * lock. No other client is granted the lock until the delay is over.
    */
   readonly shutForMs?: number;
 }
@@ -88,8 +88,9 @@ export interface Lock {
   readonly name: string;
   readonly names: readonly string[];
   /**
-   * Waits until the lock is granted. Rejects with `WaitTimeoutError` after `waitMs`. The request
-   * keeps its position in the queue across reconnects and leader changes.
+   * Waits until the lock is granted. Rejects with `WaitTimeoutError` if the lock is not granted
+   * within `waitMs`. The request keeps its position in the queue across reconnects and leader
+   * changes.
    */
   acquire(options?: WaitOptions): Promise<Held>;
   /** Acquires the lock if it is free. Otherwise resolves with null without waiting. */
@@ -105,17 +106,20 @@ export interface Lock {
   run<T>(fn: (held: Held) => T | Promise<T>, options?: WaitOptions): Promise<T>;
   /** Returns the holders, the waiting requests and the most recent past holders. */
   inspect(options?: CallOptions): Promise<LockInfo>;
-  /** Asks all holders to release the lock by firing their `yieldSignal`. They keep the lock. */
+  /**
+   * Asks all holders to release the lock by firing their `yieldSignal`. The holders keep the lock
+   * until they release it.
+   */
   askToYield(options?: YieldOptions): Promise<void>;
   /**
    * Takes the lock away from one holder. The holder is first asked to release the lock, with the
    * remaining TTL of its lease as a deadline. Resolves when the holder no longer has the lock, for
    * any reason. The holder is notified of who broke the lock and why.
    *
-   * With `force`, the lock is broken immediately and the usual timeout applies. Without `force`, a
-   * node must respond within the client's `timeoutMs` (otherwise `UnavailableError`), and the call
-   * then waits indefinitely, even through outages. A `timeoutMs` passed here limits the whole call
-   * but does not cancel the break.
+   * With `force`, the lock is broken immediately and the usual timeout applies. Without `force`,
+   * the call rejects with `UnavailableError` unless a node responds within the client's
+   * `timeoutMs`. After that first response, the call waits indefinitely, even through outages. A
+   * `timeoutMs` passed here limits the whole call but does not cancel the break.
    */
   break(options: BreakOptions): Promise<void>;
 }
@@ -128,17 +132,24 @@ export interface YieldOptions extends CallOptions {
   readonly graceMs?: number;
   /** Shown to the holder, and in `inspect`. */
   readonly reason?: string;
-  /** The key of a waiting request to grant next. The requests ahead of it are requeued. */
+  /**
+   * The key of the waiting request that should get the lock next. The requests ahead of that
+   * request are requeued.
+   */
   readonly to?: string;
 }
 
 /**
  * Identifies the grant to break by its token or key, as shown by `inspect`. Concurrent readers
- * share a token, so identify a reader by its key. A shared token fails with `AMBIGUOUS_GRANT`.
+ * share a token, so identify a reader by its key. Passing a shared token fails with
+ * `AMBIGUOUS_GRANT`.
  */
 export type BreakOptions = ({ readonly token: number } | { readonly key: string }) &
   CallOptions & {
-    /** Shown in `inspect`, and to the holder who loses the grant. */
+    /**
+     * The reason for the break, which is shown in `inspect` and reported to the holder that loses
+     * the lock.
+     */
     readonly reason: string;
     /** Breaks the lock immediately, without asking the holder first. */
     readonly force?: boolean;
@@ -147,7 +158,10 @@ export type BreakOptions = ({ readonly token: number } | { readonly key: string 
 /** A granted lock. */
 export interface Held extends AsyncDisposable {
   readonly name: string;
-  /** Identifies the grant, for `heldBy`. */
+  /**
+   * The key that identifies the grant. The `heldBy` option of a write refers to the grant by this
+   * key.
+   */
   readonly key: string;
   /** The fencing token, which is greater than the token of every earlier holder. */
   readonly token: number;
@@ -162,13 +176,13 @@ export interface Held extends AsyncDisposable {
    */
   readonly yieldSignal: AbortSignal;
   /**
-   * Calls `listener` for every request to release the lock, unlike `yieldSignal`, which fires only
+   * Calls `listener` for every request to release the lock. In contrast, `yieldSignal` fires only
    * once. Such requests come from `askToYield`, from `break` without `force`, and from the cluster
    * when the holder's permission for the lock is revoked.
    *
-   * If a request arrived earlier, the listener receives the most recent request shortly after it is
-   * added. It is not called after the lock is lost or released. Returns a function that removes the
-   * listener.
+   * If a request arrived before the listener was added, the listener is soon called with the most
+   * recent request. The listener is not called after the lock is lost or released. Returns a
+   * function that removes the listener.
    */
   onYieldAsked(listener: (asked: YieldAsked) => void): () => void;
   /**
@@ -182,8 +196,8 @@ export interface Held extends AsyncDisposable {
    */
   assertHeld(): void;
   /**
-   * Asks the cluster whether the lock is still held, and rejects with `LockLostError` if not. This
-   * is no substitute for fencing.
+   * Asks the cluster whether the lock is still held, and rejects with `LockLostError` if the lock
+   * was lost. This check is no substitute for fencing.
    */
   confirm(options?: CallOptions): Promise<void>;
   /**
@@ -211,7 +225,7 @@ export interface LockSummary {
     readonly lockDelayMs?: number;
     readonly maxHoldMs?: number;
   };
-  /** The first holders, in order. */
+  /** The first holders, in order. The list may be truncated; `holderCount` is the total. */
   readonly holders: readonly Holder[];
   /** The number of holders. */
   readonly holderCount: number;
@@ -220,11 +234,16 @@ export interface LockSummary {
 }
 
 export interface LockInfo extends LockSummary {
-  /** The first waiting requests, in order. */
+  /**
+   * The first waiting requests, in order. The list may be truncated; `waiterCount` is the total.
+   */
   readonly waiters: readonly Holder[];
   /** The most recent past holders, newest first. */
   readonly recent: readonly Transition[];
-  /** Keys under the lock's name that are not lock requests. They do not hold or block the lock. */
+  /**
+   * The keys under the lock's name that are not lock requests. These keys neither hold nor block
+   * the lock.
+   */
   readonly ignored: readonly string[];
   /** After a restore from a backup, the time until the cluster grants locks again. */
   readonly quietForMs?: number;
@@ -237,7 +256,10 @@ export interface Transition {
   readonly lease: string;
   readonly owner?: string;
   readonly reason: string;
-  /** Who ended the grant, if the holder did not. `why` is the reason they gave. */
+  /**
+   * Who ended the grant, if it was ended by someone other than the holder. `why` is the reason they
+   * gave.
+   */
   readonly by?: string;
   readonly why?: string;
   /** How long the lock was held. */
@@ -254,9 +276,9 @@ export interface Leadership extends Held {
   /** Changes the leader's value. Rejects with `NOT_HELD` if this client is no longer the leader. */
   proclaim(value: Value, options?: CallOptions): Promise<void>;
   /**
-   * Resigns. `to` is the key of a waiting candidate that should lead next; the candidates ahead of
-   * it are requeued. If the call fails with `NOT_IN_LINE` or `NOT_MOVABLE`, this client is still
-   * the leader.
+   * Resigns the leadership. `to` is the key of the waiting candidate that should lead next. The
+   * candidates ahead of that candidate are requeued. If the call fails with `NOT_IN_LINE` or
+   * `NOT_MOVABLE`, this client is still the leader.
    */
   handOver(options?: CallOptions & { readonly to?: string }): Promise<void>;
 }
@@ -275,11 +297,14 @@ export interface ScheduleOptions {
   readonly tz?: string;
   /**
    * What happens to a run whose claim is lost or released without an outcome. With `reclaim`, the
-   * run can be claimed again, so the work may happen twice. With `close`, it cannot, so the work
-   * may not happen at all. Default: `reclaim`.
+   * run can be claimed again, so the work may happen twice. With `close`, the run cannot be claimed
+   * again, so the work may not happen at all. Default: `reclaim`.
    */
   readonly onAbandon?: "reclaim" | "close";
-  /** Rejects the claim if the cluster's wall clock is more than this far past the slot. */
+  /**
+   * Rejects the claim if the cluster's wall clock is more than this many milliseconds past the
+   * run's scheduled time (its slot).
+   */
   readonly lateMs?: number;
   /** Also claims runs that failed or were abandoned. Their earlier outcomes are discarded. */
   readonly retry?: boolean;
@@ -294,7 +319,7 @@ export interface Schedule {
   /**
    * Claims the run for `slot`, or for the current tick if `slot` is omitted (see {@link
    * ScheduleOptions.every}). Resolves with null if another client has claimed the run, the run has
-   * finished, or it is too late.
+   * finished, or it is too late to claim the run.
    */
   claim(slot?: Date | number, options?: CallOptions): Promise<Claim | null>;
   /**
@@ -323,9 +348,9 @@ export interface Schedule {
 
 /** A claimed run of a job. Releasing the claim without an outcome abandons the run. */
 export interface Claim extends Held {
-  /** Marks the run as done. It can never be claimed again. */
+  /** Marks the run as done. The run can never be claimed again. */
   done(note?: string, options?: CallOptions): Promise<void>;
-  /** Marks the run as failed. It can be claimed again only with the `retry` option. */
+  /** Marks the run as failed. The run can be claimed again only with the `retry` option. */
   fail(note?: string, options?: CallOptions): Promise<void>;
 }
 
@@ -336,12 +361,13 @@ export interface Election {
   /**
    * Campaigns, and runs `fn` once elected. If `fn` returns or throws while this client is the
    * leader, the client resigns and the call resolves or rejects accordingly. If leadership is lost,
-   * the client campaigns again. After the first term, it keeps trying through outages of any
-   * length.
+   * the client campaigns again. After the first term, the client keeps campaigning through outages
+   * of any length.
    *
    * Resolves when the client or the election's session is closed. Leadership is then lost, and `fn`
-   * should stop. The `signal` option takes effect only between terms; during a term, `fn` must
-   * handle it. On a separate session, the call also finishes when that session is lost.
+   * should stop. The `signal` option takes effect only between terms. During a term, `fn` must
+   * react to the signal itself. If the election uses a session created with `session()`, the call
+   * also finishes when that session is lost.
    */
   runWhileLeading(
     value: Value,
@@ -350,11 +376,11 @@ export interface Election {
   ): Promise<void>;
   leader(options?: CallOptions): Promise<Leader | null>;
   /**
-   * Yields every change of the leader or its value, in order, and null when there is no leader.
+   * Yields every change of the leader or its value, in order. Yields null when there is no leader.
    * Starts at revision `from`, or with the current leader if `from` is omitted.
    *
-   * Throws `HISTORY_GONE` if `from` is no longer in the history. Without `from`, changes that left
-   * the history while the client was disconnected are skipped, and the stream continues with the
+   * Throws `HISTORY_GONE` if `from` is no longer in the history. Without `from`, the stream skips
+   * any changes that were compacted while the client was disconnected, and continues with the
    * current leader.
    */
   observe(options?: ObserveOptions): AsyncIterable<Leader | null>;
@@ -377,7 +403,7 @@ export interface Leader {
   readonly bytes: Uint8Array;
   readonly owner?: string;
   readonly labels?: Readonly<Record<string, string>>;
-  /** How long this leader has been in office. */
+  /** How long the current leader has held the leadership. */
   readonly sinceMs: number;
 }
 

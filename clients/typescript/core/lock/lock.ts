@@ -1,4 +1,4 @@
-/** Locks by name. */
+/** Implements the handle for a named lock. */
 
 import {
   callOptions,
@@ -122,7 +122,7 @@ export class LockImpl implements Lock {
   }
 }
 
-/** Runs `fn` and releases. `Lock.run` describes the result. */
+/** Runs `fn` and then releases the lock. `Lock.run` describes the result. */
 export async function runHolding<H extends HeldGrant, T>(
   held: H,
   fn: (held: H) => T | Promise<T>,
@@ -140,13 +140,14 @@ export async function runHolding<H extends HeldGrant, T>(
 }
 
 /**
- * Releases the lock and returns its loss, if any. The clocks are checked when the work finishes,
- * not after the release. A lost lock is released too, because the cluster may still consider it
- * held. The caller does not wait for that release, which could take the full timeout during an
- * outage.
+ * Releases the lock. Returns a `LockLostError` if the lock was lost, and null otherwise. The clocks
+ * are checked when the work finishes, not after the release.
+ *
+ * A lost lock is released too, because the cluster may still consider it held. The caller does not
+ * wait for the release of a lost lock, which could take the full timeout during an outage.
  */
 async function end(held: HeldGrant): Promise<HeldGrant["loss"]> {
-  void held.remainingMs; // reads the clocks
+  void held.remainingMs; // Reading this property checks the clocks.
   if (held.loss === null) await held.releaseAfterWork();
   else held.abandon();
   return held.loss;

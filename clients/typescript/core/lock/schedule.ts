@@ -15,7 +15,10 @@ import { HeldClaim, isLossOf } from "./held.js";
 import type { Claim, Schedule, ScheduleOptions } from "./lock-types.js";
 import { tickAt, zoneNamed } from "./ticks.js";
 
-/** The errors for which `claim` returns null: the run is taken, finished or too late. */
+/**
+ * The errors for which `claim` returns null. They mean that the run is already claimed, has
+ * finished, or is too late to be claimed.
+ */
 const NOT_OURS = ["SLOT_TAKEN", "SLOT_CLOSED", "SLOT_LATE"];
 
 const SCHEDULE_OPTIONS = new Set(["onAbandon", "lateMs", "retry", "every", "tz"]);
@@ -102,7 +105,10 @@ export class ScheduleImpl implements Schedule {
     return at;
   }
 
-  /** The slot identifies the run, so hosts whose slots differ by a millisecond all run the job. */
+  /**
+   * Warns about a slot that looks like the current time. The slot identifies the run, so hosts
+   * whose slots differ by even a millisecond would each run the job.
+   */
   #warnOfMoment(at: number): void {
     this.#platform.warn?.(
       `schedule("${this.job}"): the slot ${new Date(at).toISOString()} is not a whole second, so each ` +
@@ -112,7 +118,7 @@ export class ScheduleImpl implements Schedule {
   }
 }
 
-/** Throws `INVALID_PARAMETER`. */
+/** Parses the `every` and `tz` options. Throws `INVALID_PARAMETER` if they are invalid. */
 function ticksOf({ every, tz }: ScheduleOptions) {
   if (every === undefined) {
     if (tz !== undefined) throw invalid("tz", "used together with `every`");
@@ -148,8 +154,8 @@ async function giveUp(
 }
 
 /**
- * Options that retry a call for as long as the claim is held. If the outcome is not recorded,
- * another client runs the job again.
+ * Returns options that retry a call for as long as the claim is held. The retries matter because
+ * another client runs the job again if the outcome is not recorded.
  */
 const whileClaimed = ({ signal }: HeldClaim): CallOptions => ({
   signal,

@@ -8,10 +8,13 @@
 const DAY_MS = 86_400_000;
 const SECOND_MS = 1_000;
 
-/** How many days ahead to warn, so that the operator has time to change the crontab. */
+/**
+ * How many days in advance the client warns of a skipped run, so that the operator has time to
+ * change the crontab.
+ */
 const WARNED_DAYS = 14;
 
-/** A zone without clock changes; the default. */
+/** The default time zone, which has no daylight saving changes. */
 const UTC = "UTC";
 
 const formats = new Map<string, Intl.DateTimeFormat>();
@@ -56,13 +59,14 @@ const floor = (ms: number, everyMs: number): number => Math.floor(ms / everyMs) 
 export function tickAt(nowMs: number, everyMs: number, zone = UTC): number {
   const localMs = floor(nowMs + offsetMs(zone, nowMs), everyMs);
   // The local time `localMs` occurred once, twice (if the clocks were set back) or never (if they
-  // were set forward). This assumes at most one clock change within a day of it.
+  // were set forward). This code assumes at most one clock change within a day of `localMs`.
   const offsets = [offsetMs(zone, localMs - DAY_MS), offsetMs(zone, localMs + DAY_MS)];
   const begins = offsets
     .map(offset => localMs - offset)
     .filter(beginMs => beginMs + offsetMs(zone, beginMs) === localMs);
   const [first = localMs - (offsets[0] ?? 0), second = first] = begins;
-  // A repeated hour contains two hourly ticks, and extends any longer tick.
+  // When the clocks are set back, the repeated hour counts as two hourly ticks. A tick that is
+  // longer than an hour is extended instead.
   return second - first >= everyMs && second <= nowMs ? second : first;
 }
 
@@ -86,8 +90,8 @@ export function willBeSkipped(
 
 /**
  * Returns whether `nowMs` falls into an earlier UTC tick only because the clocks of `zone` were set
- * forward: with the previous offset, it would be in the next tick. This affects a daily cron job
- * that is scheduled in the first hour of the UTC day.
+ * forward. With the previous UTC offset, the same local time would be in the next tick. This shift
+ * affects a daily cron job that is scheduled in the first hour of the UTC day.
  */
 export function isSkippedByClocks(nowMs: number, everyMs: number, zone: string): boolean {
   const tick = tickAt(nowMs, everyMs);

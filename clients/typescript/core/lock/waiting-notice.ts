@@ -1,7 +1,7 @@
 /**
- * Prints one line to the terminal that says who holds the lock that the program is waiting for.
- * After a restart, the holder is often the program's previous process, which was killed and keeps
- * the lock until its lease expires.
+ * While the program is waiting for a lock, prints one line to the terminal that names the holder.
+ * After a restart, the holder is often the program's previous process. A killed process keeps its
+ * locks until its lease expires.
  */
 import type { ClientContext } from "../context.js";
 import { holdersOf } from "../protocol/parse.js";
@@ -13,7 +13,10 @@ const MIN_INTERVAL_MS = 10_000;
 
 const lastNotices = new WeakMap<ClientContext, number>();
 
-/** Prints a notice if `granted`, the request just sent for the lock `name`, stays pending. */
+/**
+ * Prints a notice if the request for the lock `name` is not granted soon. `granted` is the promise
+ * of that request, which has just been sent.
+ */
 export function noticeWaiting(
   context: ClientContext,
   name: string,

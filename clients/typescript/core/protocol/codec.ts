@@ -38,7 +38,7 @@ export class ParameterError extends Error {
   /** The path to the value, such as `success[1].put`. */
   readonly field: string;
   readonly #problem: string;
-  /** The problem concerns the parameter as a whole, so its path is omitted. */
+  /** True if the problem concerns the parameter as a whole, in which case the path is omitted. */
   readonly #isOfWhole: boolean;
 
   constructor(field: string, problem: string, isOfWhole = false) {
@@ -153,7 +153,7 @@ export function sizeOf(value: unknown): number {
   return bytes;
 }
 
-/** The messages of `frame`. Throws {@link FrameError} and nothing else. */
+/** Decodes the messages in `frame`. Throws only {@link FrameError}. */
 export function decodeFrame(frame: Uint8Array): readonly unknown[] {
   const problem = msgpackProblem(frame);
   if (problem !== null) throw new FrameError(problem);

@@ -1,6 +1,6 @@
 /**
- * Validates received messages. Only the fields that the client itself uses are checked, not those
- * that it passes on to callers.
+ * Validates received messages. Only the fields that the client itself uses are checked. Fields that
+ * the client passes on to callers are not checked.
  */
 import type { OperationName } from "holdfast-protocol";
 import { HoldfastError } from "../errors.js";
@@ -8,7 +8,9 @@ import type { Holder } from "../lock/lock-types.js";
 import type { Fields } from "../request/call.js";
 import { textOf } from "./text.js";
 
-/** An invalid message. Its connection is closed. */
+/**
+ * The error for an invalid message. The client closes the connection on which the message arrived.
+ */
 export class MessageError extends Error {
   override readonly name = "MessageError";
 }
@@ -19,7 +21,7 @@ export const isFields = (value: unknown): value is Fields =>
   !Array.isArray(value) &&
   !(value instanceof Uint8Array);
 
-/** `value` as an object. Throws {@link MessageError}. */
+/** Returns `value` as an object. Throws {@link MessageError} if it is not an object. */
 export function fieldsOf(value: unknown, what: string): Fields {
   if (isFields(value)) return value;
   throw new MessageError(`${what} is not an object`);
@@ -32,13 +34,13 @@ export function listOf(value: unknown, what: string): readonly Fields[] {
   throw new MessageError(`${what} is not a list of objects`);
 }
 
-/** Holders or waiters of a lock. Throws {@link MessageError}. */
+/** Parses a list of a lock's holders or waiters. Throws {@link MessageError} if it is invalid. */
 export function holdersOf(value: unknown): Holder[] {
   const holders = listOf(value, "holders") as readonly unknown[] as readonly Holder[];
   return holders.map(one => ({ ...one, key: textOf(one.key) }));
 }
 
-/** One page of a list, of which there may be more. */
+/** One page of a paginated list. */
 export interface Page<Item> {
   readonly items: readonly Item[];
   /** The page as received. */

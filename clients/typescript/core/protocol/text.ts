@@ -1,6 +1,6 @@
 /**
- * Converts keys, values and names between the protocol (text, or bytes if they are not UTF-8) and
- * the caller's form.
+ * Converts keys, values and names between their protocol form and the form that the caller uses.
+ * The protocol carries them as text, or as bytes if they are not valid UTF-8.
  */
 let encoder: TextEncoder | undefined;
 let decoder: TextDecoder | undefined;
@@ -34,7 +34,8 @@ export function textOf(wire: unknown): string {
 export function textWithin(text: string, bytes: number): string {
   // A code unit takes at most three bytes.
   if (text.length * 3 <= bytes) return text;
-  // Counted here, since the `encodeInto` of Node 26 may leave out a character that fits exactly.
+  // Count the bytes manually, because `encodeInto` in Node 26 may omit a character that fits
+  // exactly.
   let size = 0;
   let end = 0;
   for (const character of text) {

@@ -19,7 +19,7 @@ const FOR_EVER = -1;
 /** The result of one claim request. */
 interface Claimed<T> {
   readonly items: ClaimedItem<T>[];
-  /** How many further items the codec could not decode. */
+  /** The number of additional items that were claimed but could not be decoded. */
   readonly unreadable: number;
 }
 
@@ -36,9 +36,9 @@ export class QueueClaims<T> {
 
   /**
    * Claims up to `limit` items. `waitMs` may be Infinity. If the lease is lost during the wait and
-   * the session can renew it, the wait continues on the new lease. Items that cannot be decoded are
-   * marked as dead and the claim is repeated, so an empty result always means that nothing was
-   * claimable.
+   * the session can replace it, the wait continues on the new lease. Items that cannot be decoded
+   * are marked as dead, and the claim is retried. An empty result therefore always means that no
+   * item was claimable.
    */
   async claim(
     session: SessionImpl,

@@ -1,4 +1,7 @@
-/** A claimed item, which is either settled by its worker or lost. */
+/**
+ * A claimed queue item. The claim lasts until the worker settles the item with `ack` or `nack`, or
+ * until the claim is lost.
+ */
 import { LIMITS, type OperationName } from "holdfast-protocol";
 import { callOptions, checkOptions, checkText } from "../arguments.js";
 import { onAbort } from "../base/callbacks.js";
@@ -39,7 +42,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
   readonly #lease: Lease;
   readonly #controller = new AbortController();
   readonly #lost: AbortSignal;
-  /** The request that settles the item. */
+  /** The `ack` or `nack` request for this item. */
   #call: Call | null = null;
   #stopListening: () => void = () => {};
 
@@ -114,8 +117,9 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
   }
 
   /**
-   * The request is retried even after the caller's timeout. The lease stays alive, so no other
-   * worker would ever get the item otherwise.
+   * Sends an `ack` or `nack`, and keeps retrying even after the caller's timeout. Otherwise the
+   * item would stay claimed for as long as the lease is alive, and no other worker would ever get
+   * it.
    */
   async #settle(
     op: OperationName,
@@ -140,8 +144,8 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
   }
 
   /**
-   * Sends the request. If an equivalent request is still in progress after its caller timed out,
-   * returns the outcome of that request instead.
+   * Sends the request. If an equivalent earlier request is still in progress after its caller timed
+   * out, returns the outcome of the earlier request instead.
    */
   #sent(op: OperationName, params: Fields, options: CallOptions | undefined): Promise<unknown> {
     const before = this.#call;

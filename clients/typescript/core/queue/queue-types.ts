@@ -25,20 +25,20 @@ export interface PushOptions {
   /** How long after the push the item becomes claimable. */
   readonly delayMs?: number;
   /**
-   * While this key is reserved, another push with the same key adds no item. Use it for one-off
-   * work such as "send order 7". Combine it with `dedupeMs: 0` for work such as "synchronise
-   * customer 7", which must run again after each later change.
+   * A key that prevents duplicates. While the key is reserved, another push with the same key adds
+   * no item. Use the key for one-off work such as "send order 7". Combine it with `dedupeMs: 0` for
+   * work such as "synchronise customer 7", which must run again after each later change.
    */
   readonly dedupeKey?: string;
   /**
-   * How long `dedupeKey` stays reserved. It is always reserved until a worker claims the item.
-   * Default: 600,000.
+   * How long `dedupeKey` stays reserved. The key is always reserved at least until a worker claims
+   * the item. Default: 600,000.
    */
   readonly dedupeMs?: number;
 }
 
 export interface Pushed {
-  /** For a duplicate, the id of the first item. */
+  /** The id of the item. If the push was a duplicate, this is the id of the original item. */
   readonly id: number;
   readonly duplicate: boolean;
 }
@@ -53,7 +53,10 @@ export interface ClaimOptions extends CallOptions {
 export interface WorkOptions<T = unknown> {
   /** How many items are processed concurrently. Default: 1. */
   readonly concurrency?: number;
-  /** Stops the worker. It claims no more items, and running handlers have `drainMs` to finish. */
+  /**
+   * Stops the worker when aborted. The worker claims no more items, and running handlers have
+   * `drainMs` to finish.
+   */
   readonly signal?: AbortSignal;
   /**
    * Stops the worker when no item is claimable and none of its handlers is running. Delayed items
@@ -96,7 +99,7 @@ export interface Item<T> {
   readonly lastError?: string;
   /**
    * Fires with a `LockLostError` when another worker may have claimed the item. Stop working on the
-   * item then.
+   * item when this signal fires.
    */
   readonly signal: AbortSignal;
   /**
@@ -112,8 +115,8 @@ export interface Item<T> {
   ack(options?: AckOptions): Promise<void>;
   /**
    * Reports a failed attempt. By default, the item is retried after a delay. With the outcome
-   * `dead`, it is not retried. With `return`, the attempt does not count, and the item becomes
-   * claimable immediately or after `delayMs`.
+   * `dead`, the item is not retried. With the outcome `return`, the attempt does not count, and the
+   * item becomes claimable immediately or after `delayMs`.
    */
   nack(options?: NackOptions): Promise<void>;
   /** Restarts the claim's `maxRunMs` timer. Needed only if the queue sets `maxRunMs`. */
@@ -139,7 +142,7 @@ export interface NackOptions extends CallOptions {
 export type QueueSettings = ResultOf<"queue.inspect">["settings"];
 export type QueueInfo = ResultOf<"queue.inspect">;
 
-/** An item with its state, claimed or not. */
+/** A queue item and its current state. The item may or may not be claimed. */
 export interface StoredItem {
   readonly id: number;
   readonly state: "ready" | "blocked" | "delayed" | "claimed" | "dead";
@@ -167,16 +170,17 @@ export interface Queue<T = unknown> {
   ): Promise<readonly Pushed[]>;
   /**
    * Processes items until `signal` fires or, with `untilEmpty`, until no item is left. Calls `fn`
-   * for up to `concurrency` items at a time. If `fn` returns, the item is acknowledged. If it
+   * for up to `concurrency` items at a time. If `fn` returns, the item is acknowledged. If `fn`
    * throws, any worker may retry the item later. `fn` may also call `ack` or `nack` itself.
    *
    * Rejects only with errors that a retry cannot fix. Closing the client also resolves the call,
-   * but the claims in progress are then lost. Use `signal` to let them finish.
+   * but the claims in progress are then lost. Use `signal` instead to let the running handlers
+   * finish.
    */
   work(fn: (item: Item<T>) => unknown, options?: WorkOptions<T>): Promise<void>;
   /**
-   * Claims items on the client's default session. Call `ack` or `nack` for each item; otherwise it
-   * stays claimed for as long as the client is alive.
+   * Claims items on the client's default session. Call `ack` or `nack` for each item. Otherwise the
+   * item stays claimed for as long as the client is alive.
    */
   claim(options?: ClaimOptions): Promise<readonly Item<T>[]>;
   inspect(options?: CallOptions): Promise<QueueInfo>;
@@ -203,8 +207,9 @@ export interface Queue<T = unknown> {
 export interface Sequence {
   readonly name: string;
   /**
-   * Allocates the next number, or `count` consecutive numbers and returns the first. With `item`,
-   * the numbers are tied to that item, so every attempt to process it gets the same numbers.
+   * Allocates and returns the next number. With `count`, allocates that many consecutive numbers
+   * and returns the first. With `item`, the numbers are tied to that queue item, so every attempt
+   * to process the item gets the same numbers.
    */
   next(
     options?: CallOptions & { readonly count?: number; readonly item?: ClaimRef },

@@ -21,7 +21,10 @@ const WARN_EVERY_MS = 10_000;
 /** How long handlers have to stop after their signals have fired. */
 const STOP_WITHIN_MS = 5_000;
 
-/** Temporary errors: the lease is being replaced, or the cluster will have space again. */
+/**
+ * The errors that are temporary, because the lease is being replaced or because the cluster will
+ * have free space again.
+ */
 const PASSING: ReadonlySet<string> = new Set([
   "STATE_FULL",
   "NOT_HELD",
@@ -46,12 +49,12 @@ export class QueueWorker<T> {
   readonly #fn: (item: Item<T>) => unknown;
   readonly #options: WorkOptions<T>;
   readonly #running = new Set<ClaimedItem<T>>();
-  /** Acknowledgements in flight. They do not count towards the concurrency. */
+  /** The number of acknowledgements in flight. They do not count towards the concurrency limit. */
   #settling = 0;
   /** How often `#running` or `#settling` has decreased. */
   #changes = 0;
   #nextWarningMs = Number.NEGATIVE_INFINITY;
-  /** Failures since the last warning. */
+  /** The number of failures since the last warning. */
   #unreported = 0;
   /** Called whenever `#changes` is incremented. */
   #onChange: () => void = () => {};
@@ -88,9 +91,9 @@ export class QueueWorker<T> {
   }
 
   /**
-   * Switches to a new session when the old session may hold items that the worker does not know
-   * about. The old session is closed once its known items are settled, which makes the others
-   * claimable again.
+   * Switches to a new session. This is necessary when the old session may hold items that the
+   * worker does not know about. The old session is closed once its known items are settled, which
+   * makes the unknown items claimable again.
    */
   #replaceSession(): void {
     const hold = this.#hold;
@@ -135,7 +138,8 @@ export class QueueWorker<T> {
     hold.items++;
     let failure: { readonly error: unknown } | null = null;
     try {
-      // Do not start if the response was so late that another worker may have the item.
+      // Do not start the handler if the claim's response arrived so late that another worker may
+      // already have the item.
       if (item.remainingMs === 0) throw item.signal.reason;
       await this.#fn(item);
     } catch (error) {
@@ -165,7 +169,10 @@ export class QueueWorker<T> {
     this.#onChange();
   }
 
-  /** Uses no timeout, because the item stays with this worker until the cluster responds. */
+  /**
+   * Acknowledges the item or reports its failure. There is no timeout, because the item stays
+   * claimed by this worker until the cluster responds.
+   */
   #settle(item: ClaimedItem<T>, failure: { readonly error: unknown } | null): Promise<void> {
     const timeoutMs = Number.POSITIVE_INFINITY;
     if (failure === null) return item.ack({ timeoutMs });
@@ -184,7 +191,7 @@ export class QueueWorker<T> {
     try {
       onError(error, item);
     } catch {
-      // An exception in a callback must not end the work on other items.
+      // An exception in a callback must not stop the processing of other items.
     }
   }
 

@@ -181,7 +181,10 @@ export class QueueImpl<T> implements Queue<T> {
   }
 }
 
-/** A request without a filter deletes every item, so only the word "all" may produce one. */
+/**
+ * Builds the filter for a purge. A request without a filter deletes every item, so the filter may
+ * be empty only if the caller passed "all".
+ */
 function itemsToPurge(which: unknown): object {
   if (which === "all") return {};
   if (which === "dead") return { state: which };

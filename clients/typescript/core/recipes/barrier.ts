@@ -1,4 +1,7 @@
-/** A barrier blocks clients while it is closed. It is a key that exists only while it is closed. */
+/**
+ * A barrier blocks clients while it is closed. The barrier is stored as a key that exists only
+ * while the barrier is closed.
+ */
 import { HoldfastError } from "../errors.js";
 import type { CallOptions, Client, Session } from "../types.js";
 
@@ -46,7 +49,8 @@ export function barrier(hf: Client, name: string): Barrier {
           const changes = hf.kv.watch({ ...options, key: name, from: closed.modRevision + 1 });
           for await (const { kind } of changes) if (kind === "delete") return;
         } catch (error) {
-          // The client was disconnected for longer than the history reaches. Read the key again.
+          // The changes that the client missed while disconnected are no longer in the history.
+          // Read the key again.
           if (!(error instanceof HoldfastError && error.code === "HISTORY_GONE")) throw error;
         }
       }

@@ -2,12 +2,14 @@
  * A double barrier lets `count` members begin a round together and finish it together. The same
  * barrier can be used for any number of rounds. It uses these keys:
  *
- * - `<name>/members/<number>` exists for each member that has entered, and is tied to its session.
- * - `<name>/round` exists during a round. Members that entered before it was created take part.
+ * - `<name>/members/<number>` exists for each member that has entered, and is tied to the member's
+ *   session.
+ * - `<name>/round` exists during a round. The members that entered before this key was created take
+ *   part in the round.
  *
- * A round begins when enough members have entered. It is over when all its members have left or
- * died, and the first client to notice deletes the round's key. Members that enter during a round
- * wait for the next round.
+ * A round begins when enough members have entered. The round is over when all its members have left
+ * or died. The first client to notice the end of the round deletes the round's key. Members that
+ * enter during a round wait for the next round.
  */
 import { HoldfastError, LockLostError } from "../errors.js";
 import type { LiveMap } from "../kv/kv-types.js";
@@ -49,7 +51,8 @@ export function doubleBarrier(hf: Client, name: string, count: number): DoubleBa
   };
 
   /**
-   * Requires that `own` still exists, so that a member whose lease expired cannot begin a round.
+   * Begins a round only if the member's key `own` still exists, so that a member whose lease
+   * expired cannot begin a round.
    */
   const beginRound = async (own: string, options: Wait): Promise<void> => {
     await hf.kv.txn(
@@ -73,7 +76,10 @@ export function doubleBarrier(hf: Client, name: string, count: number): DoubleBa
     }
   };
 
-  /** Ignores the caller's signal and timeout, because a leftover key would block other members. */
+  /**
+   * Deletes the member's key. Ignores the caller's signal and timeout, because a leftover key would
+   * block other members.
+   */
   const remove = async (own: string): Promise<void> => {
     await hf.kv.delete(own, { timeoutMs: Number.POSITIVE_INFINITY });
   };

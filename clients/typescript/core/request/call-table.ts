@@ -1,10 +1,10 @@
 /**
  * The calls in progress, indexed by request id and kept in the order in which they started.
  *
- * This is not a Map, because V8 links a Map's outgrown tables to their successors. Once such a
- * table is in the old generation, everything inserted later survives until the next full garbage
- * collection, which cost a quarter of a busy client's CPU time. Here each call contains its own
- * links, which are cleared on removal.
+ * This table is not a Map, for performance reasons. When a Map grows, V8 links the old hash table
+ * to the new hash table. Once such a table is in the old generation, every entry inserted later
+ * survives until the next full garbage collection. That behaviour cost a quarter of a busy client's
+ * CPU time. In this table, each call contains its own links, which are cleared on removal.
  */
 import type { Call } from "./call.js";
 
@@ -43,7 +43,10 @@ export class CallTable {
     this.#size += 1;
   }
 
-  /** Removes a call, whose id must not have changed. Returns false if it was not in the table. */
+  /**
+   * Removes a call, whose id must not have changed since it was added. Returns false if the call
+   * was not in the table.
+   */
   remove(call: Call): boolean {
     if (!this.#unhang(call)) return false;
     const { before, after } = call;

@@ -7,49 +7,55 @@ import { onAbort } from "../base/callbacks.js";
 import type { HoldfastError } from "../errors.js";
 import { rejectionOf } from "./for-caller.js";
 
-/** Named policies for sending requests. `Requests` applies them. */
+/** The options that control how a request is sent and retried. `Requests` applies them. */
 export interface CallPolicy {
-  /** Not subject to the limit of requests in flight. */
+  /** The request is exempt from the limit on requests in flight. */
   readonly bypassLimit?: true;
   /**
-   * Fails when the connection is lost instead of being resent. A new connection sends a new
-   * request.
+   * The request fails when the connection is lost, instead of being resent. The client sends a new
+   * request on the next connection.
    */
   readonly perConnection?: true;
-  /** Continues after the caller's timeout or signal, until it is answered. */
+  /** The request continues until it is answered, even if the caller times out or aborts. */
   readonly untilAnswered?: true;
-  /** Retried after a delay if it fails with `NOT_AUTHENTICATED`. */
+  /** The request is retried after a delay if it fails with `NOT_AUTHENTICATED`. */
   readonly outlivesDenial?: true;
-  /** Sent ahead of requests that are held back by the limit on bytes in flight. */
+  /** The request is sent ahead of requests that are held back by the limit on bytes in flight. */
   readonly overtakes?: true;
   /**
-   * Waits in a queue at the cluster, so its response may take any time. Has a separate in-flight
-   * limit.
+   * The request waits in a queue at the cluster, so its response may take arbitrarily long. Such
+   * requests have a separate in-flight limit.
    */
   readonly isQueued?: true;
 }
 
 export const ORDINARY: CallPolicy = {};
-/** Waits for a lock, an election, or the end of a grant. */
+/** The policy for requests that wait for a lock, for an election, or for the end of a grant. */
 export const QUEUED: CallPolicy = { isQueued: true };
-/** For releases. Other clients may be waiting, so a release is sent even if its caller gave up. */
+/**
+ * The policy for releases. Other clients may be waiting for the lock, so a release is sent even if
+ * its caller has given up.
+ */
 export const RELEASE: CallPolicy = {
   bypassLimit: true,
   untilAnswered: true,
   outlivesDenial: true,
 };
 /**
- * For `ack` and `nack`. If the request is rejected, the caller decides what to do. It counts
- * towards the in-flight limit because it must not be applied twice, so the node must still have its
- * stored response after a reconnect.
+ * The policy for `ack` and `nack`. If the request is rejected, the caller decides what to do. These
+ * requests must not be applied twice. They therefore count towards the in-flight limit, so that the
+ * node still has their stored responses after a reconnect.
  */
 export const SETTLE: CallPolicy = { untilAnswered: true };
-/** Requests a session's lease, for which all other requests of the session wait. */
+/**
+ * The policy for requesting a session's lease. All other requests of the session wait for that
+ * lease.
+ */
 export const LEASE_GRANT: CallPolicy = { bypassLimit: true };
 export const KEEPALIVE: CallPolicy = { bypassLimit: true, overtakes: true, perConnection: true };
 export const HEALTH_CHECK: CallPolicy = { bypassLimit: true, overtakes: true, perConnection: true };
 export const STREAM: CallPolicy = { bypassLimit: true, perConnection: true };
-/** Checks whether a lock is still held, after a reconnect. */
+/** The policy for requests that check, after a reconnect, whether a lock is still held. */
 export const GRANT_CHECK: CallPolicy = { perConnection: true };
 
 /** An operation's result as received. */
@@ -85,19 +91,19 @@ export class Call {
    */
   isOutcomeUnknown = false;
   /**
-   * True if the call was resent with a new id although an earlier copy may have taken effect. A
-   * rejection then does not prove that nothing was applied.
+   * True if the call was resent with a new id although an earlier attempt may have taken effect. In
+   * that case, a rejection does not prove that the call had no effect.
    */
   isPossibleDuplicate = false;
   /** True if the call failed authentication and has been resent with a new token. */
   isIdentifiedAgain = false;
-  /** True if the response to the latest copy is overdue. */
+  /** True if the response to the latest attempt is overdue. */
   isOverdue = false;
   attempts = 0;
   sentAtMs = 0;
   /**
-   * Increases with each frame. A response shows that the node has received all frames up to this
-   * one.
+   * The position of the call's frame in the order of sent frames. A response to the call shows that
+   * the node has received all frames up to this position.
    */
   sentOrder = 0;
   retryAtMs = 0;
@@ -110,8 +116,8 @@ export class Call {
   /** When `waitMs` expires, or Infinity if the call has no limit or does not wait. */
   waitEndMs = Number.POSITIVE_INFINITY;
   /**
-   * If the response takes longer than this, the connection is in doubt. Infinity disables the
-   * check.
+   * If the response takes longer than this time, the client suspects that the connection is dead.
+   * Infinity disables the check.
    */
   answerWithinMs = 4000;
   /** Extra time for the response, to allow for large requests that are sent ahead of this call. */
@@ -131,25 +137,37 @@ export class Call {
   bringsItems = false;
   /** If true, a caller that retries after a timeout gets the outcome of this same request. */
   keepsOutcome = false;
-  /** The outcome for a retrying caller. Set when the first caller gives up. */
+  /**
+   * The outcome of this request, kept for a caller that retries. Set when the first caller gives
+   * up.
+   */
   late: Promise<unknown> | null = null;
-  /** After this time the call is dropped, even if its policy is `untilAnswered`. */
+  /** The time after which the call is dropped, even if its policy is `untilAnswered`. */
   pointlessAtMs = Number.POSITIVE_INFINITY;
   /** Undoes a result that arrived after the caller gave up, for example by releasing the lock. */
   undo: ((ok: Fields) => void) | null = null;
-  /** Handles a failure. Returns true if it takes over settling the caller's promise. */
+  /**
+   * Handles a failure. Returns true if the handler takes responsibility for settling the caller's
+   * promise.
+   */
   recover: ((error: HoldfastError, call: Call) => boolean) | null = null;
   /** Called after the call is removed from all lists and before its promise is settled. */
   onDone: ((call: Call) => void) | null = null;
   onPosition: ((event: Fields) => void) | null = null;
   /** Called when no node can currently serve the call, so that the caller can stop waiting. */
   onStalled: (() => void) | null = null;
-  /** Set if several callers share the call. Fails those whose timeout is at most `limitMs`. */
+  /**
+   * Set if several callers share the call. Called when no endpoint is reachable, to fail the
+   * callers whose timeout is at most `limitMs`.
+   */
   onUnreachable: ((error: HoldfastError, limitMs: number) => void) | null = null;
-  /** The last temporary failure, for the message on timeout. */
+  /** The last temporary failure, which is included in the error message if the call times out. */
   lastFailure: HoldfastError | null = null;
 
-  /** The links in the list of calls in progress, or in the list of held-back calls. */
+  /**
+   * The pointers to the neighbouring calls in the list of calls in progress, or in the list of
+   * held-back calls.
+   */
   before: Call | null = null;
   after: Call | null = null;
   nextInBucket: Call | null = null;
@@ -190,8 +208,8 @@ export class Call {
   }
 
   /**
-   * The time at which the connection is in doubt unless a response has arrived or is arriving.
-   * Infinity if the response may take any time.
+   * The time by which the response must have started to arrive. After this time, the client
+   * suspects that the connection is dead. Infinity if the response may take arbitrarily long.
    */
   get answerByMs(): number {
     const isAwaited = this.state === "inFlight" && this.policy.isQueued !== true;
@@ -217,14 +235,16 @@ export class Call {
     if (this.resolve !== nothing) this.resolve(rejectionOf(error));
   }
 
-  /** Detaches the caller's promise from this call, and returns a function that rejects it. */
+  /**
+   * Detaches the caller's promise from this call, and returns a function that rejects the promise.
+   */
   detachCaller(): (error: unknown) => void {
     const { resolve } = this;
     this.resolve = nothing;
     return error => resolve(rejectionOf(error));
   }
 
-  /** Resolves the caller's promise with `value`, unless it is settled. */
+  /** Resolves the caller's promise with `value`, unless the promise is already settled. */
   settle(value: unknown): void {
     if (this.settled) return;
     this.settled = true;
@@ -232,7 +252,7 @@ export class Call {
     this.resolve(value);
   }
 
-  /** Rejects the caller's promise with `error`, unless it is settled. */
+  /** Rejects the caller's promise with `error`, unless the promise is already settled. */
   settleFailed(error: unknown): void {
     if (this.settled) return;
     this.settled = true;

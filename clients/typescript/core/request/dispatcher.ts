@@ -1,7 +1,7 @@
 /**
  * Sends calls and completes them. The dispatcher allocates request ids, holds back calls that must
- * wait, and resends everything after a reconnect. This is the hot path, so it creates no timer or
- * closure per call.
+ * wait, and resends all pending calls after a reconnect. This code is on the hot path, so it
+ * creates no timer or closure per call.
  */
 import { DeadlineTimer } from "../base/deadline-timer.js";
 import type { Link } from "../connection/link.js";
@@ -56,7 +56,10 @@ export class Dispatcher {
     this.link.want();
   }
 
-  /** Sends a call that has an id, unless it must wait for an outage to end. */
+  /**
+   * Sends a call that already has an id. During an outage, the call is held back until the outage
+   * ends.
+   */
   enqueue(call: Call): void {
     if (this.outage.holds(call)) call.onStalled?.();
     else this.#send(call);
@@ -74,8 +77,9 @@ export class Dispatcher {
   }
 
   /**
-   * Tests a connection that has been silent for a long time. It may be dead if the process was
-   * frozen, as serverless functions are. A small request detects this sooner than the call would.
+   * Tests a connection that has been silent for a long time. The connection may be dead if the
+   * process was frozen, which is common for serverless functions. A small test request detects a
+   * dead connection sooner than the caller's own request would.
    */
   #checkSilence(): void {
     const nowMs = this.#platform.monotonicMs();
@@ -106,7 +110,7 @@ export class Dispatcher {
     this.sinks.renumbered(before, call.id);
   }
 
-  /** Removes `call` from all lists, and sends the next one that was held back. */
+  /** Removes `call` from all lists, and sends the next held-back call. */
   drop(call: Call): void {
     this.outbox.settled(call);
     this.calls.remove(call);
@@ -127,7 +131,10 @@ export class Dispatcher {
     call.settleFailed(error);
   }
 
-  /** Rejects the promise with `error`, but keeps tracking a request that still needs an outcome. */
+  /**
+   * Rejects the caller's promise with `error`. If the client still needs to learn the outcome of
+   * the request, it keeps tracking the request.
+   */
   giveUp(call: Call, error: unknown): void {
     if (call.settled || call.late !== null) return;
     call.deadlineMs = call.pointlessAtMs;
@@ -148,7 +155,8 @@ export class Dispatcher {
     this.outbox.clear();
     const nowMs = this.#platform.monotonicMs();
     for (const call of this.calls.numbered()) {
-      // The node measures a lock request's wait from its first copy, but restarts a claim's wait.
+      // The node measures the wait of a lock request from the first attempt. For a queue claim, the
+      // node restarts the wait on each attempt, so the client shortens `waitMs`.
       if (call.bringsItems) call.shortenWait(nowMs);
       call.state = "queued";
       call.bytesInFlight = 0;
@@ -158,7 +166,8 @@ export class Dispatcher {
       this.outage.connectedWithoutLeader();
       for (const call of this.calls.numbered()) if (!isOrdered(call)) this.outbox.add(call);
     }
-    // Restart streams in the same frame, because a watch must see the writes called before it.
+    // Restart streams in the same frame as the resent calls, because a watch must see the writes
+    // that were issued before the watch.
     this.sinks.connected();
     this.outbox.flush();
   }

@@ -1,4 +1,7 @@
-/** Failures that the client itself detects, with messages that say what to do. */
+/**
+ * Creates the errors for failures that the client itself detects. Each message tells the user what
+ * to do.
+ */
 import { type ErrorCode, isTransient, LIMITS } from "holdfast-protocol";
 import {
   errorFrom,
@@ -12,7 +15,9 @@ import { ParameterError } from "../protocol/codec.js";
 import { isFields } from "../protocol/parse.js";
 import type { Call } from "./call.js";
 
-/** Creates the error for a call that timed out. `linkFailure` explains a missing connection. */
+/**
+ * Creates the error for a call that timed out. `linkFailure` explains why there is no connection.
+ */
 export function outOfTime(call: Call, linkFailure: string): HoldfastError {
   const last = call.lastFailure;
   const reason = whyOf(call, linkFailure);
@@ -20,7 +25,7 @@ export function outOfTime(call: Call, linkFailure: string): HoldfastError {
   if (call.mayHaveTakenEffect) return outcomeUnknown(call, reason);
   if (last?.code === "NOT_AUTHENTICATED") return last;
   const message = `${call.op}: ${reason}; nothing was applied, try again later`;
-  // Every copy of the call was rejected, so it had no effect, whatever the error code.
+  // Every attempt of the call was rejected, so the call had no effect, whatever the error code.
   const outcome = "not-applied";
   return new UnavailableError({
     code: transientCodeOf(call),
@@ -30,7 +35,10 @@ export function outOfTime(call: Call, linkFailure: string): HoldfastError {
   });
 }
 
-/** Creates the error for a request that the client keeps retrying after its caller has failed. */
+/**
+ * Creates the error that the caller receives when the client keeps retrying the request in the
+ * background.
+ */
 function continues(call: Call, why: string, cause: HoldfastError | null): OutcomeUnknownError {
   const message = `${call.op}: ${why}; the client keeps retrying the request, so it may still take effect`;
   return new OutcomeUnknownError({
@@ -60,7 +68,7 @@ export function noLease(grant: Call, linkFailure: string): UnavailableError {
   });
 }
 
-/** A stream cannot be resumed. */
+/** Creates the error for a stream that cannot be resumed. */
 export const historyGone = (why: string): HoldfastError =>
   errorFrom({
     code: "HISTORY_GONE",
@@ -96,7 +104,10 @@ export function refusedByAll(refusal: HoldfastError, linkFailure: string): Holdf
   });
 }
 
-/** No endpoints were given, and there is no node on this machine. */
+/**
+ * Creates the error for the case that no endpoints were given and no node is running on this
+ * machine.
+ */
 export function noLocalNode(linkFailure: string): UnavailableError {
   const message =
     `no Holdfast node is running on this machine (${linkFailure}): start one with "npx holdfast dev", ` +
@@ -121,7 +132,10 @@ export function waitOver(call: Call): WaitTimeoutError {
   return new WaitTimeoutError({ code: "WAIT_TIMEOUT", message });
 }
 
-/** A wait without `waitMs` fails instead of being held back, because it might never be sent. */
+/**
+ * Creates the error for a request that exceeds the limit on waiting requests. A request without
+ * `waitMs` fails instead of being held back, because it might never be sent.
+ */
 export function tooManyWaits(call: Call, limit: number): UnavailableError {
   const message =
     `${call.op}: limit of ${limit} waiting requests reached; ` +
@@ -146,8 +160,8 @@ export function notEncodable(op: string, error: unknown): HoldfastError {
 }
 
 /**
- * Creates the error for a rejected call. `NOT_HELD` identifies the grant, because the caller may
- * hold several.
+ * Creates the error for a rejected call. A `NOT_HELD` error identifies the grant, because the
+ * caller may hold several grants.
  */
 export function errorFor({ params }: Call, wire: TakenError): HoldfastError {
   if (wire.code !== "NOT_HELD") return errorFrom(wire);

@@ -1,8 +1,8 @@
 /**
  * Gives errors a stack trace that includes the caller. An error is created when a response arrives,
- * so its stack contains only the client's own frames. V8 adds the frames that await the current
- * async function, so the caller receives a copy that is created in an async function. Successful
- * calls pay nothing for this.
+ * so its stack contains only the client's own frames. For an error created in an async function, V8
+ * also records the frames that await that function. The caller therefore receives a copy of the
+ * error that is created in an async function. Successful calls incur no overhead.
  */
 import {
   HoldfastError,

@@ -1,6 +1,6 @@
 /**
- * The calls that have no response yet. A call gets its request id when it may be sent. While too
- * many calls are in flight, it is held back without an id.
+ * The calls that have no response yet. A call gets its request id when it is allowed to be sent.
+ * While too many calls are in flight, a new call is held back without an id.
  */
 import { LIMITS } from "holdfast-protocol";
 import { LinkedList } from "../base/lists.js";
@@ -9,14 +9,16 @@ import { CallTable } from "./call-table.js";
 
 /**
  * The maximum number of requests in flight. A node stores at least the last 768 responses to a
- * client's writes, so it can normally deduplicate a request that is resent after a reconnect. Waits
- * and requests that bypass the limit are not counted here. If there are many, a resent request may
- * fail with `REQUEST_EXPIRED`, and its outcome is then unknown.
+ * client's writes, so it can normally deduplicate a request that is resent after a reconnect.
+ *
+ * Waiting requests and requests that bypass the limit are not counted here. If there are many
+ * uncounted requests, a resent request may fail with `REQUEST_EXPIRED`, and its outcome is then
+ * unknown.
  */
 const MAX_CALLS_IN_FLIGHT = 700;
 /**
- * Waits have a separate limit, below the node's limit per connection. Above it, only waits with a
- * `waitMs` are held back.
+ * The separate limit on waiting requests, which is below the node's limit per connection. When this
+ * limit is reached, requests with a `waitMs` are held back and other waiting requests fail.
  */
 export const MAX_WAITS_IN_FLIGHT = LIMITS.outstandingRequests - 2 * MAX_CALLS_IN_FLIGHT;
 
@@ -58,7 +60,10 @@ export class OpenCalls {
     return [...this.#calls, ...this.#waits];
   }
 
-  /** Gives `call` an id, or holds it back and returns false. */
+  /**
+   * Gives `call` an id and returns true. If the limit has been reached, holds the call back and
+   * returns false.
+   */
   admit(call: Call): boolean {
     if (!call.policy.bypassLimit && !this.#limitOf(call).enter(call)) return false;
     this.renumber(call);
@@ -80,7 +85,10 @@ export class OpenCalls {
     this.#numbered.remove(call);
   }
 
-  /** Admits and returns a held-back call, if the completion of `removed` has made room for it. */
+  /**
+   * Admits and returns a held-back call, if the completion of `removed` has made room for another
+   * call.
+   */
   admitAfter(removed: Call): Call | null {
     const next = this.#limitOf(removed).next();
     if (next !== null) this.renumber(next);
@@ -122,7 +130,7 @@ export class InFlightLimit {
     }
   }
 
-  /** Admits the first call that is held back, if the limit allows another one. */
+  /** Admits the first held-back call, if the limit allows another call. */
   next(): Call | null {
     const { first } = this.#heldBack;
     if (first === null || this.#count >= this.#limit) return null;

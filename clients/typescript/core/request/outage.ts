@@ -1,12 +1,12 @@
 /**
- * Holds requests while no node can serve them, for example without a quorum. They are resent in the
- * order of their ids, and new calls wait behind them. One request is sent ahead, and the others
- * follow when it succeeds. If all were sent together, the first might be rejected and a later
- * request applied.
+ * Holds requests back while no node can serve them, for example because there is no quorum. The
+ * held requests are resent in the order of their ids, and new calls wait behind them. The first
+ * request is sent alone, and the others follow when it succeeds. If all requests were sent
+ * together, the first might be rejected while a later request is applied.
  *
  * A node may also reject a single operation with `UNAVAILABLE`, for example during an upgrade.
  * Other requests must not wait for that operation. When the node reports that it is ready, all
- * requests are sent, and an operation that is rejected again is retried separately.
+ * requests are therefore sent. An operation that is rejected again is retried separately.
  */
 
 import { type HoldfastError, UnavailableError } from "../errors.js";
@@ -18,7 +18,10 @@ const FIRST_PAUSE_MS = 20;
 /** The maximum backoff, which is about as long as an election. */
 const LONGEST_PAUSE_MS = 200;
 
-/** The errors that indicate an outage. Others, such as `OVERLOADED`, affect single requests. */
+/**
+ * The errors that indicate an outage. Other errors, such as `OVERLOADED`, affect only single
+ * requests.
+ */
 const OF_ALL: ReadonlySet<string> = new Set([
   "UNAVAILABLE",
   "NO_QUORUM",
@@ -26,10 +29,13 @@ const OF_ALL: ReadonlySet<string> = new Set([
   "OUTCOME_UNKNOWN",
 ]);
 
-/** A rejection within this time after the node reported ready affects only that operation. */
+/**
+ * If a node rejects a request within this time after reporting that it is ready, the rejection is
+ * assumed to affect only that operation.
+ */
 const RECENTLY_MS = 1000;
 
-/** A random pause, longer after each failed attempt. */
+/** Returns a random backoff delay that grows with each failed attempt. */
 export function pauseMs(platform: Platform, attempts: number): number {
   const longestMs = Math.min(FIRST_PAUSE_MS * 2 ** Math.min(attempts, 10), LONGEST_PAUSE_MS);
   return longestMs / 2 + platform.below(longestMs / 2);
@@ -55,7 +61,10 @@ export class Outage {
     this.#send = send;
   }
 
-  /** Holds `call` behind earlier calls if there is an outage. Returns whether the call is held. */
+  /**
+   * Holds `call` back behind earlier calls if there is an outage. Returns whether the call is held
+   * back.
+   */
   holds(call: Call): boolean {
     if (this.#error === null || !isOrdered(call)) return false;
     this.#hold(call, this.#error);
@@ -67,7 +76,8 @@ export class Outage {
    * only this call.
    */
   refused(call: Call, error: HoldfastError): number | null {
-    // After any rejection of the request sent ahead, the other requests keep waiting.
+    // If the request that was sent ahead is rejected for any reason, the other requests keep
+    // waiting.
     const isAhead = this.#ahead === call;
     if (!isOrdered(call) || !(isAhead || OF_ALL.has(error.code))) return null;
     const isRecent = this.#platform.monotonicMs() - this.#servesAtMs < RECENTLY_MS;
@@ -114,7 +124,8 @@ export class Outage {
 
   /**
    * A write that was sent before the first rejection may still get an unknown outcome and be
-   * resent. Until its response arrives, it counts as the request sent ahead.
+   * resent. Until the response to that write arrives, the write counts as the request that was sent
+   * ahead, and later requests wait for it.
    */
   #waitsForEarlier(served: Call | null = null): boolean {
     for (const call of this.#calls.numbered()) {
@@ -137,7 +148,8 @@ export class Outage {
 
   /**
    * Called after connecting to a node that knows no leader. Such a node buffers requests for a few
-   * seconds, even those from closed connections, so sending several requests could reorder them.
+   * seconds, even if their connection has closed. Sending several requests at once could therefore
+   * reorder them.
    */
   connectedWithoutLeader(): void {
     const message = "the connected node knows no leader";
@@ -168,8 +180,8 @@ export class Outage {
   }
 
   /**
-   * Sends the first held request. Waits get no prompt response, so this continues up to the first
-   * request that is not a wait.
+   * Sends the first held-back request. A waiting request gets no prompt response, so this method
+   * keeps sending until it has sent a request that does not wait.
    */
   #sendFirst(): void {
     if (this.#waitsForEarlier()) return;
@@ -189,8 +201,8 @@ const isHeld = (call: Call): boolean =>
   call.state === "parked" && call.retryAtMs === Number.POSITIVE_INFINITY;
 
 /**
- * Whether a call must keep its order. Per-connection requests such as keep-alives are exempt, as
- * are reads of one node's local state.
+ * Whether a call must stay in order with other calls. Per-connection requests such as keep-alives
+ * are exempt. Reads of one node's local state are also exempt.
  */
 export const isOrdered = ({ policy, needsQuorum }: Call): boolean =>
   policy.overtakes !== true && policy.perConnection !== true && needsQuorum;

@@ -1,10 +1,10 @@
 /**
- * Batches the requests of one event-loop iteration into as few frames as a node accepts.
+ * Batches the requests of one event-loop iteration into as few frames as the node's limits allow.
  *
- * At most {@link MAX_BYTES_IN_FLIGHT} may be unanswered at a time. Keep-alives bypass this limit,
- * because a lease must not expire while a large value is being sent. A request that waits at the
- * cluster counts only until it has arrived. Otherwise it would hold back other requests, possibly
- * including the release that it is waiting for.
+ * The unanswered requests may total at most {@link MAX_BYTES_IN_FLIGHT}. Keep-alives bypass this
+ * limit, because a lease must not expire while a large value is being sent. A request that waits at
+ * the cluster counts towards the limit only until it has reached the node. Otherwise the waiting
+ * request would hold back other requests, possibly including the release that it is waiting for.
  */
 import { LIMITS } from "holdfast-protocol";
 import type { Link } from "../connection/link.js";
@@ -15,9 +15,12 @@ import type { Call } from "./call.js";
 import { notEncodable, tooLarge } from "./failures.js";
 import { WaitsInTransfer } from "./waits-in-transfer.js";
 
-/** The size of the largest value. A single request may always be sent, whatever its size. */
+/**
+ * The limit on bytes in flight, which equals the maximum size of a value. A single request may
+ * always be sent, whatever its size.
+ */
 const MAX_BYTES_IN_FLIGHT = 1_048_576;
-/** Smaller requests do not delay others. */
+/** Requests below this size are assumed not to delay other requests. */
 const LARGE_BYTES = 65_536;
 /** The assumed speed of a connection until it turns out to be slower: 2 Mbit/s. */
 const EXPECTED_BYTES_PER_MS = 256;
@@ -26,13 +29,13 @@ const MIN_BYTES_PER_MS = 8;
 export interface OutboxOwner {
   /** Returns the lowest request id without a response. */
   lowestId(): number;
-  /** Requests were sent, and the earliest response is due at `answerByMs`. */
+  /** Called after requests are sent. The earliest response is due at `answerByMs`. */
   onSent(answerByMs: number, nowMs: number): void;
-  /** The request with this id does not fit into a frame. */
+  /** Called if the request with this id does not fit into a frame. */
   onUnsendable(id: number, failure: HoldfastError): void;
   /**
-   * Requests are held back only because waits may still be in transit. Any response proves that the
-   * waits have arrived, so the owner must send a small request.
+   * Called when requests are held back only because waiting requests may still be in transit. Any
+   * response proves that the waiting requests have arrived, so the owner must send a small request.
    */
   onResponseNeeded(): void;
 }
@@ -45,10 +48,13 @@ export class Outbox {
   #queue: Call[] = [];
   #cancels: number[] = [];
   #isScheduled = false;
-  /** The total size of the unanswered requests, excluding waits. */
+  /** The total size of the unanswered requests, excluding requests that wait at the cluster. */
   #bytesInFlight = 0;
   readonly #waits = new WaitsInTransfer();
-  /** Counts flushes; the requests that overtake others are sent first in each. */
+  /**
+   * The number of flushes so far. In each flush, requests with the `overtakes` policy are sent
+   * first.
+   */
   #flushes = 0;
   #bytesPerMs = EXPECTED_BYTES_PER_MS;
 
@@ -69,7 +75,7 @@ export class Outbox {
     this.#schedule();
   }
 
-  /** The connection has closed, and its unsent requests are dropped. */
+  /** Drops the unsent requests. Called when the connection has closed. */
   clear(): void {
     this.#queue = [];
     this.#cancels = [];
@@ -77,7 +83,10 @@ export class Outbox {
     this.#waits.clear();
   }
 
-  /** A response to `call` shows that the node has received everything that was sent before it. */
+  /**
+   * Called for a response to `call`, which shows that the node has received all data that was sent
+   * before the call.
+   */
   answered(call: Call): void {
     if (this.#waits.bytes === 0 || call.state !== "inFlight") return;
     this.#waits.arrivedUntil(call.sentOrder);
@@ -95,8 +104,9 @@ export class Outbox {
   }
 
   /**
-   * Called when no response arrived in time. If much data was in flight, the connection may just be
-   * slower than expected, so the next connection gets twice as long.
+   * Called when no response arrived in time. If a lot of data was in flight, the connection may
+   * just be slower than expected. The client then allows twice as much transfer time on the next
+   * connection.
    */
   onSilence(): void {
     if (this.#bytesInTransfer >= LARGE_BYTES)
@@ -142,8 +152,8 @@ export class Outbox {
     if (this.#bytesInTransfer - bytesBefore < LARGE_BYTES) {
       this.#send(calls, cancels);
     } else {
-      // A node reads whole frames, so overtaking requests must not share a frame with a large
-      // value.
+      // A node processes only complete frames, so priority requests must not share a frame with a
+      // large value.
       this.#send(
         calls.filter(call => call.policy.overtakes === true),
         [],
@@ -157,7 +167,10 @@ export class Outbox {
     if (this.#queue.length > 0 && this.#bytesInFlight === 0) this.#owner.onResponseNeeded();
   }
 
-  /** The requests that may be sent now, in order; the rest stays in the queue. */
+  /**
+   * Removes and returns the requests that may be sent now, in order. The other requests stay in the
+   * queue.
+   */
   #takeReady(): Call[] {
     const ready: Call[] = [];
     const rest: Call[] = [];
@@ -191,14 +204,14 @@ export class Outbox {
   #send(calls: readonly Call[], cancels: readonly number[]): void {
     const low = this.#owner.lowestId();
     const messages: object[] = calls.map(({ id, op, params }, at) =>
-      // One `low` for each frame is enough.
+      // Only the first request needs to carry `low`, the lowest unanswered request id.
       at === 0 ? { id, op, params, low } : { id, op, params },
     );
     for (const cancel of cancels) messages.push({ cancel });
     this.#sendAll(messages);
   }
 
-  /** Sends `messages` in as few frames as a node accepts. */
+  /** Sends `messages` in as few frames as the node's limits allow. */
   #sendAll(messages: readonly object[]): void {
     if (messages.length === 0) return;
     if (messages.length <= LIMITS.messagesPerFrame) {

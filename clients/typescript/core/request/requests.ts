@@ -36,7 +36,7 @@ export class Requests {
     this.#responses = new Responses(platform, this.#dispatcher, watcher);
   }
 
-  /** Receives `lost`, `leaseEnded`, `itemLost` and `yield`. */
+  /** The listener for `lost`, `leaseEnded`, `itemLost` and `yield` events. */
   set onLost(listener: (event: Fields) => void) {
     this.#responses.onLost = listener;
   }
@@ -49,15 +49,15 @@ export class Requests {
     return this.#link.isOpen;
   }
 
-  /** A human-readable explanation of why there is no connection, or "" if nothing has failed. */
+  /** A human-readable explanation of why there is no connection, or "" if no attempt has failed. */
   get linkFailure(): string {
     return this.#link.lastFailure;
   }
 
   /**
-   * Starts `call`, whose policy fields are set. Its promise resolves with the decoded response.
-   * `timeoutMs` counts from now; Infinity means no limit. A release is sent even if `signal` has
-   * fired.
+   * Starts `call`, whose policy fields must already be set. The returned promise resolves with the
+   * decoded response. `timeoutMs` counts from now, and Infinity means no limit. A release is sent
+   * even if `signal` has fired.
    */
   run(call: Call, timeoutMs: number, signal: AbortSignal | undefined): Promise<unknown> {
     if (this.#closed !== null) return this.refuse(call, this.#closed);
@@ -127,12 +127,18 @@ export class Requests {
     this.#dispatcher.fail(call, error);
   }
 
-  /** Rejects the promise with `error`, but keeps tracking a request that still needs an outcome. */
+  /**
+   * Rejects the caller's promise with `error`. If the client still needs to learn the outcome of
+   * the request, it keeps tracking the request.
+   */
   giveUp(call: Call, error: unknown): void {
     this.#dispatcher.giveUp(call, error);
   }
 
-  /** Returns whether `error` rejects a token that may be replaced, so that a retry may succeed. */
+  /**
+   * Returns whether `error` rejected the token and a new token may become available, in which case
+   * a retry may succeed.
+   */
   mayGetToken(error: HoldfastError): boolean {
     return this.#responses.mayGetToken(error);
   }
@@ -144,7 +150,10 @@ export class Requests {
     return promise;
   }
 
-  /** Stops delivering the events of a stream. With `mustNotify`, also cancels it at the node. */
+  /**
+   * Stops delivering the events of a stream. With `mustNotify`, also cancels the stream at the
+   * node.
+   */
   endStream(id: number, mustNotify: boolean): void {
     this.#dispatcher.sinks.ended(id);
     const call = this.#dispatcher.calls.get(id);
@@ -169,7 +178,7 @@ export class Requests {
     this.#dispatcher.sinks.remove(sink);
   }
 
-  /** Drops the pending releases on `lease`, which are unnecessary now that it has ended. */
+  /** Drops the pending releases on `lease`. They are unnecessary because the lease has ended. */
   forgetLease(lease: string): void {
     for (const call of this.#dispatcher.calls.all()) {
       if (call.lease !== lease || call.bringsItems) continue;
@@ -219,7 +228,7 @@ export class Requests {
     this.#dispatcher.outage.nodeServes();
   }
 
-  /** Sends now what would be sent at the end of this event-loop iteration. */
+  /** Sends the queued requests now instead of at the end of this event-loop iteration. */
   flush(): void {
     this.#dispatcher.outbox.flush();
   }
@@ -242,7 +251,7 @@ export class Requests {
 
   /**
    * Called when no endpoint is reachable. Fails the calls whose timeout is at most `limitMs`,
-   * except those that may have taken effect.
+   * except for calls that may have taken effect.
    */
   unreachable(error: HoldfastError, limitMs: number): void {
     for (const call of this.#dispatcher.calls.all()) {
@@ -258,8 +267,8 @@ export class Requests {
   }
 
   /**
-   * The endpoints now belong to another cluster, so the outcome of these requests will remain
-   * unknown, and streams cannot be resumed.
+   * Called when the endpoints turn out to belong to a different cluster. The outcome of the
+   * requests that were already sent will remain unknown, and streams cannot be resumed.
    */
   markOutcomesUnknown(): void {
     const why = "the endpoints now belong to another cluster";
@@ -276,7 +285,7 @@ export class Requests {
     this.#dispatcher.disconnected();
   }
 
-  /** Handles the messages of one frame. Throws MessageError for an invalid one. */
+  /** Handles the messages of one frame. Throws MessageError if a message is invalid. */
   receive(messages: readonly unknown[]): void {
     this.#responses.receive(messages);
   }

@@ -9,11 +9,14 @@ import type { Dispatcher } from "./dispatcher.js";
 import { errorFor, outcomeUnknown } from "./failures.js";
 import { pauseMs } from "./outage.js";
 
-/** The retry delay after a token was rejected. It is constant so that requests keep their order. */
+/**
+ * The retry delay after a token was rejected. The delay is constant so that requests keep their
+ * order.
+ */
 const DENIED_PAUSE_MS = 500;
 
 export interface RequestsWatcher {
-  /** A node has responded that it can, or cannot, serve. */
+  /** Called when a response shows whether the node can serve requests. */
   onService(isServing: boolean): void;
 }
 
@@ -31,14 +34,15 @@ type Reaction = "retry" | "retryAnew" | "renumber" | "renewToken" | "fail";
 function reactionTo(call: Call, code: ErrorCode, hasNewTokens: boolean): Reaction {
   if (isTransient(code)) return "retry";
   if (code === "OUTCOME_UNKNOWN" && call.isWrite && !call.goesOnce) return "retry";
-  // The request id is too old. If the request may have taken effect, a new id could apply it twice.
-  // Releases are the exception, because repeating them is harmless and they must be applied.
+  // The request id is too old. If the request may have taken effect, resending it with a new id
+  // could apply it twice. Releases are resent anyway, because they must be applied and a duplicate
+  // release is harmless.
   if (code === "REQUEST_EXPIRED" && (!call.isOutcomeUnknown || call.policy.untilAnswered === true))
     return "renumber";
   // A new id is needed, because the node has stored the rejection under the old id.
   if (code === "NOT_AUTHENTICATED" && hasNewTokens && !call.isIdentifiedAgain) return "renewToken";
-  // The lease survives if the client authenticates again, so a dropped release would block other
-  // clients.
+  // Keep retrying a release. The lease survives if the client authenticates again, so a dropped
+  // release would leave the lock held and block other clients.
   if (code === "NOT_AUTHENTICATED" && call.policy.outlivesDenial === true) return "retryAnew";
   return "fail";
 }
@@ -48,7 +52,7 @@ export class Responses {
   readonly #dispatcher: Dispatcher;
   readonly #watcher: RequestsWatcher;
   readonly #tokens: TokenExchange;
-  /** Receives `lost`, `leaseEnded`, `itemLost` and `yield`. */
+  /** The listener for `lost`, `leaseEnded`, `itemLost` and `yield` events. */
   onLost: (event: Fields) => void = () => {};
 
   constructor(platform: Platform, dispatcher: Dispatcher, watcher: RequestsWatcher) {
@@ -58,7 +62,7 @@ export class Responses {
     this.#tokens = new TokenExchange(platform, dispatcher.link);
   }
 
-  /** Handles the messages of one frame. Throws MessageError for an invalid one. */
+  /** Handles the messages of one frame. Throws MessageError if a message is invalid. */
   receive(messages: readonly unknown[]): void {
     for (const raw of messages) {
       const message = fieldsOf(raw, "a message");
@@ -70,7 +74,10 @@ export class Responses {
     }
   }
 
-  /** Returns whether `error` rejects a token that may be replaced, so that a retry may succeed. */
+  /**
+   * Returns whether `error` rejected the token and a new token may become available, in which case
+   * a retry may succeed.
+   */
   mayGetToken({ code, message }: HoldfastError): boolean {
     if (code !== "NOT_AUTHENTICATED" || !this.#tokens.mayCome()) return false;
     this.#dispatcher.link.renewToken(message);
@@ -200,8 +207,9 @@ export class Responses {
 }
 
 /**
- * Whether a response to `call` shows that the connection is at least as good as the candidates for
- * its replacement. Responses that need no quorum do not: a node that is cut off sends them, too.
+ * Whether a response to `call` shows that the connection no longer needs to be replaced. A response
+ * that needs no quorum proves nothing, because a node that is cut off from the cluster can still
+ * send such a response.
  */
 const endsDoubt = (call: Call): boolean =>
   call.op === "lease.keepalive" || (call.isOverdue && call.needsQuorum);

@@ -7,11 +7,11 @@ import type { Fields } from "./call.js";
 export interface StreamSink {
   onEvent(event: Fields): void;
   onConnection(isOpen: boolean): void;
-  /** The next connection is to another cluster, with revisions of its own. */
+  /** Called when the client connects to a different cluster, whose revisions are unrelated. */
   onOtherCluster(error: HoldfastError): void;
-  /** The client is closing, so nothing more may be delivered to the consumer. */
+  /** Called when the client starts closing. No more items may be delivered to the consumer. */
   onClosing(): void;
-  /** The client was closed; no event follows. */
+  /** Called when the client is closed. No further events are delivered. */
   onClosed(error: HoldfastError): void;
 }
 
@@ -36,7 +36,10 @@ export class StreamSinks {
     this.#started.set(id, sink);
   }
 
-  /** Called when a request is resent with a new id. Does nothing unless it started a stream. */
+  /**
+   * Called when a request is resent with a new id. Does nothing unless the request started a
+   * stream.
+   */
   renumbered(from: number, to: number): void {
     const sink = this.#started.get(from);
     if (sink === undefined) return;

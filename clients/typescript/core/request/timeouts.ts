@@ -3,11 +3,11 @@ import type { Call } from "./call.js";
 import type { Dispatcher } from "./dispatcher.js";
 import { outOfTime, waitOver } from "./failures.js";
 
-/** The interval of checks while a late response may be arriving. */
+/** The interval between checks while an overdue response may still be in transit. */
 const LOOK_AGAIN_MS = 250;
 const LONGEST_ANSWER_MS = 60_000;
 
-/** Checks all calls; returns when to check again. */
+/** Checks the timeouts of all calls, and returns when to check again. */
 export function checkTimeouts(dispatcher: Dispatcher, nowMs: number): number {
   const { calls, link, outage, outbox } = dispatcher;
   let nextMs = outage.look(nowMs);
@@ -64,6 +64,9 @@ function allowLongerAnswer({ link }: Dispatcher, call: Call): void {
     call.answerWithinMs = Math.min(call.answerWithinMs * 2, LONGEST_ANSWER_MS);
 }
 
-/** Returns whether a frame is still arriving that may contain or delay the late response. */
+/**
+ * Returns whether a frame is still arriving. That frame may contain the overdue response or may be
+ * delaying it.
+ */
 const isStillComing = ({ link }: Dispatcher, call: Call, nowMs: number): boolean =>
   nowMs < call.sentAtMs + call.longestAnswerMs && link.isReceiving(nowMs);

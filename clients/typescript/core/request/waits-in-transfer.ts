@@ -1,7 +1,8 @@
 /**
  * Counts the bytes of waiting requests (for locks or items) that may still be in transit. The
- * response to a wait may take a day, so it cannot confirm arrival. Because a connection preserves
- * order, a response to any request in the same frame or a later frame does.
+ * response to a waiting request may take a day, so the client cannot use that response to confirm
+ * that the request has arrived. However, a connection preserves order. A response to any request in
+ * the same frame or a later frame therefore confirms the arrival.
  */
 import { Fifo } from "../base/lists.js";
 
@@ -27,7 +28,7 @@ export class WaitsInTransfer {
     this.#bytes += bytes;
   }
 
-  /** Everything up to this frame has arrived. */
+  /** Records that all frames up to and including `order` have reached the node. */
   arrivedUntil(order: number): void {
     while (this.#oldest !== null && this.#oldest.order <= order) {
       this.#bytes -= this.#oldest.bytes;

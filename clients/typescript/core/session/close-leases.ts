@@ -1,20 +1,20 @@
 /**
- * Closes leases and everything attached to them, for `close()` of a session or client. Everything
- * is released before any pending call is rejected. An unhandled rejection terminates the process,
- * and its locks would then stay held until their leases expire.
+ * Closes leases and everything attached to them when a session or client is closed. All locks are
+ * released before any pending call is rejected. The order matters because an unhandled rejection
+ * terminates the process, whose locks would then stay held until their leases expire.
  */
 import type { ClientContext } from "../context.js";
 import type { HoldfastError } from "../errors.js";
 import type { Platform } from "../platform.js";
 import type { Lease } from "./lease.js";
 
-/** How long a close may take to release everything. */
+/** The maximum time that `close()` waits for the locks and leases to be released. */
 export const CLOSE_WITHIN_MS = 2000;
 
 /**
- * Resolves when the cluster has revoked the leases, or after {@link CLOSE_WITHIN_MS}, in which case
- * the revocation continues in the background. Never rejects. Requests that wait on the leases are
- * rejected with `closed`.
+ * Revokes the leases, and rejects the requests that wait on them with `closed`. Resolves when the
+ * cluster has revoked the leases, or after {@link CLOSE_WITHIN_MS}. After a timeout, the revocation
+ * continues in the background. Never rejects.
  */
 export async function closeLeases(
   context: ClientContext,
@@ -36,8 +36,8 @@ async function closeOwn(
 ): Promise<void> {
   const { platform, requests, keepAlive } = context;
   const rejections = leases.map(lease => requests.endWaits(lease.id, closed));
-  // A cancelled claim may still have taken items. Return them first, because items released by a
-  // revocation count as failed attempts although no worker received them.
+  // A cancelled claim may still have taken items. Return those items to the queue first. Otherwise
+  // the revocation would count a failed attempt for each item, although no worker received it.
   const claiming = leases.filter(lease => lease.claims.size > 0).map(claimsEnded);
   // Held-back acknowledgements must be sent before the revocation. Otherwise other workers would
   // get items that are already done.
@@ -48,7 +48,8 @@ async function closeOwn(
     await within(platform, withinMs, Promise.all([...claiming, ...acknowledging]));
   }
   const revoked = leases.map(lease => keepAlive.revokeAtCluster(lease, withinMs));
-  // Send before firing the holders' signals, whose listeners may terminate the process.
+  // Send the requests before firing the holders' signals, whose listeners may terminate the
+  // process.
   requests.flush();
   for (const lease of leases) keepAlive.end(lease, "revoked", cause, closed);
   await Promise.all(revoked);

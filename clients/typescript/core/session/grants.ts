@@ -5,9 +5,9 @@ import type { LeasedGrant } from "./lease.js";
 
 export class Grants extends LinkedList<LeasedGrant> {
   /**
-   * An index by key, built on the first lookup and discarded when a grant is added. Normal
-   * operation needs no lookups, but when a lease ends, the node reports each of its grants
-   * separately.
+   * An index of the grants by key. The index is built on the first lookup and discarded when a
+   * grant is added. Normal operation needs no lookups. The index is useful when a lease ends,
+   * because the node then reports each grant of the lease separately.
    */
   #byKey: Map<string, LeasedGrant> | null = null;
 
@@ -21,7 +21,7 @@ export class Grants extends LinkedList<LeasedGrant> {
     super.remove(grant);
   }
 
-  /** The grant with that key; a grant of several names has several keys. */
+  /** Returns the grant with this key. A grant that covers several lock names has several keys. */
   find(key: string): LeasedGrant | undefined {
     if (this.#byKey === null) {
       this.#byKey = new Map();

@@ -1,8 +1,8 @@
 /**
  * Renews the client's leases after a third of their TTL, with one keep-alive for all leases that
- * are due. Also fires the signals of leases that reach their deadline, and handles losses that the
- * cluster reports. A lease that missed its deadline is renewed only while requests still wait on
- * it. Otherwise it is revoked once its margin has passed.
+ * are due. This module also fires the signals of leases that reach their deadline, and handles
+ * losses that the cluster reports. A lease that missed its deadline is renewed only while requests
+ * still wait on it. Otherwise the lease is revoked once its safety margin has passed.
  */
 import { LIMITS } from "holdfast-protocol";
 import { DeadlineTimer } from "../base/deadline-timer.js";
@@ -65,9 +65,9 @@ export class LeaseKeepAlive {
 
   /**
    * Ends the lease locally and revokes it at the cluster. Resolves when the cluster responds or
-   * after `timeoutMs`; the request is then retried in the background until the lease would have
-   * expired. Never rejects. No request may be waiting on the lease; see close-leases.ts for that
-   * case.
+   * after `timeoutMs`, and never rejects. After a timeout, the request is retried in the background
+   * until the lease would have expired anyway. Do not call this method while requests are waiting
+   * on the lease; close-leases.ts handles that case.
    */
   revoke(lease: Lease, cause: string, timeoutMs: number): Promise<void> {
     this.end(lease, "revoked", cause);
@@ -84,8 +84,9 @@ export class LeaseKeepAlive {
   }
 
   /**
-   * Called when a wait or a grant on `lease` has finished. The lease of a lost session is revoked
-   * once nothing uses it, but not before the holders of lost locks have had the margin to stop.
+   * Called when a waiting request or a grant on `lease` has finished. The lease of a lost session
+   * is revoked once it is unused. The revocation is delayed until the safety margin has passed, so
+   * that the holders of lost locks have time to stop.
    */
   tidy(lease: Lease): void {
     if (!lease.isOrphan || lease.waits > 0 || !this.#leases.has(lease.id)) return;
@@ -153,7 +154,7 @@ export class LeaseKeepAlive {
     const message = `the lock is lost: ${cause}; stop the work and acquire again (key ${keyId})`;
     const details = { key: keyId, lease: lease.id, cause };
     grant.lose(new LockLostError(lossReason(reason), { message, details }));
-    // Remove the grant now, because its holder may never release it and the lease may live for
+    // Remove the grant now, because its holder may never call `release` and the lease may live for
     // years.
     lease.grants.remove(grant);
   }
@@ -194,7 +195,8 @@ export class LeaseKeepAlive {
       lease.check();
       if (nowMs >= passesOnAtMs(lease)) this.#pastItsTime(lease);
       if (!this.#leases.has(lease.id) || !isKept(lease)) continue;
-      // When one lease is due, renew all leases that have used a sixth of their TTL along with it.
+      // When one lease is due, the same keep-alive also renews every lease that has used a sixth of
+      // its TTL.
       if (nowMs >= lease.keptAliveAtMs + lease.ttlMs / 6) due.push(lease);
     }
     if (due.some(lease => nowMs >= dueMs(lease))) this.#keepAlive(due);
@@ -210,8 +212,8 @@ export class LeaseKeepAlive {
   }
 
   /**
-   * Called when other clients may hold the locks that were lost with `lease`. A late renewal does
-   * not restore lost grants, so they are released even if the lease survives.
+   * Called once other clients may have acquired the locks that were lost with `lease`. A late
+   * renewal does not restore lost grants, so the grants are released even if the lease survives.
    */
   #pastItsTime(lease: Lease): void {
     const grants = lease.grants.all();
@@ -230,7 +232,8 @@ export class LeaseKeepAlive {
     const sending = sendingNow(this.#platform);
     const shortestMs = Math.min(...leases.map(lease => lease.ttlMs));
     for (const lease of leases) {
-      // Check for a suspension now, because a successful keep-alive would hide it.
+      // Check now whether the machine was suspended, because a successful keep-alive would hide the
+      // suspension.
       lease.check();
       lease.keptAliveAtMs = sending.stamp;
       this.#plan(lease, sending.stamp);
@@ -239,13 +242,15 @@ export class LeaseKeepAlive {
     const call = new Call("lease.keepalive", params, onAnswer, KEEPALIVE);
     const leftMs = Math.min(...leases.map(lease => lease.remainingMs).filter(ms => ms > 0));
     call.answerWithinMs = patienceMs(leftMs, shortestMs);
-    // Allow more time behind a large value, but leave enough time to try another connection.
+    // Allow more time if the keep-alive is sent after a large value, but leave enough time to try
+    // another connection.
     call.longestAnswerMs = Math.max(leftMs * 0.7, call.answerWithinMs);
     // Accept the response for as long as it can renew a lease, even after the next keep-alive was
-    // sent. While disconnected, the next keep-alive replaces this one.
+    // sent. While the client is disconnected, the next keep-alive replaces this keep-alive.
     const longestMs = Math.max(...leases.map(lease => lease.ttlMs));
     const timeoutMs = this.#requests.isConnected ? longestMs : shortestMs / 3;
-    // Stop retrying when the next keep-alive is due, because that one extends the leases further.
+    // Stop retrying when the next keep-alive is due, because the next keep-alive extends the leases
+    // further.
     call.retryUntilMs = sending.stamp + shortestMs / 3;
     this.#requests
       .run(call, timeoutMs, undefined)
@@ -266,7 +271,7 @@ export class LeaseKeepAlive {
     if (lease === undefined || this.#endedIf(status)) return;
     const ttlMs = status.ttlMs;
     if (typeof status.remainingMs !== "number") {
-      // The lease's expiry is in the log, and may or may not take effect.
+      // An entry that expires the lease is already in the log, and may or may not take effect.
       this.#retrySoon(lease, sending);
       return;
     }
@@ -302,8 +307,9 @@ export class LeaseKeepAlive {
 }
 
 /**
- * Returns how long to wait for a keep-alive response. This is normally at most half of the most
- * urgent lease's remaining time, which leaves time to renew it over another connection.
+ * Returns how long to wait for a keep-alive response. The result is normally at most half of the
+ * most urgent lease's remaining time, which leaves time to renew that lease over another
+ * connection.
  */
 const patienceMs = (leftMs: number, shortestMs: number): number =>
   Math.min(LONGEST_SILENCE_MS, shortestMs / 4, Math.max(leftMs / 2, shortestMs / 20));
@@ -321,11 +327,12 @@ function loseItem(item: LeasedItem, reason: unknown): void {
   item.lose(new LockLostError(lossReason(reason), { message, details: { queue, token, cause } }));
 }
 
-/** A lost session is renewed only for requests that still wait on it. */
+/** The lease of a lost session is renewed only while requests still wait on the lease. */
 const isKept = (lease: Lease): boolean => lease.isProven || lease.waits > 0;
 const dueMs = (lease: Lease): number => lease.keptAliveAtMs + lease.ttlMs / 3;
 /**
- * Returns when other clients may hold the locks lost with `lease`, or Infinity if none was lost.
+ * Returns the earliest time at which other clients may hold the locks that were lost with `lease`,
+ * or Infinity if no lock was lost.
  */
 const passesOnAtMs = (lease: Lease): number =>
   lease.isProven ? lease.lossEndMs : lease.provableEndMs;

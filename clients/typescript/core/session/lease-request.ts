@@ -22,9 +22,9 @@ interface Waiter {
 }
 
 export interface LeaseRequestOwner {
-  /** The lease has arrived and is valid. */
+  /** Called when a valid lease has been granted. */
   onLease(lease: Lease): void;
-  /** This request is complete. Later callers must start a new request. */
+  /** Called when this request is complete. Later callers must start a new request. */
   onOver(): void;
 }
 
@@ -73,8 +73,8 @@ export class LeaseRequest {
   }
 
   /**
-   * Cancels the request. Waits up to `withinMs` until any lease that it created is revoked, and
-   * then rejects all waiters with `error`.
+   * Cancels the request. If the request has already created a lease, waits up to `withinMs` for the
+   * lease to be revoked. Then rejects all waiters with `error`.
    */
   async abandon(error: HoldfastError, withinMs: number): Promise<void> {
     const call = this.#call;
@@ -99,8 +99,8 @@ export class LeaseRequest {
       ok => this.#granted(this.#leaseOf(ok, sending)),
       LEASE_GRANT,
     );
-    // Revoke a lease that arrives after all callers have given up. The session never used it and
-    // may have another lease by now.
+    // Revoke a lease that arrives after all callers have given up. The session never used this
+    // lease and may have another lease by now.
     call.undo = ok => {
       this.#givenBack = this.#giveBack(this.#leaseOf(ok, sending));
     };

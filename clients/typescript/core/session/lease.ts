@@ -1,9 +1,11 @@
 /**
- * The client's view of a lease, and the rule for trusting it. A grant on the lease is held until
- * `newest echoed stamp + ttl × 0.99 − margin` on this process's monotonic clock, unless the machine
- * was suspended. Until then the lease is called "proven". Only responses to the lease's grant and
- * keep-alives move that deadline. This class reads clocks; keepalive.ts sets the timers and sends
- * the requests.
+ * The client's view of a lease, and the rule for trusting the lease. Each lease request and
+ * keep-alive carries a stamp from this process's monotonic clock, and the node echoes the stamp in
+ * its response. A grant on the lease is held until `newest echoed stamp + ttl × 0.99 − margin`,
+ * unless the machine was suspended. Until that deadline, the lease is called "proven".
+ *
+ * Only the responses to the lease's own grant request and keep-alives extend the deadline. This
+ * class reads the clocks, and keepalive.ts sets the timers and sends the requests.
  */
 
 import type { Linked } from "../base/lists.js";
@@ -16,16 +18,17 @@ import { Grants } from "./grants.js";
 const CLOCK_RATE = 0.99;
 
 /**
- * The smallest difference between the two clocks that counts as a suspension, as a fraction of the
- * TTL. The wall clock has millisecond resolution and is adjusted gradually, so small differences
- * are normal. {@link CLOCK_RATE} covers a suspension this short.
+ * The smallest difference between the wall clock and the monotonic clock that counts as a
+ * suspension, as a fraction of the TTL. The wall clock has millisecond resolution and is adjusted
+ * gradually, so small differences are normal. The allowance in {@link CLOCK_RATE} already covers a
+ * suspension this short.
  */
 const SLEEP_GRAIN = (1 - CLOCK_RATE) / 2;
 
-/** The possible error of a platform's `sleptMs`. */
+/** The maximum measurement error of a platform's `sleptMs`. */
 const SLEPT_GRAIN_MS = 20;
 
-/** A grant that ends with a lease. */
+/** A grant that is attached to a lease and is lost when the lease ends. */
 export interface LeasedGrant extends Linked<LeasedGrant> {
   readonly keyId: string;
   readonly isLost: boolean;
@@ -33,9 +36,12 @@ export interface LeasedGrant extends Linked<LeasedGrant> {
   readonly actor: string;
   /** The grant's keys, one for each name. */
   readonly allKeys: readonly string[];
-  /** Another client asks for the lock; it is still held. */
+  /** Called when another client asks the holder to release the lock. The lock is still held. */
   onYieldRequested(request: Fields): void;
-  /** Reports a pending yield request, which is delivered only if the holder missed it. */
+  /**
+   * Reports a pending request to release the lock. The request is delivered only if the holder has
+   * not already received it.
+   */
   onYieldPending(request: Fields): void;
   lose(error: LockLostError): void;
   /** Releases the grant at the cluster in the background. */
@@ -55,8 +61,8 @@ export interface LeaseTimes {
 }
 
 /**
- * The clock readings at the first attempt of a request: the stamp that is sent, the offset of the
- * wall clock, and the total suspended time.
+ * The clock readings taken when a request is first sent: the stamp in the request, the offset of
+ * the wall clock, and the total suspended time.
  */
 export interface Sending {
   readonly stamp: number;
@@ -80,7 +86,7 @@ export class Lease {
   readonly grants = new Grants();
   /** The unsettled items that this process has claimed on the lease, by claim token. */
   readonly items = new Map<number, LeasedItem>();
-  /** Requests for items that have no response yet. */
+  /** The requests for queue items that have no response yet. */
   readonly claims = new Set<object>();
   /** Set when the lease starts closing, and resolves when it is closed. */
   closing: Promise<void> | null = null;
@@ -89,12 +95,13 @@ export class Lease {
   /** The number of lock requests that wait on the lease. */
   waits = 0;
   /**
-   * True once the session has stopped using the lease. It is revoked after its last grant or wait.
+   * True once the session has stopped using the lease. The lease is then revoked after its last
+   * grant or waiting request has finished.
    */
   isOrphan = false;
   /** When the last keep-alive for the lease was sent. */
   keptAliveAtMs: number;
-  /** The cluster's reason for rejecting keep-alives, or "" if it accepts them. */
+  /** The cluster's reason for rejecting keep-alives, or "" if the cluster accepts them. */
   refusal = "";
   /** Called once, when the lease's grants are no longer guaranteed and the session is lost. */
   onLost: (error: LockLostError) => void = () => {};
@@ -134,8 +141,8 @@ export class Lease {
   }
 
   /**
-   * The time by which the holders of lost locks must have stopped, even if the lease was renewed
-   * since. Infinity if the lease was never lost.
+   * The time by which the holders of lost locks must have stopped working. This time applies even
+   * if the lease was renewed after the loss. Infinity if the lease was never lost.
    */
   get lossEndMs(): number {
     return this.isOrphan ? this.#lostAtMs + this.marginMs : Number.POSITIVE_INFINITY;
@@ -205,8 +212,9 @@ export class Lease {
   }
 
   /**
-   * Called when the cluster reports that the lease has ended, or the client gives it up. If the
-   * lease was closed, `closed` is the error for callers whose grant has not been delivered yet.
+   * Called when the cluster reports that the lease has ended, or when the client abandons the
+   * lease. If the lease was closed, callers that have not yet received their grant fail with the
+   * error `closed`.
    */
   end(reason: LossReason, cause: string, closed?: HoldfastError): void {
     if (this.#state === "ended") return;
@@ -218,7 +226,10 @@ export class Lease {
     if (wasProven) this.#lose(error);
   }
 
-  /** Calls back with null as soon as the lease is proven, or with the error that ended it. */
+  /**
+   * Runs the callback as soon as the lease is guaranteed to be valid or has ended. The argument is
+   * null for a valid lease, and otherwise the error that ended the lease.
+   */
   whenProven(callback: (error: HoldfastError | null) => void): void {
     if (this.#ended !== null) callback(this.#ended);
     else if (this.isProven) callback(null);
@@ -233,8 +244,8 @@ export class Lease {
 
   /**
    * Returns whether the machine was suspended since the last successful keep-alive was first sent.
-   * The wall clock is a cheap indicator, but it also jumps when it is corrected. If the platform
-   * provides `sleptMs`, that value decides.
+   * A jump of the wall clock is a cheap indicator, but the wall clock also jumps when it is
+   * corrected. If the platform provides `sleptMs`, that value is used to tell the two cases apart.
    */
   #hasSlept(): boolean {
     if (!this.#ranAhead()) return false;
@@ -242,8 +253,8 @@ export class Lease {
     if (totalMs === undefined) return true;
     const sleptMs = Math.max(totalMs - this.#sleptMs, 0);
     if (sleptMs > Math.max(this.marginMs, SLEPT_GRAIN_MS)) return true;
-    // The rest of the jump was a clock correction. Keep a short suspension, because several can add
-    // up.
+    // The rest of the jump was a clock correction. Keep counting the short suspension, because
+    // several short suspensions can add up.
     this.#wallAheadMs = this.#platform.wallMs() - this.#platform.monotonicMs() - sleptMs;
     return false;
   }
@@ -251,7 +262,7 @@ export class Lease {
   /** Returns whether the wall clock has advanced further than the monotonic clock. */
   #ranAhead(): boolean {
     const aheadMs = this.#platform.wallMs() - this.#platform.monotonicMs();
-    // If the wall clock was set back, that must not hide a suspension.
+    // Setting the wall clock back must not hide a suspension.
     if (aheadMs < this.#wallAheadMs) this.#wallAheadMs = aheadMs;
     return aheadMs - this.#wallAheadMs > Math.max(this.marginMs, this.#ttlMs * SLEEP_GRAIN);
   }

@@ -23,7 +23,7 @@ export class SessionImpl implements Session {
   /** Whether a lost lease is replaced automatically. */
   readonly #renews: boolean;
   #lease: Lease | null = null;
-  /** Includes lost leases that still have waiting requests. */
+  /** The session's leases, including lost leases that still have waiting requests. */
   readonly #leases = new Set<Lease>();
   #leaseRequest: LeaseRequest | null = null;
   #controller: AbortController | null = null;
@@ -102,7 +102,7 @@ export class SessionImpl implements Session {
     return this.#closed || this.#context.closing !== null;
   }
 
-  /** True if requests that wait on a lost lease may continue on a new one. */
+  /** True if requests that wait on a lost lease may continue on a new lease. */
   get renews(): boolean {
     return this.#renews && !this.#closed;
   }
@@ -114,8 +114,9 @@ export class SessionImpl implements Session {
   }
 
   /**
-   * Like {@link lease}, but an actor that holds a lock on an older lease keeps using that lease. On
-   * a different lease, the cluster would treat it as a different actor and miss a deadlock.
+   * Like {@link lease}, but an actor that holds a lock on an older lease keeps using that lease. If
+   * the actor used a different lease, the cluster would treat it as a different actor and fail to
+   * detect a deadlock.
    */
   leaseFor(actor: string): Lease | null {
     const { lease } = this;
@@ -171,7 +172,7 @@ export class SessionImpl implements Session {
       this.#controller = null;
     }
     lease.onLost = error => this.#onLost(lease, error);
-    // This must come last, because it reads the clocks and may call `onLost`.
+    // Add the lease last, because `add` reads the clocks and may call `onLost`.
     this.#context.keepAlive.add(lease);
   }
 
@@ -187,7 +188,7 @@ export class SessionImpl implements Session {
   }
 }
 
-/** Creates the loss error for a session that was closed without a lease. */
+/** Creates the `LockLostError` for a session that was closed while it had no lease. */
 function lossByClose(): LockLostError {
   const cause = "the session was closed";
   return new LockLostError("revoked", { message: cause, details: { cause } });
