@@ -1,7 +1,8 @@
 /**
- * Passes committed entries to the host exactly once, in order and in slices, and passes restored
- * snapshots at their position between the entries. It tracks the index, term and configuration of
- * the host's state, which identify a snapshot of that state. Only the loop calls it.
+ * Passes committed entries to the host exactly once, in order and in slices. A snapshot to restore
+ * is passed on at its position between the entries. The queue also tracks the index, term and
+ * configuration of the host's state, which together identify a snapshot of that state. Only the
+ * loop calls this class.
  */
 import { assert } from "../base/assert.js";
 import { type LogIndex, logIndex, type Term, term } from "../base/ids.js";
@@ -19,10 +20,13 @@ const NO_PAYLOAD = new Uint8Array(0);
 
 /** Events for the loop. */
 export interface ApplyQueueEvents {
-  /** Called after each entry and each restored snapshot: reads that wait for this index can run. */
+  /**
+   * Called after each applied entry and each restored snapshot, so that reads that wait for this
+   * index can run.
+   */
   applied(index: LogIndex): void;
   /**
-   * Opens a durable snapshot that is to be restored. `opened` is called once, or never after a
+   * Opens a durable snapshot for restoring. `opened` is called once on success and is not called on
    * failure.
    */
   openSnapshot(metadata: SnapshotMetadata, opened: (source: SnapshotSource) => void): void;
@@ -34,7 +38,7 @@ export class ApplyQueue {
   readonly #host: LogHost;
   readonly #events: ApplyQueueEvents;
   readonly #queue = new Ring<readonly Entry[]>();
-  /** How many entries of the oldest slice in the queue have been passed on. */
+  /** The number of entries in the queue's oldest slice that have been passed to the host. */
   #position = 0;
   #restoring = false;
   #isHeld = false;
@@ -49,12 +53,12 @@ export class ApplyQueue {
     this.#configuration = base;
   }
 
-  /** The configuration at the last index passed on. */
+  /** The configuration at the last index that was passed to the host. */
   get configuration(): Configuration {
     return this.#configuration;
   }
 
-  /** The last index passed on, its term, and the configuration there. */
+  /** The last index that was passed to the host, with the term and configuration at that index. */
   get metadata(): SnapshotMetadata {
     return { index: this.#index, term: this.#term, configuration: this.#configuration };
   }
@@ -63,7 +67,7 @@ export class ApplyQueue {
     return this.#index;
   }
 
-  /** The term of the last applied entry. A leader starts serving once this equals its own term. */
+  /** The term of the last applied entry. A leader starts serving once this is its current term. */
   get term(): Term {
     return this.#term;
   }
@@ -75,7 +79,7 @@ export class ApplyQueue {
     return !this.#isHeld;
   }
 
-  /** The host declined the next entry when it was last offered. */
+  /** True if the host declined the next entry when it was last offered. */
   get isHeld(): boolean {
     return this.#isHeld;
   }
@@ -88,7 +92,9 @@ export class ApplyQueue {
     if (entries.length > 0) this.#queue.push(entries);
   }
 
-  /** Replaces the host's state. Entries that were queued earlier are part of the snapshot. */
+  /**
+   * Replaces the host's state with a snapshot. The snapshot includes all entries queued earlier.
+   */
   restore(metadata: SnapshotMetadata): void {
     assert(metadata.index > this.#index, "a snapshot to be restored is ahead of the host");
     this.#queue.clear();
@@ -102,9 +108,9 @@ export class ApplyQueue {
   }
 
   /**
-   * Applies at least one entry if any is queued, and continues until the `entries` or `bytes`
-   * budget is used up or the host is busy. Returns the entry budget left for this event-loop
-   * iteration.
+   * Applies at least one entry, if any is queued. Continues until the `entries` or `bytes` budget
+   * is used up or the host is busy. Returns how much of the `entries` budget is left for this
+   * event-loop iteration.
    */
   slice(entries: number, bytes: number): number {
     let entriesLeft = entries;

@@ -1,7 +1,8 @@
 /**
- * Log messages for the operator about leader changes and their cause, loss of the majority, and
- * members that disconnect and return. Interruptions shorter than a second, such as a reconnect or
- * the gap between two leaders, are not logged. Called by running-log.ts after each pass and tick.
+ * Writes log messages for the operator. They report leader changes and their cause, loss of the
+ * majority, and members that disconnect or reconnect. Interruptions shorter than a second, such as
+ * a quick reconnect or the gap between two leaders, are not logged. Called by running-log.ts after
+ * each pass of the loop and each tick.
  */
 import type { NodeId, Term } from "../base/ids.js";
 import type { CampaignCause, Raft } from "../raft/index.js";
@@ -29,7 +30,7 @@ export class ClusterNotes {
   #leader: NodeId | null = null;
   #term = 0;
   #ticksWithoutLeader = 0;
-  /** For how many ticks the connection to a member has been down. */
+  /** For each disconnected member, the number of ticks since its connection went down. */
   readonly #gone = new Map<NodeId, number>();
 
   constructor(

@@ -1,8 +1,8 @@
 /**
  * Derives ids from the initial cluster, so that nodes started with the same flags agree on the
- * cluster id and the node ids without communicating. This is not a security measure; the handshake
- * checks the token. Used only when the log starts on an empty directory, because existing data
- * takes precedence over the flags.
+ * cluster id and the node ids without communicating. The ids are not a security measure, and the
+ * handshake checks the token separately. This code runs only when the log starts on an empty
+ * directory, because existing data takes precedence over the flags.
  */
 import { logIndex, type NodeId, nodeId } from "../base/ids.js";
 import type { Bytes } from "../base/ports.js";
@@ -10,7 +10,7 @@ import { type Configuration, MEMBER_ROLE, type Member } from "../raft/message/en
 
 /** One member as the operator names it in `--initial-cluster`. */
 export interface InitialMember {
-  /** Unique in the cluster, 1 … 255 characters. */
+  /** The member's name, which has 1 to 255 characters and is unique in the cluster. */
   readonly name: string;
   /** At least one URL, in any order. */
   readonly peerUrls: readonly string[];
@@ -19,7 +19,7 @@ export interface InitialMember {
 export interface InitialCluster {
   /** 16 hex digits. */
   readonly clusterId: string;
-  /** In ascending order of id; client URLs and incarnations are not known yet. */
+  /** The members in ascending order of id. Their client URLs and incarnations are not known yet. */
   readonly members: readonly Member[];
 }
 
@@ -61,8 +61,8 @@ export function deriveCluster(
 }
 
 /**
- * The configuration from which every node of a new cluster starts, before the first leader writes
- * one.
+ * Returns the configuration from which every node of a new cluster starts. It applies until the
+ * first leader writes a configuration to the log.
  */
 export function initialConfiguration(cluster: InitialCluster): Configuration {
   return { members: cluster.members, outgoingVoters: [], removed: [] };
@@ -99,8 +99,8 @@ function compare(a: string, b: string): number {
 const hex32 = (value: number): string => value.toString(16).padStart(8, "0");
 
 /**
- * Two 32-bit multiply-and-xor lanes over a byte string, mixed into each other at the end (as in
- * cyrb53).
+ * Computes a 64-bit hash of a byte string. As in cyrb53, it uses two 32-bit multiply-and-xor lanes
+ * and mixes them together at the end.
  */
 function hash64(text: string): { readonly high: number; readonly low: number } {
   let a = 0xdeadbeef;

@@ -1,7 +1,7 @@
 /**
- * A leader commits entries once a majority has written them, even if its own disk is behind. With a
- * slow disk, the unwritten entries would eventually fill its memory, so this class transfers
- * leadership before that happens. Called by running-log.ts on each tick.
+ * Transfers leadership if the leader's disk falls too far behind. A leader commits entries once a
+ * majority has written them, even if it has not written them itself. On a leader with a slow disk,
+ * the unwritten entries would eventually fill the memory. Called by running-log.ts on each tick.
  */
 import type { Raft } from "../raft/index.js";
 import type { Storage } from "../storage/contract.js";
@@ -17,7 +17,9 @@ export interface DiskLagParts {
   readonly note: LogNote;
   /** How far this node's disk may lag behind the majority. */
   readonly maxLagBytes: number;
-  /** The time between attempts. Each attempt can block proposals for an election timeout. */
+  /**
+   * The time between transfer attempts. Each attempt can block proposals for an election timeout.
+   */
   readonly retryTicks: number;
 }
 
@@ -33,7 +35,7 @@ export class DiskLag {
     this.#ticksToRetry = Math.max(0, this.#ticksToRetry - ticks);
     const { raft, storage, transfer, note, maxLagBytes, retryTicks } = this.#parts;
     if (this.#ticksToRetry > 0 || raft.role !== "leader") return;
-    // Uncommitted entries are not lag, because the other disks have not written them either.
+    // Uncommitted entries do not count as lag, because the majority has not written them either.
     const lagBytes = storage.pendingBytes - raft.uncommittedBytes;
     if (lagBytes <= maxLagBytes || raft.bestSuccessor() === null) return;
     this.#ticksToRetry = retryTicks;

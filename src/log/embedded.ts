@@ -1,7 +1,7 @@
 /**
- * The embedded replicated log, which implements the port in each phase of its life cycle.
- * opening.ts opens the log, and running-log.ts handles everything after that. The server or a test
- * creates it, and the replica calls it.
+ * The embedded implementation of `ReplicatedLog`, which handles calls in every phase of the log's
+ * life cycle. opening.ts opens the log, and running-log.ts handles everything after that. The
+ * server or a test creates the log, and the replica calls it.
  */
 import { assert } from "../base/assert.js";
 import { type LogIndex, logIndex, type NodeId, type Term, term } from "../base/ids.js";
@@ -45,7 +45,7 @@ class EmbeddedLog implements ReplicatedLog {
   #started: ((failure: LogFailure | null) => void) | null = null;
   #opened: Pick<OpenedLog, "identity" | "storage"> | null = null;
   #running: RunningLog | null = null;
-  /** True while the directory is being opened. A stop waits until that has finished. */
+  /** True while the directory is being opened. `stop` waits until opening has finished. */
   #opening = false;
   #stopDone: (() => void) | null = null;
 
@@ -207,7 +207,10 @@ class EmbeddedLog implements ReplicatedLog {
 
   readonly #storageFailed = (failure: StorageFailure): void => this.#fail(fromStorage(failure));
 
-  /** Reports only the first failure, to `started` during startup and to the host afterwards. */
+  /**
+   * Reports a failure, unless an earlier failure was already reported. The failure goes to the
+   * `started` callback during startup, and to the host afterwards.
+   */
   #fail(failure: LogFailure): void {
     if (this.#phase === "failed" || this.#phase === "stopping" || this.#phase === "stopped") return;
     this.#phase = "failed";

@@ -11,7 +11,7 @@ export const LOG_FAILURE = {
   memberReplaced: "MEMBER_REPLACED",
   memberRemoved: "MEMBER_REMOVED",
   clusterMismatch: "CLUSTER_MISMATCH",
-  /** Contradictory flags, or a port that another process uses. */
+  /** The flags contradict each other, or another process is using the port. */
   configuration: "CONFIGURATION",
   listenFailed: "LISTEN_FAILED",
 } as const;

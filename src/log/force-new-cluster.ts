@@ -87,7 +87,7 @@ export const nothingToForce = (): LogFailure => ({
 
 /**
  * Returns the configuration that was in effect when the node stopped. `base` is the configuration
- * before the recovered entries.
+ * that applied before the first recovered entry.
  */
 export function newestConfiguration({
   recovered,

@@ -1,6 +1,6 @@
 /**
- * A leader whose host blocks it from applying entries (`LogHost.mayApply`) cannot serve requests,
- * while another member might. This class transfers leadership in that case. Called by
+ * Transfers leadership if the host keeps the leader from applying entries (`LogHost.mayApply`).
+ * Such a leader cannot serve requests, but another member may be able to serve them. Called by
  * running-log.ts on each tick.
  */
 import type { Raft } from "../raft/index.js";

@@ -1,4 +1,4 @@
-/** The embedded replicated log. ./port defines its interface, and README.md its contract. */
+/** The embedded replicated log. ./port defines its interface, and README.md states its contract. */
 export type { InitialCluster, InitialMember } from "./cluster.js";
 export { createEmbeddedLog } from "./embedded.js";
 export {

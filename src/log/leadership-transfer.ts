@@ -72,7 +72,7 @@ export class LeadershipTransfer {
     this.#waiting = still;
   }
 
-  /** The log has stopped, so the outcome is unknown. */
+  /** Called when the log stops. The outcome of a transfer in progress is then unknown. */
   close(): void {
     const waiting = this.#waiting;
     this.#waiting = [];

@@ -48,7 +48,7 @@ export interface LinksEvents {
   /** True if this node is the leader, and therefore believes it has the newest configuration. */
   leads(): boolean;
   snapshotOffered(offer: Uint8Array, decide: Decide): void;
-  /** Both sides have admitted each other. */
+  /** Called when this node and `peer` have admitted each other. */
   up(peer: NodeId): void;
   down(peer: NodeId, startedByUs: boolean): void;
   fatal(failure: LogFailure): void;
@@ -74,9 +74,9 @@ export class Links {
   #closing: "no" | "closing" | "closed" = "no";
   #parts: LinksParts | null = null;
   /**
-   * Peers of this cluster that are not in this node's configuration. They were added later, and one
-   * of them may be the leader. If they were not admitted, this node might never learn of the
-   * change. See docs/internals/adr/0006-unknown-peers-of-the-cluster.md.
+   * Peers of this cluster that are not in this node's configuration because they were added more
+   * recently. One of them may be the leader, so this node might never learn the new configuration
+   * if it rejected them. See docs/internals/adr/0006-unknown-peers-of-the-cluster.md.
    */
   readonly #unknownPeers = new Map<NodeId, PeerNode>();
   readonly #addresses: PeerAddresses;
@@ -100,7 +100,7 @@ export class Links {
     });
   }
 
-  /** Binds all addresses before anything is written. No peer is admitted yet. */
+  /** Binds all listen addresses before anything is written to disk. No peer is admitted yet. */
   listen(done: (failure: LogFailure | null) => void): void {
     let left = this.#options.listen.length;
     assert(left > 0, "a node listens for its peers somewhere");
@@ -116,7 +116,10 @@ export class Links {
     }
   }
 
-  /** Asks the members at these addresses for this node's identity, when its directory is empty. */
+  /**
+   * Asks the members at these addresses for this node's identity. Used when this node's directory
+   * is empty.
+   */
   readonly join: RequestIdentity = (addresses, incarnation, done) => {
     const { name, token, note, initialCluster } = this.#options;
     const peerUrls = initialCluster.find(one => one.name === name)?.peerUrls ?? [];
@@ -139,7 +142,7 @@ export class Links {
         waits: problem => {
           const before = this.#joiningProblem;
           this.#joiningProblem = problem;
-          // Several members may give the same reason.
+          // Log a reason only if it has changed, because several members may give the same reason.
           if (problem !== before) note("warn", `cannot join the cluster yet: ${problem}`, { name });
         },
       },
@@ -158,7 +161,7 @@ export class Links {
     return this.#joiningProblem;
   }
 
-  /** Fails the join in progress, if there is one. */
+  /** Aborts the current attempt to join, if any, and reports it as failed. */
   stopJoining(): void {
     this.#stopJoining?.();
   }
@@ -184,7 +187,10 @@ export class Links {
     this.#updatePeers();
   }
 
-  /** No peer ever dials the only member of a cluster, so only its flags reveal a new address. */
+  /**
+   * Detects a change of this node's own address. No peer ever dials the only member of a cluster,
+   * so that member can learn its new address only from its flags.
+   */
   #noteOwnAddress({ members }: Configuration): void {
     const [only] = members;
     const { admission, identity } = this.#opened;
@@ -205,8 +211,9 @@ export class Links {
   }
 
   /**
-   * Returns false if the peer cannot be dialled, or if this node is the leader and would therefore
-   * know a real member.
+   * Decides whether to admit a peer that is not in the configuration. Returns false if the peer
+   * cannot be dialled. Also returns false on the leader, because the leader knows every real
+   * member.
    */
   #admitsUnknown({ nodeId, name, incarnation, peerUrls = [] }: PeerIdentity): boolean {
     const { events, admission } = this.#opened;
@@ -260,7 +267,10 @@ export class Links {
     return this.#links.status().find(({ id }) => id === node)?.problem ?? "it has no address";
   }
 
-  /** Streams `source` from the offset that the receiver asks for. No event follows a cancel. */
+  /**
+   * Streams `source`, starting at the offset that the receiver requests. No events are delivered
+   * after the stream is cancelled.
+   */
   sendSnapshot(offer: SnapshotOffer, source: FileSource, events: SendEvents): Cancel {
     let over = false;
     const end = (outcome: SendOutcome): void => {
@@ -294,7 +304,9 @@ export class Links {
     };
   }
 
-  /** May be called repeatedly. Every `done` is called once everything is closed. */
+  /**
+   * Closes the links. May be called repeatedly, and calls every `done` once everything is closed.
+   */
   close(done: () => void): void {
     if (this.#closing === "closed") {
       this.#options.endOfTurn.schedule(done);
@@ -309,7 +321,10 @@ export class Links {
     });
   }
 
-  /** No peer is admitted before the log is open, so no event can arrive earlier. */
+  /**
+   * The parts of the opened log. Event handlers can rely on them, because no peer is admitted
+   * before the log is open.
+   */
   get #opened(): LinksParts {
     assert(this.#parts !== null, "links speak only for an opened log");
     return this.#parts;
@@ -354,16 +369,19 @@ export class Links {
   }
 
   /**
-   * True if this node is a single-node cluster, but a member of an established cluster expects a
-   * fellow member at this address. That happens when a member loses its data directory and is
-   * started without `--initial-cluster`.
+   * True if this node runs as a single-node cluster, although an established cluster expects one of
+   * its members at this address. That happens when a member loses its data directory and is
+   * restarted without `--initial-cluster`.
    */
   #isExpectedElsewhere({ reason, identity }: UnknownPeer): boolean {
     const isAlone = this.#configuration.members.length === 1;
     return isAlone && reason === REFUSAL.clusterMismatch && identity?.isNew === false;
   }
 
-  /** Notes that a member has returned at a new address, for the leader to write to the log. */
+  /**
+   * Records that a member has returned at a new address, so that the leader can write the address
+   * to the log.
+   */
   #noteAddress(node: NodeId): void {
     const member = this.#configuration.members.find(({ id }) => id === node);
     const address = this.#links.addressOf(node);
@@ -376,7 +394,7 @@ export class Links {
     this.#options.note("info", `${who} has moved from ${before} to ${urls.join(", ")}`, {});
   }
 
-  /** Every message needs the identity, so it is cached until it changes. */
+  /** Returns this node's identity. Every message needs it, so it is cached until it changes. */
   #ownIdentity(): PeerIdentity {
     const isNew = !this.#opened.admission.mayVote;
     if (this.#identity === null || this.#identity.isNew !== isNew) {
@@ -400,7 +418,7 @@ export class Links {
     };
     const moved = { ...plain, peerUrls: own === undefined ? [] : this.#addresses.own(own) };
     const identity = fitsHello(bytes, moved) ? moved : plain;
-    // URLs that do not fit into the handshake are omitted, because peers do not depend on them.
+    // Omit client URLs that do not fit into the handshake. Peers can work without them.
     const fitting = [...clientUrls];
     while (fitting.length > 0 && !fitsHello(bytes, { ...identity, clientUrls: fitting }))
       fitting.pop();
@@ -459,7 +477,8 @@ export class Links {
     } else if (reason === REFUSAL.memberRemoved) {
       this.#opened.events.fatal(memberRemoved(`Member ${who} rejected this node: ${message}`));
     } else if (!this.#opened.admission.mayVote && isMismatch(reason)) {
-      // A foreign process at a member's address must not be able to stop a working node.
+      // This rejection is not always fatal, because an unrelated process at a member's address must
+      // not be able to stop a working node.
       this.#opened.events.fatal(clusterMismatch(`Member ${who} rejected this node: ${message}`));
     }
   }

@@ -5,12 +5,12 @@
 import type { Clock } from "../base/ports.js";
 
 const QUIET_MS = 60_000;
-/** Beyond this number the oldest text is forgotten. */
+/** The number of messages to remember. Above this number, the oldest message is forgotten. */
 const MAX_REMEMBERED = 256;
 
 export class LogThrottle {
   readonly #clock: Pick<Clock, "monotonicMs">;
-  /** When each text was last logged, oldest first. */
+  /** The time at which each message was last logged, oldest first. */
   readonly #saidMs = new Map<string, number>();
 
   constructor(clock: Pick<Clock, "monotonicMs">) {

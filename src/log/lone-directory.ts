@@ -1,8 +1,8 @@
 /**
- * Detects a directory that has always been a single-node cluster, but is started with an
+ * Detects a node that has only ever run as a single-node cluster, but is started with an
  * `--initial-cluster` that names other members. Several such nodes would each form their own
- * cluster and grant the same locks. This happens if nodes were started once before they were
- * configured, or were restored individually.
+ * cluster and grant the same locks. This situation arises if the nodes were first started without
+ * their cluster flags, or were restored individually.
  */
 import { type Configuration, decodeConfiguration, ENTRY_KIND } from "../raft/message/index.js";
 import type { Recovered } from "../storage/contract.js";
@@ -10,13 +10,13 @@ import { LOG_FAILURE } from "./failure.js";
 import type { EmbeddedLogOptions } from "./options.js";
 import type { LogFailure } from "./port/index.js";
 
-/** True if the cluster has had other members, or a change that adds one may be in progress. */
+/** True if the cluster has ever had other members, or if a member may currently be being added. */
 const hadOthers = ({ members, removed }: Configuration): boolean =>
   members.length > 1 || removed.length > 0;
 
 /**
- * Returns null if the data does not contradict the flags. A node that was added to a cluster is
- * exempt, because it keeps the flags from when it joined.
+ * Returns a failure if the data contradicts the flags, and null otherwise. A node that was added to
+ * an existing cluster is exempt, because it still has the flags that it joined with.
  */
 export function contradictedAlone(
   { directory, name, initialCluster, initialState, forceNewCluster }: EmbeddedLogOptions,

@@ -1,7 +1,7 @@
 /**
- * The loop that drives raft, storage and the links. Input is passed to raft immediately, and one
- * pass at the end of the event-loop iteration processes raft's output. peer-admission.ts decides
- * which nodes are admitted, and embedded.ts starts and stops the log.
+ * The loop that drives raft, storage and the links. Input is passed to raft immediately. Raft's
+ * output is processed in one *pass* at the end of the event-loop iteration. peer-admission.ts
+ * decides which nodes are admitted, and embedded.ts starts and stops the log.
  */
 import { assert } from "../base/assert.js";
 import type { LogIndex, NodeId, Term } from "../base/ids.js";
@@ -17,14 +17,14 @@ import type { Reads } from "./reads.js";
 import type { Ticker } from "./ticker.js";
 
 /**
- * The maximum number of Readys in one pass. A synchronous write can produce the next Ready
- * immediately. Any further Ready waits for the next iteration.
+ * The maximum number of Readys in one pass. There can be several, because a synchronous write can
+ * produce the next Ready immediately. Readys beyond this limit wait for the next iteration.
  */
 const READYS_PER_PASS = 4;
 /**
- * Once a pass has sent this many bytes to a follower, the rest waits for the next iteration.
- * Writing and checksumming a mebibyte takes milliseconds, during which no heartbeat is sent and no
- * client is served.
+ * Once a pass has sent this many bytes to a follower, the remaining entries wait for the next
+ * iteration. Writing and checksumming a mebibyte takes milliseconds. During that time, no heartbeat
+ * is sent and no client is served.
  */
 const BYTES_PER_PASS = 512 * 1024;
 
@@ -60,9 +60,11 @@ export interface LoopEvents {
   /** Queues a message for the next flush. The message may be lost. */
   send(message: Message): void;
   flush(): void;
-  /** One or more ticks have elapsed and were passed to raft. */
+  /** Called after one or more ticks have elapsed and have been passed to raft. */
   ticked(ticks: number): void;
-  /** Ticks have elapsed but were not passed to raft, because the log is being replaced. */
+  /**
+   * Called when ticks have elapsed but were not passed to raft, because the log is being replaced.
+   */
   waited(): void;
   snapshotRequested(request: SnapshotRequest): void;
   /** Called at the end of each pass, after the host's `turnEnded`. */
@@ -76,10 +78,14 @@ export class Loop {
   #running = false;
   #stopped = false;
   /**
-   * While a received snapshot replaces the log on disk, raft gets no input and its output waits.
+   * True while a received snapshot is replacing the log on disk. Raft gets no input during that
+   * time, and its output is not processed.
    */
   #frozen = false;
-  /** Set while frozen; called once storage has caught up. */
+  /**
+   * The callback to run once storage has caught up with raft. It is set only while the loop is
+   * frozen.
+   */
   #onDrained: (() => void) | null = null;
   /** The last index that raft knows to be applied. */
   #reportedApplied: LogIndex;
@@ -98,9 +104,9 @@ export class Loop {
   }
 
   /**
-   * Schedules a pass at the end of this event-loop iteration, or of the next iteration if a pass is
-   * running. A follower's pass may block on a disk write, and neither input nor responses should
-   * wait for several such writes.
+   * Schedules a pass at the end of this event-loop iteration. If a pass is already running, the new
+   * pass runs in the next iteration. The reason is that a follower's pass may block on a disk
+   * write, and input and responses should not have to wait for several such writes.
    */
   wake(): void {
     if (this.#scheduled || this.#stopped) return;
@@ -113,7 +119,7 @@ export class Loop {
     if (!this.#stopped && !this.#frozen) this.#persistQueue.noteCommitted();
   }
 
-  /** No further pass runs, and nothing in progress is completed. */
+  /** Stops the loop. No further pass runs, and work in progress is abandoned. */
   stop(): void {
     this.#stopped = true;
     this.#parts.ticker.stop();
@@ -136,7 +142,8 @@ export class Loop {
     if (onlyInTerm !== null && raft.term !== onlyInTerm) {
       return REFUSED["not-leader"];
     }
-    // A majority can commit without this node's disk, so raft's own limit does not bound this.
+    // Limit the data that waits for this node's disk. Raft's own limit does not cover that data,
+    // because a majority can commit entries without this node's disk.
     if (storage.pendingBytes > limits.maxPendingBytes) return REFUSED.full;
     const proposed = raft.propose([payload]);
     if (typeof proposed === "string") return REFUSED[proposed];
@@ -155,8 +162,8 @@ export class Loop {
   }
 
   /**
-   * Suspends raft's input and output until {@link thaw}. Calls `drained` when everything that raft
-   * has written is durable, at which point storage and raft have the same log.
+   * Suspends raft's input and output until {@link thaw} is called. Calls `drained` when all of
+   * raft's writes are durable. Storage and raft then have the same log.
    */
   freeze(drained: () => void): void {
     assert(!this.#frozen, "the loop is frozen once at a time");
@@ -165,7 +172,10 @@ export class Loop {
     this.wake();
   }
 
-  /** Resumes raft. If a snapshot was installed, it is durable, and raft processes it first. */
+  /**
+   * Resumes raft. `installed` is the message for a snapshot that was installed and made durable in
+   * the meantime, or null. Raft processes that message before any other input.
+   */
   thaw(installed: Message | null): void {
     assert(this.#frozen && this.#onDrained === null, "only a drained loop is thawed");
     this.#frozen = false;
@@ -217,7 +227,7 @@ export class Loop {
     events.ticked(ticks);
   }
 
-  /** Processes raft's output, and schedules another pass if it does not all fit into this pass. */
+  /** Processes raft's output. Schedules another pass if there is too much output for this pass. */
   #carryOut(): void {
     const { raft, reads, applyQueue, events, limits } = this.#parts;
     this.#reportApplied();
@@ -245,7 +255,9 @@ export class Loop {
     drained();
   }
 
-  /** Returns the size in bytes of the entries in the largest append message. */
+  /**
+   * Carries out one Ready. Returns the size in bytes of the entries in its largest append message.
+   */
   #handle(ready: Ready): number {
     const { applyQueue, reads, events, limits } = this.#parts;
     let sentBytes = 0;
@@ -253,7 +265,8 @@ export class Loop {
       events.send(message);
       if (message.type === "append") sentBytes = Math.max(sentBytes, bytesOf(message.entries));
     }
-    // Followers write at the same time as this node, even if its own write blocks.
+    // Send the entries first, so that the followers write them in parallel even if this node's own
+    // write blocks.
     if (ready.entries.length > 0 && limits.storage.synchronousBytes > 0) events.flush();
     this.#persistQueue.accept(ready);
     if (ready.snapshot !== null) applyQueue.restore(ready.snapshot);
@@ -298,7 +311,7 @@ export class Loop {
   #sendDurable(message: Message): void {
     if (this.#stopped) return;
     this.#parts.events.send(message);
-    // Messages are flushed only by a pass, so schedule one.
+    // Schedule a pass, because only a pass flushes messages.
     if (!this.#running) this.wake();
   }
 }

@@ -1,6 +1,7 @@
 /**
  * Requests from this node to itself. They pass through the event loop and have the same timeout as
- * requests to other nodes. The host, which is the only caller, limits their number.
+ * requests to other nodes. This class does not limit the number of requests, because its only
+ * caller, the host, already does that.
  */
 import type { Clock, EndOfTurn } from "../base/ports.js";
 import { Ring } from "../base/ring.js";
@@ -18,7 +19,7 @@ export class LoopbackRpc {
   readonly #endOfTurn: EndOfTurn;
   readonly #limitMs: number;
   readonly #passToHost: PassToHost;
-  /** In order of the calls, which is the order of their deadlines. */
+  /** The calls in the order in which they were made, which is also the order of their deadlines. */
   readonly #calls = new Ring<LoopbackCall>();
   #closed = false;
 
@@ -38,7 +39,7 @@ export class LoopbackRpc {
     });
   }
 
-  /** Fails overdue requests and removes answered ones. Called at ticks. */
+  /** Fails overdue requests and removes answered requests. Called on each tick. */
   expire(): void {
     const nowMs = this.#clock.monotonicMs();
     for (let first = this.#calls.peek(); first !== undefined; first = this.#calls.peek()) {

@@ -1,8 +1,8 @@
 /**
- * Implements the port's membership changes on the leader, one change at a time. It creates a new
- * member from a name and URLs, translates raft's rejections for operators, and responds when the
- * change is complete or when this node can no longer learn its outcome. Raft computes the
- * configurations, including the intermediate joint configuration.
+ * Implements `changeMembers` on the leader, one change at a time. It builds a new member from a
+ * name and URLs, and translates raft's rejections for operators. It responds when the change is
+ * complete, or when this node can no longer find out whether the change succeeded. Raft computes
+ * the configurations, including the intermediate joint configuration.
  */
 import type { LogIndex, NodeId, Term } from "../base/ids.js";
 import { nodeId } from "../base/ids.js";
@@ -25,7 +25,9 @@ interface Pending {
   readonly term: Term;
   readonly member: NodeId;
   readonly done: (outcome: ChangeOutcome) => void;
-  /** Counts down once this node is no longer the leader. */
+  /**
+   * The ticks left to wait for the outcome. The countdown starts when this node loses leadership.
+   */
   ticksLeft: number;
 }
 
@@ -36,7 +38,9 @@ interface Held {
   ticksLeft: number;
 }
 
-/** A change of the members or their roles, or of the data recorded about them. */
+/**
+ * A planned change, either to the members and their roles or to the details recorded about them.
+ */
 type Plan =
   | { readonly membership: MembershipChange; readonly member: NodeId }
   | { readonly members: readonly Member[]; readonly member: NodeId };
@@ -47,7 +51,7 @@ export interface MemberChangesParts {
   /** How long a deposed leader waits for the outcome of a change. */
   readonly patienceTicks: number;
   readonly schedule: (callback: () => void) => void;
-  /** A member that was added to become a voter has caught up, and is being promoted. */
+  /** Called when a learner with `becomesVoter` has caught up and its promotion starts. */
   readonly promoted: (name: string) => void;
 }
 
@@ -72,9 +76,9 @@ export class MemberChanges {
   }
 
   /**
-   * Starts the held change. It first waits for a new leader's own configuration update, and for any
-   * change that the previous leader began. Concurrent changes by operators are rejected, not
-   * queued.
+   * Tries to start the waiting change. The change must wait for a new leader's own configuration
+   * update, and for any change that the previous leader began. It never waits for another
+   * operator's change, because concurrent requests are rejected.
    */
   #tryHeld(): boolean {
     const held = this.#held;
@@ -118,8 +122,9 @@ export class MemberChanges {
     const { raft } = this.#parts;
     const { committed, term: present } = raft.status();
     if (committed < pending.index) return;
-    // If the index was committed in the term in which this node was leader, the entry is its own.
-    // After a snapshot from a later leader, the term of the entry at that index is unknown.
+    // If the index was committed in the term in which this node proposed the change, the entry at
+    // that index is this node's entry. Otherwise look up the entry's term. That term is unknown if
+    // a snapshot from a later leader has replaced the entry.
     const term = present === pending.term ? present : raft.termAt(pending.index);
     if (term === null) {
       this.#end({ ok: false, refusal: "unknown" });
@@ -135,8 +140,8 @@ export class MemberChanges {
     if (this.#held !== null) this.#held.ticksLeft -= ticks;
     const pending = this.#pending;
     if (pending === null) return;
-    // If this node is leader again in a later term, the change may have been truncated from its
-    // log, and its index may never be reached.
+    // If this node has become the leader again in a later term, the change may have been truncated
+    // from its log. The log may then never reach the index of the change.
     const { role, term } = this.#parts.raft.status();
     if (role === "leader" && term === pending.term) return;
     pending.ticksLeft -= ticks;
@@ -144,9 +149,9 @@ export class MemberChanges {
   }
 
   /**
-   * Promotes a learner that was added to become a voter. That intent is stored in the
-   * configuration, so a later leader can complete the promotion. An operator's change takes
-   * priority.
+   * Promotes a learner with `becomesVoter` that has caught up. The flag is stored in the
+   * configuration, so a later leader can complete the promotion. A change that an operator
+   * requested takes priority.
    */
   #promoteCaughtUp(): void {
     const { raft, promoted } = this.#parts;
@@ -206,7 +211,7 @@ export class MemberChanges {
     return { membership: { add: [member] }, member: id };
   }
 
-  /** Generates an id that belongs to no current or removed member known to this node. */
+  /** Generates an id that is not used by any current or removed member that this node knows of. */
   #drawId(): NodeId {
     const { raft, random } = this.#parts;
     const { members, removed } = raft.configuration;
@@ -243,7 +248,7 @@ function named(refusal: RaftRefusal | ConfigurationRefusal): ChangeRefusal {
       return "overloaded";
     case "known-member":
       return "member-exists";
-    // Invalid requests: for example, one member named twice in one change.
+    // These cases are invalid requests, such as a change that names the same member twice.
     case "nothing-to-change":
     case "changes-members":
     case "contradiction":

@@ -13,11 +13,14 @@
 import type { NodeId } from "../base/ids.js";
 import type { LogPosition } from "../peer/index.js";
 
-/** Pings from a process that has exited may still arrive over another connection. */
+/**
+ * How many of a member's former processes are remembered. Pings from a process that has exited may
+ * still arrive over another connection.
+ */
 const FORMER_PROCESSES = 8;
 
 interface Known {
-  /** The newest first. */
+  /** The member's processes, newest first. */
   readonly processes: readonly number[];
   readonly batches: number;
 }

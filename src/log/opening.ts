@@ -1,7 +1,8 @@
 /**
- * Opens the log in a directory. It recovers the directory or initialises an empty one, and
- * determines this node's identity. Existing data takes precedence over the flags, which apply only
- * until the log contains a configuration. Called once, when the embedded log starts.
+ * Opens the log in a directory. It recovers the existing data, or initialises the directory if it
+ * is empty, and then determines this node's identity. Existing data takes precedence over the
+ * flags, which apply only until the log contains a configuration. Called once, when the embedded
+ * log starts.
  */
 import type { NodeId } from "../base/ids.js";
 import type { Address } from "../base/network.js";
@@ -114,9 +115,9 @@ function settle(
 }
 
 /**
- * Gets the identity of a node that was added to a cluster and has no configuration yet. The node
- * uses the configuration that a member sends until it receives its first snapshot. Until then it
- * repeats this request at every start.
+ * Asks the cluster for the identity of a newly added node that has no configuration yet. The reply
+ * includes a configuration, which the node uses until it receives its first snapshot. Until then,
+ * the node repeats this request every time it starts.
  */
 function requestIdentity(
   options: EmbeddedLogOptions,
@@ -141,7 +142,7 @@ function requestIdentity(
   });
 }
 
-/** Compares a member's reply with the directory. */
+/** Checks that a member's reply is consistent with the data in this node's directory. */
 function checkReply(
   { directory }: EmbeddedLogOptions,
   recovered: Recovered,
@@ -217,8 +218,9 @@ function mismatch(
 }
 
 /**
- * A member never changes its name once it has one. A node started on another member's directory
- * would vote in that member's place, possibly while that member is running.
+ * Checks this node's name against its directory. A member's name never changes once it is set. A
+ * node that was started on another member's directory would vote in that member's place, possibly
+ * while that member is running.
  */
 function misnamed(
   { directory, name }: EmbeddedLogOptions,
@@ -234,9 +236,9 @@ function misnamed(
 }
 
 /**
- * Returns the configuration before the first recovered entry. Without a snapshot, that is the
- * initial cluster. The first configuration in the log stands in for it, because it has the same
- * voters.
+ * Returns the configuration that applied before the first recovered entry. If there is no snapshot,
+ * this should be the initial cluster. The first configuration in the log is returned in its place,
+ * because it has the same voters.
  */
 function recoveredConfiguration({ snapshot, entries }: Recovered): Configuration | null {
   if (snapshot !== null) return snapshot.configuration;
@@ -244,7 +246,7 @@ function recoveredConfiguration({ snapshot, entries }: Recovered): Configuration
   return entry === undefined ? null : decodeConfiguration(entry.payload);
 }
 
-/** 64 random bits in 16 hex digits. */
+/** Generates an incarnation: 64 random bits as 16 hex digits. */
 export function drawIncarnation(random: Random): string {
   let digits = "";
   for (let part = 0; part < 4; part++) {

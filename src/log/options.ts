@@ -14,31 +14,34 @@ export interface LogLimits {
   readonly peerTiming: PeerTiming;
   /** The duration of one raft tick. */
   readonly tickMs: number;
-  /** Largest payload of `append`. */
+  /** The maximum size of a payload passed to `append`. */
   readonly entryBytes: number;
-  /** The maximum entries and bytes that one pass applies, so that I/O continues in between. */
+  /**
+   * The maximum number of entries and bytes that one pass applies, so that I/O can run between
+   * passes.
+   */
   readonly sliceEntries: number;
   readonly sliceBytes: number;
   /** `append` is rejected while more than this many bytes wait for this node's disk. */
   readonly maxPendingBytes: number;
   /**
-   * A leader whose disk lags the majority by more than this transfers leadership. With large
-   * values, even equally slow disks can differ by 20 MiB.
+   * A leader transfers leadership if its disk lags behind the majority by more than this. When the
+   * stored values are large, even disks of equal speed can be 20 MiB apart.
    */
   readonly maxDiskLagBytes: number;
   /**
-   * How long a barrier tries to find a leader before it fails. Once confirmed, it waits up to five
-   * times as long for its index to be applied.
+   * How long a barrier tries to find a leader before it fails. Once the leader has confirmed the
+   * barrier, the barrier waits up to five times as long for its index to be applied.
    */
   readonly barrierMs: number;
   /**
-   * A broken snapshot stream is resumed. After this many ticks without progress, the transfer
-   * restarts from the beginning.
+   * How long the sender tries to resume a broken snapshot stream. After this many ticks without
+   * progress, the transfer restarts from the beginning.
    */
   readonly snapshotPatienceTicks: number;
   /**
-   * How long a follower keeps a partial snapshot. This is longer, because the next leader may
-   * resume the transfer.
+   * How long a follower keeps a partial snapshot. This is longer than `snapshotPatienceTicks`,
+   * because the next leader may resume the transfer.
    */
   readonly snapshotKeptTicks: number;
 }
@@ -68,22 +71,22 @@ export type LogNote = (
 
 export interface EmbeddedLogOptions {
   readonly disk: Disk;
-  /** The data directory; created if missing. Contains only this log's files. */
+  /** The data directory, which is created if it is missing. It contains only this log's files. */
   readonly directory: string;
   readonly network: Network;
   readonly clock: Clock;
-  /** A separate random stream for each purpose, by its name. */
+  /** Returns a separate random stream for each named purpose. */
   readonly random: (concern: string) => Random;
   readonly bytes: Bytes;
   readonly checksum: Checksum;
   readonly endOfTurn: EndOfTurn;
-  /** Where peers connect to this node; at least one address. */
+  /** The addresses on which this node listens for peers. There must be at least one. */
   readonly listen: readonly Address[];
   /** This node's name. With an empty directory, it must appear in the initial cluster. */
   readonly name: string;
-  /** Where clients connect to this node; sent to the other members. */
+  /** The URLs at which clients connect to this node. They are sent to the other members. */
   readonly clientUrls: readonly string[];
-  /** Used until the first configuration is in the log. Existing data takes precedence. */
+  /** The initial members, used only until the log contains a configuration. */
   readonly initialCluster: readonly InitialMember[];
   /**
    * `existing` means that this node was added to a running cluster. If its directory is empty, it
@@ -92,8 +95,8 @@ export interface EmbeddedLogOptions {
   readonly initialState: "new" | "existing";
   readonly token: string;
   /**
-   * If set, this member becomes a single-node cluster, and this state machine entry is appended to
-   * its log. This is for a cluster that has permanently lost its majority.
+   * If set, this member becomes a single-node cluster, and the value is appended to its log as an
+   * entry for the state machine. Use this option when a cluster has permanently lost its majority.
    */
   readonly forceNewCluster?: Uint8Array | null;
   readonly limits: LogLimits;

@@ -1,8 +1,9 @@
 /**
  * Determines the addresses at which members are dialled. The configuration in the log lists their
- * URLs. A member that returns at a new address announces it in its handshake, and this node's flags
- * may also be newer than the configuration. These extra addresses are tried only when the
- * configured URLs do not respond, so a wrong address is harmless. Called by links.ts.
+ * URLs, but newer addresses can come from two sources. A member that has moved announces its new
+ * address in its handshake, and this node's flags may be newer than the configuration. These extra
+ * addresses are tried only when the configured URLs do not respond, so a wrong address is harmless.
+ * Called by links.ts.
  */
 import type { NodeId } from "../base/ids.js";
 import type { Address } from "../base/network.js";
@@ -19,7 +20,7 @@ export class PeerAddresses {
 
   /**
    * Each member's former URLs, kept until the member responds at a configured URL. An operator may
-   * set the new URL before the member moves, and until then it still responds at the old URL.
+   * configure the new URL before moving the member, so the member may still be at its old URL.
    */
   readonly #former = new Map<NodeId, readonly string[]>();
 
@@ -31,7 +32,7 @@ export class PeerAddresses {
   /** Returns the member's URLs from the flags, if they differ from the configuration. */
   now({ name, peerUrls }: Pick<Member, "name" | "peerUrls">): readonly string[] {
     const flags = this.#flags.find(member => member.name === name)?.peerUrls ?? [];
-    // A local URL here is the default value of the flag, not a real address of the member.
+    // A local URL in the flags is only the default value, not the member's real address.
     if (flags.every(isLocal) && !peerUrls.every(isLocal)) return [];
     return flags.every(url => peerUrls.includes(url)) ? [] : flags;
   }

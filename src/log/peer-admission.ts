@@ -5,10 +5,11 @@
  * configurations.
  *
  * To see why this is safe, suppose that X loses its data and returns as X'. A node that counted a
- * vote from X had already recorded X on disk and rejects X'. So X' is never accepted by all members
- * and never votes. A node that accepts X' rejects all messages from X that are still in flight. It
- * does so in memory immediately (a connection from X does not outlive this process), and on disk
- * before any message from X' is processed.
+ * vote from X had already recorded X on disk, so it rejects X'. X' is then never accepted by all
+ * members and never votes. Conversely, a node that accepts X' rejects all messages from X that are
+ * still in flight. That node records X' in memory immediately, which is enough because a connection
+ * from X does not survive a restart of the node. It records X' on disk before it processes any
+ * message from X'.
  *
  * For peers that are not in this node's configuration, see
  * docs/internals/adr/0006-unknown-peers-of-the-cluster.md.
@@ -35,7 +36,8 @@ export interface PeerAdmissionStart {
   /** True if the current configuration is committed, so that its removals are final. */
   readonly isCommitted: () => boolean;
   /**
-   * Called when a peer is recorded on disk. `admitted` is true if that allows this node to vote.
+   * Called when a peer has been recorded on disk. `admitted` is true if this node may vote as a
+   * result.
    */
   readonly recordedPeer: (admitted: boolean) => void;
 }
@@ -45,7 +47,10 @@ export class PeerAdmission {
   #configuration: Configuration;
   /** The incarnation that each peer must have. */
   readonly #known = new Map<NodeId, string>();
-  /** The peers in `#known` that are on disk, in a peer record or in a configuration in the log. */
+  /**
+   * The peers in `#known` whose incarnations are on disk, either in a peer record or in a
+   * configuration in the log.
+   */
   readonly #durable = new Set<NodeId>();
   /** The client URLs from the peers' handshakes. */
   readonly #clientUrls = new Map<NodeId, readonly string[]>();
@@ -77,7 +82,8 @@ export class PeerAdmission {
   }
 
   /**
-   * Checks a peer's handshake. Once it returns null, no other incarnation of the peer is accepted.
+   * Checks a peer's handshake, and returns null if it is accepted. From then on, no other
+   * incarnation of that peer is accepted.
    */
   hello(peer: NodeId, incarnation: string, name: string): Verdict {
     const verdict = this.#check(peer, incarnation);
@@ -89,8 +95,9 @@ export class PeerAdmission {
   }
 
   /**
-   * Returns the id of a newly added node that asks for it, or the reason for rejecting the node.
-   * The node is identified by its name, or by its peer URLs if it was added without a name.
+   * Handles a newly added node's request for its id. Returns the id, or the reason for rejecting
+   * the node. The node is identified by its name, or by its peer URLs if it was added without a
+   * name.
    */
   joins({ name, incarnation, peerUrls }: JoinRequest): NodeId | Exclude<Verdict, "removed" | null> {
     const added = this.#configuration.members.filter(({ since }) => since !== 0);
@@ -121,8 +128,8 @@ export class PeerAdmission {
   }
 
   /**
-   * Admits an unknown peer that may have been added recently. As for a member, no other incarnation
-   * of it is admitted from now on.
+   * Admits an unknown peer that may have been added recently. From now on, no other incarnation of
+   * that peer is admitted, which is the same rule as for members.
    */
   admitUnknown(peer: NodeId, incarnation: string): void {
     assert(this.#check(peer, incarnation) === "unknown", "only an unknown peer is admitted as one");
@@ -164,7 +171,8 @@ export class PeerAdmission {
   configured(configuration: Configuration): boolean {
     this.#configuration = configuration;
     this.#learn(configuration);
-    // Forget a move once it is in the log, so that an operator can change the URLs again.
+    // Forget a member's new address once it is in the log, so that an operator can change the URLs
+    // again.
     for (const { id, peerUrls } of configuration.members)
       if (sameTexts(this.#peerUrls.get(id) ?? [], peerUrls)) this.#peerUrls.delete(id);
     const own = configuration.members.find(({ id }) => id === this.#start.self);
@@ -182,17 +190,16 @@ export class PeerAdmission {
   }
 
   /**
-   * The configuration with everything that this node knows and `current` lacks: names,
-   * incarnations, client URLs, and the addresses of members that have moved. Null if there is
-   * nothing to add.
+   * Returns `current` with the missing details that this node knows: names, incarnations, client
+   * URLs, and the addresses of members that have moved. Returns null if there is nothing to add.
    */
   completed(current: Configuration, ownClientUrls: readonly string[]): Configuration | null {
     let changed = false;
     const names = new Set(current.members.map(({ name }) => name));
     const members = current.members.map(member => {
       const name = member.name || this.#nameOf(member.id);
-      // A name is final once the incarnation is known, so the name must be written no later than
-      // that.
+      // A member's name is final once its incarnation is in the log, so never write the incarnation
+      // before the name.
       if (name === undefined || (member.name === "" && names.has(name))) return member;
       names.add(name);
       const urls = member.id === this.#start.self ? ownClientUrls : this.#clientUrls.get(member.id);
@@ -227,7 +234,7 @@ export class PeerAdmission {
     this.#start.recordedPeer(admitted);
   }
 
-  /** Incarnations in a configuration of the log count as recorded. */
+  /** Treats the incarnations in a configuration from the log as recorded on disk. */
   #learn(configuration: Configuration): void {
     for (const { id, incarnation } of configuration.members) {
       if (incarnation === "" || id === this.#start.self) continue;
@@ -259,7 +266,7 @@ export function nameOf(configuration: Configuration, id: NodeId): string {
     : `${shownName(member)} (${formatNodeId(id)})`;
 }
 
-/** A member without a name is known by its URL. */
+/** Returns the member's name for display, or its URL if it has no name. */
 export const shownName = ({ name, peerUrls }: Pick<Member, "name" | "peerUrls">): string =>
   name || (peerUrls[0] ?? "");
 

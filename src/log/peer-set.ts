@@ -18,7 +18,9 @@ export interface PeerSetParts {
   readonly applyQueue: ApplyQueue;
   readonly admission: () => PeerAdmission;
   readonly clientUrls: readonly string[];
-  /** How long the connection to a removed member stays open for its last messages. */
+  /**
+   * How long the connection to a removed member stays open, so that the last messages can arrive.
+   */
   readonly graceTicks: number;
   /** Sets the peers to connect to from now on. */
   readonly setPeers: (configuration: Configuration) => void;
@@ -32,7 +34,7 @@ export class PeerSet {
   #current: Configuration;
   /** The configuration at the last index passed to the host. */
   #applied: Configuration;
-  /** The configuration in the log may lack something that this node knows. */
+  /** True if this node may know member details that the configuration in the log lacks. */
   #isIncomplete = true;
   /** Ticks since this node's removal was committed, or -1 while it is a member. */
   #ticksSinceRemoval = -1;
@@ -56,13 +58,13 @@ export class PeerSet {
     return { ...this.#current, members: [...members, ...gone].sort((a, b) => a.id - b.id) };
   }
 
-  /** The newest configuration in the log is final. */
+  /** True if the newest configuration in the log is committed. */
   get isCommitted(): boolean {
     const { raft } = this.#parts;
     return raft.configurationIndex <= raft.committed;
   }
 
-  /** This node may know something about a member that the log does not have yet. */
+  /** Records that this node may have learned member details that are not in the log yet. */
   mayHaveNews(): void {
     this.#isIncomplete = true;
   }
@@ -113,7 +115,8 @@ export class PeerSet {
   }
 
   /**
-   * The connection to a removed leader is closed without an event, so raft must be notified here.
+   * Notifies raft if the leader was removed. This is necessary because the connection to a removed
+   * member is closed without an event.
    */
   #leaveLeader({ members }: Configuration): void {
     const { raft, wake } = this.#parts;
@@ -123,7 +126,7 @@ export class PeerSet {
     wake();
   }
 
-  /** The leader adds what it knows of the members to the configuration in the log. */
+  /** On the leader, adds the member details that it knows to the configuration in the log. */
   #complete(): void {
     const { raft, admission, clientUrls, wake } = this.#parts;
     const completed = admission().completed(raft.configuration, clientUrls);

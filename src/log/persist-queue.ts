@@ -12,39 +12,39 @@ import type { AppendRequest, Storage, StorageDone, StorageFailure } from "../sto
 
 const NO_ENTRIES: readonly Entry[] = [];
 
-/** A Ready on its way to the disk. */
+/** A Ready that is waiting to become durable. */
 interface Waiting {
   readonly term: Term;
   readonly lastIndex: LogIndex;
   readonly messages: readonly Message[];
-  /** Something was written for it, so raft must be notified when that is durable. */
+  /** True if this Ready caused a write. Raft must then be notified when the write is durable. */
   readonly persists: boolean;
   durable: boolean;
 }
 
 export interface PersistQueueEvents {
-  /** Everything up to `lastIndex`, as written in `term`, is durable. */
+  /** Reports that the entries up to `lastIndex`, as written in `term`, are durable. */
   persisted(term: Term, lastIndex: LogIndex): void;
   /** Sends a message that acknowledges data that is now durable. */
   send(message: Message): void;
-  /** Requests a pass. */
+  /** Requests a pass of the loop. */
   wake(): void;
   /** Requests a call of {@link PersistQueue.writeLate} at the end of this event-loop iteration. */
   later(): void;
 }
 
 /**
- * After this many ticks without a write, the commit index is written separately. Otherwise it is
- * included in every write.
+ * The commit index is normally stored as part of every write. After this many ticks without a
+ * write, it is written separately.
  */
 const QUIET_TICKS = 25;
 
 export class PersistQueue {
   readonly #storage: Storage;
   readonly #events: PersistQueueEvents;
-  /** In the order in which they were taken. */
+  /** The Readys that are not durable yet, in the order in which they were taken. */
   readonly #waiting = new Ring<Waiting>();
-  /** Readys that are not yet passed to storage, because no message waits for them. */
+  /** Readys whose write has been deferred, which is possible because no message waits for them. */
   #late: Ready[] = [];
   #unanswered = 0;
   #commitIndex: LogIndex;
@@ -84,8 +84,9 @@ export class PersistQueue {
   }
 
   /**
-   * A leader's own write may block, and its followers write the same entries in the meantime. The
-   * write is therefore deferred until the responses to earlier requests have been sent.
+   * Queues a Ready for storage. A leader's write is deferred until the responses to earlier
+   * requests have been sent, because the write may block. The followers write the same entries in
+   * the meantime.
    */
   accept(ready: Ready): void {
     const isAwaited = ready.messagesAfterPersist.length > 0 || ready.hardState !== null;
@@ -143,7 +144,7 @@ export class PersistQueue {
   }
 
   readonly #onDurable = (failure: StorageFailure | null): void => {
-    // Storage reports the failure to its owner itself; nothing is sent after it.
+    // Storage reports failures to its owner directly. No message may be sent after a failure.
     if (failure !== null) return;
     this.#unanswered -= 1;
     for (let at = 0; ; at++) {

@@ -10,7 +10,10 @@ import type { LogIndex, Term } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
 import type { ReadState } from "../raft/index.js";
 
-/** The part of raft that this uses. The replies come as `reads` and `confirmations` of a Ready. */
+/**
+ * The raft methods that this file uses. The replies arrive in a Ready's `reads` and
+ * `confirmations`.
+ */
 export interface ReadPort {
   readIndex(context: number): void;
   confirmLeadership(context: number): void;
@@ -30,8 +33,8 @@ interface WaitingReads {
 }
 
 /**
- * A confirmed barrier waits this many times as long for its index to be applied, because the node
- * is catching up and a new request would only restart the wait.
+ * A confirmed barrier's timeout is the normal timeout multiplied by this factor. The node is
+ * catching up during that wait, so failing early and retrying would only restart the wait.
  */
 const APPLYING = 5;
 
@@ -49,7 +52,7 @@ export class Reads {
   readonly #asked = new Map<number, readonly Barrier[]>();
   readonly #confirming = new Map<number, readonly Confirmation[]>();
   #waiting: WaitingReads[] = [];
-  /** The lowest index that a barrier waits for, to be compared after each applied entry. */
+  /** The lowest index that any barrier waits for. It is checked after each applied entry. */
   #lowestIndex = Number.POSITIVE_INFINITY;
 
   /** `limitMs` is how long a barrier tries to find a leader before it fails. */
@@ -66,7 +69,9 @@ export class Reads {
     this.#gatheringConfirmations.push(done);
   }
 
-  /** Passes the collected calls to raft, as one request of each kind. Call it before `take`. */
+  /**
+   * Passes the collected calls to raft, as one request of each kind. Call this before `raft.take`.
+   */
   request(raft: ReadPort, serving: boolean): void {
     if (this.#gatheringBarriers.length > 0) {
       const context = ++this.#context;
@@ -107,7 +112,7 @@ export class Reads {
     };
     this.#gatheringBarriers = inTime([...this.#gatheringBarriers, ...this.#unconfirmed], nowMs);
     this.#unconfirmed = [];
-    // Their contexts are kept, since raft will still answer each once.
+    // Keep the contexts of expired requests, because raft will still answer each of them once.
     for (const [context, barriers] of this.#asked) {
       this.#asked.set(context, inTime(barriers, nowMs));
     }

@@ -33,13 +33,16 @@ export interface RestoredDirectoryOptions {
   readonly name: string;
   readonly initialCluster: readonly InitialMember[];
   /**
-   * The operator's token, extended by a part that is specific to the state. The cluster id is
-   * derived from it, so members that were restored from different states reject each other.
+   * The operator's token, extended by a part that identifies the restored state. The cluster id is
+   * derived from this token, so members that were restored from different states reject each other.
    */
   readonly token: string;
 }
 
-/** Calls `done` once, with the new cluster's id. A node cannot start on an unfinished restore. */
+/**
+ * Creates the directory, and calls `done` once with the new cluster's id. A node cannot start on a
+ * directory whose restore did not finish.
+ */
 export function restoreDirectory(
   options: RestoredDirectoryOptions,
   state: InitialState,
@@ -91,8 +94,8 @@ export function restoreDirectory(
 const refused = (message: string): LogFailure => ({ code: LOG_FAILURE.configuration, message });
 
 /**
- * The directory becomes usable when the snapshot gets its final name. Until then, its cluster id
- * does not match the flags.
+ * Writes the state as a snapshot. The directory becomes usable only when the snapshot is renamed to
+ * its final name. Until then, the directory's cluster id does not match the flags.
  */
 function writeState(
   storage: Storage,

@@ -51,7 +51,10 @@ export class RunningLog {
   readonly #loopback: LoopbackRpc;
   readonly #snapshots: LogSnapshots;
   #onReady: (() => void) | null = null;
-  /** Set until all entries that were known to be committed at the last shutdown are applied. */
+  /**
+   * The callback to run once all entries that were known to be committed at the last shutdown have
+   * been applied. Null afterwards.
+   */
   #onCaughtUp: (() => void) | null = null;
   readonly #changes: MemberChanges;
   readonly #transfer: LeadershipTransfer;
@@ -214,8 +217,8 @@ export class RunningLog {
   }
 
   /**
-   * Restores the host, then admits peers. Calls `ready` when the host has applied everything that
-   * this node knew to be committed. Failures are reported to `failed`.
+   * Restores the host's state, then admits peers. Calls `ready` when the host has applied
+   * everything that this node knew to be committed. Failures are reported to `failed`.
    */
   start(ready: () => void): void {
     this.#onReady = ready;
@@ -303,7 +306,10 @@ export class RunningLog {
     this.#loop.wake();
   }
 
-  /** The links are open, and the log is applying what was committed before this start. */
+  /**
+   * True while the links are open but the log is still applying entries that were committed before
+   * this process started.
+   */
   get isReplaying(): boolean {
     return this.#onCaughtUp !== null;
   }
@@ -381,7 +387,7 @@ export class RunningLog {
     this.#snapshots.halt();
   }
 
-  /** Call this once the connections are closed. */
+  /** Closes the log's files. Call this after the connections are closed. */
   close(done: () => void): void {
     this.#snapshots.abort();
     this.halt();
@@ -394,9 +400,9 @@ export class RunningLog {
   }
 
   /**
-   * Within a term, a log never loses entries that it has acknowledged. If this log did, because it
-   * was truncated or replaced by an older copy, the node may also have lost a vote and could help
-   * to elect a leader that lacks committed entries.
+   * Checks that this node still has the entries that it acknowledged in this term. If they are
+   * missing, the log was truncated or replaced by an older copy. The node may then also have
+   * forgotten a vote, and could help to elect a leader that lacks committed entries.
    */
   #checkMemory({ term, held }: Heartbeat): void {
     const { term: ownTerm, lastIndex } = this.#raft;

@@ -1,10 +1,11 @@
 /**
- * Receives snapshots. A snapshot is written alongside the current data, installed at a moment when
- * raft and storage have the same log, and then reported to raft. Only one stream runs at a time.
+ * Receives snapshots. A snapshot is first written alongside the current data. It is installed once
+ * raft and storage have the same log, and is then reported to raft. Only one stream runs at a time.
  * Other offers are declined, and their senders retry.
  *
- * If the stream breaks, the received part is kept for a while. The next offer of the same content,
- * from any node, resumes from there. An offer of different content replaces the received part.
+ * If the stream breaks, the partial snapshot is kept for a while. The next offer of the same
+ * content, from any node, resumes the transfer. An offer of different content replaces the partial
+ * snapshot.
  */
 import type { Bytes } from "../base/ports.js";
 import type { BulkSink } from "../peer/contract.js";
@@ -18,25 +19,31 @@ import {
 } from "./snapshot-offer.js";
 
 /**
- * `wanted` means that this node may vote, is not the leader and lacks the snapshot's state. `held`
- * means that it already has the state, although the leader does not know that.
+ * `wanted` means that this node lacks the snapshot's state, is allowed to vote, and is not the
+ * leader. `held` means that this node already has the state, although the leader does not know
+ * that.
  */
 export type SnapshotVerdict = "wanted" | "held" | "unwanted";
 
 export interface IncomingEvents {
   /** Decides whether this node needs the snapshot. */
   check(snapshot: Snapshot): SnapshotVerdict;
-  /** This node already has the state, so raft must tell the leader. */
+  /** Called when this node already has the snapshot's state, so that raft can inform the leader. */
   alreadyHeld(snapshot: Snapshot): void;
-  /** The received content differs from the offer. It was dropped. */
+  /** Called when the received content did not match the offer and was dropped. */
   mismatched(snapshot: Snapshot): void;
-  /** Stops raft until `thaw`; calls back when storage has exactly what raft has written. */
+  /**
+   * Suspends raft until `thaw`. Calls `drained` when storage has exactly the log that raft wrote.
+   */
   freeze(drained: () => void): void;
-  /** Resumes raft. If a snapshot was installed, it is durable, and raft must process it first. */
+  /**
+   * Resumes raft. `installed` is the snapshot that was installed and made durable, or null. Raft
+   * must process it before any other input.
+   */
   thaw(installed: Snapshot | null): void;
 }
 
-/** Accepts an offer from the offset `resumeAt` on. `decide(null, 0)` declines it. */
+/** Accepts an offer, starting at the offset `resumeAt`. `decide(null, 0)` declines the offer. */
 export type Decide = (sink: BulkSink | null, resumeAt: number) => void;
 
 export class IncomingSnapshots {
@@ -74,7 +81,7 @@ export class IncomingSnapshots {
     if (current?.isStreaming) {
       decide(null, 0);
     } else if (current?.isBusy) {
-      // First wait for a write that was in progress when the stream broke, or for the installation.
+      // Before deciding, wait for any write or installation from the previous stream to finish.
       current.whenIdle(() => this.#offered(offer, decide));
     } else {
       this.#decide(offer, decide);
@@ -107,7 +114,7 @@ export class IncomingSnapshots {
   }
 }
 
-/** One snapshot being received, over one stream or, after breaks, several. */
+/** One snapshot that is being received. It takes several streams if a stream breaks. */
 class Incoming {
   offer: SnapshotOffer;
   /** Ticks since the last stream ended. */
@@ -117,7 +124,7 @@ class Incoming {
   readonly #over: () => void;
   readonly #waiting: (() => void)[] = [];
   #stream: BulkSink | null = null;
-  /** A write or the installation is in progress. */
+  /** True while a write or the installation is in progress. */
   #isBusy = false;
   #isOver = false;
   /** True if more bytes arrived than were offered. The excess is not written. */
@@ -142,12 +149,12 @@ class Incoming {
     return this.#sink.taken.sizeBytes;
   }
 
-  /** Calls back once nothing is in progress. */
+  /** Runs the callback as soon as no write or installation is in progress. */
   whenIdle(callback: () => void): void {
     this.#waiting.push(callback);
   }
 
-  /** Returns the sink for the next stream of this content, from any node. */
+  /** Returns the sink for a new stream of the same content, which may come from any node. */
   attach(offer: SnapshotOffer): BulkSink {
     this.offer = offer;
     this.idleTicks = 0;
@@ -202,7 +209,8 @@ class Incoming {
 
   #install(done: (taken: boolean) => void): void {
     const { message } = this.offer;
-    // In the meantime the log may have caught up, or this node may have become the leader.
+    // Check again, because the log may have caught up or this node may have become the leader
+    // during the transfer.
     const verdict = this.#events.check(message);
     if (verdict !== "wanted") {
       this.#sink.abort();

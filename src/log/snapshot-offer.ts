@@ -1,7 +1,7 @@
 /**
- * Encodes the offer that precedes a snapshot's content. It contains raft's message and the size and
- * checksum of the content. Different nodes can offer the same content in different terms, and a
- * later stream can resume an earlier stream. Used by both the sender and the receiver.
+ * Encodes the offer that precedes a snapshot's content. The offer contains raft's message and the
+ * size and checksum of the content. Different nodes can offer the same content in different terms,
+ * and a later stream can resume an earlier stream. Used by both the sender and the receiver.
  */
 import { Reader, Writer } from "../base/codec.js";
 import type { Bytes } from "../base/ports.js";
@@ -19,7 +19,7 @@ export interface SnapshotOffer {
   readonly content: SnapshotContent;
 }
 
-/** `u53` size, `u32` CRC-32 of the content, then the message. */
+/** Encodes the content's size (`u53`), the content's CRC-32 (`u32`), and then the message. */
 export function encodeOffer({ message, content }: SnapshotOffer, bytes: Bytes): Uint8Array {
   const writer = new Writer(bytes);
   writer.u53(content.sizeBytes);
@@ -46,7 +46,10 @@ export function isSameContent(a: SnapshotContent, b: SnapshotContent): boolean {
   return a.sizeBytes === b.sizeBytes && a.crc32 === b.crc32;
 }
 
-/** Whether one offer can resume the other, even from another sender. */
+/**
+ * True if both offers describe the same snapshot, so that one transfer can resume the other. The
+ * senders may differ.
+ */
 export function isSameSnapshot(a: SnapshotOffer, b: SnapshotOffer): boolean {
   const [one, other] = [a.message.metadata, b.message.metadata];
   return (

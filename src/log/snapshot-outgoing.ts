@@ -21,7 +21,7 @@ import { type FileSource, readSnapshot } from "./snapshot-reading.js";
 export type SendOutcome = "taken" | "refused" | "broken";
 
 export interface SendEvents {
-  /** The receiver accepts the snapshot from this offset on. */
+  /** Called when the receiver accepts the snapshot, with the offset at which streaming starts. */
   begun(offset: number): void;
   /** Called once, unless the stream was cancelled. */
   ended(outcome: SendOutcome): void;
@@ -32,15 +32,15 @@ export interface OutgoingEvents {
   send(offer: SnapshotOffer, source: FileSource, events: SendEvents): Cancel;
   /** True if there is a connection to the follower. */
   isUp(to: NodeId): boolean;
-  /** The outcome of raft's request. */
+  /** Reports the outcome of raft's snapshot request. */
   sent(to: NodeId, ok: boolean): void;
-  /** A newer snapshot is needed. May be called repeatedly. */
+  /** Asks for a newer snapshot. May be called repeatedly. */
   wanted(): void;
   failed(failure: StorageFailure): void;
 }
 
 export interface OutgoingTiming {
-  /** The time between a break and the next attempt. */
+  /** The time between a broken stream and the next attempt. */
   readonly retryTicks: number;
   /** After this long without progress, a failure is reported to raft. */
   readonly patienceTicks: number;
@@ -51,7 +51,7 @@ export class OutgoingSnapshots {
   readonly #storage: Storage;
   readonly #timing: OutgoingTiming;
   readonly #events: OutgoingEvents;
-  /** The requests for which no snapshot is new enough yet, by receiver. */
+  /** The requests that are waiting for a newer snapshot, keyed by receiver. */
   readonly #waiting = new Map<NodeId, SnapshotRequest>();
   readonly #sending = new Map<NodeId, Transfer>();
 
@@ -62,7 +62,10 @@ export class OutgoingSnapshots {
     this.#events = events;
   }
 
-  /** A later request from raft replaces an earlier request. One outcome is reported for both. */
+  /**
+   * Handles a request from raft. It replaces any earlier request for the same follower, and one
+   * outcome is reported for both requests.
+   */
   request(request: SnapshotRequest): void {
     const transfer = this.#sending.get(request.to);
     if (transfer?.serves(request)) return;
@@ -73,7 +76,8 @@ export class OutgoingSnapshots {
   }
 
   /**
-   * Serves the requests that the newest snapshot satisfies, and asks for a newer one for the rest.
+   * Serves the requests that the newest snapshot satisfies. If any requests remain, asks for a
+   * newer snapshot.
    */
   serve(): void {
     for (const request of [...this.#waiting.values()]) {
@@ -89,7 +93,7 @@ export class OutgoingSnapshots {
     return this.#waiting.size > 0;
   }
 
-  /** Resumes broken streams, or gives them up. Called at ticks. */
+  /** Resumes or abandons broken streams. Called on each tick. */
   tick(ticks: number): void {
     for (const transfer of [...this.#sending.values()]) {
       const { source } = transfer;
@@ -153,11 +157,11 @@ export class OutgoingSnapshots {
   }
 }
 
-/** One snapshot being sent to one follower, over one stream or, after breaks, several. */
+/** One snapshot that is being sent to one follower. It takes several streams if a stream breaks. */
 class Transfer {
   request: SnapshotRequest;
   source: FileSource | null = null;
-  /** Null while there is no stream. */
+  /** Cancels the current stream. Null while there is no stream. */
   cancel: Cancel | null = null;
   retryTicks = 0;
   patienceTicks: number;
@@ -170,7 +174,9 @@ class Transfer {
     this.patienceTicks = patienceTicks;
   }
 
-  /** Adopts a later request if this transfer's snapshot is new enough for it. */
+  /**
+   * Lets this transfer serve a later request too, if its snapshot is new enough for that request.
+   */
   serves(request: SnapshotRequest): boolean {
     if (this.source === null || this.source.index < request.atLeast) return false;
     this.request = request;

@@ -1,6 +1,7 @@
 /**
- * Writes a snapshot of this node's own state, from the host's slices to the disk. One at a time.
- * The host is asked for the next slice when the previous one is written.
+ * Writes a snapshot of this node's own state to disk. Only one snapshot is written at a time. The
+ * host supplies the state in slices, and is asked for the next slice when the previous slice has
+ * been written.
  */
 import { assert } from "../base/assert.js";
 import type { SnapshotMetadata } from "../raft/message/index.js";

@@ -22,7 +22,7 @@ export function readSnapshot(
   });
 }
 
-/** Stays readable until it is closed, even if newer snapshots are written. */
+/** An open snapshot. It stays readable until it is closed, even if newer snapshots are written. */
 export class FileSource implements SnapshotSource {
   readonly metadata: SnapshotMetadata;
   readonly content: SnapshotContent;

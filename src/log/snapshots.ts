@@ -1,7 +1,7 @@
 /**
- * Coordinates all snapshots of a running log: local snapshots, those sent to followers, and those
- * received from a leader. It connects them to raft and the loop, and counts the bytes of log since
- * the newest snapshot. Called by running-log.ts.
+ * Coordinates all snapshots of a running log: local snapshots, snapshots sent to followers, and
+ * snapshots received from a leader. It connects them to raft and the loop, and counts the bytes of
+ * log since the newest snapshot. Called by running-log.ts.
  */
 import { assert } from "../base/assert.js";
 import type { LogIndex, NodeId } from "../base/ids.js";
@@ -41,11 +41,11 @@ export class LogSnapshots {
   readonly #own: OwnSnapshots;
   readonly #outgoing: OutgoingSnapshots;
   readonly #incoming: IncomingSnapshots;
-  /** Bytes of log on disk after the newest snapshot when this process started. */
+  /** The size of the log that followed the newest snapshot on disk when this process started. */
   #recoveredBytes: number;
   /**
-   * The bytes written when the newest durable snapshot began, and when the snapshot in progress
-   * began.
+   * The total bytes that had been written to the log when the newest durable snapshot began. The
+   * next field holds the same figure for the snapshot in progress.
    */
   #writtenAtSnapshot = 0;
   #writtenAtBegin = 0;
@@ -144,7 +144,7 @@ export class LogSnapshots {
     this.#own.abort();
   }
 
-  /** The log has stopped. */
+  /** Called when the log stops. */
   halt(): void {
     this.#halted = true;
     this.#outgoing.abandon();

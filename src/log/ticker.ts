@@ -1,8 +1,8 @@
 /**
- * Converts time into raft ticks. A gap counts as at most one heartbeat interval, so that a node
- * that was paused or whose event loop stalled does not start an election when it resumes. The timer
- * only schedules a pass, which collects the ticks at the end of the iteration, after pending input
- * has been handled.
+ * Converts time into raft ticks. A gap between timer events counts as at most one heartbeat
+ * interval. A node that was paused or whose event loop stalled therefore does not start an election
+ * when it resumes. The timer only schedules a pass of the loop. That pass collects the ticks at the
+ * end of the iteration, after pending input has been handled.
  */
 import type { Cancel, Clock } from "../base/ports.js";
 
@@ -16,7 +16,7 @@ export class Ticker {
   #cancel: Cancel | null = null;
   #fired = false;
   readonly #wasPaused: (ms: number) => void;
-  /** Time up to which ticks were counted. */
+  /** The time up to which ticks have been counted. */
   #countedMs = 0;
 
   /**

@@ -1,6 +1,7 @@
 /**
- * The interface of the replicated log: what it offers to a state machine, and what it needs from
- * the state machine's host. It is independent of Raft, so another implementation can replace it.
+ * The interface of the replicated log. It defines what the log offers to a state machine, and what
+ * the log needs from the state machine's host. It is independent of Raft, so the log could be
+ * implemented differently.
  *
  * Everything runs on one thread. Callbacks never run inside the call that registered them, unless
  * stated otherwise. External failures are never reported by throwing.
@@ -10,11 +11,11 @@ import type { LogIndex, NodeId, Term } from "../../base/ids.js";
 /** The leader, as far as this node knows. */
 export interface Leadership {
   readonly term: Term;
-  /** null while no leader is known. */
+  /** The leader's id, or null while no leader is known. */
   readonly leader: NodeId | null;
   /**
-   * True on the leader once the first entry of its own term is committed and applied, which allows
-   * it to serve requests. Always false on other nodes.
+   * True if this node is the leader and can serve requests. That is the case once the first entry
+   * of its own term is committed and applied.
    */
   readonly serving: boolean;
 }
@@ -30,18 +31,19 @@ export type AppendOutcome =
   | { readonly ok: false; readonly refusal: AppendRefusal };
 
 /**
- * Writes a snapshot. One at a time. Slices are written in the given order, at a pace that does not
- * delay appends.
+ * Writes a snapshot. Only one snapshot can be written at a time. Slices are written in the given
+ * order, slowly enough not to delay appends.
  */
 export interface SnapshotSink {
   /**
-   * Takes ownership of `slice` (1 byte … 1 MiB). Calls `next(true)` when it can take another slice,
-   * or `next(false)` if the snapshot was dropped, after which no further call is allowed.
+   * Writes `slice` (1 byte to 1 MiB) and takes ownership of it. Calls `next(true)` when the sink is
+   * ready for another slice. Calls `next(false)` if the snapshot was dropped, and the sink must not
+   * be used after that.
    */
   write(slice: Uint8Array, next: (goesOn: boolean) => void): void;
   /**
-   * Makes the snapshot durable. `done(false)` means that it was dropped, and the log continues
-   * without it.
+   * Makes the snapshot durable. `done(false)` means that the snapshot was dropped. The log keeps
+   * running in that case.
    */
   finish(done: (durable: boolean) => void): void;
   abort(): void;
@@ -55,25 +57,26 @@ export interface SnapshotSource {
   close(): void;
 }
 
-/** The callbacks from the log to the replica. The log makes them from its own scheduled passes. */
+/** The callbacks from the log to the replica. The log calls them from its own scheduled passes. */
 export interface LogHost {
   /**
    * Replaces the whole state with this snapshot. Called at startup if a snapshot exists, and
-   * whenever this node has fallen too far behind. `committed` is not called before `done`, and then
-   * continues at `source.index + 1`.
+   * whenever this node has fallen too far behind. The log does not call `committed` until the host
+   * has called `done`. It then continues with entry `source.index + 1`.
    */
   restore(source: SnapshotSource, done: () => void): void;
   /**
-   * Applies one committed entry before it returns. Entries arrive in log order, and each index
-   * exactly once per process. `payload` is empty for the log's internal entries, which are a
-   * leader's first entry and configurations. It must not be kept or changed after the call.
+   * Applies one committed entry synchronously. Entries arrive in log order, and each index arrives
+   * exactly once per process. `payload` is empty for the log's internal entries, which are
+   * configurations and a leader's first entry. The host must not keep or modify `payload` after the
+   * call.
    */
   committed(index: LogIndex, term: Term, payload: Uint8Array): void;
   /**
-   * Called before each entry, possibly several times, including during startup. If it returns
-   * false, the entry and all later entries wait until the next tick or `resumeApplying`, while
-   * replication and requests continue. A leader that is blocked for several seconds transfers
-   * leadership.
+   * Called before each entry is applied, including during startup, and possibly several times for
+   * the same entry. If it returns false, that entry and all later entries wait until the next tick
+   * or `resumeApplying`. Replication and requests continue in the meantime. A leader that is
+   * blocked for several seconds transfers leadership.
    */
   mayApply?(index: LogIndex): boolean;
   /**
@@ -83,12 +86,13 @@ export interface LogHost {
    */
   isBusy?(): boolean;
   /**
-   * All entries for this event-loop iteration have been passed to the host, which can now send its
-   * responses.
+   * Called when all entries for this event-loop iteration have been passed to the host. The host
+   * can now send its responses.
    */
   turnEnded(): void;
   /**
-   * The term, the leader, or `serving` has changed. Called after every `committed` that led to it.
+   * Called when the term, the leader or `serving` has changed. Any `committed` calls that led to
+   * the change come first.
    */
   leadershipChanged(now: Leadership): void;
   /**
@@ -97,18 +101,21 @@ export interface LogHost {
    */
   onRequest(from: NodeId, request: Uint8Array, answer: (bytes: Uint8Array) => void): void;
   /**
-   * A lagging follower needs a newer snapshot. The host should begin one soon, unless one is in
-   * progress.
+   * Called when a lagging follower needs a newer snapshot. The host should begin a snapshot soon,
+   * unless it is already writing a snapshot.
    */
   snapshotWanted(): void;
-  /** The log cannot continue (disk error, damage, replaced member). The process must stop. */
+  /**
+   * Called when the log cannot continue, for example after a disk error, corruption or the
+   * replacement of this member. The process must stop.
+   */
   fatal(failure: LogFailure): void;
 }
 
 export interface LogFailure {
-  /** e.g. `DISK_FAILED`, `WAL_DAMAGED`, `MEMBER_REPLACED`, `MEMBER_REMOVED`. */
+  /** For example `DISK_FAILED`, `WAL_DAMAGED`, `MEMBER_REPLACED` or `MEMBER_REMOVED`. */
   readonly code: string;
-  /** Says where it happened, and what to do about it. */
+  /** Says where the failure happened and what to do about it. */
   readonly message: string;
 }
 
@@ -123,16 +130,20 @@ export interface LogMember {
 
 /** Changes that an operator can request. Each is carried out completely or not at all. */
 export type MemberChange =
-  /** Adds a learner, which receives the log and does not vote. Its process may start afterwards. */
+  /**
+   * Adds a learner, which receives the log but does not vote. The learner's process does not have
+   * to be running yet.
+   */
   | {
       readonly kind: "add";
       /**
-       * If empty, the member is identified by its peer URLs and takes the name of its process.
-       * Members on 0.2.0 can read neither an empty name nor `becomesVoter`.
+       * If the name is empty, the member is identified by its peer URLs and takes the name that its
+       * process is started with. Members that run version 0.2.0 cannot read an empty name or
+       * `becomesVoter`.
        */
       readonly name: string;
       readonly peerUrls: readonly string[];
-      /** The leader promotes it once it has caught up. */
+      /** If set, the leader promotes the learner once the learner has caught up. */
       readonly becomesVoter?: true;
     }
   /**
@@ -147,7 +158,7 @@ export type ChangeRefusal =
   | "not-leader"
   | "no-quorum"
   | "overloaded"
-  /** Another change is in progress, or this leader is too new to know. Try again. */
+  /** Another change is in progress, or a new leader cannot rule that out yet. Retry later. */
   | "change-pending"
   /** The name is too long, or a peer URL is invalid. */
   | "bad-member"
@@ -196,38 +207,39 @@ export interface LogStatus {
   /** The term of the last entry. The log with the higher (term, index) is more up to date. */
   readonly lastTerm: Term;
   /**
-   * Bytes of log written since the newest durable snapshot. The host uses this to schedule
+   * Bytes of log written since the newest durable snapshot. The host uses this number to schedule
    * snapshots.
    */
   readonly bytesSinceSnapshot: number;
   readonly snapshotIndex: LogIndex;
-  /** A readable reason why the node may not vote yet. Absent if it may vote. */
+  /** A human-readable reason why the node may not vote yet. Absent if the node may vote. */
   readonly waitingFor?: string;
   readonly peers: readonly { readonly id: NodeId; readonly connected: boolean }[];
 }
 
 export interface ReplicatedLog {
   /**
-   * Starts the log: recovers from disk, restores the host, then joins the cluster. On success,
-   * `started` is called with null, after a `committed` call for each entry that this node knew to
-   * be committed when it stopped. Later entries follow as the cluster confirms them.
+   * Starts the log. It recovers from disk, restores the host's state, and then joins the cluster.
+   * The host receives a `committed` call for each entry that this node knew to be committed when it
+   * stopped. After that, `started` is called with null to report success. Later entries follow as
+   * the cluster confirms them.
    */
   start(host: LogHost, started: (failure: LogFailure | null) => void): void;
   /**
-   * Appends an entry on the leader. The log takes ownership of `payload` (1 byte … the entry
-   * limit). With `onlyInTerm`, the append is rejected unless this node is the leader in exactly
-   * that term.
+   * Appends an entry on the leader. The log takes ownership of `payload`, whose size must be
+   * between 1 byte and the entry limit. With `onlyInTerm`, the append is rejected unless this node
+   * is the leader in exactly that term.
    *
-   * `ok` is not yet a guarantee. The entry is committed when the host receives its index and term.
-   * It will never be committed once the host has received an entry of another term at `index`, or
-   * an entry of a later term at or before `index`.
+   * An `ok` result does not guarantee that the entry will be committed. The entry is committed when
+   * the host receives its index and term. The entry is lost for good if the host receives an entry
+   * of another term at `index`, or an entry of a later term at or before `index`.
    */
   append(payload: Uint8Array, onlyInTerm: Term | null): AppendOutcome;
   /**
-   * A linearizable read point, on any node. Calls `done(true)` after every entry that was committed
-   * anywhere before this call has been passed to the host. No `committed` call occurs between that
-   * point and the callback's return. `done(false)` means that no leader confirmed the read in time;
-   * retry or report the failure.
+   * Waits until a linearizable read is possible. This works on any node. Calls `done(true)` once
+   * the host has received every entry that was committed anywhere in the cluster before this call.
+   * No further `committed` call occurs until the callback returns. `done(false)` means that no
+   * leader confirmed the read in time, so the caller should retry or report the failure.
    */
   barrier(done: (confirmed: boolean) => void): void;
   /**
@@ -237,13 +249,13 @@ export interface ReplicatedLog {
    */
   confirmLeadership(done: (confirmedIn: Term | null) => void): void;
   leadership(): Leadership;
-  /** Retries an entry that `mayApply` has declined. */
+  /** Offers the host the entry that `mayApply` declined again. */
   resumeApplying?(): void;
   /**
    * Sends a request to `node`, which may be this node. Calls `done` with the response, or with null
-   * if the connection is down, breaks or times out. After null, the request may or may not have
-   * arrived. Requests arrive in the order sent, except that an urgent request does not wait behind
-   * data and may overtake others.
+   * if the connection is down, breaks or times out. A null result leaves it unknown whether the
+   * request arrived. Requests arrive in the order sent. The exception is an urgent request, which
+   * is not queued behind data and may overtake other requests.
    */
   request(
     node: NodeId,
@@ -268,6 +280,9 @@ export interface ReplicatedLog {
    */
   transferLeadership(to: NodeId | null, done: (outcome: TransferOutcome) => void): void;
   status(): LogStatus;
-  /** Transfers leadership if this node has it, closes connections and files, then calls `done`. */
+  /**
+   * Stops the log. Transfers leadership if this node is the leader, closes connections and files,
+   * and then calls `done`.
+   */
   stop(done: () => void): void;
 }

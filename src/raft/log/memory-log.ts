@@ -1,13 +1,15 @@
 /**
- * The part of the log that is in memory, and how far each step of its processing has come. Never
- * reads a disk. Entries dropped from the front exist in snapshots only; `baseIndex` and `baseTerm`
- * identify the entry just before the first one kept.
+ * The in-memory part of the log, and the indexes up to which it has been stored, committed and
+ * applied. This class never reads from disk. Entries that were dropped from the front exist only in
+ * snapshots. `baseIndex` and `baseTerm` identify the entry just before the first remaining entry.
  *
- *   baseIndex <= applied <= applying <= committed <= lastIndex   (applied may lag behind the
- *   base while a snapshot is being loaded), and submittedToStorage <= lastIndex.
+ *   baseIndex <= applied <= applying <= committed <= lastIndex
+ *   submittedToStorage <= lastIndex
  *
- * Each entry is stored with the total size of all entries up to it, so that every limit in bytes is
- * one subtraction.
+ * The one exception is that `applied` may be below `baseIndex` while a snapshot is being loaded.
+ *
+ * Each entry is stored with the cumulative size of the log up to that entry, so the size of any
+ * range of entries can be computed with one subtraction.
  */
 import { assert } from "../../base/assert.js";
 import { type LogIndex, logIndex, type Term, term } from "../../base/ids.js";

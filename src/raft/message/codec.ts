@@ -1,12 +1,14 @@
 /**
  * Encodes messages in a fixed, versioned, little-endian layout.
  *
- *   u8 version, u8 type, count from, count to, count term, then the fields of the type;
- *   a *count* is an integer below 2^53 in 8 bytes. In an append all entries' heads come first
- *   (count term, u8 kind, u32 payload length), then all payloads, so that payloads are passed on
- *   by reference and never copied here. Indices of entries follow from their order.
+ *   u8 version, u8 type, count from, count to, count term, then the fields of the type
  *
- * Called by peer links, and by the sender of a snapshot (which begins with a snapshot message).
+ * A *count* is an integer below 2^53, stored in 8 bytes. An append contains the headers of all
+ * entries (count term, u8 kind, u32 payload length), followed by all payloads. This layout lets the
+ * codec pass payloads by reference instead of copying them. The entries' indices are not encoded,
+ * because they follow from the order of the entries.
+ *
+ * Called by the peer links, and by snapshot transfers, which begin with a `snapshot` message.
  */
 import { assert, unreachable } from "../../base/assert.js";
 import { type LogIndex, logIndex, type NodeId, type Term, term } from "../../base/ids.js";

@@ -1,9 +1,10 @@
 /**
- * The leader's knowledge of one follower's log. Knows no messages and no other follower.
+ * What the leader knows about one follower's log. This file does not deal with messages or with
+ * other followers. A follower is in one of three states:
  *
- *   probe      one append at a time, until one is accepted
- *   replicate  appends are sent as they come, optimistically, within a window
- *   snapshot   nothing is sent; a snapshot is on its way
+ *   probe      The leader sends one append at a time, until the follower accepts an append.
+ *   replicate  The leader sends appends without waiting for replies, up to the size of a window.
+ *   snapshot   The leader sends no appends, because a snapshot is being transferred.
  */
 import { assert } from "../../base/assert.js";
 import { type LogIndex, logIndex, type NodeId } from "../../base/ids.js";

@@ -8,8 +8,8 @@ export function onAppend(core: Core, message: Append): void {
   const { previousIndex, entries } = message;
   const last = logIndex(previousIndex + entries.length);
   if (last <= log.committed) {
-    // The append starts before the commit index, so its previous entry may no longer be in memory.
-    // Committed entries always match the leader's log, so acknowledge the commit index.
+    // The append contains only entries that are already committed here. Its previous entry may no
+    // longer be in memory, but no check is needed, because committed entries always match.
     acknowledge(core, log.committed);
     return;
   }
