@@ -1,4 +1,7 @@
-/** Limits of the client API that tests can change. Others are in `LIMITS` of holdfast-protocol. */
+/**
+ * The limits of the client API that tests can override. The other limits are in `LIMITS` of
+ * holdfast-protocol.
+ */
 import { LIMITS } from "holdfast-protocol";
 import { SHARED_LIMITS } from "../base/limits.js";
 
@@ -15,7 +18,7 @@ export const API_LIMITS = {
   maxLeasesPerConnection: LIMITS.leasesPerMessage,
   /** Above this much unsent data, a connection's streams and requests are paused. */
   maxWatchBacklogBytes: 8 * MIB,
-  /** The maximum size of a connection's requests that are incomplete or queued. */
+  /** The maximum total size of the incomplete and queued requests on one connection. */
   maxBufferedRequestBytes: 64 * MIB,
   /** The maximum total size of the expensive calls that are queued. */
   maxQueuedCallBytes: 64 * MIB,

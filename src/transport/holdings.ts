@@ -1,16 +1,20 @@
 /**
- * Counts the bytes that the streams of one connection hold in memory, and evicts the largest
- * holders when the total exceeds a limit. Small calls, such as keep-alives, therefore never fail.
+ * Counts the bytes that the streams of one connection hold in memory. When the total exceeds a
+ * limit, the streams that hold the most are evicted. Small calls, such as keep-alives, therefore
+ * never fail because of the limit.
  */
 
-/** Smaller amounts are ignored to keep small calls fast. The number of calls has its own limit. */
+/**
+ * Amounts below this size are not counted, to keep small calls fast. That is safe because the
+ * number of calls has its own limit.
+ */
 const COUNTED_BYTES = 4 * 1024;
 
 export interface HoldingsOptions<Holder> {
   readonly limitBytes: number;
   /** If true, the largest holder is neither counted nor evicted, so it may have any size. */
   readonly sparesLargest: boolean;
-  /** Must release the holder's memory. */
+  /** Evicts a holder. The callback must release the holder's memory. */
   readonly evict: (holder: Holder) => void;
 }
 
@@ -23,7 +27,9 @@ export class Holdings<Holder> {
     this.#options = options;
   }
 
-  /** Records the current size of `holder`. If the size has grown, any holder may be evicted. */
+  /**
+   * Records the current size of `holder`. An increase may evict this holder or any other holder.
+   */
   set(holder: Holder, bytes: number): void {
     const counted = bytes < COUNTED_BYTES ? 0 : bytes;
     if (counted === 0 && this.#totalBytes === 0) return;

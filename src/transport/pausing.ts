@@ -1,6 +1,6 @@
 /**
- * Pauses a socket that Node's HTTP server reads. `socket.pause()` alone has no effect there,
- * because the server resumes the socket after every request that it has parsed.
+ * Pauses a socket that is owned by Node's HTTP server. `socket.pause()` alone has no effect on such
+ * a socket, because the server resumes the socket after parsing each request.
  */
 import type { Duplex } from "node:stream";
 import type { Pausable } from "./fairness/source.js";
@@ -25,8 +25,9 @@ export class PausableSocket implements Pausable {
   pause(): void {
     const socket = this.#socket;
     this.#isPaused = true;
-    // The native parser bypasses the stream, and only this event stops it. A paused stream that
-    // fills its buffer restarts the parser, and `pause()` would not emit the event again.
+    // The native parser bypasses the stream, and only the `pause` event stops the parser. The
+    // parser restarts when a paused stream fills its buffer. `pause()` does not emit the event on a
+    // stream that is already paused, so emit it directly.
     if (socket.isPaused()) socket.emit("pause");
     else socket.pause();
   }

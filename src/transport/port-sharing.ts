@@ -74,7 +74,8 @@ const ignore = (): void => {};
 
 function look(socket: Socket, silent: Cancel, choice: Choice): void {
   // An error without a listener would crash the process. This listener is never removed, because
-  // the socket has no other while it passes from one protocol's server to the next.
+  // the socket has no other error listener while it is handed from one protocol's server to
+  // another.
   socket.on("error", ignore);
   socket.once("close", silent);
   let held: Buffer = Buffer.alloc(0);
@@ -82,7 +83,8 @@ function look(socket: Socket, silent: Cancel, choice: Choice): void {
     const bytes = socket.read() as Buffer | null;
     if (bytes !== null) held = held.length === 0 ? bytes : Buffer.concat([held, bytes]);
     const isPreface = PREFACE.subarray(0, held.length).equals(held.subarray(0, PREFACE.length));
-    // An incomplete preface is not conclusive. If no bytes were read, the client has closed.
+    // A partial preface does not identify the protocol yet. If no bytes were read, the client has
+    // closed the connection.
     if (bytes !== null && isPreface && held.length < PREFACE.length) {
       socket.once("readable", read);
       return;

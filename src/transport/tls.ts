@@ -1,7 +1,7 @@
 /**
- * TLS handshakes on client ports. Node is configured to accept untrusted client certificates,
- * because it would otherwise close the connection without a reason. The API checks the result
- * instead, and rejects each request with an explanation.
+ * Performs TLS handshakes on client ports. Node is configured to accept untrusted client
+ * certificates, because it would otherwise close the connection without giving a reason. Instead,
+ * the API checks the verification result and rejects each request with an explanation.
  */
 import { constants } from "node:crypto";
 import type { Socket } from "node:net";
@@ -18,13 +18,14 @@ export interface ApiTls {
 
 const HANDSHAKE_WITHIN_MS = 10_000;
 /**
- * A handshake occupies the event loop for about a millisecond. After a restart all clients
- * reconnect at the same time, and Raft heartbeats must not wait for their handshakes.
+ * Limits handshakes, because each one occupies the event loop for about a millisecond. After a
+ * restart, all clients reconnect at the same time, and Raft heartbeats must not wait for the
+ * handshakes.
  */
 const HANDSHAKES_PER_ITERATION = 8;
 /**
- * Connections that must be replaced are closed over this time, so that clients do not reconnect all
- * at once.
+ * When connections must be replaced, they are closed gradually over this period, so that clients do
+ * not all reconnect at once.
  */
 const END_OVER_MS = 10_000;
 const DAY_MS = 86_400_000;
@@ -42,8 +43,8 @@ const withoutTickets = (certificates: SecureContextOptions): SecureContextOption
 /** The TLS configuration and connections of one listener. */
 export interface ClientTls extends TlsHandshakes {
   /**
-   * Replaces the certificates for future handshakes. If they are invalid, throws Node's error and
-   * changes nothing.
+   * Replaces the certificates for future handshakes. If the certificates are invalid, this method
+   * throws Node's error and changes nothing.
    */
   setCertificates(certificates: SecureContextOptions): void;
   /** Gradually closes the current connections, so that their clients reconnect. */
@@ -63,11 +64,12 @@ export class TlsAcceptor implements ClientTls {
       // Proxies written in Go offer both protocols, and can forward gRPC only over HTTP/2.
       ALPNProtocols: ["h2", "http/1.1"],
       handshakeTimeout: HANDSHAKE_WITHIN_MS,
-      // Browsers prompt the user for a certificate, so one is requested only if required.
+      // Request a client certificate only if it is required, because the request makes browsers
+      // prompt the user.
       requestCert: requiresClientCertificate,
       rejectUnauthorized: false,
     });
-    // Node reports a failed handshake and leaves its connection open.
+    // Node reports a failed handshake but leaves the connection open, so close it here.
     this.#server.on("tlsClientError", (_error, socket) => socket.destroy());
     this.#server.on("secureConnection", socket => {
       this.#open.add(socket);
@@ -84,8 +86,8 @@ export class TlsAcceptor implements ClientTls {
   accept(socket: Socket): void {
     // Nothing else listens for errors while the socket is queued.
     socket.on("error", () => {});
-    // The HTTP server allows half-open sockets, so a client that disconnected during its handshake
-    // would otherwise remain until the timeout.
+    // The HTTP server allows half-open sockets. Without this line, the socket of a client that
+    // disconnects during the handshake would stay open until the timeout.
     socket.allowHalfOpen = false;
     this.#waiting.push(socket);
     if (this.#waiting.length === 1) setImmediate(() => this.#next());
@@ -103,7 +105,10 @@ export class TlsAcceptor implements ClientTls {
     }
   }
 
-  /** Node checks the dates of a client's certificate only in the handshake. */
+  /**
+   * Closes the connection when the client's certificate expires. Node checks the validity period
+   * only during the handshake.
+   */
   #endAtExpiry(socket: TLSSocket): void {
     const { valid_to: end } = socket.getPeerCertificate();
     if (end === undefined) return;
@@ -132,7 +137,10 @@ export class TlsAcceptor implements ClientTls {
 
 const carriers = new WeakMap<Socket, Socket>();
 
-/** Gives an in-process connection the TLS identity of the connection that carries its requests. */
+/**
+ * Makes an in-process connection inherit the TLS identity of `carrier`, the client's real
+ * connection.
+ */
 export const carriedBy = (socket: Socket, carrier: Socket): void =>
   void carriers.set(socket, carrier);
 
@@ -148,7 +156,10 @@ export interface ClientCertificate {
 
 type Encrypted = TLSSocket | { readonly secured: ClientCertificate };
 
-/** A socket thread's connection has `secured` set after its TLS handshake. */
+/**
+ * A connection from a socket thread is encrypted if its `secured` property is set, which happens
+ * after the TLS handshake.
+ */
 const isEncrypted = (socket: object): socket is Encrypted =>
   socket instanceof TLSSocket || ("secured" in socket && socket.secured !== null);
 
@@ -158,7 +169,7 @@ export function certificateOf(socket: Encrypted): ClientCertificate {
   const name: unknown = raw === undefined ? undefined : subject?.CN;
   return {
     authorized: socket.authorized,
-    // Node has OpenSSL's code here, although its types declare an Error.
+    // At run time this property is an OpenSSL error code, although Node's types declare an Error.
     authorizationError: String(socket.authorizationError),
     hasCertificate: raw !== undefined,
     name: typeof name === "string" ? name : null,
@@ -175,8 +186,9 @@ export function clientCertificate(given: Socket): ClientCertificate | null {
 export const usesTls = (socket: Socket): boolean => isEncrypted(carriers.get(socket) ?? socket);
 
 /**
- * Returns the user name in a client's certificate, which is its common name, as in etcd. Returns
- * undefined unless a trusted CA signed the certificate and it has exactly one common name.
+ * Returns the user name in a client's certificate. As in etcd, the user name is the common name.
+ * Returns undefined unless the certificate is signed by a trusted CA and has exactly one common
+ * name.
  */
 export function certificateName(socket: Socket): string | undefined {
   const certificate = clientCertificate(socket);

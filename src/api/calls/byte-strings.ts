@@ -34,13 +34,13 @@ const BEYOND_ASCII = /[^\u0000-\u007f]/;
 
 type Fields = Record<string, unknown>;
 
-/** True for strings that are the same as text and as bytes. */
+/** Whether `text` is pure ASCII, in which case it is identical to its byte string. */
 const isAscii = (text: string): boolean => !BEYOND_ASCII.test(text);
 
 const bytesOf = (array: Uint8Array): string =>
   Buffer.from(array.buffer, array.byteOffset, array.byteLength).toString("latin1");
 
-/** Marks a value that belongs in the field of the same name with the suffix `Base64`. */
+/** Marks a value that must be sent in base64, in a field whose name has the suffix `Base64`. */
 class InBase64 {
   readonly spelled: string | readonly string[];
   constructor(spelled: string | readonly string[]) {
@@ -55,7 +55,7 @@ function fromBase64(field: string, value: string): string {
   return Buffer.from(value, "base64").toString("latin1");
 }
 
-/** The byte field that a field named `…Base64` stands for, or null. */
+/** Maps a name such as `keyBase64` to its byte field (`key`). Returns null for other names. */
 function plainOf(field: string): string | null {
   if (!field.endsWith(BASE64_SUFFIX)) return null;
   const plain = field.slice(0, -BASE64_SUFFIX.length);
@@ -72,7 +72,10 @@ function moveField(params: Fields, from: string, to: string, value: unknown): vo
 /** The approximate size of a value's name and type, counted in addition to its content. */
 const VALUE_BYTES = 16;
 
-/** One codec is shared by all connections that use the same encoding. */
+/**
+ * Converts fields between their wire form and byte strings. All connections that use the same
+ * encoding share one codec.
+ */
 export class FieldCodec {
   readonly #bytes: Bytes;
   readonly #json: boolean;

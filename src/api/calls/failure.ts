@@ -1,6 +1,6 @@
 /**
- * Converts failures to the errors that clients receive, which include the properties from the error
- * table and a request id that also appears in the node's log.
+ * Converts failures to the errors that clients receive. Each error includes the properties from the
+ * error table, and a request id that also appears in the node's log.
  */
 import { ERRORS, type ErrorCode, type WireError } from "holdfast-protocol";
 import type { Failure } from "../../replica/coordinator/index.js";
@@ -33,7 +33,10 @@ export function wireError(failure: Failure, requestId: string, codec: FieldCodec
   return { ...error, details: codec.encode(failure.details) };
 }
 
-/** The failure for a read whose client is not reading. A read can be rejected even after it ran. */
+/**
+ * The failure for a read request from a client that is not consuming its responses. A read changes
+ * nothing, so it can be rejected even after it has run.
+ */
 export const responsesUnread = (limitBytes: number): Failure => ({
   code: "TOO_MANY_REQUESTS",
   message: `limit of ${limitBytes} bytes of unread responses reached; read the responses or request less data`,

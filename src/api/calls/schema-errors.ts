@@ -31,7 +31,7 @@ interface Schema {
 type Definitions = Readonly<Record<string, Schema>>;
 const MAX_DEPTH = 32;
 
-/** The first problem of `value`, or null when there is none. */
+/** Returns the first validation failure of `value`, or null if `value` is valid. */
 export function explainInvalid(schema: object, value: unknown): Failure | null {
   const root = schema as Schema;
   return problem(root, value, "", root.$defs ?? {}, 0);
@@ -94,7 +94,7 @@ function stringProblem(schema: Schema, value: unknown, path: string): Failure | 
   return null;
 }
 
-/** The field's name determines the error code. */
+/** Creates the failure for a string that is too long. The field's name selects the error code. */
 function tooLong(path: string, limitBytes: number): Failure {
   const field = path.replace(/\[\d+\]$/, "").slice(path.lastIndexOf(".") + 1);
   const message = `${path} is longer than ${limitBytes} bytes`;
@@ -163,7 +163,7 @@ function patterned(schema: Schema, field: string): Schema | undefined {
   return undefined;
 }
 
-/** Suggests a similar field that the request does not already contain. */
+/** Reports an unknown field, and suggests a similar name that the request does not use yet. */
 function unknownField(
   path: string,
   field: string,
@@ -182,7 +182,7 @@ function unknownField(
   return failure("UNKNOWN_FIELD", `unknown field ${shown}; ${hint}`, details);
 }
 
-/** For a union, reports the problem of the form that the value most resembles. */
+/** Explains a union mismatch by checking the value against the variant that it most resembles. */
 function anyProblem(
   forms: readonly Schema[],
   value: unknown,
@@ -214,8 +214,9 @@ function anyProblem(
 }
 
 /**
- * Handles unions whose forms each have a single field, like the steps of a transaction. That field
- * selects the form, so an unknown field and a second field each get a specific message.
+ * Handles unions in which each variant has a single field, such as the steps of a transaction. The
+ * field's name selects the variant. An unknown field and an extra field each get a specific
+ * message.
  */
 function tagProblem(
   forms: readonly Schema[],
@@ -236,7 +237,8 @@ function tagProblem(
   const unknown = fields.find(field => !Object.hasOwn(tags, field));
   if (unknown !== undefined) {
     const found = unknownField(`${path}.${unknown}`, unknown, { properties: tags }, {});
-    // Lists the fields instead of suggesting one, because `nack` is not a misspelling of `ack`.
+    // List all valid fields instead of suggesting the closest name. A suggestion could mislead,
+    // because `nack` is not a misspelling of `ack`.
     const known = Object.keys(tags).join(", ");
     return { ...found, message: `unknown field ${path}.${unknown}; valid fields: ${known}` };
   }
@@ -247,8 +249,8 @@ function tagProblem(
 }
 
 /**
- * Scores how closely `value` resembles `form`. A matching tag counts most, and unknown fields lower
- * the score. Ties go to the form with fewer missing fields.
+ * Scores how closely `value` resembles the union variant `form`. A matching tag counts most, and
+ * unknown fields lower the score. In a tie, the variant with fewer missing fields wins.
  */
 function likeness(form: Schema, value: unknown): number {
   const { properties, required = [] } = form;

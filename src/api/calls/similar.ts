@@ -26,8 +26,8 @@ function distance(left: string, right: string): number {
 const plain = (name: string): string => name.toLowerCase().replace(/[^a-z0-9]/g, "");
 
 /**
- * Returns the name that `wrong` is probably a misspelling of, or null if none is similar. Long
- * input is truncated to bound the running time.
+ * Returns the name that is most likely the correct spelling of `wrong`, or null if no name is
+ * similar. Long input is truncated to bound the running time.
  */
 export function nearest(wrong: string, names: Iterable<string>): string | null {
   const asked = plain(wrong.slice(0, 64));

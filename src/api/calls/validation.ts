@@ -1,6 +1,6 @@
 /**
- * Validates the parameters of operations. Each check is compiled on first use, which takes 1 to 10
- * ms, because compiling all of them would account for an eighth of the node's startup time.
+ * Validates the parameters of operations. Each validator is compiled on first use, which takes 1 to
+ * 10 ms. Compiling all validators up front would account for an eighth of the node's startup time.
  */
 import {
   OPERATION_KINDS,
@@ -17,11 +17,11 @@ import { nearest } from "./similar.js";
 
 export type Params = Record<string, unknown>;
 
-/** One operation with its check. */
+/** An operation together with the validator for its parameters. */
 export interface CheckedOperation {
   readonly name: OperationName;
   readonly kind: OperationKind;
-  /** Returns null if `params` are valid. Their strings must already be byte strings. */
+  /** Returns null if `params` are valid. All strings in `params` must already be byte strings. */
   readonly check: (params: Params) => Failure | null;
 }
 

@@ -6,13 +6,13 @@ import type { Socket } from "node:net";
 import type { Failure } from "../../replica/coordinator/index.js";
 import { clientCertificate, usesTls } from "../../transport/tls.js";
 
-/** What a listener requires of its connections. */
+/** The requirements that a connection must meet before a listener serves it. */
 export interface ConnectionRules {
   readonly requiresTls: boolean;
   readonly requiresClientCertificate: boolean;
 }
 
-/** Returns the error for all requests on the connection, or null if they are served. */
+/** Returns the error that every request on this connection gets, or null if it is accepted. */
 export function tlsRejection(
   socket: Socket,
   { requiresTls, requiresClientCertificate }: ConnectionRules,
@@ -29,7 +29,10 @@ export function tlsRejection(
 export const isLocal = ({ remoteAddress = "" }: Socket): boolean =>
   /^(?:::ffff:)?127\.|^::1$/.test(remoteAddress);
 
-/** The error for remote clients of a port that requires access control, while that is disabled. */
+/**
+ * The error that remote clients get if a port requires access control but access control is
+ * disabled.
+ */
 export const ACCESS_CONTROL_OFF: Failure = {
   code: "NOT_AUTHENTICATED",
   message:

@@ -1,7 +1,7 @@
 /**
  * Serves `GET /v1/backup`, which returns the whole state as a file and works on any node. To avoid
- * delaying other requests, the file is sent in small pieces with a pause after each, and only as
- * fast as the client reads it.
+ * delaying other requests, the file is sent in small pieces with a pause after each piece. It is
+ * never sent faster than the client reads it.
  */
 import type { ServerResponse } from "node:http";
 import { crc32 } from "node:zlib";
@@ -18,10 +18,10 @@ import type { InFlightRequests } from "./in-flight.js";
 import { queryOf } from "./path.js";
 import { answering, sendFailure } from "./unary-calls.js";
 
-/** Encoding one piece blocks the event loop for about half a millisecond. */
+/** The size of each piece. Encoding a piece blocks the event loop for about half a millisecond. */
 const PIECE_BYTES = 65_536;
 const PAUSE_MS = 2;
-/** Each backup retains the data that is overwritten while it runs. */
+/** Backups are limited because each running backup keeps overwritten data in memory. */
 const MAX_CONCURRENT_BACKUPS = 2;
 
 export function addBackup(
@@ -48,7 +48,8 @@ export function addBackup(
       });
       coordinator.copyState(isLocal, copied =>
         run(() => {
-          // The copy contains all keys, so permissions are checked again as of the copied state.
+          // The copy contains all keys, so check the caller's permissions again at the time of the
+          // copy.
           const refused = refusal();
           if (refused !== null) return sendFailure(context, reply, refused);
           if ("code" in copied) return sendFailure(context, reply, copied);
@@ -65,7 +66,8 @@ export function addBackup(
     };
     identify(context, request, () =>
       run(() => {
-        // The permission may just have been granted through another node, so catch up first.
+        // The permission may have just been granted through another node. Catch up with the leader
+        // before rejecting the request.
         if (refusal() !== null && !isLocal) coordinator.probe(() => run(begin));
         else begin();
       }),
@@ -125,7 +127,7 @@ class BackupStream {
     this.#cancel();
   }
 
-  /** Writes a piece, and schedules the next one for a short time after this one has been sent. */
+  /** Writes a piece of the file. The next piece is scheduled shortly after the write completes. */
   #write(part: Uint8Array): void {
     const { clock } = this.#context;
     this.#cancel = clock.after(STALLED_AFTER_MS, () => void this.#response.destroy());

@@ -1,7 +1,7 @@
 /**
- * Checks the Origin and Host headers. Requests from web pages of foreign origins are rejected, as
- * are host names that merely resolve to this node (DNS rebinding). Clients other than browsers send
- * no Origin, so only the host check applies to them.
+ * Checks the Origin and Host headers. Requests from web pages of foreign origins are rejected. Host
+ * names that are not on the allowlist are also rejected, to prevent DNS rebinding. Clients other
+ * than browsers send no Origin, so only the Host check applies to those clients.
  */
 
 import type { IncomingHttpHeaders } from "node:http";
@@ -19,8 +19,9 @@ export interface AllowedCallers {
 }
 
 /**
- * Whether the request comes from a browser. Browsers omit `Origin` for images, links and
- * same-origin GETs, and omit `Sec-Fetch-Mode` for remote requests without TLS.
+ * Whether the request comes from a browser. Neither header is enough on its own: browsers omit
+ * `Origin` for images, links and same-origin GETs, and they omit `Sec-Fetch-Mode` for remote
+ * requests without TLS.
  */
 export const isFromBrowser = (headers: IncomingHttpHeaders): boolean =>
   headers.origin !== undefined ||
@@ -46,7 +47,7 @@ const isOwnPage = (origin: string, host: string | undefined): boolean =>
   host !== undefined &&
   /^https?:\/\/(.+)$/i.exec(origin)?.[1]?.toLowerCase() === host.toLowerCase();
 
-/** Returns the origins of the members' web UIs. `127.0.0.1` is also allowed as `localhost`. */
+/** Returns the origins of the members' web UIs. For `127.0.0.1`, `localhost` is included too. */
 export const memberOrigins = (urls: readonly string[]): string[] => [
   ...new Set(
     urls.flatMap(url => {
@@ -74,8 +75,8 @@ export class Callers {
   }
 
   /**
-   * Returns null if the request is accepted. HTTP/1.0 requests may lack a Host header, but browsers
-   * always send one.
+   * Returns null if the request is accepted. An HTTP/1.0 request may lack a Host header, which is
+   * safe because browsers always send the header.
    */
   refusal(headers: IncomingHttpHeaders): Failure | null {
     const { host, origin } = headers;

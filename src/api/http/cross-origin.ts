@@ -1,7 +1,7 @@
 /** Headers that allow pages of other origins to read a response (CORS). */
 import type { FastifyReply } from "fastify";
 
-/** The response headers that are exposed in addition to the CORS-safelisted ones. */
+/** The response headers that scripts may read, in addition to the CORS-safelisted headers. */
 const READABLE = [
   "ETag",
   "Location",
@@ -40,8 +40,8 @@ export function preflight(reply: FastifyReply): void {
 }
 
 /**
- * Extracts the Origin from the raw bytes of a request that Node could not parse, for example
- * because its headers were too long. Returns undefined if there is none.
+ * Extracts the Origin header from the raw bytes of a request that Node could not parse, for example
+ * because its headers were too long. Returns undefined if the header is absent.
  */
 export const originIn = (received: unknown): string | undefined =>
   Buffer.isBuffer(received)

@@ -11,7 +11,7 @@ import { COMMON_ERRORS, OPERATIONS, WRITE_ERRORS } from "holdfast-protocol/schem
 
 type Json = Record<string, unknown>;
 
-/** Whether a retry with the same `Idempotency-Key` gets the first response again. */
+/** Whether a retry with the same `Idempotency-Key` receives the stored original response. */
 export const keepsAnswers = (name: OperationName): boolean =>
   OPERATION_KINDS[name] === "write" && !isDoneAnew(name);
 
@@ -40,7 +40,7 @@ export const errorContent = {
   "application/json": { schema: { $ref: "#/components/schemas/Error" } },
 };
 
-/** Lists all errors that an operation can return over HTTP. `more` adds errors of one route. */
+/** Lists all errors that an operation can return over HTTP. `more` adds route-specific errors. */
 export function errorResponses(name: OperationName, more: readonly ErrorCode[] = []): Json {
   const write = keepsAnswers(name) ? WRITE_ERRORS : [];
   const { errors } = OPERATIONS[name];

@@ -8,7 +8,8 @@ import { sourceOf } from "./socket.js";
 const callers = new WeakMap<FastifyRequest, Caller>();
 
 /**
- * Calls `next` when the caller is known, usually synchronously. The result is cached per request.
+ * Identifies the caller and then calls `next`, usually synchronously. The result is cached for the
+ * request.
  */
 export function identify(
   { coordinator }: Pick<ApiContext, "coordinator">,

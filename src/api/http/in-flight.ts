@@ -3,11 +3,13 @@
  * When a client disconnects, Node notifies only the first response on the connection. This class
  * also notifies the responses to pipelined requests.
  *
- * The unsent responses of a connection are bounded. Node stops reading from a client that does not
- * read, but still handles the requests that it has already parsed. Above the limit, reads are
- * rejected (unary-calls.ts), and above twice the limit, the connection is closed. Event streams
- * have their own limit (backlog.ts). Pipelined requests are limited in number and size, because
- * each stays in memory until its response has been sent.
+ * The unsent response data of each connection is limited. Node stops reading from a client that
+ * does not consume its responses, but Node still handles the requests that it has already parsed.
+ * Above the limit, read requests are rejected (unary-calls.ts). Above twice the limit, the
+ * connection is closed. Event streams have a separate limit (backlog.ts).
+ *
+ * Pipelined requests are limited in number and size, because each request stays in memory until its
+ * response has been sent.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -22,7 +24,9 @@ export interface InFlightLimits {
   readonly maxRequestBytes: number;
 }
 
-/** Smaller responses are not counted, because their number is already limited. */
+/**
+ * Responses below this size are not counted, because the number of responses is already limited.
+ */
 const COUNTED_BYTES = 1_024;
 /** The memory overhead of a string. */
 const STRING_BYTES = 32;
@@ -39,7 +43,7 @@ interface Pipeline {
   readonly responses: Set<ServerResponse>;
   /** The size of the responses that are ready but not yet sent. */
   unsentBytes: number;
-  /** The size of the requests that arrived behind an unanswered request. */
+  /** The total size of the pipelined requests that arrived while an earlier one was unanswered. */
   requestBytes: number;
   whenIdle: (() => void) | null;
 }
@@ -72,7 +76,7 @@ export class InFlightRequests {
     return this.#stopping;
   }
 
-  /** Accepts no further requests; resolves when all accepted ones are complete. */
+  /** Stops accepting requests, and resolves when all accepted requests are complete. */
   async stop(): Promise<void> {
     this.#stopping = true;
     if (this.size === 0) return;
@@ -81,12 +85,14 @@ export class InFlightRequests {
     });
   }
 
-  /** False if the response was sent, or the client has disconnected. */
+  /**
+   * Whether the response is pending. False once it has been sent or the client has disconnected.
+   */
   has(response: ServerResponse): boolean {
     return this.#pending.has(response);
   }
 
-  /** Starts tracking the request and returns null, or returns the failure for an exceeded limit. */
+  /** Starts tracking the request. Returns a failure if a limit is exceeded, and otherwise null. */
   begin(request: IncomingMessage, response: ServerResponse): Failure | null {
     const { socket } = request;
     const { maxPendingPerConnection: limit, maxBufferedRequestBytes: limitBytes } = this.#limits;
@@ -103,33 +109,41 @@ export class InFlightRequests {
     return null;
   }
 
-  /** Counts all or part of a response body that is ready to be sent. */
+  /** Adds all or part of a response body to the connection's count of unsent bytes. */
   given(response: ServerResponse, bytes: number): void {
     const pending = bytes < COUNTED_BYTES ? undefined : this.#pending.get(response);
     if (pending === undefined) return;
     const { pipeline } = pending;
     pending.bytes += bytes;
     pipeline.unsentBytes += bytes;
-    // A single large response does not mean that the client is slow, so it may have any size.
+    // A single large response does not indicate a slow client, so it is exempt from the limit.
     const isAlone = pipeline.unsentBytes === pending.bytes;
     if (pipeline.unsentBytes > 2 * this.#limits.maxConnectionBacklogBytes && !isAlone)
       this.#cut(pipeline);
   }
 
-  /** Whether the response's connection has so much unsent data that reads are rejected. */
+  /**
+   * Whether the response's connection has so much unsent data that read requests must be rejected.
+   */
   isUnread(response: ServerResponse): boolean {
     const unsentBytes = this.#pending.get(response)?.pipeline.unsentBytes ?? 0;
     return unsentBytes > this.#limits.maxConnectionBacklogBytes;
   }
 
-  /** Calls back once the response is sent or the client has disconnected, possibly immediately. */
+  /**
+   * Runs `callback` when the response has been sent or the client has disconnected. If that has
+   * already happened, `callback` runs immediately.
+   */
   whenOver(response: ServerResponse, callback: () => void): void {
     const pending = this.#pending.get(response);
     if (pending === undefined) callback();
     else pending.callbacks.push(callback);
   }
 
-  /** Calls back when all requests on the connection are answered, unless it closes first. */
+  /**
+   * Runs `callback` when all requests on the connection have been answered. The callback does not
+   * run if the connection closes first.
+   */
   whenIdle({ socket }: IncomingMessage, callback: () => void): void {
     const pipeline = this.#on(socket);
     if (pipeline.responses.size === 0) callback();
@@ -139,7 +153,7 @@ export class InFlightRequests {
       };
   }
 
-  /** A body of unknown length is counted at the maximum size. */
+  /** Estimates a request's size. A body of unknown length is assumed to have the maximum size. */
   #bytesOf({ url = "", headers, rawHeaders }: IncomingMessage): number {
     const { maxRequestBytes } = this.#limits;
     const isChunked = headers["transfer-encoding"] !== undefined;
@@ -164,7 +178,10 @@ export class InFlightRequests {
     return pipeline;
   }
 
-  /** Finishes the requests now, so that no more output is produced before the `close` event. */
+  /**
+   * Closes the connection and marks its requests as finished right away, so that they produce no
+   * more output while the `close` event is pending.
+   */
   #cut(pipeline: Pipeline): void {
     pipeline.socket.destroy();
     this.#end(pipeline);

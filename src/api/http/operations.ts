@@ -1,4 +1,7 @@
-/** `POST /v1/<group>/<verb>` for every operation, and `GET …?name=` for reads other than `kv`. */
+/**
+ * Adds the route `POST /v1/<group>/<verb>` for every operation. Reads outside the `kv` group also
+ * get a route of the form `GET …?name=`.
+ */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { OPERATION_NAMES, OPERATION_TABLE, type OperationName } from "holdfast-protocol";
 import { RequestError } from "../calls/failure.js";
@@ -12,7 +15,7 @@ import { beginCall, jsonParams, sendJson, type UnaryCalls } from "./unary-calls.
 /** The path of an operation. */
 export const operationPath = (name: OperationName): string => `/v1/${name.replace(".", "/")}`;
 
-/** Whether the operation has a `GET` route as well. */
+/** Whether the operation has a `GET` route in addition to its `POST` route. */
 export const answersGet = (name: OperationName): boolean => OPERATION_TABLE[name].route === "get";
 
 export function addOperations(
@@ -42,7 +45,7 @@ export function addOperations(
     });
     if (answersGet(name))
       app.route({
-        // HEAD is useless for a stream.
+        // Streams do not support HEAD, because a stream without a body is useless.
         method: isStream(name) ? "GET" : ["GET", "HEAD"],
         url: operationPath(name),
         handler: (request, reply) => {

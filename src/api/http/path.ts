@@ -12,8 +12,9 @@ const refuse = (parameter: string, message: string): RequestError =>
   new RequestError({ code: "INVALID_PARAMETER", message, details: { parameter } });
 
 /**
- * Removes the scheme and authority from an absolute URL, as sent by clients of proxies (RFC 9112,
- * section 3.2.2). Only the Host header decides whether the request is accepted.
+ * Removes the scheme and authority from an absolute URL, which clients send when they talk to a
+ * proxy (RFC 9112, section 3.2.2). The authority is ignored: only the Host header decides whether
+ * the request is accepted.
  */
 const originForm = (url: string): string => {
   if (url.startsWith("/")) return url;
@@ -29,7 +30,7 @@ export const pathOf = (originalUrl: string): string => {
   return end < 0 ? url : url.slice(0, end);
 };
 
-/** The route of all keys of etcd's v2 API. */
+/** The single route that serves all keys of etcd's v2 API. */
 export const V2_KEYS_ROUTE = "/v2/keys";
 /** The directory of discovery tokens. */
 const REGISTRY = "/_etcd/registry";
@@ -45,7 +46,10 @@ export function v2PathOf(originalUrl: string): string | null {
   return isKey ? path.slice(V2_KEYS_ROUTE.length) : null;
 }
 
-/** etcd's JSON gateway used these prefixes before 3.4. Separate routes would slow down startup. */
+/**
+ * The prefixes that etcd's JSON gateway used before version 3.4. They are rewritten to `/v3/`,
+ * because registering separate routes would slow down startup.
+ */
 const OLDER_GATEWAY = /^\/v3(?:alpha|beta)\//;
 
 /** Rewrites a URL for the router. A POST addresses a key only if its path ends in a slash. */
@@ -85,9 +89,11 @@ function decodeBytes(text: string, what: string): string {
 const DOT_SEGMENT = /(?:^|\/)\.{1,2}(?:\/|$)/;
 
 /**
- * Percent-encodes a byte string for use in a path, keeping slashes. Clients resolve the segments
- * `.` and `..`, even as `%2E`, before they send a path, so `jobs/../other` would become `other`.
- * The slashes of a key with such a segment are therefore encoded as `%2F`.
+ * Percent-encodes a byte string for use in a path. Slashes are normally left as they are.
+ *
+ * Keys with a `.` or `..` segment are an exception. Clients resolve such segments before they send
+ * a path, even if the dots are encoded as `%2E`, so `jobs/../other` would become `other`. To
+ * prevent that, the slashes in such keys are encoded as `%2F`.
  */
 export const encodeBytes = (bytes: string): string => {
   const path = bytes.replace(

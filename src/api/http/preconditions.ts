@@ -10,8 +10,9 @@ import type { Params } from "../calls/validation.js";
 export type Form = "json" | "raw";
 
 /**
- * The two forms need different tags, or a cache that holds one form would apply a 304 to the other.
- * The raw form's tag has a leading zero, so it still parses to the revision.
+ * Returns the entity tag for a revision. The JSON and raw forms need different tags. Otherwise, a
+ * cache could receive a 304 and then serve the wrong form. The raw form's tag has a leading zero,
+ * so it differs from the JSON tag but parses to the same revision.
  */
 export const etagOf = (revision: number, form: Form = "json"): string =>
   form === "json" ? `"${revision}"` : `"0${revision}"`;
@@ -86,13 +87,13 @@ export function withPreconditions(headers: Conditions, params: Params, revision:
   if (revisions === "*") return { ...params, prevExist: true };
   if (revisions.length === 0)
     throw failed(`If-Match contains no revision: ${match?.slice(0, 80)}`, { revision });
-  // A key's revision only grows, so only the newest of several revisions can be current.
+  // A key's revision only increases, so only the highest of the listed revisions can be current.
   return { ...params, prevRevision: Math.max(...revisions) };
 }
 
 /**
- * Whether a read of `record` in this form gets status 304. Throws if `If-Match` does not match.
- * `revision` is the node's current revision.
+ * Whether a read of `record` in the given form should get status 304. Throws if `If-Match` does not
+ * match. `revision` is the node's current revision.
  */
 export function isNotModified(
   headers: Conditions,

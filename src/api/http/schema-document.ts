@@ -12,7 +12,7 @@ const isBytes = (schema: unknown): boolean =>
   isObject(schema) &&
   (schema["x-holdfast"] === "bytes" || (schema["type"] === "array" && isBytes(schema["items"])));
 
-/** A parameter's schema, for use in a query. */
+/** Converts a parameter's schema to plain JSON Schema, for use as a query parameter. */
 export const jsonSchema = (schema: unknown): Json => walk(schema, name => name) as Json;
 
 function walk(schema: unknown, refTo: (name: string) => string): unknown {
@@ -22,7 +22,7 @@ function walk(schema: unknown, refTo: (name: string) => string): unknown {
   for (const [field, value] of Object.entries(schema)) {
     if (field === "$id" || field === "x-holdfast") continue;
     if (field === "$ref" && typeof value === "string") copy[field] = refTo(value);
-    // Lengths count bytes, not characters.
+    // Omit `maxLength`, because the node counts bytes whereas JSON Schema counts characters.
     else if (field === "maxLength" && isBytes(schema)) continue;
     else copy[field] = walk(value, refTo);
   }
@@ -33,7 +33,7 @@ function walk(schema: unknown, refTo: (name: string) => string): unknown {
   return isObject(copy["patternProperties"]) ? asMap(copy) : withEnum(copy);
 }
 
-/** Rewrites `patternProperties` in the form that generators turn into a map. */
+/** Rewrites `patternProperties` so that client generators produce a map type. */
 function asMap({ patternProperties, ...rest }: Json): Json {
   const [[pattern, values] = ["", {}]] = Object.entries(patternProperties as Json);
   return { ...rest, propertyNames: { pattern }, additionalProperties: values };
@@ -62,9 +62,9 @@ function withBase64(copy: Json, properties: Json): Json {
 }
 
 /**
- * Lists the cases that violate "exactly one of the two fields is present". The rule is expressed
- * with `not`, which generators ignore. For `allOf` or `oneOf` next to `properties`, some generators
- * produce types without fields.
+ * Lists the cases that violate the rule "exactly one of `name` and its base64 variant is present".
+ * The rule is expressed with `not`, because client generators ignore that keyword. If `allOf` or
+ * `oneOf` appears next to `properties`, some generators produce types without fields.
  */
 function notEither(name: string): Json[] {
   const either = { anyOf: [{ required: [name] }, { required: [`${name}Base64`] }] };
@@ -78,20 +78,21 @@ const base64Of = (schema: unknown): Json =>
 
 const refOf = (name: string): string => `#/components/schemas/${name}`;
 
-/** The named schemas of a document. They refer to nested objects instead of containing them. */
+/** The named schemas of an OpenAPI document. Nested objects are referenced instead of inlined. */
 export class SchemaComponents {
   readonly schemas: Record<string, Json> = {};
   /** Maps the content of a nested object to its name, so that equal objects share a component. */
   readonly #known = new Map<string, string>();
 
-  /** Adds a schema of the registry, and its parts as `<name>.<part>`. */
+  /** Adds a schema from the registry as `name`. Its nested objects are added as `<name>.<part>`. */
   add(name: string, schema: unknown): void {
     const definitions = isObject(schema) ? schema["$defs"] : undefined;
     if (!isObject(schema) || !isObject(definitions)) {
       this.schemas[name] = this.#parts(walk(schema, refOf) as Json, name);
       return;
     }
-    // The schema refers to one of its own definitions, which may refer to each other.
+    // The schema is a reference to one of its own definitions, and that definition gets `name`. The
+    // definitions may also refer to each other.
     const nameOf = (one: string): string => (one === schema["$ref"] ? name : `${name}.${one}`);
     for (const [one, definition] of Object.entries(definitions)) {
       const json = walk(definition, inner => refOf(nameOf(inner))) as Json;
@@ -130,7 +131,7 @@ export class SchemaComponents {
   }
 }
 
-/** Names a form by its first field that the others lack, or by its number. */
+/** Names a union variant after its first distinctive field, or else after its position. */
 function formName(forms: readonly unknown[], at: number): string {
   const fieldsOf = (form: unknown): string[] =>
     isObject(form) && isObject(form["properties"]) ? Object.keys(form["properties"]) : [];

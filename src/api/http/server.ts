@@ -35,10 +35,14 @@ import { UPGRADE_OPTIONS } from "./upgrades.js";
 import { isVisit, showWebUi } from "./web-ui.js";
 
 export interface ServerTimes {
-  /** The time limit for the request line and headers, from the connection or the first byte. */
+  /**
+   * The time limit for receiving the request line and headers. It starts when the connection is
+   * opened or when the request's first byte arrives.
+   */
   readonly headersTimeoutMs: number;
   /**
-   * The time limit for the whole request with its body. Does not include the wait for the response.
+   * The time limit for receiving the whole request, including its body. It does not include the
+   * time spent waiting for the response.
    */
   readonly requestTimeoutMs: number;
   /** How long an idle connection is kept for the next request. */
@@ -50,18 +54,18 @@ export interface ServerTimes {
 export const SERVER_TIMES: ServerTimes = {
   headersTimeoutMs: 10_000,
   requestTimeoutMs: 60_000,
-  // Load balancers keep idle connections for up to 600 s. With a shorter timeout, they could reuse
-  // a connection that is being closed.
+  // Load balancers keep idle connections for up to 600 s. If this timeout were shorter, a load
+  // balancer could reuse a connection that the node is closing.
   keepAliveTimeoutMs: 620_000,
   sweepEveryMs: 2_000,
 };
 
-/** Returns the error for all requests on a connection, or null if they are served. */
+/** Returns the error that every request on a connection gets, or null if it is accepted. */
 export type ConnectionCheck = (socket: Socket) => Failure | null;
 
 const MAX_HEADER_BYTES = 16_384;
 
-/** No route here has a schema, since operations check their input themselves. */
+/** No route has a fastify schema, because operations validate their own input. */
 const noSchemas = (): never => {
   throw new AssertionError("a route has a schema");
 };
@@ -81,12 +85,12 @@ export function makeServer(
     keepAliveTimeout: times.keepAliveTimeoutMs,
     forceCloseConnections: "idle",
     exposeHeadRoutes: false,
-    // `addChecks` rejects requests during shutdown, with the error table's message.
+    // `addChecks` rejects requests during shutdown instead, with the message from the error table.
     return503OnClosing: false,
     genReqId: () => context.nextRequestId(),
     rewriteUrl: request => routedUrl(request.method, request.url ?? "/"),
     routerOptions: { querystringParser: () => ({}) },
-    // Otherwise fastify would load its schema compilers at every start.
+    // Without these stubs, fastify would load its schema compilers at every startup.
     schemaController: {
       compilersFactory: { buildValidator: noSchemas, buildSerializer: noSchemas },
     },
@@ -95,7 +99,7 @@ export function makeServer(
       headersTimeout: times.headersTimeoutMs,
       connectionsCheckingInterval: times.sweepEveryMs,
       maxHeaderSize: MAX_HEADER_BYTES,
-      // Node would respond 400 without a message. `hostless` adds one.
+      // Node's own check responds with a bare 400. `hostless` does the check and adds a message.
       requireHostHeader: false,
       keepAlive: true,
       keepAliveInitialDelay: 15_000,
@@ -128,12 +132,13 @@ export function makeServer(
 }
 
 /**
- * A paused connection stays far below this, since one read of 64 KiB holds fewer than 4,000
- * requests. Pausing depends on internals of Node, and memory must stay bounded if they change.
+ * A safety limit on the queued requests of one connection. Pausing normally keeps a connection far
+ * below this limit, because one read of 64 KiB contains fewer than 4,000 requests. But pausing
+ * depends on Node's internals, and memory must stay bounded even if those internals change.
  */
 const MAX_QUEUED_REQUESTS = 10_000;
 
-/** A request waits for its connection's turn before any work is done for it. */
+/** Passes every request through fair scheduling before any work is done for it. */
 function serveInShares({ input, logger }: ApiContext, server: Server): void {
   const listeners = server.listeners("request") as RequestListener[];
   // An error event without a listener would stop the process.
@@ -158,17 +163,20 @@ function addBodies(app: FastifyInstance): void {
   app.addContentTypeParser("*", { parseAs: "buffer" }, (_request, body, done) => done(null, body));
 }
 
-/** Fastify keeps each piece of a body as an object, which takes far more memory than one byte. */
+/**
+ * Limits the number of chunks in a body. Fastify stores each chunk as an object, so a body that
+ * arrives in one-byte chunks would use far more memory than its size suggests.
+ */
 const MAX_BODY_PIECES = 65_536;
 
 function limitPieces(request: IncomingMessage): void {
   const length = request.headers["content-length"];
   if (length !== undefined && Number(length) <= MAX_BODY_PIECES) return;
   let pieces = 0;
-  // Unlike `on`, this does not make the body flow before fastify reads it.
+  // Unlike `on`, `prependListener` does not start the body stream before fastify reads it.
   request.prependListener("data", () => {
     pieces += 1;
-    // Without a listener, fastify has already stopped collecting the body.
+    // If there is no error listener, fastify has already stopped collecting the body.
     if (pieces !== MAX_BODY_PIECES + 1 || request.listenerCount("error") === 0) return;
     const message = `the body arrived in more than ${MAX_BODY_PIECES} pieces; send larger chunks`;
     request.emit("error", new RequestError({ code: "INVALID_REQUEST", message }));
@@ -188,7 +196,8 @@ function addChecks(
     // The keyspace changes, so a cached response would be outdated.
     void reply.header("cache-control", "no-store").headers(sharing(callers, origin));
     const upgrade = headers.upgrade !== undefined && isUpgrade(request.raw);
-    // An upgrade becomes another kind of connection, which its own endpoint counts.
+    // Upgrade requests are not tracked here, because the WebSocket endpoint counts its own
+    // connections.
     const excess = upgrade ? null : inFlight.begin(request.raw, reply.raw);
     if (excess !== null) return sendFailure(context, reply, excess);
     const forbidden = callers.refusal(headers);
@@ -206,7 +215,8 @@ function addChecks(
       return sendFailure(context, reply, refusal);
     }
     const { method } = request;
-    // Only the native API rejects such a body. etcd ignores it, and Patroni sends one.
+    // Only the native API rejects a body with these methods. etcd ignores such a body, and Patroni
+    // sends one.
     if (BODYLESS.has(method) && hasBody(headers) && pathOf(request.originalUrl).startsWith("/v1/"))
       return sendFailure(context, reply, bodyless(method));
     if (hasBody(headers)) limitPieces(request.raw);
@@ -225,8 +235,9 @@ function addChecks(
 }
 
 /**
- * Programs such as wget send credentials only after a challenge. Browsers get no `Basic` challenge,
- * because they would prompt the user and then attach the password to requests from any page.
+ * Returns the authentication challenges. Programs such as wget send credentials only after a
+ * challenge. Browsers do not get the `Basic` challenge, because they would prompt the user and then
+ * attach the password to requests from any page.
  */
 const challengesFor = ({ headers }: FastifyRequest): string[] => [
   ...(isFromBrowser(headers) ? [] : ['Basic realm="holdfast", charset="UTF-8"']),
@@ -239,13 +250,13 @@ const PROBES: ReadonlySet<string> = new Set(["/health", "/livez", "/readyz", "/v
 const unserved = (url: string, refusal: Failure | null): Failure | null =>
   refusal?.code === "NOT_AUTHENTICATED" && PROBES.has(pathOf(url)) ? null : refusal;
 
-/** Underestimates the size of non-ASCII text, which is accurate enough for a limit. */
+/** Returns a payload's size. It underestimates non-ASCII text, which is acceptable for a limit. */
 const lengthOf = (payload: unknown): number =>
   typeof payload === "string" || payload instanceof Uint8Array ? payload.length : 0;
 
 /**
- * Whether the request has a body, as defined by RFC 9112, section 6.3. If part of a body is not
- * read, the connection is closed.
+ * Whether the request has a body, as defined by RFC 9112, section 6.3. If a request's body is not
+ * read completely, its connection is closed.
  */
 const hasBody = (headers: Headers): boolean =>
   headers["transfer-encoding"] !== undefined ||
@@ -253,17 +264,20 @@ const hasBody = (headers: Headers): boolean =>
 
 const BODYLESS: ReadonlySet<string> = new Set(["GET", "HEAD", "DELETE"]);
 
-/** The body is rejected, because any conditions in it would be silently ignored. */
+/**
+ * The failure for a body that is sent with a method that takes no body. Accepting the request would
+ * silently ignore any conditions in the body.
+ */
 const bodyless = (method: string): Failure => ({
   code: "INVALID_REQUEST",
   message: `unexpected body: a ${method} takes its parameters from the query`,
 });
 
-/** Node sets this property, but its type declarations omit it. */
+/** Whether this is an upgrade request. Node sets `upgrade`, but its type declarations omit it. */
 const isUpgrade = (request: IncomingMessage): boolean =>
   (request as IncomingMessage & { readonly upgrade?: boolean }).upgrade === true;
 
-/** The headers that let a page of an allowed origin read the response. */
+/** Returns the CORS headers that let a page from an allowed origin read the response. */
 const sharing = (callers: Callers, origin: string | undefined): Readonly<Record<string, string>> =>
   origin !== undefined && callers.allows(origin) ? sharedWith(origin) : {};
 
@@ -362,7 +376,7 @@ const KNOWN: Readonly<Record<string, () => Failure>> = {
     code: "INVALID_REQUEST",
     message: "invalid URL encoding in the path: % must be followed by two hex digits",
   }),
-  // The client disconnected while sending the body. This is not a bug, and gets no log entry.
+  // The client disconnected while sending the body. That is not a bug, so it is not logged.
   ECONNRESET: () => ({
     code: "INVALID_REQUEST",
     message: "the connection was closed before the request was complete",
@@ -370,7 +384,10 @@ const KNOWN: Readonly<Record<string, () => Failure>> = {
   FST_ERR_REOPENED_CLOSE_SERVER: () => plainFailure("SHUTTING_DOWN"),
 };
 
-/** A failed assertion must stop the process, so it is thrown again. */
+/**
+ * Sends the response for an error. A failed assertion is rethrown, because it must stop the
+ * process.
+ */
 function answerError(
   context: ApiContext,
   error: Error & { code?: string },
@@ -392,7 +409,7 @@ function answerError(
   sendBug(context, reply, error);
 }
 
-/** Node would respond 417 without a message. */
+/** The failure for an unsupported `Expect` header. Node itself would respond with a bare 417. */
 const UNEXPECTED: Failure = {
   code: "INVALID_REQUEST",
   message: "unsupported Expect header: only 100-continue is supported",

@@ -18,13 +18,15 @@ export const getOn =
   (url: string, handler: (request: FastifyRequest, reply: FastifyReply) => void): void =>
     void app.route({ method: ["GET", "HEAD"], url, handler });
 
-/** The routes for probes, which metrics listeners serve as well. */
+/** Adds the health probe routes, which both client listeners and metrics listeners serve. */
 export function addProbes(app: FastifyInstance, context: ApiContext): void {
   const get = getOn(app);
-  // Liveness must not depend on a majority, because restarting this node would not restore one.
+  // Liveness must not depend on a quorum, because restarting this node would not restore the
+  // quorum.
   get("/livez", (_request, reply) => sendJson(reply, 200, { live: true }));
   get("/health", (request, reply) => {
-    // Liveness probes for versions of etcd without /livez use this parameter.
+    // Liveness probes that were written for older etcd versions, which lack /livez, use this
+    // parameter.
     if (/[?&]serializable=true(&|$)/.test(request.originalUrl))
       return sendJson(reply, 200, { health: true, reason: "" });
     probe(context, confirmed => {
@@ -58,7 +60,7 @@ export function addService(app: FastifyInstance, context: ApiContext, etcdVersio
       clusterId,
       nodeId: formatNodeId(nodeId),
       name,
-      // Clients of etcd's API request this to learn its version.
+      // etcd clients read this field to learn the version of the etcd API.
       etcdserver: etcdVersion,
       etcdcluster: etcdVersion,
     });

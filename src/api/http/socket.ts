@@ -1,6 +1,6 @@
 /**
- * Works with the sockets below fastify. Identifies their clients, and sends error responses for
- * requests that Node or ws rejected before they reached fastify.
+ * Helpers for the raw sockets underneath fastify. They identify a socket's client, and send error
+ * responses for requests that Node or ws rejected before the requests reached fastify.
  */
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
@@ -36,7 +36,7 @@ export function webSocketSource(socket: WebSocket, request: IncomingMessage): Cl
   return new ClientSource({ address, certificate, connection: socket, readable: socket });
 }
 
-/** How long a client may still send the rest of its request before its connection is closed. */
+/** How long a rejected client may keep sending its request before the connection is closed. */
 const LINGER_MS = 5_000;
 
 const errorHeaders = (body: string): Readonly<Record<string, string>> => ({
@@ -75,8 +75,8 @@ export function rejectOnSocket(
   ];
   refused.add(socket);
   socket.end(`${head.join("\r\n")}\r\n\r\n${body}`);
-  // The rest is discarded. It must not reach Node's server, which may have paused the socket and
-  // asserts that no data arrives then.
+  // Discard the rest of the request. The data must not reach Node's HTTP server, because the server
+  // asserts that no data arrives on a socket that it has paused.
   socket.removeAllListeners("data");
   socket.resume();
   socket.once(
@@ -98,14 +98,17 @@ export function rejectOnResponse(
 }
 
 /**
- * Call this when a request is answered before it has arrived completely. If Node then closes the
- * connection, the close waits until the client has sent the rest, within the request's time limit.
- * A client that sends 20 MB reads its 413 only afterwards, and a reset would discard the response.
+ * Call this when a request is answered before its body has fully arrived. If Node then tries to
+ * close the connection, the close is delayed until the client has sent the rest of the body or the
+ * request's time limit expires.
+ *
+ * For example, a client that uploads 20 MB reads the 413 response only after the upload. Closing
+ * earlier would reset the connection and discard that response.
  */
 export function closeWhenReceived(request: IncomingMessage): void {
   const { socket } = request;
   socket.destroySoon = () => {
-    // Restores the method of the prototype.
+    // Remove the override, so that the prototype's method applies again.
     Reflect.deleteProperty(socket, "destroySoon");
     if (request.complete) return socket.destroySoon();
     request.once("end", () => socket.destroy());

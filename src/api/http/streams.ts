@@ -1,7 +1,8 @@
 /**
- * Server-Sent Events for `watch.start` and `election.observe`. All events of one revision form one
- * message with the revision as its id, so that `Last-Event-ID` resumes after it. The stream pauses
- * for a slow client. A client that reads nothing is disconnected, and can resume from its last id.
+ * Server-Sent Events for `watch.start` and `election.observe`. All events of one revision are sent
+ * as one message whose id is the revision, so a client can resume with `Last-Event-ID`. The stream
+ * pauses if the client is slow. A client that stops reading entirely is disconnected, and can
+ * resume from its last id.
  */
 import type { FastifyReply, FastifyRequest } from "fastify";
 import { OPERATION_KINDS, type OperationName, type PushedEvent } from "holdfast-protocol";
@@ -46,7 +47,8 @@ export class EventStreams {
   open(name: StreamName, params: Params, request: FastifyRequest, reply: FastifyReply): void {
     const whole = resumed(params, request);
     this.#unaryCalls.check(name, whole);
-    // Behind an unanswered pipelined request, the events would have to be buffered.
+    // Reject a stream that is pipelined behind an unanswered request, because its events would have
+    // to be buffered.
     if (reply.raw.socket === null) throw notFirst();
     const stream = new EventStream(this.#context, name, whole, reply);
     this.#open.add(stream);
@@ -149,7 +151,8 @@ class EventStream {
     const { from } = this.#params;
     if (!this.#begun) this.#begin();
     if (this.#callId > 1) this.#message("reset", revision, { revision });
-    // Only watches get an initial id. An observer still has to receive the current leader.
+    // Only a watch gets an initial event id. An observer must not get an id yet, because it has not
+    // received the current leader.
     else if (this.#name === "watch.start" && (from === undefined || from === 0))
       this.#write(`id: ${revision}\n\n`);
   }
@@ -169,7 +172,8 @@ class EventStream {
   }
 
   /**
-   * Releases resources now, because `close` follows only if the client reads the remaining data.
+   * Releases resources immediately, because the `close` event fires only if the client reads the
+   * remaining data.
    */
   #finish(): void {
     this.#cancelKeepAlive();
@@ -184,8 +188,8 @@ class EventStream {
   }
 
   /**
-   * Restarts at the current revision because the requested history is gone. The client gets a
-   * `reset` event and must read the state again.
+   * Restarts the stream at the current revision, because the requested history is no longer
+   * available. The client gets a `reset` event and must read the state again.
    */
   #restart(): void {
     const { from: _from, ...params } = this.#params;
@@ -209,7 +213,7 @@ class EventStream {
 
   #keepAlive(): void {
     this.#cancelKeepAlive = this.#context.clock.after(KEEP_ALIVE_EVERY_MS, () => {
-      // A client with unread data needs no keep-alive.
+      // Skip the keep-alive if the client still has unread data.
       if (!this.#backlog.held) this.#write(": keep-alive\n\n");
       if (!this.#isOver) this.#keepAlive();
     });
@@ -268,7 +272,9 @@ class EventStream {
     else this.#write(`${head}data: ${body}\n\n`);
   }
 
-  /** Returns null if encoding fails, which closes this stream but must not crash the node. */
+  /**
+   * Returns null if encoding fails. The failure closes this stream, but must not crash the node.
+   */
   #encoded(data: object): string | null {
     try {
       return JSON.stringify(this.#context.jsonCodec.encode(data));

@@ -1,6 +1,6 @@
 /**
- * Runs one coordinator call for one HTTP request. When the client disconnects, a queued lock
- * request is cancelled, unless it has an Idempotency-Key.
+ * Runs one coordinator call for one HTTP request. If the client disconnects, its queued lock
+ * request is cancelled, unless the request has an Idempotency-Key.
  */
 import { isUtf8 } from "node:buffer";
 import type { FastifyReply, FastifyRequest } from "fastify";
@@ -44,8 +44,8 @@ const isEventSource = ({ method, headers }: FastifyRequest): boolean =>
   method === "GET" && headers.accept === "text/event-stream";
 
 /**
- * An EventSource reconnects when a stream closes, but never after a status other than 200. A
- * temporary error is therefore sent as an empty stream.
+ * Reports a temporary error as an empty stream. An EventSource reconnects when a stream closes, but
+ * it gives up permanently after any status other than 200.
  */
 function sendEmptyStream(reply: FastifyReply, code: ErrorCode): void {
   void reply
@@ -73,7 +73,7 @@ export function sendFailure(context: ApiContext, reply: FastifyReply, failure: F
     sendEmptyStream(reply, failure.code);
     return;
   }
-  // This header means that the same request may be sent again, under the same Idempotency-Key.
+  // This header tells the client that it may retry the request with the same Idempotency-Key.
   if (httpStatus === 503 || isTransient(failure.code))
     void reply.header("retry-after", RETRY_AFTER_S);
   const { retryAfterMs } = failure.details ?? {};
@@ -93,13 +93,14 @@ export function sendBug(context: ApiContext, reply: FastifyReply, error: unknown
     "internal error while handling a request",
   );
   if (!reply.sent) sendFailure(context, reply, plainFailure("INTERNAL"));
-  // A response that has begun can only be aborted.
+  // Once a response has started, the only way to report an error is to abort the response.
   else if (!reply.raw.writableEnded) reply.raw.destroy();
 }
 
 /**
- * Runs code that creates a response inside a coordinator callback, where an exception must not
- * crash the node. Failed assertions are rethrown, because they must stop the process.
+ * Runs `answer`, which builds a response inside a coordinator callback. Exceptions are caught so
+ * that they do not crash the node. Failed assertions are rethrown, because they must stop the
+ * process.
  */
 export function answering(context: ApiContext, reply: FastifyReply, answer: () => void): void {
   try {
@@ -113,7 +114,8 @@ export function answering(context: ApiContext, reply: FastifyReply, answer: () =
 
 /**
  * Starts a call. A rejected request counts as a failed call in the metrics. A request with a body
- * passes fair scheduling a second time, because the body arrives later and is slow to parse.
+ * goes through fair scheduling a second time, because the body arrives after the headers and is
+ * slow to parse.
  */
 export function beginCall(
   context: ApiContext,
@@ -140,7 +142,7 @@ export function beginCall(
 export function jsonParams(context: ApiContext, request: FastifyRequest): Params {
   const body = request.body as Buffer | undefined;
   if (body === undefined || body.length === 0) return {};
-  // Releases the body, because a lock request may keep the HTTP request alive for days.
+  // Release the body's memory, because a lock request may keep the HTTP request open for days.
   request.body = undefined;
   if (!isUtf8(body))
     throw new RequestError({ code: "INVALID_JSON", message: "invalid UTF-8 in the body" });
@@ -183,7 +185,10 @@ function idempotencyKey(request: FastifyRequest): string | null {
 interface Wait {
   call: Call | null;
   readonly reply: FastifyReply;
-  /** Whether the client can retry, on any node, with its Idempotency-Key. */
+  /**
+   * Whether the request keeps its queue position, so that the client can retry it on any node with
+   * the same Idempotency-Key.
+   */
   readonly keepsPosition: boolean;
 }
 
@@ -192,14 +197,14 @@ function isQueued(name: OperationName): boolean {
   return wait === "queued" || wait === "pollable";
 }
 
-/** Whether a call may wait for as long as its client is connected or a lease is alive. */
+/** Whether a call may wait indefinitely: until its client disconnects or a lease ends. */
 const waits = (name: OperationName): boolean =>
   isQueued(name) || OPERATION_TABLE[name].wait === "blocking";
 
 /**
  * Runs the calls that have a single response. Calls that never wait share one coordinator
- * connection without a request limit, because `inFlight` limits each client and the coordinator
- * limits the whole node.
+ * connection. That connection needs no request limit, because `inFlight` limits each client and the
+ * coordinator limits the whole node.
  */
 export class UnaryCalls {
   readonly #context: ApiContext;
@@ -216,10 +221,12 @@ export class UnaryCalls {
   }
 
   /**
-   * Begins the shutdown. Lock requests with an Idempotency-Key keep their position and immediately
-   * get `SHUTTING_DOWN`. Other lock requests are cancelled and answered once the outcome is known,
-   * which is a grant if the grant came first. A break responds with the time at which it takes
-   * effect.
+   * Begins the shutdown by ending the calls that are waiting:
+   * - A lock request with an Idempotency-Key keeps its queue position and immediately gets
+   *   `SHUTTING_DOWN`.
+   * - Any other lock request is cancelled, and is answered once the outcome is known. If the lock
+   *   was granted before the cancellation, the client receives the grant.
+   * - A request to break a lock responds with the time at which the break takes effect.
    */
   stop(): void {
     for (const { call, reply, keepsPosition } of this.#waits)
@@ -240,8 +247,8 @@ export class UnaryCalls {
   }
 
   /**
-   * Checks `params`, calls the coordinator, and responds with `succeed` or the failure. Throws
-   * {@link RequestError}.
+   * Validates `params` and calls the coordinator. A successful result is passed to `succeed`, and a
+   * failure is sent as an error response. Throws {@link RequestError}.
    */
   run<Name extends OperationName>(
     name: Name,
@@ -262,8 +269,9 @@ export class UnaryCalls {
   }
 
   /**
-   * Like `run`, for responses that need several calls, so it ignores the Idempotency-Key. Rejects
-   * with {@link RequestError}, and never settles if the client has disconnected.
+   * Like `run`, but for a response that is built from several calls. For that reason, it ignores
+   * the Idempotency-Key. The promise rejects with {@link RequestError}, and never settles if the
+   * client has disconnected.
    */
   ask<Name extends OperationName>(
     name: Name,
@@ -279,7 +287,7 @@ export class UnaryCalls {
     });
   }
 
-  /** Returns the remaining times of leases, or null if no leader responded in time. */
+  /** Returns the remaining TTLs of the leases, or null if no leader responded in time. */
   leaseStatuses(leases: readonly string[]): Promise<readonly LeaseStatus[] | null> {
     return new Promise(resolve => this.#shared.leaseStatuses(leases, resolve));
   }
@@ -326,7 +334,7 @@ export class UnaryCalls {
     return operation.kind;
   }
 
-  /** Uses a separate connection for the request, which is closed with it. */
+  /** Runs a waiting call on its own coordinator connection, which closes when the request ends. */
   #wait<Name extends OperationName>(
     name: Name,
     params: Params,
@@ -362,8 +370,8 @@ export class UnaryCalls {
 }
 
 /**
- * Whether the client is still waiting for a response. Data written to a closed connection would
- * otherwise count as sent.
+ * Whether the client is still waiting for a response. Without this check, data written to a closed
+ * connection would be counted as sent.
  */
 const isAwaited = ({ sent, raw, request }: FastifyReply): boolean =>
   !sent && !raw.destroyed && !request.raw.socket.destroyed;

@@ -1,8 +1,9 @@
 /**
- * Requests with an Upgrade header. A server may ignore the header (RFC 9110, section 7.8), and
- * clients that offer HTTP/2 (`curl --http2`, Java's HttpClient) rely on it. But once there is a
- * listener for upgrades, Node stops parsing every such connection. So all upgrades except those to
- * WebSocket are passed back to the server as requests without that header.
+ * Handles requests with an Upgrade header. A server may ignore the header (RFC 9110, section 7.8),
+ * and clients that offer HTTP/2, such as `curl --http2` and Java's HttpClient, rely on that rule.
+ * However, once an upgrade listener exists, Node stops parsing any connection that requests an
+ * upgrade. This module therefore removes the header from all upgrade requests other than WebSocket
+ * upgrades, and passes them back to the server.
  */
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { Socket } from "node:net";
@@ -19,8 +20,9 @@ const hasBody = ({ headers }: IncomingMessage): boolean =>
 
 /**
  * Options for Node's `createServer`. Node 26 parses the body of an upgrade request itself, so such
- * a request cannot be passed back, and Node must ignore its Upgrade header instead. That loses any
- * requests pipelined behind it, so older versions of Node do not get this option.
+ * a request cannot be passed back to the server. These options make Node ignore the Upgrade header
+ * instead. The drawback is that any requests pipelined after the upgrade request are lost, so the
+ * options are not used with older versions of Node.
  */
 export const UPGRADE_OPTIONS =
   Number.parseInt(process.versions.node, 10) < 25
@@ -31,8 +33,8 @@ export const UPGRADE_OPTIONS =
       };
 
 /**
- * Returns an emitter that stands in for `server` and emits only WebSocket upgrades. `http1` parses
- * a connection as HTTP/1.1 again, without counting it as a new connection.
+ * Returns an emitter that stands in for `server` and emits only WebSocket upgrades. `http1` hands a
+ * connection back to the HTTP/1.1 parser, without counting it as a new connection.
  */
 export function webSocketUpgrades(
   server: Server,
@@ -42,7 +44,8 @@ export function webSocketUpgrades(
 ): Server {
   const endpoint = createServer();
   server.on("upgrade", (request: IncomingMessage, socket: Socket, head: Buffer) => {
-    // Node removes its listeners only from native sockets. On other sockets they would pile up.
+    // Node removes its listeners only from native sockets. On other sockets, the listeners would
+    // accumulate.
     socket.removeAllListeners("pause").removeAllListeners("resume");
     afterEarlierRequests(request, input, inFlight, () => {
       if (isForWebSocket(request)) endpoint.emit("upgrade", request, socket, head);
@@ -56,8 +59,9 @@ export function webSocketUpgrades(
 }
 
 /**
- * Waits for the requests that are still queued or in flight, because the socket's next owner knows
- * nothing about them. The socket is paused meanwhile, since it has no reader and would lose data.
+ * Waits for earlier requests that are still queued or in flight, because the code that takes over
+ * the socket does not know about them. The socket is paused during the wait, because it has no
+ * reader and would otherwise lose data.
  */
 function afterEarlierRequests(
   request: IncomingMessage,
@@ -71,9 +75,11 @@ function afterEarlierRequests(
     inFlight.whenIdle(request, () => {
       source.pause("input", false);
       source.pause("upgrade", false);
-      // Restores the state in which Node hands over a socket, which flows once it has a reader.
+      // Restore the state in which Node normally hands over a socket: data starts to flow as soon
+      // as a reader is attached.
       Object.assign(request.socket, { readableFlowing: null });
-      // If the native parser was paused, the stream still has a read pending. This completes it.
+      // If the native parser was paused, the stream still has a pending read. An empty push
+      // completes that read.
       request.socket.push("");
       takeOver();
     }),
@@ -95,7 +101,10 @@ function plainHead({ method, url, httpVersion, rawHeaders }: IncomingMessage): s
   return `${text}\r\n`;
 }
 
-/** Falls back to `keep-alive`, which is the default in HTTP/1.1, instead of an empty value. */
+/**
+ * Removes the upgrade options from a Connection header. If no option remains, returns `keep-alive`,
+ * which is the default in HTTP/1.1.
+ */
 function withoutUpgrade(connection: string): string {
   const tokens = connection.split(",").map(token => token.trim());
   const kept = tokens.filter(token => !HOP_BY_HOP.has(token.toLowerCase()));

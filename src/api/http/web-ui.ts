@@ -1,6 +1,7 @@
 /**
  * Serves the web UI (src/ui) at `/ui`. The built files are read once and served from memory. They
- * contain no cluster data. The UI loads that over the WebSocket, with the permissions of its user.
+ * contain no cluster data. The UI loads all cluster data over the WebSocket, with the permissions
+ * of its user.
  */
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
@@ -16,8 +17,8 @@ import { sendFailure } from "./unary-calls.js";
 const PAGE = "/ui";
 
 /**
- * Maps paths to files and content types. The names contain no hash, because nodes serve different
- * versions during an upgrade.
+ * Maps paths to files and content types. The file names contain no content hash, because different
+ * nodes serve different versions during an upgrade.
  */
 const FILES: Readonly<Record<string, readonly [file: string, type: string]>> = {
   [PAGE]: ["page.html", "text/html; charset=utf-8"],
@@ -27,7 +28,10 @@ const FILES: Readonly<Record<string, readonly [file: string, type: string]>> = {
   [`${PAGE}/licenses`]: ["LICENSES.md", "text/plain; charset=utf-8"],
 };
 
-/** The location of the files relative to the bundle, the compiler's output and the sources. */
+/**
+ * The possible locations of the files, depending on whether this code runs from the bundle, the
+ * compiler's output or the sources.
+ */
 const FOLDERS = ["./ui/", "../../cjs/ui/", "../../../dist/cjs/ui/"];
 
 interface Packed {
@@ -56,8 +60,8 @@ class WebUiFiles {
 }
 
 /**
- * The Content Security Policy forbids inline code and other sites. It allows connections to all
- * members, because the web UI fails over when its node is unreachable.
+ * Returns the Content Security Policy, which forbids inline code and resources from other sites. It
+ * allows connections to all members, because the web UI fails over when its node is unreachable.
  */
 function policy({ coordinator }: ApiContext): string {
   const members = memberOrigins(coordinator.status().memberUrls ?? []).flatMap(origin => [
@@ -93,7 +97,7 @@ export function addWebUi(app: FastifyInstance, context: ApiContext): void {
       .header("cache-control", "no-cache")
       .header("etag", packed.etag)
       .header("x-content-type-options", "nosniff")
-      // The web UI's URLs contain lock names.
+      // Send no referrer, because the web UI's URLs contain lock names.
       .header("referrer-policy", "no-referrer")
       .header("content-security-policy", policy(context));
     addVary(reply, "accept-encoding");

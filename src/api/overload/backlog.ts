@@ -1,14 +1,16 @@
 /**
  * Limits the unsent data of a WebSocket or an event stream. Above the limit, the connection is
- * held, which means that its owner stops encoding and pauses its streams until the backlog has
- * fallen to half of the limit. A slow client is only delayed, but a client that reads nothing for a
- * minute while held is disconnected. A single message may exceed the limit, so size alone does not
- * mean that a client is slow.
+ * "held": its owner stops encoding messages and pauses its streams until the backlog has fallen to
+ * half of the limit.
+ *
+ * A slow client is only delayed. A client is disconnected only if it reads nothing for a minute
+ * while its connection is held. The size of the backlog alone does not show that a client is slow,
+ * because a single message may exceed the limit.
  */
 import type { Cancel, Clock } from "../../base/ports.js";
 import type { ApiLimits } from "../limits.js";
 
-/** A held connection that makes no progress for this long is closed. */
+/** A connection that is over its limit and makes no progress for this long is closed. */
 export const STALLED_AFTER_MS = 60_000;
 
 export interface BacklogOwner {

@@ -3,8 +3,8 @@
  * scheduled fairly among clients, so that they mainly delay their own sender.
  *
  * The writes of a connection reach the log in the order in which they were sent, so later writes
- * wait behind a queued write. Keep-alives and cheap reads never wait, except for read-only
- * transactions, which must see the writes that were sent before them.
+ * wait behind a queued write. Keep-alives and cheap reads never wait. Read-only transactions are an
+ * exception, because they must see the writes that were sent before them.
  */
 import { OPERATION_TABLE, type OperationName, type ParamsOf } from "holdfast-protocol";
 import type { Clock } from "../../base/ports.js";
@@ -21,11 +21,11 @@ import type { Params } from "../calls/validation.js";
 import { type Cost, costOf, type KeysIn } from "./cost.js";
 import { CallLimiter, type Ending } from "./limiter.js";
 
-/** The usual timeout of clients. */
+/** How long a read may stay queued. This matches the usual client timeout. */
 const READS_WAIT_MS = 30_000;
 /**
- * Shorter than the usual client timeout, so that the client still receives the error and knows that
- * nothing was written.
+ * How long a write may stay queued. This is shorter than the usual client timeout, so that the
+ * client still receives the error and knows that nothing was written.
  */
 const WRITES_WAIT_MS = 8_000;
 
@@ -132,7 +132,7 @@ export class FairCalls {
     });
   }
 
-  /** Notes that a client has connected, so more connections may be waiting to be accepted. */
+  /** Records that a client has connected, which suggests that more connections are pending. */
   connected(): void {
     this.#reads.connected();
   }
@@ -144,7 +144,8 @@ export class FairCalls {
   }
 
   /**
-   * Like `disconnected`, but also forgets running calls, which a closed connection never answers.
+   * Like `disconnected`, but also stops tracking running calls, because a closed coordinator
+   * connection never completes them.
    */
   connectionClosed(source: Source): void {
     this.disconnected(source);
@@ -159,6 +160,9 @@ export class FairCalls {
   }
 }
 
-/** A write with an unknown outcome has run until its timeout, so its duration counts. */
+/**
+ * Classifies an outcome for the limiter. A write with an unknown outcome counts as `done`, because
+ * it ran until its timeout and its duration therefore reflects the load.
+ */
 const endingOf = (outcome: Outcome): Ending =>
   outcome.ok || outcome.failure.code === "OUTCOME_UNKNOWN" ? "done" : "failed";

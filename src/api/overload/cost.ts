@@ -1,7 +1,7 @@
 /**
- * Identifies expensive calls by their parameters and the size of their ranges. These are reads that
- * may block the event loop for milliseconds, and writes that use as much CPU, disk or network time
- * on every node.
+ * Identifies expensive calls by their parameters and the size of their ranges. A read is expensive
+ * if it may block the event loop for milliseconds. A write is expensive if it may use a similar
+ * amount of CPU, disk or network time on every node.
  */
 import {
   OPERATION_NAMES,
@@ -17,17 +17,20 @@ import type { Params } from "../calls/validation.js";
 /** Listings and transactions up to these sizes are cheap. */
 const SMALL = 100;
 const FEW_STEPS = 16;
-/** A larger value delays the small writes behind it on the way to disks and other nodes. */
+/**
+ * Values above this size are expensive, because writing and replicating them delays the small
+ * writes that follow.
+ */
 const LARGE_VALUE_BYTES = 16 * 1024;
 
 export interface Cost {
-  /** Whether the call changes nothing, regardless of the state. */
+  /** Whether the call is read-only in every possible state. */
   readonly isRead: boolean;
   /** The total size of the values in the call's parameters. */
   readonly bytes: number;
 }
 
-/** Every call needs its class, and a Map is faster than a computed property name. */
+/** Cost classes by operation. Every call needs this lookup, and a Map is faster than an object. */
 const COST_CLASSES = new Map(OPERATION_NAMES.map(name => [name, OPERATION_TABLE[name].cost]));
 const READ: Cost = { isRead: true, bytes: 0 };
 
@@ -47,7 +50,7 @@ export function costOf(name: OperationName, params: Params, keysIn: KeysIn = MAN
     }
     case "span":
       return isRange(params) ? { isRead: false, bytes: 0 } : null;
-    // Yielding to a chosen successor requeues all requests ahead of it.
+    // Handing a lock to a chosen successor requeues all requests that are ahead of the successor.
     case "successor":
       return params.toKey === undefined ? null : { isRead: false, bytes: 0 };
     case "push":
@@ -91,7 +94,7 @@ const isLongListing = (params: Params): boolean => searches(params) || isLongPag
 
 const isLongPage = ({ limit }: Params): boolean => typeof limit !== "number" || limit > SMALL;
 
-/** Whether the call examines all entries, however few it returns. */
+/** Whether the call examines all entries, even if it returns only a few. */
 const searches = (params: Params): boolean =>
   (params.sortBy !== undefined && params.sortBy !== "key") ||
   params.owner !== undefined ||
@@ -102,7 +105,10 @@ const searches = (params: Params): boolean =>
   params.minModRevision !== undefined ||
   params.maxModRevision !== undefined;
 
-/** etcd clients list a lock's queue when they join it, and that queue is usually short. */
+/**
+ * Whether a range read is large. The actual number of keys matters, because etcd clients list a
+ * lock's whole queue when they join it, and that queue is usually short.
+ */
 const isLongRange = (params: Params, keysIn: KeysIn): boolean =>
   isLongPage(params) ||
   params.revision !== undefined ||

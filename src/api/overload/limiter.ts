@@ -2,34 +2,39 @@
  * Limits how many expensive calls a node runs concurrently. Further calls are queued and served
  * round-robin, so a client that sends a thousand calls delays only itself.
  *
- * The limit adapts to latency. It grows while calls take little longer than the fastest call. When
- * they take much longer, they have been waiting for each other, and the limit is halved:
- * - For 1,000 sorted reads of 25 ms, it falls from 4 to 2, so a keep-alive waits for one read.
- * - For 1,000 pages of 1 ms, it grows from 4 to 100, so hardly any call waits.
+ * The limit adapts to latency. It grows as long as calls take about as long as the fastest call. If
+ * calls take much longer, they must have been waiting for each other, so the limit is halved. Two
+ * examples:
+ * - With 1,000 sorted reads of 25 ms each, the limit falls from 4 to 2, so a keep-alive waits for
+ *   only one read.
+ * - With 1,000 page reads of 1 ms each, the limit grows from 4 to 100, so hardly any call waits.
  */
 import type { Cancel, Clock } from "../../base/ports.js";
 import { FairQueue } from "../../transport/fairness/queue.js";
 import type { Source } from "../../transport/fairness/source.js";
 import { API_LIMITS } from "../limits.js";
 
-/** The limit is high, because each call may be waiting for a distant leader. */
+/** The upper bound of the limit. It is high because calls may be waiting for a distant leader. */
 const MAX_RUNNING = 100;
 const MAX_RUNNING_BYTES = 16 * 1024 * 1024;
-/** A call that took this much longer than the fastest call has waited for other calls. */
+/** If a call takes this much longer than the fastest call, it was delayed by other calls. */
 const LATE_MS = 50;
 const SLIGHTLY_LATE_MS = 12;
-/** How often the fastest call is measured again, since the state grows and leaders change. */
+/**
+ * How often the duration of the fastest call is measured again. It can change as the state grows or
+ * the leader moves.
+ */
 const MEASURE_EVERY_MS = 30_000;
 /**
  * The memory limit for queued calls. Above it, the newest call of the client with the most queued
  * data is rejected.
  */
 const MAX_WAITING_BYTES = API_LIMITS.maxQueuedCallBytes;
-/** Counted for each call in addition to its values. */
+/** The fixed overhead that is counted for each call, in addition to the size of its values. */
 const CALL_BYTES = 4 * 1024;
 /**
- * Node accepts one connection per event-loop iteration. While many clients are connecting,
- * expensive calls therefore yield, but for no longer than this at a time.
+ * The longest time for which expensive calls yield to new connections. Node accepts only one
+ * connection per event-loop iteration, so expensive calls pause while many clients are connecting.
  */
 const MAX_YIELD_MS = 100;
 const RECHECK_MS = 1;
@@ -77,7 +82,10 @@ export class CallLimiter {
   /** The duration of a call on an idle node. */
   #quickestMs = Number.POSITIVE_INFINITY;
   #measuredMs = 0;
-  /** Calls that started before this time ran under a higher limit, so they are not measured. */
+  /**
+   * When the limit was last lowered. Calls that started earlier ran under a higher limit, so their
+   * durations are ignored.
+   */
   #boundSinceMs = 0;
   #startedMs = 0;
   #hasNewConnection = false;
@@ -90,12 +98,12 @@ export class CallLimiter {
     this.#measuredMs = this.#clock.monotonicMs();
   }
 
-  /** Notes that a client has connected, so more connections may be waiting to be accepted. */
+  /** Records that a client has connected, which suggests that more connections are pending. */
   connected(): void {
     this.#hasNewConnection = this.#options.blocksThread;
   }
 
-  /** Whether a call of this connection is waiting. */
+  /** Whether this connection has a queued call. */
   has(source: Source): boolean {
     return this.#queue.size > 0 && this.#queue.has(source);
   }
@@ -119,7 +127,9 @@ export class CallLimiter {
     for (const { call } of this.#queue.drop(source)) call.refuse();
   }
 
-  /** Forgets the running calls of a connection, which will never report their completion. */
+  /**
+   * Stops tracking the running calls of a connection, because they will never report completion.
+   */
   forgetRunning({ connection }: Source): void {
     for (const running of this.#running)
       if (running.call.source.connection === connection) this.#end(running);
@@ -168,7 +178,7 @@ export class CallLimiter {
     const tookMs = nowMs - startedMs;
     this.#quickestMs = Math.min(this.#quickestMs, tookMs);
     const lateMs = tookMs - this.#quickestMs;
-    // Failures raise the limit, because without a leader all queued calls must fail quickly.
+    // Failures raise the limit, so that all queued calls fail quickly when there is no leader.
     if (ending === "failed" || lateMs < SLIGHTLY_LATE_MS)
       this.#maxRunning = Math.min(MAX_RUNNING, this.#maxRunning + 1);
     else if (lateMs > LATE_MS) this.#allow(Math.max(1, this.#maxRunning >> 1), nowMs);
@@ -190,7 +200,10 @@ export class CallLimiter {
     }
   }
 
-  /** Returns true if calls should wait for new connections. A timer then tries again. */
+  /**
+   * Returns true if calls should yield so that new connections can be accepted. In that case, a
+   * timer tries to start the calls again later.
+   */
   #yieldsToAccepts(): boolean {
     const isNew = this.#hasNewConnection;
     this.#hasNewConnection = false;

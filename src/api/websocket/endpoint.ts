@@ -1,6 +1,6 @@
 /**
- * `/v1/ws`: connects WebSockets to sessions. Selects the subprotocol, decodes and encodes frames,
- * closes dead connections. session.ts handles the messages.
+ * Serves `/v1/ws` by connecting WebSockets to sessions. It selects the subprotocol, decodes and
+ * encodes frames, and closes dead connections. session.ts handles the messages.
  */
 import type { IncomingMessage, Server } from "node:http";
 import type { Duplex } from "node:stream";
@@ -79,15 +79,16 @@ export class WebSocketEndpoint {
         handleProtocols: (names: Set<string>) =>
           [...names].find(isOurs) ?? (names.has(TOKEN) ? TOKEN : false),
       },
-      // `stop` closes these connections, with a reason.
+      // The plugin must not close the WebSockets. `stop` closes them and sends a reason.
       preClose: (done: () => void) => done(),
-      // If ws is sending a close code (1009, 1002), terminating the socket would lose it.
+      // If ws is sending a close code (1009 or 1002), terminating the socket would discard the
+      // code.
       errorHandler: (_error, socket) => {
         if (socket.readyState === socket.OPEN) socket.terminate();
       },
     });
     void app.register(async scope => {
-      // ws would reject an invalid handshake with its own message.
+      // Without this listener, ws would reject an invalid handshake with its own error message.
       scope.websocketServer.on("wsClientError", (error, socket) => {
         const message = `invalid WebSocket handshake: ${error.message}`;
         rejectOnSocket(this.#context, { code: "INVALID_REQUEST", message }, socket);
@@ -116,7 +117,10 @@ export class WebSocketEndpoint {
     for (const session of this.#live) session.stop();
   }
 
-  /** The welcome needs the cluster id, which is unknown until the data directory is open. */
+  /**
+   * Rejects connections that arrive before the data directory is open. The welcome message needs
+   * the cluster id, which is unknown until then.
+   */
   #rejectEarly(): void {
     if (this.#context.coordinator.status().state !== "starting") return;
     throw new RequestError({ code: "UNAVAILABLE", message: "the node is starting", details: {} });
@@ -134,7 +138,8 @@ export class WebSocketEndpoint {
     const maxBytes = limits.maxFrameBytes;
     takePlainFrames(socket, stream, { isMasked: true, maxBytes, concat: Buffer.concat });
     const sink = sinkOf(socket, stream, spelling, logger, () => {
-      // Pongs are not read from a paused socket, so progress in reading counts instead.
+      // A paused socket does not receive pongs. Instead, the client counts as alive as long as it
+      // keeps consuming data.
       if (socket.isPaused) client.isAlive = true;
       session.drained();
     });
@@ -191,7 +196,7 @@ function sinkOf(
 ): SessionSink {
   const send = (messages: readonly ServerMessage[]): void => {
     if (spelling === "json") socket.send(JSON.stringify(messages), sent);
-    // `ws` would write the header and the payload separately.
+    // Write the frame directly, because `ws` would write the header and the payload separately.
     else if (socket.readyState === socket.OPEN) stream.write(encodeFrame(messages), sent);
   };
   return {
@@ -206,7 +211,7 @@ function sinkOf(
     bufferedBytes: () => socket.bufferedAmount,
     close: (code, reason) => {
       socket.close(code, reason);
-      // A client that does not read does not receive the close frame either.
+      // Skip the closing handshake, because a client that is not reading would never receive it.
       if (reason === "SLOW_READER") socket.terminate();
     },
   };

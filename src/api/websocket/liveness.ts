@@ -7,7 +7,7 @@ import type { Cancel, Clock } from "../../base/ports.js";
 
 const SWEEP_EVERY_MS = 20_000;
 
-/** `isAlive` must be set whenever data arrives from the client. */
+/** Tracks a client's activity. The caller must set `isAlive` whenever data arrives from it. */
 export interface ClientActivity {
   isAlive: boolean;
 }

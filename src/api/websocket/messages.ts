@@ -19,7 +19,7 @@ export interface Request {
   readonly id: number;
   readonly op: string;
   readonly params: Record<string, unknown> | undefined;
-  /** 0 if not given. */
+  /** The lowest request id for which the client has no response yet, or 0 if not given. */
   readonly low: number;
 }
 

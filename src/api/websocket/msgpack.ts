@@ -1,6 +1,6 @@
 /**
- * msgpack for clients, with msgpackr. Each frame is checked before it is decoded. Integers stay
- * integers, and an int64 becomes a number.
+ * Encodes and decodes msgpack for clients, using msgpackr. Each frame is checked before it is
+ * decoded. Integers are always encoded as integers, and an int64 is decoded as a number.
  */
 import { msgpackProblem } from "holdfast-protocol";
 import { Packr, RESERVE_START_SPACE } from "msgpackr";
@@ -30,11 +30,14 @@ export function decodeMsgpack(frame: Uint8Array): unknown {
   }
 }
 
-/** Encodes a value that a msgpack `FieldCodec` has converted. The result has its own memory. */
+/**
+ * Encodes a value that was already converted by a msgpack `FieldCodec`. The result does not share
+ * memory with other results.
+ */
 export const encodeMsgpack = (value: unknown): Uint8Array => packr.pack(value);
 
 const FINAL_BINARY = 0x82;
-/** The longest header of a server's frame: two bytes, and eight for the length. */
+/** The maximum header size of a server frame: two fixed bytes plus eight bytes for the length. */
 const HEADER_BYTES = 10;
 
 /** Encodes `value` as a complete server-to-client WebSocket frame (RFC 6455). */

@@ -1,7 +1,8 @@
 /**
- * The messages of one connection: hello and welcome, requests, cancels, responses, pushed events.
- * It gets decoded frames and passes messages to a sink. It is independent of sockets and encodings,
- * so that tests and the simulator run it unchanged. endpoint.ts creates one for each WebSocket.
+ * Handles the messages of one connection: hello and welcome, requests, cancellations, responses and
+ * pushed events. A session receives decoded frames and passes its messages to a sink. It is
+ * independent of sockets and encodings, so tests and the simulator can run it unchanged.
+ * endpoint.ts creates a session for each WebSocket.
  *
  * Requests reach the coordinator in order of arrival. Messages to the client are collected and sent
  * in one frame at the end of the event-loop iteration.
@@ -54,15 +55,15 @@ import { greet } from "./welcome.js";
 export interface SessionSink {
   /** Sends the messages in one frame. Throws if they cannot be encoded. */
   send(messages: readonly ServerMessage[]): void;
-  /** Returns the number of bytes that were sent but are still buffered. */
+  /** Returns the number of bytes that were passed to `send` but are still buffered. */
   bufferedBytes(): number;
-  /** Closes the connection after pending data. The session's `closed` method is called later. */
+  /** Closes the connection after sending pending data. The session's `closed` is called later. */
   close(code: number, reason: string): void;
   /** If absent, the session cannot pause its input and is scheduled as a separate client. */
   readonly source?: ClientSource;
 }
 
-/** Shared by all sessions. */
+/** The dependencies that all sessions share. */
 export interface SessionContext {
   readonly coordinator: Coordinator;
   readonly operations: Operations;
@@ -86,9 +87,9 @@ export const CLOSE = {
   tryAgain: 1013,
 } as const;
 
-/** Above this many bytes messages are sent before the event-loop iteration ends. */
+/** Once this many bytes are collected, they are sent before the event-loop iteration ends. */
 const EARLY_FLUSH_BYTES = 1_048_576;
-/** A connection without a hello is closed after this time. */
+/** A connection that sends no hello within this time is closed. */
 const HELLO_WITHIN_MS = 10_000;
 const NO_PARAMS = {};
 
@@ -110,7 +111,7 @@ export class FrameSession {
   readonly #connection: Connection;
   readonly #source: ClientSource;
   readonly #fairCalls: FairCalls;
-  /** Calls without a response, and open streams. */
+  /** The unanswered calls and the open streams. */
   readonly #calls = new NumberMap<Call>();
   readonly #flush = (): void => this.#flushNow();
   readonly #cancelHelloTimer: Cancel;
@@ -118,7 +119,7 @@ export class FrameSession {
   #outBytes = 0;
   #flushScheduled = false;
   #hello: Hello | null = null;
-  /** Messages that arrive while the caller is being identified, or null at other times. */
+  /** Messages that arrived while the caller is being identified. Null at all other times. */
   #early: unknown[] | null = null;
   #low = 1;
   #open = true;
@@ -178,7 +179,7 @@ export class FrameSession {
   fail(failure: Failure, closeCode: number): void {
     if (!this.#open) return;
     this.#out.push(this.#error(0, failure));
-    // The last message is sent even if the client has a backlog.
+    // The final error message is sent even if the client has a backlog.
     this.#send(this.#out);
     if (!this.#open) return;
     this.#end();
@@ -220,7 +221,7 @@ export class FrameSession {
       this.#identify(() => this.#onHello(hello));
       return;
     }
-    // Only one identification runs at a time, or queued messages could be reordered.
+    // Only one identification may run at a time. Otherwise, queued messages could be reordered.
     if (this.#early === null && this.#isOutdated()) this.#identify(() => {});
     if (this.#early !== null) {
       this.#early.push(message);
@@ -246,8 +247,9 @@ export class FrameSession {
   }
 
   /**
-   * Identifies the caller and then calls `next`. This is synchronous unless a password must be
-   * checked or another node must confirm the credentials. Messages are queued in the meantime.
+   * Identifies the caller and then calls `next`. Identification is synchronous unless a password
+   * must be checked or another node must confirm the credentials. Incoming messages are queued in
+   * the meantime.
    */
   #identify(next: () => void): void {
     const { certificate, address } = this.#source;
@@ -299,7 +301,8 @@ export class FrameSession {
     const { name } = operation;
     const settled = (outcome: Outcome): void => this.#onOutcome(operation, id, nowMs, outcome);
     const context = this.#callContext(id);
-    // The parameters were validated against the schema from which their type is derived.
+    // The cast is safe, because the parameters were validated against the schema that defines their
+    // type.
     return this.#fairCalls.call(
       this.#source,
       this.#connection,
@@ -367,7 +370,7 @@ export class FrameSession {
 
   #refuse(id: number, failure: Failure): void {
     const error = this.#error(id, failure);
-    // Details can be large, because some contain holders or a whole record.
+    // Count the size of the details, because they can contain a list of holders or a whole record.
     this.#queue(error, failure.details === undefined ? 0 : this.#context.codec.encodedBytes);
   }
 
@@ -396,13 +399,14 @@ export class FrameSession {
       this.#outBytes = 0;
       this.#send(messages);
     } else if (this.#outBytes > EARLY_FLUSH_BYTES) {
-      // Reads are already rejected above the limit, but other messages cannot be dropped.
+      // Reads are already rejected above the limit, but other messages cannot be dropped. So the
+      // connection is closed at twice the limit.
       if (this.#unsentBytes > 2 * this.#context.limits.maxConnectionBacklogBytes) this.#cut();
       else this.#setAside();
     }
   }
 
-  /** Stores one frame for later. */
+  /** Stores the collected messages as one frame, to be sent when the backlog has drained. */
   #setAside(): void {
     this.#waiting.push({ messages: this.#out, bytes: this.#outBytes });
     this.#waitingBytes += this.#outBytes;

@@ -1,4 +1,4 @@
-/** The response to a hello: the node, its limits, and the status of the client's leases. */
+/** Builds the response to a hello, which describes the node, its limits and the client's leases. */
 import { LIMITS, PROTOCOL_VERSION, type WelcomeMessage } from "holdfast-protocol";
 import { formatNodeId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
@@ -8,9 +8,11 @@ import type { Hello } from "./messages.js";
 type Welcome = WelcomeMessage["welcome"];
 
 /**
- * The welcome waits this long for the status of the leases, and then omits it. The status needs a
- * linearizable read, which waits for pending writes. The client's next keep-alive does not wait for
- * them and also reports expired leases, so the welcome must not delay it.
+ * How long the welcome waits for the status of the client's leases before it omits the status.
+ *
+ * Reading the status requires a linearizable read, which waits for pending writes. The client's
+ * next keep-alive also reports expired leases and does not wait for writes, so the welcome must not
+ * hold up that keep-alive.
  */
 const LEASES_WITHIN_MS = 50;
 
@@ -19,7 +21,7 @@ interface WelcomeContext {
   readonly clock: Clock;
 }
 
-/** Calls `done` exactly once, synchronously if the hello lists no leases. */
+/** Calls `done` exactly once. The call is synchronous if the hello lists no leases. */
 export function greet(
   { coordinator, clock }: WelcomeContext,
   connection: Connection,

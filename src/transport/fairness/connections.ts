@@ -1,8 +1,10 @@
 /**
- * Divides a limited resource, such as connections, among clients. The last tenth is reserved for
- * clients that hold little, so a client that leaks connections reaches its limit first.
+ * Divides a limited resource, such as connections, among clients. The last tenth of the resource is
+ * reserved for clients that use little of it, so a client that leaks connections is rejected before
+ * other clients are.
  *
- * A client is an IP address. All clients behind a proxy count as one and share nine tenths.
+ * A client is identified by its IP address. All clients behind a proxy therefore count as one
+ * client, and share nine tenths of the resource.
  */
 const RESERVED = 0.1;
 
@@ -15,7 +17,10 @@ export class ClientShares {
     this.#max = max;
   }
 
-  /** Takes one unit. Returns false if none is left, or if the client may not use the reserve. */
+  /**
+   * Takes one unit. Returns false if no unit is left, or if only reserved units are left and the
+   * client is not eligible for them.
+   */
   take(client: string): boolean {
     const own = this.#taken.get(client) ?? 0;
     const isScarce = this.#total >= this.#max * (1 - RESERVED);

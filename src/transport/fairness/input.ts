@@ -1,16 +1,18 @@
 /**
- * Divides the event loop fairly among clients. A connection that sends little is served
- * immediately. If a connection sends a lot, the excess is queued, and reading stops until later
- * iterations have handled it, round-robin with other busy connections. A keep-alive therefore never
- * waits behind ten thousand requests from another client.
+ * Divides event-loop time fairly among clients. A connection that sends little input is served
+ * immediately. If a connection sends a lot, the excess is queued and the node stops reading from
+ * that connection. Later iterations handle the queued input of all busy connections round-robin. A
+ * keep-alive therefore never waits behind ten thousand requests from another client.
  */
 import type { Clock, EndOfTurn } from "../../base/ports.js";
 import { FairQueue } from "./queue.js";
 import type { ClientSource, Source } from "./source.js";
 
-/** The time budget of all clients in one iteration. Further input is queued. */
+/** The time budget for all clients in one event-loop iteration. Further input is queued. */
 const ITERATION_MS = 5;
-/** The budget of one connection in one iteration, in time and in requests or frames. */
+/**
+ * The budget for one connection in one iteration: a time limit and a number of requests or frames.
+ */
 const SHARE_MS = 3;
 const SHARE = 32;
 
@@ -29,7 +31,7 @@ export class FairInput {
   readonly #endOfTurn: EndOfTurn;
   readonly #queue = new FairQueue<Work>();
   readonly #nextIteration = (): void => this.#iterate();
-  /** The shares used in this iteration, by connection. */
+  /** How much of its budget each connection has used in this iteration. */
   #shares = new Map<object, Share>();
   #tookMs = 0;
   #isScheduled = false;
@@ -71,7 +73,10 @@ export class FairInput {
     this.#queue.drop(source);
   }
 
-  /** Pauses again for each item, since a socket may have started to read in the meantime. */
+  /**
+   * Queues an item and pauses the connection. The pause is repeated for each item, because the
+   * socket may have resumed reading in the meantime.
+   */
   #defer(source: ClientSource, run: () => void): void {
     this.#queue.push(source, { source, run });
     source.pause("input", true);
@@ -109,7 +114,7 @@ export class FairInput {
       this.#run(work, this.#shares.get(work.source.connection));
       if (!this.#queue.has(work.source)) work.source.pause("input", false);
     }
-    // New input is served immediately, however long the queued input took.
+    // Reset the budget, so that new input is served immediately even if the queued input was slow.
     this.#tookMs = 0;
     if (this.#queue.size > 0) this.#schedule();
   }

@@ -101,7 +101,7 @@ export class FairQueue<Item> {
     return taken.item;
   }
 
-  /** Removes and returns the newest item of the address with the most bytes. */
+  /** Finds the address with the most queued bytes, and removes and returns its newest item. */
   takeFromLargest(): Item | undefined {
     let largest: AddressQueue<Item> | undefined;
     for (const queue of this.#addresses.values())

@@ -2,7 +2,7 @@
 
 export interface Source {
   readonly address: string;
-  /** Compared by identity. */
+  /** An object that represents the connection. It is compared by identity. */
   readonly connection: object;
 }
 

@@ -1,7 +1,7 @@
 /**
  * A circular linked list that holds the round-robin order of clients. A `Map` would keep the same
- * order, but it retains the slots of deleted entries for a while, so finding the first of 10,000
- * clients would take as long as serving them.
+ * order, but it retains the slots of deleted entries for a while and has to skip them. With 10,000
+ * clients, finding the next client would take as long as serving it.
  */
 export class Turn {
   #before: this = this;
@@ -22,12 +22,12 @@ export class Turn {
     this.#after = this;
   }
 
-  /** On a list's head, returns the first element, or the head itself if the list is empty. */
+  /** When called on a list's head, returns the first element, or the head if the list is empty. */
   get next(): this {
     return this.#after;
   }
 
-  /** On a list's head, returns the last element, or the head itself if the list is empty. */
+  /** When called on a list's head, returns the last element, or the head if the list is empty. */
   get last(): this {
     return this.#before;
   }

@@ -1,17 +1,20 @@
 /**
- * Rate-limits frames that cost time without advancing a request: pings, settings, resets, empty
- * frames and tiny window updates. Clients send some of these frames in reaction to responses, so
- * sending a response adds credit.
+ * Rate-limits frames that cost CPU time without advancing a request: pings, settings, resets, empty
+ * frames and tiny window updates. Each such frame spends credit. Clients legitimately send some of
+ * these frames in reaction to responses, so sending a response adds credit.
  */
 import type { Clock } from "../../base/ports.js";
 import { ConnectionError, ERROR } from "./protocol.js";
 
-/** Large enough for a client to cancel all of its calls at the same time. */
+/** The maximum credit. It is large enough for a client to cancel all of its calls at once. */
 const MAX_CREDIT = 20_000;
 const MORE_EACH_MS = 1;
-/** The credit for each response or message. */
+/** The credit that is added for each response or message. */
 const MORE_EACH_WRITE = 4;
-/** A client may acknowledge each DATA frame twice: for its stream and for the connection. */
+/**
+ * Sending this many bytes earns one credit. The client needs the credit because it may acknowledge
+ * each DATA frame twice: once for the stream and once for the connection.
+ */
 const BYTES_FOR_ONE = 256;
 
 export class Budget {
@@ -39,7 +42,10 @@ export class Budget {
     this.#left = Math.min(MAX_CREDIT, this.#left + MORE_EACH_WRITE);
   }
 
-  /** Credits data as it is sent. Crediting a large response up front would exceed the cap. */
+  /**
+   * Adds credit as data is sent. If a large response were credited up front, the credit above
+   * `MAX_CREDIT` would be lost.
+   */
   sent(bytes: number): void {
     this.#left = Math.min(MAX_CREDIT, this.#left + bytes / BYTES_FOR_ONE);
   }

@@ -1,27 +1,28 @@
 /**
- * Limits the total memory of a connection's streams. Flow control is not enough, because it limits
- * neither an incomplete request that has been read nor a response that the client does not read.
+ * Limits the total memory of a connection's streams. Flow control alone is not enough. It does not
+ * limit incomplete requests that the server has already read, or responses that the client has not
+ * read.
  */
 import type { EndOfTurn } from "../../base/ports.js";
 import { Holdings } from "../holdings.js";
 import { ERROR } from "./protocol.js";
 import type { Http2Stream } from "./stream.js";
 
-/** The memory overhead of one piece of a body. A client can send a body byte by byte. */
+/** The memory overhead of each chunk of a body. It matters if a client sends one byte at a time. */
 export const PIECE_BYTES = 256;
-/** The largest buffer that a small piece of a body may keep in memory. */
+/** A small chunk that is a view of a buffer larger than this is copied. */
 const MAX_RETAINED_BYTES = 16 * 1024;
 
-/** Copies a view that would keep a much larger buffer in memory. */
+/** Copies `chunk` if it is a view that would keep a much larger buffer in memory. */
 export const compact = (chunk: Buffer): Buffer =>
   chunk.buffer.byteLength > Math.max(MAX_RETAINED_BYTES, 2 * chunk.length)
     ? Buffer.from(chunk)
     : chunk;
 
 export interface BufferLimits {
-  /** The limit for headers and for bodies that are incomplete or queued. */
+  /** The memory limit for request headers and for request bodies that are incomplete or queued. */
   readonly maxRequestBytes: number;
-  /** The limit for unsent responses, not counting the largest. */
+  /** The memory limit for unsent responses, not counting the largest response. */
   readonly maxUnsentBytes: number;
 }
 
@@ -44,8 +45,8 @@ export class StreamBuffers {
       evict: stream => {
         stream.abandon();
         // The reset is deferred, because a service does not expect its call to close during a
-        // write. This error code tells clients that the outcome is unknown, and makes etcd clients
-        // resume their watches.
+        // write. The error code INTERNAL_ERROR tells clients that the outcome is unknown, and makes
+        // etcd clients resume their watches.
         endOfTurn.schedule(() => stream.reset(ERROR.internal));
       },
     });

@@ -28,7 +28,7 @@ import {
 import { type Carrier, Sender } from "./sender.js";
 import { DISCARD, Http2Stream, type StreamOwner, type StreamReader } from "./stream.js";
 
-/** With HTTP/2's default of 64 KiB a large value takes several round trips. */
+/** With HTTP/2's default window of 64 KiB, a large value would take several round trips. */
 const STREAM_WINDOW = 1024 * 1024;
 const CONNECTION_WINDOW = 4 * 1024 * 1024;
 /** How long a client may take to close the connection after the last frames were sent. */
@@ -38,13 +38,19 @@ const LINGER_MS = 500;
  * shutting down closes all connections sooner (`src/server/listeners/shutdown.ts`).
  */
 const READ_WITHIN_MS = 5_000;
-/** The time limit for the preface and the first frame, as for the headers of HTTP/1.1. */
+/**
+ * The time limit for receiving the preface and the first frame. It matches the time limit for
+ * HTTP/1.1 headers.
+ */
 const SETTINGS_WITHIN_MS = 10_000;
 /** How long a closing connection waits for the reply to its ping before it rejects new streams. */
 const ROUND_TRIP_WITHIN_MS = 250;
 /** Ping payloads, which identify the replies. */
 const PING = { liveness: 0, closing: 1 } as const;
-/** How many streams reset by this server are remembered, since their frames may still arrive. */
+/**
+ * How many recently reset streams are remembered. The client may still send frames on a stream
+ * after the server has reset it.
+ */
 const MAX_RESET_STREAMS = 1_000;
 /** Adjusting the windows of this many streams costs as much budget as one frame. */
 const STREAMS_FOR_ONE = 16;
@@ -76,12 +82,12 @@ export class Http2Connection implements StreamOwner {
   #hasSettings = false;
   /** The id of the newest stream. */
   #lastId = -1;
-  /** The client has used every odd stream id from this one up to `#lastId`. */
+  /** The client has used every odd stream id from `#usedFrom` up to `#lastId`. */
   #usedFrom = 1;
   /** The bytes received since the last WINDOW_UPDATE for the connection. */
   #receivedBytes = 0;
   #whenAnswered: (() => void) | null = null;
-  /** Set once the first GOAWAY has been sent. */
+  /** Cancels the timeout for the closing ping. Null until the first GOAWAY has been sent. */
   #cancelRoundTrip: Cancel | null = null;
   /** Whether new requests are rejected. */
   #isClosing = false;
@@ -126,8 +132,9 @@ export class Http2Connection implements StreamOwner {
   }
 
   /**
-   * Tells the client to send no new requests, accepts the requests that are already in transit, and
-   * closes the connection when all have been answered (RFC 9113, section 6.8).
+   * Closes the connection gracefully (RFC 9113, section 6.8). The client is told to send no new
+   * requests, but requests that are already in transit are accepted. The connection closes when all
+   * requests have been answered.
    */
   close(): void {
     if (this.#isClosing || this.#isDone || this.#cancelRoundTrip !== null) return;
@@ -157,7 +164,7 @@ export class Http2Connection implements StreamOwner {
     this.#options.onClosed();
   }
 
-  /** Calls back once the client has answered. */
+  /** Sends a ping, and calls `whenAnswered` when the client replies. */
   ping(whenAnswered: () => void): void {
     this.#whenAnswered = whenAnswered;
     this.#sender.control(numbersFrame(FRAME.ping, 0, 0, PING.liveness));
@@ -204,7 +211,10 @@ export class Http2Connection implements StreamOwner {
     }
   }
 
-  /** Incoming data is still read and discarded, or the client might lose the last frames. */
+  /**
+   * Finishes the connection. Incoming data is still read and discarded, because the client might
+   * otherwise lose the last frames.
+   */
   #end(readWithinMs: number): void {
     const { socket } = this.#options;
     this.#destroyAfter(readWithinMs);
@@ -297,7 +307,7 @@ export class Http2Connection implements StreamOwner {
     stream.reader?.end();
   }
 
-  /** Handles the end of a response. The client need not send the rest of its request. */
+  /** Handles the end of a response. The client no longer needs to send the rest of its request. */
   #responded(stream: Http2Stream): void {
     if (!stream.hasEnded) this.#sendReset(stream.id, ERROR.none);
     this.#forget(stream);
@@ -348,7 +358,7 @@ export class Http2Connection implements StreamOwner {
 
   /**
    * Replenishes the connection's window as data arrives, so that paused streams cannot block other
-   * streams. `buffers` limits their memory.
+   * streams. The memory that paused streams use is limited by `buffers` instead.
    */
   #widen(bytes: number): void {
     this.#receivedBytes += bytes;

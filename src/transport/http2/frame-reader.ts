@@ -50,7 +50,7 @@ export class FrameReader {
     this.#handler = handler;
   }
 
-  /** Throws a {@link ConnectionError}, after which nothing more may be pushed. */
+  /** Parses a chunk. May throw a {@link ConnectionError}, after which `push` must not be called. */
   push(chunk: Buffer): void {
     let bytes = chunk;
     if (this.#partBytes > 0 || chunk.length < this.#needed) {
@@ -143,7 +143,7 @@ const SIZES: Readonly<Record<number, number>> = {
   [FRAME.windowUpdate]: 4,
 };
 
-/** Checks the stream and the size of a frame that carries neither headers nor data. */
+/** Validates the stream id and size of a frame that carries neither headers nor data. */
 export function checkControlFrame(type: number, isReply: boolean, id: number, size: number): void {
   const isOfConnection = type === FRAME.settings || type === FRAME.ping || type === FRAME.goAway;
   const isOfStream = type === FRAME.priority || type === FRAME.reset;

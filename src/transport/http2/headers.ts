@@ -10,9 +10,9 @@ export interface HeaderField {
 
 /** A decoded header block. It is immutable, because many requests can share it. */
 export interface Headers {
-  /** Keyed by lowercase name, including pseudo-headers. */
+  /** The header values, keyed by lowercase name. Pseudo-headers are included. */
   readonly values: Readonly<Record<string, string>>;
-  /** If set, the other properties hold no information. */
+  /** Why the block is invalid, or null. For an invalid block, ignore the other properties. */
   readonly problem: "malformed" | "tooLarge" | null;
   readonly isTrailers: boolean;
   /** The declared length of the body, or -1 if it is unknown. */
@@ -87,6 +87,9 @@ function isRequest(values: Readonly<Record<string, string>>): boolean {
   return method !== undefined && scheme !== undefined && path !== undefined && path !== "";
 }
 
-/** Browsers split cookies, so that they compress better. */
+/**
+ * Joins the values of a repeated header. Browsers split the cookie header into several fields, so
+ * that it compresses better.
+ */
 const joined = (name: string, before: string, value: string): string =>
   `${before}${name === "cookie" ? "; " : ", "}${value}`;

@@ -1,7 +1,7 @@
 /**
- * Header compression (RFC 7541). The decoder caches blocks that clients repeat, until its dynamic
- * table changes. The encoder uses only the static table, so a block can be encoded once for all
- * connections.
+ * Header compression (RFC 7541). The decoder caches the header blocks that a client sends
+ * repeatedly, and clears the cache when the dynamic table changes. The encoder uses only the static
+ * table, so a block can be encoded once and used on all connections.
  */
 
 import { fieldOf, type HeaderField, type Headers, readHeaders } from "./headers.js";
@@ -48,7 +48,10 @@ export class HeaderDecoder {
     return headers;
   }
 
-  /** Returns null if the list is too large. The rest is still read, as it may change the table. */
+  /**
+   * Decodes a block. Returns null if the header list is too large. Even then, the whole block is
+   * decoded, because it may change the dynamic table.
+   */
   #fields(block: Buffer): HeaderField[] | null {
     this.#block = block;
     this.#at = 0;

@@ -1,7 +1,8 @@
 /**
- * Serves HTTP/2 requests that are not gRPC calls. Proxies and browsers choose one HTTP version for
- * a connection and use it for everything. Each request is forwarded to the HTTP/1.1 server over an
- * in-process connection, so that both versions have the same limits, checks and responses.
+ * Serves HTTP/2 requests that are not gRPC calls. Such requests occur because proxies and browsers
+ * choose one HTTP version for a connection and use it for everything. Each request is forwarded to
+ * the HTTP/1.1 server over an in-process connection, so that both versions have the same limits,
+ * checks and responses.
  */
 import {
   Agent,
@@ -31,7 +32,7 @@ const HOP_BY_HOP: ReadonlySet<string> = new Set([
 const BAD_REQUEST = encodeHeaders([[":status", "400"]]);
 const CONTINUE = encodeHeaders([[":status", "100"]]);
 
-/** Most clients send only a few requests at a time. */
+/** Few idle connections are needed, because most clients send only a few requests at a time. */
 const MAX_IDLE_CONNECTIONS = 32;
 
 /**
@@ -60,13 +61,16 @@ export class InnerConnections extends Agent {
     return client;
   }
 
-  /** The inherited method would set a timer and TCP options. */
+  /** Overridden because the inherited method would set a timer and TCP options. */
   override keepSocketAlive(): boolean {
     return true;
   }
 }
 
-/** These methods are rejected with a body, so an empty body must not be announced as chunked. */
+/**
+ * The server rejects these methods if they have a body. A request without a body must therefore not
+ * be forwarded with chunked encoding.
+ */
 const BODYLESS: ReadonlySet<string | undefined> = new Set(["GET", "HEAD", "DELETE"]);
 
 export function passToHttp1(
@@ -76,7 +80,7 @@ export function passToHttp1(
 ): StreamReader {
   if (headers["expect"] !== undefined && !stream.hasEnded) stream.respond(CONTINUE);
   if (stream.hasEnded || !BODYLESS.has(headers[":method"])) return begin(stream, headers, agent);
-  // The next frame shows whether there is a body.
+  // Wait for the next frame, which shows whether the request has a body.
   const begun = (): StreamReader => {
     stream.reader = begin(stream, headers, agent);
     return stream.reader;
@@ -113,7 +117,7 @@ function pass(
     setHost: false,
   });
   let response: IncomingMessage | null = null;
-  /** The server may keep the whole body in memory until it responds. */
+  /** The body bytes forwarded so far. The server may keep them all in memory until it responds. */
   let bodyBytes = 0;
   sent.on("response", received => {
     response = received;
@@ -149,7 +153,8 @@ function answer(stream: Http2Stream, response: IncomingMessage): void {
   for (const [name, values = []] of Object.entries(response.headersDistinct))
     if (!HOP_BY_HOP.has(name)) for (const value of values) headers.push([name, value]);
   stream.respond(encodeHeaders(headers));
-  // An event stream keeps writing while this response is paused.
+  // Count the bytes buffered in the socket too, because an event stream keeps writing while this
+  // response is paused.
   const socket = response.socket as unknown as MemorySocket;
   const count = (): void =>
     stream.holdResponse(response.readableLength + (response.complete ? 0 : socket.incomingBytes));

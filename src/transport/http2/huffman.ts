@@ -11,7 +11,10 @@ const LENGTHS =
   "qqkjmnmpqqqrrqopjlqrrqrollqqsrrrkoklmllnmmppooqnqrqqrrrrrsrrrrrq";
 const SHORTEST = 5;
 const LONGEST = 30;
-/** The number of bits resolved by one table lookup. Nearly all text has shorter codes. */
+/**
+ * The number of bits that one table lookup decodes. The codes of nearly all text characters fit
+ * within this length.
+ */
 const QUICK_BITS = 8;
 
 /** Bytes in the order of their codes. */
@@ -49,7 +52,7 @@ export function decodeHuffman(bytes: Buffer, begin: number, end: number, text: B
   const endBit = end * 8;
   let written = 0;
   let bit = begin * 8;
-  // Bits past the end read as ones, like padding.
+  // Bits past the end of the input are read as 1, like padding.
   const byteAt = (at: number): number => (at < end ? (bytes[at] as number) : 0xff);
   while (bit < endBit) {
     const at = bit >>> 3;
@@ -63,12 +66,12 @@ export function decodeHuffman(bytes: Buffer, begin: number, end: number, text: B
       const bits = ((four << skipped) | (byteAt(at + 4) >>> (8 - skipped))) >>> 0;
       length = QUICK_BITS + 1;
       while (length <= LONGEST && bits >= (ENDS[length] as number)) length += 1;
-      // A run of ones is either padding or the EOS symbol, which is not allowed.
+      // A run of 1 bits is either padding, which is valid, or the EOS symbol, which is invalid.
       if (length > LONGEST) return endBit - bit < 8 ? written : -1;
       byte = SYMBOLS[(bits >>> (32 - length)) + (OFFSETS[length] as number)] as number;
     }
     bit += length;
-    // The padding contains a zero bit.
+    // The code extends past the end of the input, so the padding contains an invalid 0 bit.
     if (bit > endBit) return -1;
     text[written] = byte;
     written += 1;

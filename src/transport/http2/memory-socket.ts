@@ -18,7 +18,7 @@ export class MemorySocket extends Duplex {
     return [one, two];
   }
 
-  /** Bytes that were written at the other end and not yet read at this one. */
+  /** The number of bytes that were written at the other end but not yet read at this end. */
   get incomingBytes(): number {
     return Math.max(this.#other.writableLength, this.readableLength);
   }

@@ -44,7 +44,7 @@ export const MAX_WINDOW = 2 ** 31 - 1;
 export const MAX_STREAM_ID = 2 ** 31 - 1;
 /** The default maximum frame size. This server never sends or accepts larger frames. */
 export const DEFAULT_FRAME_BYTES = 16_384;
-/** The largest maximum frame size that a client may announce. */
+/** The highest value that a client may announce as its maximum frame size. */
 export const MAX_FRAME_BYTES = 2 ** 24 - 1;
 
 /** An error that closes the whole connection. */
@@ -90,7 +90,7 @@ export function goAwayFrame(last: number, code: number, why: string): Buffer {
   return frameOf(FRAME.goAway, 0, 0, payload);
 }
 
-/** Returns the offset of the payload. */
+/** Writes a frame header, and returns the offset at which the payload begins. */
 export function writeFrameHeader(
   into: Buffer,
   at: number,

@@ -19,12 +19,21 @@ import type { Http2Stream } from "./stream.js";
 
 /** While the socket holds more unsent data than this, responses wait in their streams. */
 const MAX_UNSENT_BYTES = 256 * 1024;
-/** Only control frames, such as replies to pings, reach this limit, if the client does not read. */
+/**
+ * The limit for unsent control frames, such as replies to pings. Only a client that does not read
+ * from its socket reaches this limit.
+ */
 const MAX_CONTROL_BYTES = 1024 * 1024;
-/** A table size update to 0, which a client may require after it changes its table size limit. */
+/**
+ * An HPACK instruction that sets the dynamic table size to 0. A client may require this instruction
+ * after it changes its table size limit.
+ */
 const EMPTY_TABLE = Buffer.of(0x20);
 
-/** Shared by all connections, which is safe because it is filled and copied synchronously. */
+/**
+ * A scratch buffer for all connections. Sharing it is safe because it is filled and copied
+ * synchronously.
+ */
 const frames = Buffer.allocUnsafeSlow(64 * 1024);
 let length = 0;
 
@@ -113,7 +122,7 @@ export class Sender {
     this.#mustResetTable = true;
   }
 
-  /** Calls back when everything was passed to the socket, and sends nothing after that. */
+  /** Calls `done` when all output has been passed to the socket. Nothing is sent afterwards. */
   end(done: () => void): void {
     this.#whenDone = done;
     this.#schedule();
@@ -129,7 +138,8 @@ export class Sender {
   #flush(): void {
     this.#isScheduled = false;
     if (this.#isStopped) return;
-    // If another connection's flush threw, its data must not leak into this connection.
+    // Reset the shared buffer. If another connection's flush threw an exception, leftover data must
+    // not leak into this connection.
     length = 0;
     const { socket } = this.#options;
     socket.cork();
@@ -166,7 +176,10 @@ export class Sender {
     return undefined;
   }
 
-  /** Sends the stream's headers, at most one DATA frame and, if it is complete, its end. */
+  /**
+   * Sends the stream's headers and at most one DATA frame. Ends the stream if the response is
+   * complete.
+   */
   #sendPart(stream: Http2Stream): void {
     const { head, trailers } = stream;
     const isLast = trailers !== null && trailers.length === 0;
@@ -182,7 +195,8 @@ export class Sender {
     if (stream.chunkBytes > 0) {
       const room = Math.min(stream.sendWindow, this.#window, DEFAULT_FRAME_BYTES);
       if (room <= 0) {
-        // If the stream's own window is exhausted, its WINDOW_UPDATE makes it ready again.
+        // If the stream's own window is exhausted, the stream is scheduled again when its
+        // WINDOW_UPDATE arrives.
         if (stream.sendWindow > 0) this.#blocked.add(stream);
         return;
       }

@@ -11,7 +11,10 @@ import type { Headers } from "./headers.js";
 import { InnerConnections, passToHttp1 } from "./http1-bridge.js";
 import type { Http2Stream, StreamReader } from "./stream.js";
 
-/** An unreachable client keeps its watches and lock requests for at most the sum of these times. */
+/**
+ * The ping interval and the ping timeout. Their sum is the longest time for which an unreachable
+ * client keeps its watches and lock requests.
+ */
 const PING_EVERY_MS = 30_000;
 const PING_WITHIN_MS = 20_000;
 
@@ -19,9 +22,12 @@ export interface Http2Options {
   readonly clock: Clock;
   readonly endOfTurn: EndOfTurn;
   readonly maxStreams: number;
-  /** The limit for a connection's requests that are incomplete or queued. */
+  /** The memory limit for the incomplete and queued requests of one connection. */
   readonly maxRequestBytes: number;
-  /** Above this limit, the streams of a connection with the most unsent data are reset. */
+  /**
+   * The limit for a connection's unsent data. Above it, the streams with the most unsent data are
+   * reset.
+   */
   readonly maxUnsentBytes: number;
   readonly onClosed: (source: ClientSource) => void;
   /** Reports an unexpected error, after which the connection is closed. */

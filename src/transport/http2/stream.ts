@@ -23,10 +23,10 @@ export interface StreamReader {
 /** The reader for a request whose body is ignored. */
 export const DISCARD: StreamReader = { data() {}, end() {}, drained() {}, closed() {} };
 
-/** The connection of a stream. */
+/** The connection that a stream belongs to. */
 export interface StreamOwner {
   readonly buffers: StreamBuffers;
-  /** Returns the bytes that were read to the stream's receive window. */
+  /** Adds the bytes that the reader has consumed back to the stream's receive window. */
   countRead(stream: Http2Stream): void;
   reset(stream: Http2Stream, code: number): void;
 }
@@ -53,7 +53,7 @@ export class Http2Stream {
   /** Whether the request is complete. */
   hasEnded = false;
 
-  /** How many bytes the client accepts. */
+  /** How many bytes the server may send to the client. */
   sendWindow: number;
   /** The encoded response headers, until they are sent. */
   head: Buffer | null = null;
@@ -102,7 +102,10 @@ export class Http2Stream {
     return !this.needsDrain;
   }
 
-  /** Reports how many bytes of the request's body are in memory. This may fail any stream. */
+  /**
+   * Reports how many bytes of the request's body are in memory. If the connection's limit is then
+   * exceeded, this stream or another stream fails.
+   */
   holdRequest(bodyBytes: number): void {
     if (!this.isClosed) this.#owner.buffers.requests.set(this, this.#headerBytes + bodyBytes);
   }
@@ -132,7 +135,9 @@ export class Http2Stream {
     this.#sender.ready(this);
   }
 
-  /** Pauses or resumes reading. A paused client can still send what its window allows. */
+  /**
+   * Pauses or resumes reading. While paused, the client can still send until its window is full.
+   */
   read(isReading: boolean): void {
     if (this.isReading === isReading) return;
     this.isReading = isReading;

@@ -1,6 +1,7 @@
 /**
- * The records that the main thread and a socket thread exchange about connections. All records of
- * one event-loop iteration form one message, whose memory is transferred to the other thread.
+ * The records that the main thread and a socket thread exchange about connections. All records from
+ * one event-loop iteration are sent as one message, and the message's memory is transferred to the
+ * other thread.
  */
 import type { ClientCertificate } from "../tls.js";
 
@@ -17,10 +18,11 @@ export const RECORD = {
   /** Marks the end of the data, in either direction. */
   end: 4,
   /**
-   * Acknowledges a number of bytes that were consumed since the last report, in either direction.
+   * Acknowledges the number of bytes consumed since the last acknowledgement. Sent in either
+   * direction.
    */
   taken: 5,
-  /** Tells the main thread that all data before its `end` was sent. */
+  /** Tells the main thread that all data that it wrote before its `end` record has been sent. */
   finished: 6,
   /** Tells the socket thread to close the connection immediately. */
   destroy: 7,
@@ -51,7 +53,10 @@ export interface Closed {
  * sender pauses.
  */
 export const WINDOW_BYTES = 128 * 1024;
-/** The smallest amount that is acknowledged, so that small requests do not each need a record. */
+/**
+ * The minimum number of bytes per acknowledgement, so that small requests do not each need an
+ * acknowledgement record.
+ */
 export const REPORTED_BYTES = WINDOW_BYTES / 4;
 
 const NOTHING = new Uint8Array(0);
@@ -106,7 +111,7 @@ export class BatchWriter {
     this.#memory.writeUInt32LE(bytes, at + 8);
     if (!this.#isScheduled) {
       this.#isScheduled = true;
-      // Runs when all sockets that are ready in this iteration have been read.
+      // The flush runs after all sockets that are ready in this iteration have been read.
       setImmediate(() => this.#flush());
     }
     return at + HEAD_BYTES;
@@ -127,7 +132,7 @@ export class BatchWriter {
   }
 }
 
-/** The payloads are views of the batch. */
+/** Reads the records of a batch. Each payload is a view of the batch's memory. */
 export function readBatch(
   message: ArrayBuffer,
   take: (kind: RecordKind, connection: number, payload: Buffer) => void,

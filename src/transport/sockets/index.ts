@@ -32,7 +32,7 @@ interface Context {
   readonly clock: Clock;
   readonly logger: Pick<BaseLogger, "info" | "error">;
   readonly tls: ApiTls | null;
-  /** The limit across all threads. */
+  /** The maximum number of open sockets across all threads. */
   readonly maxSockets: number;
 }
 
@@ -41,7 +41,7 @@ interface Listener {
   /** Callbacks that receive connections after their TLS handshake. */
   readonly serveSecured: ((socket: Socket) => void)[];
   tls: ApiTls | null;
-  /** Contains the actual port. Null while the server is not listening. */
+  /** The listen options, with the port that was actually bound. Null while not listening. */
   options: ListenOptions | null;
   address: AddressInfo | null;
 }
@@ -101,7 +101,8 @@ export class SocketThreads {
     server.close = done => {
       one.options = null;
       const closing = [...this.#threads.values()].map(thread => thread.close(at));
-      // A thread that exits in the meantime has closed its connections too.
+      // Failures are ignored, because a thread that exits in the meantime also closes its
+      // connections.
       void Promise.allSettled(closing).then(() => done?.());
       // Closes idle connections and stops the server's own timers.
       return close.call(server);
@@ -116,7 +117,8 @@ export class SocketThreads {
 
   #tlsOf(at: number, one: Listener): ClientTls {
     return {
-      // The thread performs the handshake. Nothing else listens for errors until it is done.
+      // The thread performs the handshake. Until it is complete, the socket has no other error
+      // listener.
       accept: socket => void socket.on("error", () => {}),
       onDecrypted: serve => void one.serveSecured.push(serve),
       setCertificates: certificates => {
@@ -143,7 +145,7 @@ export class SocketThreads {
     return { options, maxConnections: server.maxConnections, tls };
   }
 
-  /** Rejects with the first error. */
+  /** Runs `act` for every thread, and rejects with the first error. */
   #all<T>(act: (thread: SocketThread) => Promise<T>): Promise<T[]> {
     return Promise.all([...this.#threads.values()].map(act));
   }

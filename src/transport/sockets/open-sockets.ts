@@ -2,8 +2,9 @@
  * Counts the open client sockets of all socket threads in shared memory. Each socket uses a file
  * descriptor, so a thread must enforce the limit without waiting for the main thread.
  *
- * A socket counts until the main thread has learned that it is closed. Clients that connect and
- * disconnect rapidly therefore cannot fill the main thread's memory with notifications.
+ * A closed socket is still counted until the main thread has processed the close notification.
+ * Clients that connect and disconnect rapidly therefore cannot fill the main thread's memory with
+ * notifications.
  */
 export class OpenSockets {
   readonly #max: number;
@@ -30,7 +31,7 @@ export class OpenSockets {
     Atomics.sub(this.#counts, this.#thread, 1);
   }
 
-  /** Resets the count after the thread has exited, which closes its sockets. */
+  /** Resets a thread's count after the thread has exited, because the exit closed its sockets. */
   clear(): void {
     Atomics.store(this.#counts, this.#thread, 0);
   }

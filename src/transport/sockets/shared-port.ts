@@ -1,8 +1,9 @@
 /**
- * Several threads can accept connections on one port if each has its own listening socket
- * (SO_REUSEPORT). Node supports this since 22.12, but not on macOS. Sharing one file descriptor is
- * not an alternative, because each thread would close it, and the second close could hit a file
- * that was opened in between.
+ * Several threads can accept connections on one port if each thread has its own listening socket
+ * (SO_REUSEPORT). Node has supported this option since 22.12, except on macOS.
+ *
+ * Sharing one file descriptor would not work. Each thread would close the descriptor, and the
+ * second close could hit an unrelated file that had reused the descriptor's number.
  */
 import { once } from "node:events";
 import { type AddressInfo, createServer, type ListenOptions, type Server } from "node:net";
@@ -30,8 +31,9 @@ export async function canSharePort(): Promise<boolean> {
 }
 
 /**
- * Returns the port of `options`, or a free port if it is 0. Rejects with Node's error if another
- * process uses the port, which SO_REUSEPORT would hide if that process also sets the option.
+ * Returns the port in `options`, or a free port if that port is 0. Rejects with Node's error if
+ * another process uses the port. This check is needed because SO_REUSEPORT would hide the conflict
+ * if the other process also sets the option.
  */
 export async function ownPort(options: ListenOptions): Promise<number> {
   const server = await listening(options);

@@ -35,7 +35,7 @@ export interface ThreadReply {
   readonly order: number;
   /** The bound address, in the reply to `listen`. */
   readonly address?: object | null;
-  /** Node's error, with its own fields. */
+  /** The error from Node, as a plain object with the error's own properties. */
   readonly error?: Readonly<Record<string, unknown>>;
 }
 
@@ -49,7 +49,7 @@ interface Connection {
   readonly socket: Socket;
   /** The socket that carries the plaintext, or null during a TLS handshake. */
   carrier: Socket | null;
-  /** Bytes sent to the main thread that it has not acknowledged. */
+  /** Bytes that were sent to the main thread and have not been acknowledged yet. */
   unreadBytes: number;
   /** Bytes written to the socket but not yet acknowledged to the main thread. */
   unreportedBytes: number;
@@ -57,7 +57,9 @@ interface Connection {
 
 /** The first byte of a TLS handshake. No HTTP request begins with it. */
 const HANDSHAKE = Buffer.of(0x16);
-/** How often a connection beyond the limit is reported to the main thread, which logs it. */
+/**
+ * The minimum interval between reports of rejected connections to the main thread, which logs them.
+ */
 const REPORT_REFUSAL_EVERY_MS = 1_000;
 
 export class SocketServer {
@@ -116,7 +118,8 @@ export class SocketServer {
     const acceptor = tls === null ? null : new TlsAcceptor(tls, this.#clock);
     acceptor?.onDecrypted(socket => this.#secured(at, socket as TLSSocket));
     server.on("connection", socket => this.#accept(at, socket, acceptor));
-    // An accept can also fail later, when file descriptors run out. That reply is ignored.
+    // This listener also fires if a later accept fails, when file descriptors run out. The main
+    // thread ignores that extra reply.
     server.on("error", error => reply({ error: { ...error, message: error.message } }));
     server.listen(options, () => reply({ address: server.address() as object }));
     this.#listeners.set(at, { server, acceptor });

@@ -32,7 +32,7 @@ export interface SocketReceiver {
 
 export interface Listening {
   readonly options: ListenOptions;
-  /** The limit for this listener in each thread. */
+  /** The maximum number of connections for this listener in each thread. */
   readonly maxConnections: number;
   readonly tls: ApiTls | null;
 }
@@ -77,7 +77,7 @@ export class SocketThread {
     return this.#worker.performance.eventLoopUtilization().active / 1_000;
   }
 
-  /** Rejects with Node's error. */
+  /** Starts listening in the thread. Rejects with Node's error if that fails. */
   async listen(listener: number, wanted: Listening): Promise<AddressInfo> {
     const { address } = await this.#order({ kind: "listen", listener, ...wanted });
     return address as AddressInfo;

@@ -10,11 +10,11 @@ type Done = (error?: Error | null) => void;
 
 export class ThreadSocket extends Duplex {
   readonly remoteAddress: string;
-  /** Null without TLS, and before the handshake. */
+  /** The result of certificate verification. Null without TLS, and before the handshake. */
   readonly secured: ClientCertificate | null;
   readonly #id: number;
   readonly #batch: BatchWriter;
-  /** Bytes passed to the thread that it has not yet written to the socket. */
+  /** Bytes that were passed to the thread but not yet written to the socket. */
   #unsentBytes = 0;
   /** The callback of a write that waits until `#unsentBytes` is below the window size. */
   #written: Done | null = null;
@@ -29,7 +29,7 @@ export class ThreadSocket extends Duplex {
   #idleMs = 0;
   #activeAtMs = 0;
   #idleTimer: NodeJS.Timeout | null = null;
-  /** The delay of the timer. */
+  /** The delay with which the idle timer was started. */
   #timerMs = 0;
 
   constructor(
@@ -61,7 +61,8 @@ export class ThreadSocket extends Duplex {
     this.#idleMs = idleMs;
     if (callback !== undefined) this.once("timeout", callback);
     if (idleMs === 0) return this;
-    // Node's HTTP server calls this for each request, so a timer that is early enough is kept.
+    // Node's HTTP server calls this method for each request. To save work, the existing timer is
+    // kept unless it would fire too late.
     if (this.#idleTimer !== null && idleMs < this.#timerMs) this.#stopTimer();
     if (this.#idleTimer === null) this.#checkIdleAfter(idleMs);
     return this;
