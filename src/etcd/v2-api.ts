@@ -1,4 +1,4 @@
-/** etcd's v2 API on the listeners of the node. */
+/** Serves etcd's v2 API on the node's listeners. */
 import type { FastifyInstance } from "fastify";
 import type { ApiContext } from "../api/context.js";
 import type { InFlightRequests } from "../api/http/in-flight.js";

@@ -1,5 +1,5 @@
 /**
- * etcd's v3 API on the listeners of the node: over gRPC, and as JSON over HTTP/1.1 and WebSockets.
+ * Serves etcd's v3 API on the node's listeners, over gRPC and as JSON over HTTP/1.1 and WebSockets.
  */
 import type { FastifyInstance } from "fastify";
 import type { ApiContext } from "../api/context.js";

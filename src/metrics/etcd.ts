@@ -50,7 +50,10 @@ export class EtcdMetrics {
     ];
   }
 
-  /** Counts terms, because a term has at most one leader and, with pre-voting, rarely has none. */
+  /**
+   * Approximates the number of leader changes by counting terms. A term has at most one leader, and
+   * with pre-voting a term without a leader is rare.
+   */
   #leaderChanges({ leader, term }: CoordinatorStatus): number {
     if (leader !== null) this.#terms = { first: this.#terms?.first ?? term, last: term };
     return this.#terms === null ? 0 : this.#terms.last - this.#terms.first + 1;

@@ -2,12 +2,14 @@
 
 export interface Counted {
   readonly boundsMs: readonly number[];
-  /** One count per bound, plus a last count for all longer durations. */
+  /** One count for each bucket bound, plus a final count for durations above the highest bound. */
   readonly counts: ArrayLike<number>;
   readonly sumMs: number;
 }
 
-/** Counts durations in a preallocated array, so that recording one takes only nanoseconds. */
+/**
+ * Counts durations in a preallocated array, so that recording a duration takes only nanoseconds.
+ */
 export class Durations implements Counted {
   readonly boundsMs: readonly number[];
   readonly counts: Float64Array;

@@ -1,4 +1,7 @@
-/** Wait times, hold times and end reasons of locks, grouped by the first segment of the name. */
+/**
+ * Lock metrics: wait times, hold times and the reasons why grants ended. Locks are grouped by the
+ * first segment of their name.
+ */
 import type { FieldCodec } from "../api/calls/byte-strings.js";
 import { encodeBytes } from "../api/http/path.js";
 import type { LockGroupMetrics } from "../replica/coordinator/index.js";
@@ -8,9 +11,12 @@ import { totalOf } from "./histogram.js";
 const SCOPE = "Reported by the leader, and grouped by the first segment of the lock name.";
 
 /**
- * All groups after the first hundred (null) share the empty label. A group never contains a slash,
- * so a group that is empty or not UTF-8 gets a unique label from a slash and its URL encoding: "/"
- * for the lock "/a", and "/%E9" for the byte 0xE9.
+ * Returns the `prefix` label of a lock group. All groups after the first hundred are passed as null
+ * and share the empty label.
+ *
+ * If a group's name is empty or not UTF-8, the label is a slash followed by the URL-encoded name.
+ * For example, the lock "/a" gets "/", and the byte 0xE9 gets "/%E9". These labels are unique,
+ * because a group's name never contains a slash.
  */
 function prefixOf(group: string | null, codec: FieldCodec): string {
   if (group === null) return "";
@@ -24,7 +30,8 @@ export function lockMetrics(tallies: readonly LockGroupMetrics[], codec: FieldCo
     const series = used.map(group => [{ prefix: group.prefix }, group[field]] as const);
     return histogram(name, `${help} ${SCOPE}`, series);
   };
-  // The series for expiries starts at 0, because Prometheus sees no increase in a first sample.
+  // Report the `expired` series from the start, with the value 0. Prometheus does not count a
+  // series' first sample as an increase, so it would otherwise miss the first expiry.
   const ends = groups.flatMap(({ prefix, ends }) =>
     [...new Map([["expired", 0], ...ends])].map(([reason, value]) => ({
       labels: { prefix, reason },

@@ -43,7 +43,10 @@ export class Metrics {
     collectProcessMetrics(this.#process);
   }
 
-  /** prom-client never stops observing the process, and keeps its registry alive. */
+  /**
+   * Clears the registry to free its metrics. prom-client never stops observing the process, so the
+   * registry itself stays in memory.
+   */
   close(): void {
     this.#process.clear();
   }
@@ -54,7 +57,7 @@ export class Metrics {
 
   async render(): Promise<string> {
     const registry = Registry.merge([this.#process]);
-    // A registry uses only the name of a metric and its `get` method.
+    // The cast is safe, because a registry uses only a metric's name and its `get` method.
     for (const family of this.#families())
       registry.registerMetric({ name: family.name, get: () => family } as unknown as Metric);
     return registry.metrics();

@@ -21,7 +21,7 @@ export function collectProcessMetrics(registry: Registry): void {
 function withoutInterval(gauge: Gauge): void {
   const set = gauge.set.bind(gauge) as (labels: object, seconds: number) => void;
   gauge.set = (labels: object | number, seconds?: number) => {
-    // Without a sample since the last reset, Node returns no mean, and 2^63 ns as the minimum.
+    // If there was no sample since the last reset, Node reports no mean and a minimum of 2^63 ns.
     const isSampled = seconds !== undefined && seconds < Number.MAX_SAFE_INTEGER / 1e9;
     set(labels as object, isSampled ? Math.max(0, seconds - SAMPLE_EVERY_MS / 1000) : 0);
   };

@@ -7,8 +7,8 @@ import { type Family, gauge, type Labels } from "./family.js";
 const STATES = ["ready", "blocked", "delayed", "claimed", "dead"] as const;
 
 /**
- * A name that is not UTF-8 is URL-encoded. It gets an extra label, because the encoded text could
- * be the name of another queue.
+ * Returns the labels of a queue. A name that is not UTF-8 is URL-encoded. Such a queue also gets an
+ * extra label, because the encoded name could equal the name of another queue.
  */
 function labelsOf(name: string, codec: FieldCodec): Labels {
   const text = codec.textOf(name);

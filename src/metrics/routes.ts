@@ -10,7 +10,7 @@ import type { Metrics } from "./metrics.js";
 
 const PATHS: readonly string[] = ["/metrics", "/health", "/livez", "/readyz"];
 
-/** The response to every other request, including gRPC calls. */
+/** The error that a metrics listener returns for all other requests, including gRPC calls. */
 export const ONLY_METRICS: Failure = {
   code: "NOT_FOUND",
   message: `this port serves only ${PATHS.join(", ")}; use a client URL for other requests`,
@@ -40,7 +40,7 @@ export function serveOnlyMetrics(
   context: ApiContext,
   metrics: Metrics,
 ): FastifyInstance {
-  // Unknown paths would otherwise lead to the web UI.
+  // Without this hook, unknown paths would lead to the web UI.
   app.addHook("onRequest", (request, reply, done) => {
     if (PATHS.includes(pathOf(request.originalUrl))) done();
     else sendFailure(context, reply, ONLY_METRICS);

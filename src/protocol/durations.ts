@@ -1,6 +1,6 @@
 /**
- * Parses durations such as `500ms`, `30s`, `5 min`, `1h30m`, `1d`, and 0. Other numbers need a
- * unit: some users would mean seconds and some milliseconds.
+ * Parses durations such as `500ms`, `30s`, `5 min`, `1h30m`, `1d` and `0`. Every number other than
+ * 0 needs a unit, because a bare number could mean either seconds or milliseconds.
  */
 
 /** Each unit with its spellings; plurals are accepted as well. */

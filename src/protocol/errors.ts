@@ -1,8 +1,8 @@
 /**
- * The error table: every failure that a client can receive, declared once. HTTP statuses, the
- * client's error classes and docs/reference/errors.md are derived from it, and a test compares
- * them. A failed assertion stops the process and is not in this table. Any other bug is reported
- * as `INTERNAL`.
+ * The error table, which declares every failure that a client can receive. HTTP statuses, the
+ * client's error classes and docs/reference/errors.md are derived from this table, and a test
+ * checks that they match it. A failed assertion stops the process and is not in this table. Any
+ * other bug is reported as `INTERNAL`.
  */
 
 export interface ErrorDeclaration {
@@ -367,7 +367,7 @@ export function isErrorCode(value: string): value is ErrorCode {
   return Object.hasOwn(ERRORS, value);
 }
 
-/** An error in a response: over HTTP within `{"error": …}`, over WebSocket within `{id, error}`. */
+/** An error in a response. HTTP wraps it in `{"error": …}`, and WebSocket in `{id, error}`. */
 export interface WireError {
   readonly code: ErrorCode;
   readonly message: string;
@@ -389,5 +389,7 @@ const TRANSIENT: ReadonlySet<string> = new Set<ErrorCode>([
   "IDEMPOTENCY_FULL",
 ]);
 
-/** Returns true if the code means that a node cannot serve right now, so clients retry. */
+/**
+ * Whether the code means that the node is temporarily unable to serve. Clients retry such errors.
+ */
 export const isTransient = (code: string): boolean => TRANSIENT.has(code);

@@ -23,7 +23,10 @@ export interface HelloMessage {
      * deduplicated.
      */
     readonly client?: string;
-    /** The leases that the client keeps alive. The node reports their end on this connection. */
+    /**
+     * The leases that the client keeps alive. If one of them ends, the node sends an event on this
+     * connection.
+     */
     readonly leases?: readonly string[];
   };
 }
@@ -34,7 +37,7 @@ export interface RequestMessage {
   readonly id: number;
   readonly op: OperationName;
   readonly params?: Readonly<Record<string, unknown>>;
-  /** The lowest request number that has no response yet. It never decreases. */
+  /** The lowest request number for which the client has no response yet. It never decreases. */
   readonly low?: number;
 }
 /** Cancels a request. The final outcome arrives in the request's response or the stream's `end`. */
@@ -50,13 +53,16 @@ export interface WelcomeMessage {
     readonly v: typeof PROTOCOL_VERSION;
     readonly clusterId: string;
     readonly nodeId: string;
-    /** The leader as far as this node knows, comparable with `nodeId`; absent if unknown. */
+    /**
+     * The id of the leader, in the same format as `nodeId`. Absent if this node knows no leader.
+     */
     readonly leader?: string;
     /** The leader's client URLs, if known. Sending writes there saves a hop. */
     readonly leaderUrls?: readonly string[];
     readonly limits: Readonly<Record<keyof typeof LIMITS, number>>;
     /**
-     * The leases of the hello, in order. If both optional fields are absent, the status is unknown.
+     * The status of each lease that the hello listed, in the same order. If both optional fields
+     * are absent, the lease's status is unknown.
      */
     readonly leases: readonly {
       readonly lease: string;
@@ -70,7 +76,7 @@ export interface AnswerMessage {
   readonly ok: Readonly<Record<string, unknown>>;
 }
 export interface ErrorMessage {
-  /** 0 means that the error concerns the connection itself, which is then closed. */
+  /** The request's id. 0 means that the error concerns the connection, which is then closed. */
   readonly id: number;
   readonly error: WireError;
 }
@@ -98,12 +104,15 @@ export interface YieldEvent {
   readonly lease: string;
   readonly key: string;
   readonly name: string;
-  /** How much time the holder has from now on before the grant may be broken. */
+  /** How much longer the holder may keep the lock before the grant may be broken. */
   readonly graceMs: number;
   readonly by?: string;
   readonly why?: string;
 }
-/** A claim on a queue item has ended before its lease did. Another worker may now hold the item. */
+/**
+ * A claim on a queue item has ended, although the claim's lease has not. Another worker may now
+ * hold the item.
+ */
 export interface ItemLostEvent {
   readonly event: "itemLost";
   readonly lease: string;
@@ -117,7 +126,8 @@ export interface ItemLostEvent {
   readonly reason: "overdue" | "deleted" | "denied";
 }
 /**
- * A lease attached to this connection has ended; the `lost` events of its grants come before this.
+ * A lease that is attached to this connection has ended. The `lost` events for the lease's grants
+ * are sent before this event.
  */
 export interface LeaseEndedEvent {
   readonly event: "leaseEnded";
@@ -125,13 +135,13 @@ export interface LeaseEndedEvent {
   readonly reason: EndReason;
 }
 /**
- * The position of a waiting request that asked for updates. Sent at most once a second, for
- * positions up to 100.
+ * Reports the queue position of a waiting request, if the request asked for updates. It is sent at
+ * most once a second, and only for positions up to 100.
  */
 export interface PositionEvent {
   readonly event: "position";
   readonly id: number;
-  /** 1 is next. */
+  /** The position in the queue. Position 1 is next in line. */
   readonly position: number;
   readonly holders: readonly Holder[];
 }
@@ -141,13 +151,13 @@ export interface WatchedChange {
   /** Absent for deletes, and if the watch asked for keys only. */
   readonly value?: string;
   readonly createRevision: number;
-  /** For deletes the revision of the delete. */
+  /** For a delete, this is the revision at which the key was deleted. */
   readonly modRevision: number;
   readonly version: number;
   readonly lease?: string;
   /**
-   * For a delete, the reason: deleted, released, cancelled, expired, revoked, … For a put through
-   * etcd's v2 API, the v2 action. Absent for other puts.
+   * For a delete, this is the reason, such as deleted, released, cancelled, expired or revoked. For
+   * a put through etcd's v2 API, this is the v2 action. Absent for other puts.
    */
   readonly cause?: string;
   /** The previous record, if requested and still known. */
@@ -164,8 +174,8 @@ export interface WatchEvent {
   readonly changes: readonly WatchedChange[];
 }
 /**
- * There is a new leader or proclamation; without `leader`, there is no leader from this revision
- * on.
+ * Reports a new leader or a new proclamation. If `leader` is absent, the election has no leader as
+ * of this revision.
  */
 export interface ObserveEvent {
   readonly event: "observe";
@@ -173,7 +183,10 @@ export interface ObserveEvent {
   readonly revision: number;
   readonly leader?: Leader;
 }
-/** The last event of a stream: cancelled (no error), or ended by the node. */
+/**
+ * The last event of a stream. It has no error if the client cancelled the stream, and has an error
+ * if the node ended it.
+ */
 export interface EndEvent {
   readonly event: "end";
   readonly id: number;
@@ -184,8 +197,8 @@ export interface EndEvent {
   };
 }
 /**
- * `id` is the number of the request (see the coordinator's call context) that the event belongs
- * to.
+ * An event that the node pushes to a client. `id` is the number of the request that the event
+ * belongs to (see the coordinator's call context).
  */
 export type PushedEvent =
   | LostEvent

@@ -1,12 +1,15 @@
 /**
- * The limits that apply to clients. Every endpoint checks them, and `welcome` and the docs list
- * them. The limits of a node, such as connections and state size, are configuration and not part of
- * the protocol.
+ * The limits that apply to clients. Every endpoint enforces them, and the `welcome` message and the
+ * documentation list them. A node's own limits, such as the number of connections and the state
+ * size, are configuration and not part of the protocol.
  */
 export const LIMITS = {
   /** The maximum length of a key or prefix. */
   keyBytes: 4096,
-  /** A lock name or an append prefix must leave room in the key for `/` and 20 digits. */
+  /**
+   * The maximum length of a lock name or append prefix. It leaves room in the key for `/` and 20
+   * digits.
+   */
   nameBytes: 4064,
   valueBytes: 1_572_864,
   /** The maximum length of `owner`, `actor` and a label's value, in UTF-8 bytes. */
@@ -19,16 +22,16 @@ export const LIMITS = {
   bodyBytes: 2_097_152,
   frameBytes: 4_194_304,
   messagesPerFrame: 10_000,
-  /** Requests in progress on one connection, including watches. */
+  /** The maximum number of requests in progress on one connection, including watches. */
   outstandingRequests: 10_000,
   watchesPerConnection: 10_000,
-  /** Leases that one hello or keep-alive may name. */
+  /** The maximum number of leases in one hello or keep-alive. */
   leasesPerMessage: 10_000,
   ttlMinMs: 1000,
-  /** The maximum TTL of a grant's private lease, and (below) of an explicitly granted lease. */
+  /** The maximum TTL of a grant's private lease. Explicitly granted leases use `leaseTtlMaxMs`. */
   ttlMaxMs: 86_400_000,
   leaseTtlMaxMs: 9_000_000_000_000,
-  /** Names in one acquire, and permits of a semaphore. */
+  /** The maximum number of names in one acquire. `permitsMax` limits the permits of a semaphore. */
   namesPerAcquire: 64,
   permitsMax: 1_000_000,
   lockDelayMaxMs: 86_400_000,
@@ -39,7 +42,9 @@ export const LIMITS = {
   waitMaxMs: 2_147_483_647,
   pollMinMs: 10,
   pollMaxMs: 2_147_483_647,
-  /** Keys that one command may change; keys that one lease may carry. */
+  /**
+   * The maximum number of keys that one command may change, and that one lease may have attached.
+   */
   keysPerCommand: 100_000,
   keysPerLease: 10_000,
   /**
@@ -49,24 +54,24 @@ export const LIMITS = {
   txnOperations: 128,
   txnCompares: 128,
   txnDepth: 4,
-  /** Records in one response, and the default if no limit is given. */
+  /** The maximum number of records in one response, and the default number if no limit is given. */
   rangeRecords: 10_000,
   rangeDefaultRecords: 1000,
-  /** For work queues: items in one push, claim, requeue or purge. */
+  /** The maximum number of work queue items in one push, one claim, and one requeue or purge. */
   itemsPerPush: 1000,
   itemsPerClaim: 100,
   itemsPerChange: 1000,
   queueDelayMaxMs: 31_622_400_000,
   dedupeMaxMs: 604_800_000,
   queueItems: 1_000_000_000,
-  /** Numbers in one request to a sequence. */
+  /** The maximum count of numbers that one request may allocate from a sequence. */
   numbersPerDraw: 1_000_000,
   /** The maximum number of peer URLs per member. */
   peerUrls: 16,
-  /** A host name has at most 253 bytes. */
+  /** The maximum length of a peer URL. It leaves room for the longest host name, 253 bytes. */
   peerUrlBytes: 300,
-  /** Ten years. */
+  /** The maximum TTL of an API token, which is ten years. */
   tokenTtlMaxMs: 315_360_000_000,
-  /** An `Idempotency-Key`, in bytes. */
+  /** The maximum length of an `Idempotency-Key`, in bytes. */
   idempotencyKeyBytes: 255,
 } as const;

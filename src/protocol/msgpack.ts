@@ -1,6 +1,7 @@
 /**
- * Checks received msgpack before it is decoded, so that extensions (which msgpackr decodes as
- * records, dates, bundles), false lengths and deep nesting never reach the decoder.
+ * Checks received msgpack before it is decoded, so that extension types, incorrect lengths and deep
+ * nesting never reach the decoder. msgpackr would decode extension types as records, dates or
+ * bundles.
  */
 
 const MAX_DEPTH = 64;
@@ -17,8 +18,9 @@ const FIXED: readonly number[] = [
 const ENDS_EARLY = "the frame ends within a value";
 
 /**
- * Returns null if `frame` is exactly one value, and otherwise the problem. A stack holds the number
- * of remaining items of each open container. Their sum can never exceed the remaining bytes.
+ * Returns null if `frame` is exactly one valid value, and otherwise describes the problem. A stack
+ * holds the number of remaining items in each open container. In a valid frame, the sum of these
+ * numbers never exceeds the number of remaining bytes.
  */
 export function msgpackProblem(frame: Uint8Array): string | null {
   const open: number[] = [];
@@ -60,7 +62,7 @@ export function msgpackProblem(frame: Uint8Array): string | null {
 
 function lengthAt(frame: Uint8Array, at: number, width: number): number {
   let length = 0;
-  // The eight bytes of a 64-bit number are not a length.
+  // A width of eight bytes is the payload of a 64-bit number, so it is not read as a length.
   for (let offset = 0; offset < width && width <= 4; offset += 1)
     length = length * 256 + (frame[at + offset] ?? 0);
   return length;

@@ -60,7 +60,7 @@ export interface OperationProperties {
    *   nothing checks the permission again later.
    */
   readonly access: "open" | "user" | "synced";
-  /** `audit` writes every call to the audit log, `quiet` only the calls that are denied. */
+  /** `audit` writes every call to the audit log. `quiet` writes only the calls that are denied. */
   readonly audit: "audit" | "quiet";
 }
 

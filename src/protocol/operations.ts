@@ -20,9 +20,10 @@ const NOT_DEDUPLICATED = new Set(OPERATION_NAMES.filter(n => OPERATION_TABLE[n].
 const LOCAL = new Set(OPERATION_NAMES.filter(name => OPERATION_TABLE[name].needs !== "quorum"));
 
 /**
- * True for writes whose responses are not stored, because they change the cluster or its access
- * control and not its keyspace. A retry executes such a write again or fails, even with a request
- * id or Idempotency-Key, so a client that lost the response must check the current state first.
+ * True for writes whose responses are not stored for deduplication. These writes change the
+ * cluster's membership or access control, not its keyspace. A retry either executes the write again
+ * or fails, even with a request id or Idempotency-Key. A client that lost the response must
+ * therefore check the current state before it retries.
  */
 export const isDoneAnew = (name: OperationName): boolean => NOT_DEDUPLICATED.has(name);
 
@@ -41,7 +42,8 @@ export type Immutable<T> = T extends string | number | boolean | null | undefine
 
 type ParamsByName = Immutable<typeof params>;
 type ResultsByName = Immutable<typeof results>;
-// These are interfaces so that compiler messages show their names instead of their fields.
+// These types are interfaces, so that compiler messages show their names instead of all their
+// fields.
 export interface OperationParams extends ParamsByName {
   readonly "kv.txn": TxnParams;
 }
@@ -50,16 +52,19 @@ export interface OperationResults extends ResultsByName {
 }
 
 /**
- * An operation's parameters and result within a node, where keys, values, names and texts are byte
- * strings. In the protocol they are text or bytes: see {@link WireForm}.
+ * The types of an operation's parameters and result within a node, where keys, values, names and
+ * texts are byte strings. On the wire, these fields are text or bytes (see {@link WireForm}).
  */
 export type ParamsOf<Name extends OperationName> = OperationParams[Name];
 export type ResultOf<Name extends OperationName> = OperationResults[Name];
 
 /**
- * The fields that contain bytes, by name: the same name means bytes everywhere. In msgpack such a
- * field is a string (its UTF-8 form) or binary; a response has a string if the bytes are valid
- * UTF-8. In JSON it is a string, or the same name with the suffix `Base64`.
+ * The names of the fields that contain bytes. A field with one of these names contains bytes in
+ * every operation.
+ *
+ * In msgpack, such a field is either binary or a string that stands for its UTF-8 encoding. A
+ * response uses a string if the bytes are valid UTF-8. In JSON, the field is either a string, or is
+ * replaced by a base64 field whose name has the suffix `Base64`.
  */
 export const BYTE_FIELDS = [
   "key",

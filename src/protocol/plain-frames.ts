@@ -1,9 +1,9 @@
 /**
  * A fast path for received WebSocket frames (RFC 6455), used by clients and nodes. Nearly all
- * frames are plain: binary, not fragmented, and complete within one read. This module turns those
- * into messages and passes all other bytes to `ws`, which handles pings, pongs and frames that
- * arrive in pieces. After the first text, fragmented, close or invalid frame, `ws` handles the rest
- * of the connection.
+ * frames are plain, meaning binary, not fragmented, and complete within one read. This module turns
+ * plain frames into messages. It passes all other bytes to `ws`, which handles pings, pongs and
+ * frames that arrive in pieces. After the first text frame, fragmented frame, close frame or
+ * invalid frame, `ws` handles all further input on the connection.
  */
 
 /** The parts of a `WebSocket` of `ws` that are needed here. */
@@ -26,9 +26,9 @@ interface Stream {
 export interface PlainFrameOptions {
   /** Frames from a client are masked, and frames from a server are not. */
   readonly isMasked: boolean;
-  /** `ws` rejects longer messages. */
+  /** The maximum message size. `ws` rejects longer messages. */
   readonly maxBytes: number;
-  /** `Buffer.concat`, because `ws` requires Buffers. */
+  /** Pass `Buffer.concat` here, because `ws` requires Buffers. */
   readonly concat: (parts: readonly Uint8Array[]) => Uint8Array;
 }
 
@@ -38,7 +38,7 @@ const PING = FINAL | 9;
 const PONG = FINAL | 10;
 const MASKED = 0x80;
 const MASK_BYTES = 4;
-/** A length field with these values means that the length follows in 2 or 8 bytes. */
+/** Special values of the length field. They mean that the real length follows in 2 or 8 bytes. */
 const SHORT = 126;
 const LONG = 127;
 
@@ -58,9 +58,9 @@ class PlainFrames {
   readonly #stream: Stream;
   readonly #options: PlainFrameOptions;
   readonly #library: Listener;
-  /** The beginning of a frame whose length is not known yet: at most 13 bytes. */
+  /** The first bytes (at most 13) of a frame whose length is not known yet. */
   #start: Uint8Array | null = null;
-  /** The bytes still missing from a frame whose beginning was passed to `ws`. */
+  /** How many bytes are still missing from a frame that has been partly passed to `ws`. */
   #missingBytes = 0;
 
   constructor(socket: Receiver, stream: Stream, options: PlainFrameOptions, library: Listener) {
@@ -70,7 +70,8 @@ class PlainFrames {
     this.#library = library;
     stream.on("data", this.#received);
     stream.removeListener("data", library);
-    // `ws` drains a closed stream itself, so it must first receive all earlier bytes.
+    // When the stream closes, `ws` reads the remaining data itself. It must receive all earlier
+    // bytes before that.
     stream.prependOnceListener("close", () => {
       stream.removeListener("data", this.#received);
       if (this.#start !== null) this.#pass(this.#start);
@@ -132,7 +133,7 @@ class PlainFrames {
     this.#library.call(this.#stream, bytes);
   }
 
-  /** From here on `ws` handles everything. */
+  /** Leaves the fast path permanently, so that `ws` handles all further input. */
   #leave(bytes: Uint8Array): -1 {
     this.#stream.on("data", this.#library);
     this.#stream.removeListener("data", this.#received);
@@ -148,7 +149,7 @@ function lengthAt(bytes: Uint8Array, at: number, width: number): number {
   return length;
 }
 
-/** The mask precedes the payload. */
+/** Unmasks the payload in place. The mask is stored directly before the payload. */
 function unmask(bytes: Uint8Array, payloadAt: number, end: number): void {
   const a = bytes[payloadAt - 4] as number;
   const b = bytes[payloadAt - 3] as number;

@@ -8,7 +8,7 @@ export type KeyRecord = Immutable<Shapes["keyRecord"]>;
 export type Holder = Immutable<Shapes["holder"]>;
 export type Leader = Immutable<Shapes["leader"]>;
 export type EndReason = Shapes["endReason"];
-/** A grant by its key, or by name and token. */
+/** Identifies a grant, either by its key or by lock name and token. */
 export type GrantRef = Immutable<Shapes["grantRef"]>;
-/** The grant that a write depends on. */
+/** The grant that must still be held for a write to be executed. */
 export type Guard = Immutable<Shapes["heldBy"]>;

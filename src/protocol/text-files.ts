@@ -1,7 +1,7 @@
 /**
- * Decodes the text files that people give to a node, a command or a client. Editors on Windows add
- * a byte order mark and CRLF, and PowerShell's `>` writes UTF-16. This module has no I/O, so that
- * all three programs can share it.
+ * Decodes the text files that users pass to a node, a command or a client. Editors on Windows add a
+ * byte order mark and CRLF line endings, and PowerShell's `>` writes UTF-16. This module performs
+ * no I/O, so that nodes, commands and clients can all use it.
  */
 declare const TextDecoder: new (
   encoding: string,
@@ -11,7 +11,10 @@ declare const TextEncoder: new () => { encode(text: string): Uint8Array };
 
 export type TextEncoding = "UTF-8" | "UTF-16LE" | "UTF-16BE" | "UTF-32";
 
-/** The mark of UTF-32LE begins with that of UTF-16LE, so it must be tried first. */
+/**
+ * Byte order marks. UTF-32LE must be tried first, because its mark begins with the mark of
+ * UTF-16LE.
+ */
 const MARKS: readonly (readonly [encoding: TextEncoding, mark: readonly number[]])[] = [
   ["UTF-32", [0xff, 0xfe, 0, 0]],
   ["UTF-32", [0, 0, 0xfe, 0xff]],
@@ -52,7 +55,10 @@ export function decodeText(bytes: Uint8Array): string {
   }
 }
 
-/** Encoding the decoded text again reproduces the input up to the first invalid sequence. */
+/**
+ * Finds the first invalid byte by decoding the input and encoding it again. The result matches the
+ * input up to the first invalid sequence.
+ */
 function firstInvalidByte(bytes: Uint8Array): number {
   const text = new TextDecoder("UTF-8", { ignoreBOM: true }).decode(bytes);
   const again = new TextEncoder().encode(text);
@@ -73,7 +79,7 @@ export function fileText(name: string, bytes: Uint8Array): string {
   return new TextDecoder(encoding).decode(bytes).replace(/\r\n?/g, "\n");
 }
 
-/** Returns the token in the file `name`, which may be empty. Errors never quote the content. */
+/** Returns the token in the file `name`. The token may be empty. Errors never quote the file. */
 export function tokenText(name: string, bytes: Uint8Array): string {
   const token = fileText(name, bytes).trim();
   if (/[^!-~]/.test(token))

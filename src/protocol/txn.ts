@@ -1,4 +1,7 @@
-/** The types of a transaction, written out since they refer to themselves; see schemas/txn.ts. */
+/**
+ * The types of a transaction. They are written by hand because they are recursive. See
+ * schemas/txn.ts.
+ */
 import type { ParamsOf, ResultOf } from "./operations.js";
 import type { Guard } from "./shapes.js";
 
@@ -40,7 +43,7 @@ export type TxnOperation =
   | {
       readonly put: {
         readonly key: string;
-        /** Absent only with `keepValue`. */
+        /** Required unless `keepValue` is set. */
         readonly value?: string;
         readonly lease?: string;
         /** Deletes the key after this time. An alternative to `lease`. */
@@ -67,7 +70,7 @@ export type TxnOperation =
          */
         readonly ttlMs?: number;
         /**
-         * Ends the key with the next number of this sequence, as 16 digits, instead of its
+         * Uses the next number of this sequence (16 digits) as the key's suffix, instead of the
          * revision.
          */
         readonly sequence?: string;
@@ -88,7 +91,7 @@ export interface TxnBranches {
 }
 
 export interface TxnParams extends TxnBranches {
-  /** The whole transaction is executed only while this lock is held, or this item claimed. */
+  /** The transaction is executed only if this lock is still held, or this item is still claimed. */
   readonly heldBy?: Guard;
   /** Only for transactions that write nothing. */
   readonly consistency?: "linearizable" | "serializable";

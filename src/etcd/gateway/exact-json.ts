@@ -1,16 +1,18 @@
 /**
  * Parses JSON that contains 64-bit integers, such as lease ids. `JSON.parse` rounds integers above
- * 2^53, and exposes their digits only from Node 21 on. Long integers are therefore quoted before
- * parsing, with a marker that distinguishes them from strings. Parser libraries take 20 times as
- * long, so a 3 MB body would noticeably delay all other clients.
+ * 2^53, and gives access to the original digits only in Node 21 and later. Long integers are
+ * therefore quoted before parsing, with a marker that distinguishes them from real strings.
+ *
+ * A parser library is not used because it would take 20 times as long, and a 3 MB body would then
+ * noticeably delay all other clients.
  */
 
 /**
- * The marker in its escaped and decoded forms. A client string that began with it would merely be
- * treated as a number.
+ * The marker in its escaped and decoded forms. If a client sent a string that begins with the
+ * marker, the only effect would be that the string is treated as a number.
  */
 const [MARK_IN_JSON, MARK] = ["\\u0000int64:", "\u0000int64:"];
-/** Shorter integers are parsed exactly. */
+/** Matches integers of 16 or more digits. `JSON.parse` handles shorter integers exactly. */
 const LONG_INTEGER = /(?<![\d.eE+-])-?\d{16,}(?![\d.eE])/g;
 
 /** Throws a `SyntaxError`, as `JSON.parse` does. */
@@ -42,7 +44,7 @@ export function parseAll(text: string): readonly unknown[] {
   return values;
 }
 
-/** Returns the digits of an integer that `parseExactly` has marked, or null for other values. */
+/** Returns the digits of an integer that was marked by `parseExactly`, or null for other values. */
 export const exactInteger = (value: unknown): string | null =>
   typeof value === "string" && value.startsWith(MARK) ? value.slice(MARK.length) : null;
 

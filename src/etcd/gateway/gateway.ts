@@ -37,7 +37,7 @@ export class JsonGateway {
   /** Calls that may wait indefinitely. */
   readonly #waiting = new Set<GatewayCall>();
 
-  /** `stopped` is the error of calls in progress when the node stops. */
+  /** `stopped` is the error that calls in progress receive when the node stops. */
   constructor(context: ApiContext, inFlight: InFlightRequests, stopped: RpcError) {
     this.#context = context;
     this.#inFlight = inFlight;

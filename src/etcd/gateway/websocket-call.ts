@@ -87,7 +87,8 @@ export class JsonSocketCall implements RpcStream<unknown> {
 
   #write(message: object): void {
     this.#socket.send(JSON.stringify(message), () => {
-      // Pongs are not read from a paused socket, so progress in reading counts instead.
+      // A paused socket does not receive pongs. Instead, the client counts as alive as long as it
+      // keeps consuming data.
       if (this.#socket.isPaused) this.#client.isAlive = true;
       this.#backlog.drained();
     });

@@ -1,4 +1,4 @@
-/** One call over an HTTP/2 stream: sends its responses and its status. */
+/** A gRPC call on an HTTP/2 stream. It sends the call's responses and final status. */
 import type { Cancel } from "../../base/ports.js";
 import type { Caller } from "../../replica/coordinator/index.js";
 import type { ClientSource } from "../../transport/fairness/source.js";
@@ -13,7 +13,10 @@ const HEADERS: ResponseHeaders = [
   ["content-type", "application/grpc"],
 ];
 const ENCODED_HEADERS = encodeHeaders(HEADERS);
-/** These headers also tell a client with an unsupported compression what it can use instead. */
+/**
+ * The response headers for a rejected call. They list the supported encodings, in case the client
+ * used an unsupported compression.
+ */
 const REFUSAL: ResponseHeaders = [...HEADERS, ["grpc-accept-encoding", "identity,gzip"]];
 const SUCCESS: ResponseHeaders = [["grpc-status", "0"]];
 const ENCODED_SUCCESS = encodeHeaders(SUCCESS);
@@ -97,7 +100,9 @@ export class Http2Call implements RpcStream<unknown> {
     return !this.#isPaused && !this.#stream.needsDrain;
   }
 
-  /** Registers a callback for whenever the call may be ready again, and for when it is over. */
+  /**
+   * Registers a callback that runs whenever the call may have become ready, and when it finishes.
+   */
   onReady(callback: () => void): void {
     this.#whenReady = callback;
   }

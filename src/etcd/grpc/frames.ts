@@ -29,13 +29,13 @@ export class MessageReader {
   #more: Buffer[] = [];
   #moreBytes = 0;
 
-  /** `gzip` is whether the sender uses gzip. Other encodings have already been rejected. */
+  /** `gzip` is true if the sender uses gzip. Other encodings have already been rejected. */
   constructor(limitBytes: number, gzip: boolean) {
     this.#limitBytes = limitBytes;
     this.#gzip = gzip;
   }
 
-  /** False if unconsumed bytes remain, in which case the stream must not end. */
+  /** Whether all received bytes have been consumed. A stream must not end with bytes left over. */
   get isComplete(): boolean {
     return this.#heldBytes === 0;
   }
@@ -91,7 +91,7 @@ export class MessageReader {
     return isCompressed ? this.#unpacked(message) : message;
   }
 
-  /** Whether `count` bytes have arrived. If so, makes them contiguous in `#bytes`. */
+  /** Whether `count` bytes have arrived. If they have, they are made contiguous in `#bytes`. */
   #has(count: number): boolean {
     if (this.#heldBytes < count) return false;
     if (this.#bytes.length - this.#at < count) {

@@ -6,13 +6,13 @@ import type { Caller } from "../../replica/coordinator/index.js";
 import type { ClientSource } from "../../transport/fairness/source.js";
 import type { RpcError } from "./status.js";
 
-/** The type of received messages. Both methods throw on invalid input. */
+/** Decodes request messages of one type. Both methods throw on invalid input. */
 export interface RequestType<Message> {
   decode(bytes: Uint8Array): Message;
   fromJson(json: unknown): Message;
 }
 
-/** The type of sent messages. */
+/** Encodes response messages of one type. */
 export interface ResponseType<Message> {
   encode(message: Message): Uint8Array;
   toJson(message: Message): object;
@@ -28,7 +28,7 @@ export interface RpcCall {
   caller: Caller | null;
   /** Whether the call was answered, cancelled, timed out or disconnected. */
   readonly isOver: boolean;
-  /** Calls back once when the call is over, or immediately if it already is. */
+  /** Runs `callback` once, when the call finishes. Runs it immediately if the call has finished. */
   whenOver(callback: () => void): void;
 }
 
@@ -36,11 +36,13 @@ export interface RpcCall {
 export interface RpcStream<Response> extends RpcCall {
   /** Returns false if the caller should wait for `onDrain` before sending more. */
   send(response: Response): boolean;
-  /** Registers a callback for each time the unsent data has drained. */
+  /** Registers a callback that runs each time the unsent data has drained. */
   onDrain(callback: () => void): void;
-  /** Pauses or resumes the client's requests. A few may already have arrived. */
+  /**
+   * Pauses or resumes the client's requests. A few requests that already arrived may still follow.
+   */
   pause(paused: boolean): void;
-  /** Finishes the call, successfully unless an error is given. */
+  /** Finishes the call with `error`, or successfully if no error is given. */
   end(error?: RpcError): void;
 }
 
@@ -71,5 +73,5 @@ export interface StreamMethod<Request, Response> {
 // biome-ignore lint/suspicious/noExplicitAny: a table holds methods of all messages.
 export type Method = UnaryMethod<any, any> | StreamMethod<any, any>;
 
-/** Maps full service names to their methods by name. */
+/** Maps each full service name to that service's methods, which are keyed by method name. */
 export type Services = ReadonlyMap<string, ReadonlyMap<string, Method>>;

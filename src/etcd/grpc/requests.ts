@@ -59,7 +59,8 @@ export class CallRequests implements StreamReader {
     const { stream, call } = this.#options;
     const message = `limit of ${limitBytes} bytes of unfinished requests reached on this connection; send fewer large requests at a time`;
     call.end(new RpcError(STATUS.resourceExhausted, message));
-    // The stream lasts until the status is sent, and must not keep the call in memory.
+    // Detach the reader. The stream lives until the status is sent, and it must not keep the call
+    // in memory.
     stream.reader = DISCARD;
   }
 

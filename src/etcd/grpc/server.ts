@@ -23,7 +23,10 @@ export interface GrpcOptions {
   readonly input: FairInput;
   readonly maxMessageBytes: number;
   readonly maxCallsPerConnection: number;
-  /** Reads are rejected above this many unread response bytes, not counting the largest response. */
+  /**
+   * Read calls are rejected while a connection has more unread response bytes than this. The
+   * largest response is not counted.
+   */
   readonly maxUnsentBytes: number;
   /** The paths of methods that change nothing and can have large responses. */
   readonly reads: ReadonlySet<string>;
@@ -111,7 +114,7 @@ export class GrpcServer {
       if (!(error instanceof RpcError)) this.#options.onBug(error, path);
       call.fail(error);
     };
-    // Many reads can begin before the first has a response, so the limit is checked again.
+    // Check the limit again, because many reads can start before any of them has a response.
     const answer = (response: unknown): void => {
       const unread = this.#unread(session, path);
       if (unread === null) call.answer(response);
@@ -164,7 +167,9 @@ export class GrpcServer {
     return null;
   }
 
-  /** Returns the error for a read whose client has too much unread data, or else null. */
+  /**
+   * Returns an error if the call is a read and its client has too much unread data, or else null.
+   */
   #unread({ connection }: Session, path: string): RpcError | null {
     const { maxUnsentBytes, reads } = this.#options;
     if (!connection.buffers.responses.exceeds(maxUnsentBytes) || !reads.has(path)) return null;
@@ -195,7 +200,7 @@ export class GrpcServer {
   }
 }
 
-/** The response type of a call to an unknown method, which sends no messages. */
+/** A placeholder response type for calls to unknown methods, which never send a message. */
 const NONE = { encode: () => Buffer.alloc(0), toJson: () => ({}) };
 
 /** Creates the request reader for a unary call. */

@@ -19,7 +19,7 @@ export const STATUS = {
 
 export type StatusCode = (typeof STATUS)[keyof typeof STATUS];
 
-/** The status of a failed call. Clients compare the texts, so they must not change. */
+/** The status of a failed call. Clients match on the error texts, so the texts must not change. */
 export class RpcError extends Error {
   override readonly name = "RpcError";
   readonly code: StatusCode;

@@ -1,7 +1,7 @@
 /**
  * Serves `/new`, which creates a discovery token, like etcd's discovery service. The members of a
  * new cluster then find each other through the v2 keys below that token. The cluster size is stored
- * under the key that v3 clients read too.
+ * under a key that both v2 and v3 clients read.
  */
 import { randomBytes } from "node:crypto";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
@@ -44,8 +44,9 @@ export function addDiscovery(app: FastifyInstance, context: ApiContext, calls: U
 }
 
 /**
- * An image or link on any website makes the browser send a GET without an `Origin`, and each such
- * GET would write a key. A browser's POST always has an `Origin`, which has already been checked.
+ * Rejects GET requests from web pages on other sites. An image or link on any website makes the
+ * browser send a GET without an `Origin`, and each such GET would write a key. POST requests need
+ * no check here, because a browser's POST always has an `Origin` that has already been checked.
  */
 function rejectForeignPage({ headers }: FastifyRequest): void {
   const site = headers["sec-fetch-site"];

@@ -61,7 +61,7 @@ const BY_CODE: Partial<Record<ErrorCode, readonly [V2ErrorName, string]>> = {
   PERMISSION_DENIED: ["unauthorized", "Insufficient credentials"],
 };
 
-/** Failures that etcd does not have keep the node's message and status. */
+/** Converts a failure. If etcd has no equivalent error, the node's message and status are kept. */
 export function v2ErrorOf({ code, message }: Failure): V2Error {
   const known = BY_CODE[code];
   if (known !== undefined) return new V2Error(...known);

@@ -14,7 +14,10 @@ import { directoryKey, directoryOf, isHiddenBelow } from "./paths.js";
 
 const PUTS: readonly string[] = ["set", "create", "update", "compareAndSwap"];
 
-/** Other APIs record no action, so sequenced keys count as created and all other keys as set. */
+/**
+ * Returns the v2 action of a change. Writes through other APIs record no action. Such a write is
+ * reported as `create` for a sequenced key, and as `set` for any other key.
+ */
 function actionOf({ cause, key, modRevision }: WatchedChange): V2Action {
   if (cause !== undefined && PUTS.includes(cause)) return cause as V2Action;
   const isSequenced = key.endsWith(`/${String(modRevision).padStart(20, "0")}`);
@@ -32,8 +35,8 @@ export interface EventOptions {
   /** The watched path. */
   readonly path: string;
   /**
-   * Whether to report names that begin with `_`. etcd hides them from live events, but not from
-   * events that a wait finds in the history.
+   * Whether to report names that begin with `_`. etcd hides such names in live events, but shows
+   * them in events that are replayed from the history.
    */
   readonly showsHidden: boolean;
   readonly expirationOf: (lease: string | undefined) => Expiration;
@@ -61,7 +64,10 @@ function eventOf(
 
 const pathOf = ({ key }: WatchedChange): string => directoryOf(key) ?? key;
 
-/** Returns the sorted keys of the changed directories that are not inside another of them. */
+/**
+ * Returns the sorted keys of the changed directories, omitting those that are nested inside another
+ * changed directory.
+ */
 function outermostDirectories(changes: readonly WatchedChange[]): readonly string[] {
   const keys = changes.map(({ key }) => key).filter(key => directoryOf(key) !== null);
   const outermost: string[] = [];
@@ -72,7 +78,10 @@ function outermostDirectories(changes: readonly WatchedChange[]): readonly strin
   return outermost;
 }
 
-/** The directories are sorted and disjoint, so only the last one before the key can contain it. */
+/**
+ * Whether `key` is inside one of the directories. They are sorted and disjoint, so only the last
+ * directory that sorts before `key` can contain it.
+ */
 function isBelowAny(directories: readonly string[], key: string): boolean {
   let [low, high] = [0, directories.length];
   while (low < high) {
@@ -86,7 +95,7 @@ function isBelowAny(directories: readonly string[], key: string): boolean {
 
 /**
  * Returns the events of one revision. A deleted directory produces one event, and the keys below it
- * produce none. If a directory replaced a file, the file is its `prevNode`.
+ * produce no events. If a directory replaced a file, the file becomes the event's `prevNode`.
  */
 export function eventsOf(
   changes: readonly WatchedChange[],
@@ -110,7 +119,10 @@ export function eventsOf(
   return events.filter(event => event !== null);
 }
 
-/** Returns the path's file key and its directory key or, with `recursive`, all keys below it. */
+/**
+ * Returns the keys to watch for a path: its file key and its directory key. With `recursive`, all
+ * keys below the directory are included.
+ */
 export function watchedSpans(
   path: string,
   recursive: boolean,

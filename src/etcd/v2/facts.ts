@@ -1,6 +1,6 @@
 /**
- * Describes the current state of a write's path. A transaction reads this state if its comparisons
- * fail.
+ * Describes the current state of the path that a write targets. The write's transaction reads this
+ * state if its comparisons fail.
  */
 import type { KeyRecord, TxnOperation, TxnStepResult } from "holdfast-protocol";
 import { directoriesAbove, directoryKey, ROOT } from "./paths.js";
@@ -14,7 +14,10 @@ export interface Facts {
   readonly directory: ListedRecord | null;
   /** Whether the directory contains no keys. */
   readonly isEmpty: boolean;
-  /** Whether the parent directory has its own record, which keeps it alive when it is empty. */
+  /**
+   * Whether the parent directory has its own record. With a record, a directory exists even when it
+   * is empty.
+   */
   readonly hasParent: boolean;
   /** The topmost ancestor that is a file. It is looked up only if `hasParent` is false. */
   readonly fileAbove: string | null;
@@ -26,7 +29,10 @@ export function parentKey(path: string): string | null {
   return parent === undefined ? null : directoryKey(parent);
 }
 
-/** The steps that read the input of {@link factsOf}, the path itself first. */
+/**
+ * Returns the transaction steps that read the input of {@link factsOf}. The first step reads the
+ * path itself.
+ */
 export const factReads = (path: string): readonly TxnOperation[] => [
   { range: { key: path, limit: 1 } },
   { range: { prefix: directoryKey(path), limit: 2, keysOnly: true } },

@@ -10,7 +10,7 @@ import { cleanPath, directoriesAbove, MAX_DEPTH } from "./paths.js";
 export const METHODS = ["HEAD", "GET", "PUT", "POST", "DELETE"] as const;
 export type V2Method = (typeof METHODS)[number];
 
-/** Strings are byte strings. */
+/** A parsed request. All strings in it are byte strings. */
 export interface KeyRequest {
   readonly method: V2Method;
   readonly path: string;
@@ -19,9 +19,9 @@ export interface KeyRequest {
   readonly ttlSeconds: number | null;
   readonly dir: boolean;
   readonly prevExist: boolean | null;
-  /** Empty if there is no such condition. */
+  /** The value that the key must have, or empty if the request has no such condition. */
   readonly prevValue: string;
-  /** 0 if there is no such condition. */
+  /** The index that the key must have, or 0 if the request has no such condition. */
   readonly prevIndex: number;
   readonly refresh: boolean;
   readonly noValueOnSuccess: boolean;

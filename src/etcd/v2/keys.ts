@@ -54,7 +54,7 @@ export class V2Keys {
 
   #serve(request: FastifyRequest, reply: FastifyReply): void {
     void this.#answer(request, reply).catch((error: unknown) => {
-      // Thrown outside the promise, so that it stops the process.
+      // A failed assertion is rethrown outside the promise, so that it stops the process.
       if (error instanceof AssertionError)
         queueMicrotask(() => {
           throw error;
@@ -83,7 +83,7 @@ export class V2Keys {
   }
 
   #wait(request: KeyRequest, reply: FastifyReply): void {
-    // A pipelined response could not be sent before those of earlier requests.
+    // Reject a pipelined wait, because it could not respond until earlier requests are answered.
     if (reply.raw.socket === null)
       throw new V2Error("invalidField", "a wait cannot be pipelined behind other requests");
     const wait = new KeyWait(this.#context, request, reply, {
@@ -130,7 +130,8 @@ export class V2Keys {
       "content-type": JSON_TYPE,
       "x-etcd-cluster-id": this.#clusterId(),
       "x-etcd-index": String(index),
-      // Clients only compare this value, so the revision is sufficient.
+      // Clients only compare Raft indexes with each other, so the revision is a sufficient
+      // substitute.
       "x-raft-index": String(index),
       "x-raft-term": String(coordinator.position().term),
     };

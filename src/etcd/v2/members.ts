@@ -51,7 +51,8 @@ export function addMembers(app: FastifyInstance, context: ApiContext, calls: Una
   route(["GET", "HEAD"], "/v2/machines", async ({ protocol, headers }, reply) => {
     const { members } = await calls.ask("cluster.members", {}, reply);
     const known = members.flatMap(({ clientUrls }) => clientUrls).sort();
-    // A new cluster does not know its members' URLs yet, but this client has reached one.
+    // A new cluster does not know its members' URLs yet. In that case, return the URL that this
+    // client used.
     const urls = known.length > 0 ? known : [`${protocol}://${headers.host ?? "localhost"}`];
     void reply.header("content-type", "text/plain; charset=utf-8").send(urls.join(", "));
   });

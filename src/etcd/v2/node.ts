@@ -37,10 +37,10 @@ export interface ShownRecord {
   readonly lease?: string;
 }
 
-/** Empty if the v2 node has no TTL, or if no leader could report it. */
+/** The expiry fields of a v2 node. Empty if it has no TTL, or if no leader could report the TTL. */
 export type Expiration = Pick<V2Node, "expiration" | "ttl">;
 
-/** etcd omits a `ttl` of 0. */
+/** Computes the expiry fields. As in etcd, `ttl` is omitted if it is 0. */
 export function expirationIn(remainingMs: number, nowMs: number): Expiration {
   const ttl = Math.ceil(remainingMs / 1000);
   const expiration = new Date(nowMs + remainingMs).toISOString();
@@ -55,7 +55,10 @@ export const fileNode = (record: ShownRecord, expiration: Expiration = {}): V2No
   createdIndex: record.createRevision,
 });
 
-/** `record` is the directory's own record, or else that of the first key below it. */
+/**
+ * `record` is the directory's own record if it has one, and otherwise the record of the first key
+ * below the directory.
+ */
 export const directoryNode = (
   path: string,
   record: ShownRecord,
@@ -70,7 +73,7 @@ export const directoryNode = (
   createdIndex: record.createRevision,
 });
 
-/** The `node` of a deletion. */
+/** Creates the `node` field of a deletion event. */
 export const goneNode = (
   path: string,
   isDirectory: boolean,

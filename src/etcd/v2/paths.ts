@@ -1,7 +1,8 @@
 /**
- * Maps the tree of etcd's v2 API to the flat keyspace. The path `/a/b` is the key `/a/b`, as for v3
- * clients. The directory `/a` exists while there is a key below it, or its own key `/a/`. No path
- * of the API ends in a slash, so the two cannot clash.
+ * Maps the tree of etcd's v2 API to the flat keyspace. The path `/a/b` is stored as the key `/a/b`,
+ * which is also the key that v3 clients see. The directory `/a` exists if there is a key below it,
+ * or if its own key `/a/` exists. No v2 path ends in a slash, so a directory's key cannot clash
+ * with a file's key.
  */
 
 export const ROOT = "/";
@@ -25,7 +26,7 @@ export const directoryKey = (path: string): string => (path === ROOT ? ROOT : `$
 export const directoryOf = (key: string): string | null =>
   key.length > 1 && key.endsWith("/") ? key.slice(0, -1) : null;
 
-/** The parents of a path, the topmost first, without the root. */
+/** Returns the ancestors of a path from the top down, excluding the root. */
 export function directoriesAbove(path: string): readonly string[] {
   const above: string[] = [];
   for (let slash = path.indexOf("/", 1); slash > 0; slash = path.indexOf("/", slash + 1))

@@ -1,21 +1,25 @@
 /**
  * Supports clients whose permissions cover only a few keys. A write normally also checks and
- * creates parent directories. If the client may not do that, the write is retried without those
- * steps, because in etcd the permission to write `/a/b/c` is enough to write that key.
+ * creates parent directories. If the client lacks permission for the parents, the write is retried
+ * without those steps. This matches etcd, where permission for `/a/b/c` is enough to write that
+ * key.
  */
 import type { Compare, TxnOperation } from "holdfast-protocol";
 import { RequestError } from "../../api/calls/failure.js";
 import { factReads, parentKey } from "./facts.js";
 import type { Plan } from "./plan.js";
 
-/** The keys that a write touches: all ancestors, only the nearest parent, or only its own path. */
+/**
+ * The possible scopes ("reaches") of a write, from widest to narrowest. A write may access all of
+ * its ancestors, only its nearest parent, or only its own path.
+ */
 const REACHES = ["parents", "parent", "path"] as const;
 export type Reach = (typeof REACHES)[number];
 
 export const isDenied = (error: unknown): boolean =>
   error instanceof RequestError && error.code === "PERMISSION_DENIED";
 
-/** Returns the next smaller reach after a permission error. Otherwise rethrows the error. */
+/** Returns the next narrower scope if `error` is a permission error. Otherwise rethrows `error`. */
 export function narrower(reach: Reach, error: unknown): Reach {
   const next = REACHES[REACHES.indexOf(reach) + 1];
   if (next === undefined || !isDenied(error)) throw error;

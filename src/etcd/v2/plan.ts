@@ -1,7 +1,8 @@
 /**
- * Plans the writes of etcd's v2 API as transactions. The first attempt assumes the common case of a
- * file in an existing directory, and verifies that with comparisons. If a comparison fails, the
- * transaction returns the actual state, which leads to an error or to a new plan.
+ * Plans the writes of etcd's v2 API as transactions. The first attempt assumes the common case, a
+ * file in an existing directory, and verifies that assumption with comparisons. If a comparison
+ * fails, the transaction returns the actual state. The write then either fails or is planned again
+ * for that state.
  */
 import type { Compare, PutCause, TxnOperation } from "holdfast-protocol";
 import { V2Error } from "./errors.js";
@@ -18,7 +19,9 @@ export interface Plan {
   readonly above: readonly Compare[];
   /** Steps that create parent directories. They run first. */
   readonly before: readonly TxnOperation[];
-  /** The first previous record that these steps return becomes the `prevNode`. */
+  /**
+   * The steps of the write itself. The first previous record in their results is the `prevNode`.
+   */
   readonly steps: readonly TxnOperation[];
 }
 
@@ -115,7 +118,7 @@ const update: Planner = (request, facts) => {
   const { path, value } = request;
   if (facts !== null) checkFound(request, facts);
   const isDirectory = facts !== null && facts.file === null;
-  // Only the TTL of a directory can be changed.
+  // A directory has no value, so an update can change only its TTL.
   if (isDirectory && value !== "") throw new V2Error("notFile", path, facts.revision);
   return {
     action: "update",
@@ -126,7 +129,7 @@ const update: Planner = (request, facts) => {
   };
 };
 
-/** The request's own conditions. */
+/** Returns the comparisons for the conditions that the client specified. */
 function compared({ path, prevValue, prevIndex }: KeyRequest): readonly Compare[] {
   const value: Compare = { key: path, target: "value", op: "=", value: prevValue };
   const to = Math.min(prevIndex, Number.MAX_SAFE_INTEGER);
@@ -198,7 +201,7 @@ const remove: Planner = (request, facts) => {
   };
 };
 
-/** Creates a key below the path, named after the new revision. */
+/** Creates a key below the path. The key is named after the revision of the write. */
 const post: Planner = (request, facts) => {
   const { path, value } = request;
   if (facts !== null && facts.file !== null)

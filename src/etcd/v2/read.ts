@@ -15,7 +15,10 @@ import { Tree } from "./tree.js";
 type Range = ResultOf<"kv.range">;
 type Consistency = Pick<ParamsOf<"kv.txn">, "consistency">;
 
-/** All pages are read at one revision, which may be compacted in the meantime. */
+/**
+ * How often a listing is attempted. All pages are read at one revision, so the listing must start
+ * over if that revision is compacted.
+ */
 const ATTEMPTS = 5;
 /** The page size for a non-recursive listing, which skips deeper keys between pages. */
 const PAGE = 1_000;
@@ -65,7 +68,10 @@ async function readOnce(backend: V2Backend, request: KeyRequest): Promise<Found>
   return { node: directoryNode(path, head, times(own), nodes), revision };
 }
 
-/** Reads the file at the path and the keys below it, or only the file if permission is denied. */
+/**
+ * Reads the file at the path and the keys below the path. If the caller lacks permission for the
+ * keys below, reads only the file.
+ */
 async function firstPage(
   backend: V2Backend,
   path: string,
@@ -122,7 +128,7 @@ function behind(last: string, below: string): string {
 /** Returns the first key after all keys with this prefix, which must end in a slash. */
 const endOf = (prefix: string): string => `${prefix.slice(0, -1)}0`;
 
-/** Fetches the remaining times of all leases in one call. */
+/** Fetches the remaining TTLs of all leases in one call. */
 async function expirations(
   backend: V2Backend,
   leases: readonly string[],
@@ -142,7 +148,10 @@ export function expirationsOf(
   };
 }
 
-/** Creates the error for a missing path, naming the first parent that is a file or is missing. */
+/**
+ * Creates the error for a missing path. The error names the first ancestor that is a file or does
+ * not exist.
+ */
 export async function missing(
   backend: V2Backend,
   path: string,

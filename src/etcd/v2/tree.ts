@@ -4,7 +4,7 @@ import { directoryNode, type Expiration, fileNode, type ShownRecord, type V2Node
 import { directoryKey, directoryOf } from "./paths.js";
 
 interface Directory {
-  /** The directory's own record, or else the first one below it. */
+  /** The directory's own record if it has one, and otherwise the first record below it. */
   record: ShownRecord;
   readonly children: Map<string, Directory | ShownRecord>;
 }
@@ -46,7 +46,7 @@ export class Tree {
     if (last !== "" && !isHidden(last)) children.set(last, record);
   }
 
-  /** The leases of all nodes. */
+  /** Returns the leases of all entries in the tree. */
   leases(): readonly string[] {
     const leases = new Set<string>();
     const collect = (children: ReadonlyMap<string, Directory | ShownRecord>): void => {

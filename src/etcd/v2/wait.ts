@@ -1,8 +1,10 @@
 /**
  * Serves `GET /v2/keys/…?wait=true`. The headers are sent immediately, and the event follows as the
  * body. With `stream=true`, each line is one event. Blank lines keep proxies from closing an idle
- * connection. The changes come from two watches, one on the key and one on the keys below it.
- * Events are sent in revision order, once both watches have reached their revision.
+ * connection.
+ *
+ * The changes come from two watches: one on the key, and one on the keys below it. Events are sent
+ * in revision order, so an event is held back until both watches have reached its revision.
  */
 import type { FastifyReply } from "fastify";
 import type { ParamsOf, PushedEvent, WatchedChange } from "holdfast-protocol";
@@ -89,7 +91,10 @@ export class KeyWait {
     this.#connection.close(false);
   }
 
-  /** Starts the watches one after the other, so that both begin at the same revision. */
+  /**
+   * Starts the watches sequentially, so that the second can begin at the same revision as the
+   * first.
+   */
   #watch(spans: ReturnType<typeof watchedSpans>, from: number): void {
     const [span, ...others] = spans;
     if (span === undefined) return;
@@ -152,8 +157,9 @@ export class KeyWait {
   }
 
   /**
-   * Sends the changes up to the revision that all watches have reached, even while they lag.
-   * Otherwise each wait would accumulate its own copy of the history.
+   * Sends the changes up to the revision that all watches have reached. Changes are sent even while
+   * the watches are still catching up, because each wait would otherwise accumulate its own copy of
+   * the history.
    */
   #look(): void {
     const isBusy = this.#beganAt === null || this.#isLooking || this.#isOver;
@@ -168,7 +174,7 @@ export class KeyWait {
     });
   }
 
-  /** Events of keys with a lease include the remaining time. */
+  /** Looks up the remaining TTLs, which are included in events for keys that have a lease. */
   #askTimes(upTo: number): void {
     const { clock } = this.#context;
     const leases = [...this.#changes.values()].flat().flatMap(({ lease }) => lease ?? []);

@@ -17,7 +17,7 @@ const PAGE = 10_000;
 type Permission = ResultOf<"role.get">["permissions"][number];
 type Verbs = ParamsOf<"role.grant">["verbs"];
 
-/** Indexed by etcd's permission types: READ, WRITE and READWRITE. */
+/** The verbs for each of etcd's permission types: READ, WRITE and READWRITE. */
 const VERBS: readonly Verbs[] = [["read"], ["write"], ["read", "write"]];
 const [READ, WRITE, READWRITE] = [0, 1, 2];
 
@@ -88,7 +88,7 @@ async function enable(backend: Backend, call: RpcCall): Promise<void> {
   } catch (error) {
     const isUnready = error instanceof RpcError && error.message === ERRORS.noRootUser().message;
     if (!isUnready) throw error;
-    // If the root user exists, report the missing role instead. etcdctl then grants it.
+    // If the root user exists, report that it lacks the root role. etcdctl then grants the role.
     await backend.ask(call, "user.get", { user: ROOT }).catch(() => {
       throw error;
     });
@@ -128,7 +128,8 @@ export const authService = (backend: Backend): ReadonlyMap<string, Method> =>
       unary("Empty", "AuthStatusResponse", async (_request, call) => {
         const header = backend.headerNow();
         const { coordinator } = backend.context;
-        // In etcd this needs no login, because scripts use it to find out whether to log in.
+        // As in etcd, this method works without a login, because scripts call it to find out
+        // whether they need to log in.
         if (call.caller !== null && coordinator.refusalOf(call.caller) !== null)
           return { header, enabled: true };
         const { mode, authRevision } = await backend.ask(call, "auth.status", {});
@@ -217,9 +218,10 @@ const userMethods = (backend: Backend): [string, Method][] => [
 ];
 
 /**
- * The root role is built in, has all permissions and cannot be removed. Setup scripts for etcd add
- * it, grant it permissions and delete it, so these requests succeed without effect for
- * administrators.
+ * Rejects unless the caller is an administrator. Used for changes to the root role, which is built
+ * in, has all permissions and cannot be removed. Setup scripts for etcd add this role, grant it
+ * permissions and delete it. If an administrator sends these requests, they succeed but have no
+ * effect.
  */
 async function administers(backend: Backend, call: RpcCall): Promise<void> {
   await backend.ask(call, "role.get", { role: ROOT });

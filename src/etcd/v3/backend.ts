@@ -23,8 +23,8 @@ interface Identity {
 }
 
 /**
- * Each coordinator connection has its own request identity, which allows only a few hundred
- * concurrent requests.
+ * The number of coordinator connections. Several are needed because each connection has one
+ * identity for deduplication, and an identity allows only a few hundred concurrent requests.
  */
 const CONNECTIONS = 16;
 
@@ -61,7 +61,7 @@ export class Backend {
     return { cluster_id, member_id, revision, raft_term: this.position.term };
   }
 
-  /** The header for a response that is not about keys. It has this node's current revision. */
+  /** The header for a response that is not about keys. It contains this node's current revision. */
   headerNow(): Reply<"ResponseHeader"> {
     return this.header(this.position.revision);
   }
@@ -72,7 +72,7 @@ export class Backend {
     return { cluster_id, member_id, raft_term: this.position.term };
   }
 
-  /** Rejects with the failure converted to etcd's error. */
+  /** Runs an operation. On failure, rejects with the corresponding etcd error. */
   ask<Name extends OperationName>(
     { source, caller }: Pick<RpcCall, "source" | "caller">,
     name: Name,
@@ -141,8 +141,9 @@ export class Backend {
 }
 
 /**
- * A node that is starting has executed nothing, so the Go client may retry on the next node. The
- * flag is read from the failure, because the node may have finished starting since.
+ * Converts a failure to etcd's error. A node that is still starting has executed nothing, so the Go
+ * client may retry on the next node. `isStarting` is read from the failure and not from the node,
+ * because the node may have finished starting in the meantime.
  */
 const errorOfCall = (failure: Failure): RpcError =>
   failure.details?.isStarting === true ? ERRORS.nothingDone() : errorOf(failure);

@@ -9,7 +9,10 @@ import { hexOf, int64, textOf } from "./values.js";
 
 type Member = ResultOf<"cluster.members">["members"][number];
 
-/** etcd gives a member no name until its process has run. An initial member always has one. */
+/**
+ * Returns the name that etcd would report. In etcd, an added member has no name until its process
+ * has started for the first time. An initial member always has a name.
+ */
 export const nameOfMember = ({ name, role, clientUrls }: Member): string =>
   role === "learner" && clientUrls.length === 0 ? "" : textOf(name);
 
@@ -21,7 +24,7 @@ const memberOf = (member: Member): Reply<"Member"> => ({
   ...(member.role === "learner" ? { isLearner: true } : {}),
 });
 
-/** Resolves once this node has applied everything that was committed before. */
+/** Resolves once this node has applied all entries that were committed before the call. */
 const caughtUp = ({ context }: Backend): Promise<void> =>
   new Promise((resolve, reject) => {
     context.coordinator.probe(confirmed => (confirmed ? resolve() : reject(ERRORS.noLeader())));

@@ -71,8 +71,9 @@ export class MessageType<Name extends MessageName>
   }
 
   /**
-   * Accepts what etcd's gateway does: names in snake or camel case, 64-bit integers as numbers or
-   * strings, bytes as base64; unknown fields are ignored. Throws on a wrong type.
+   * Accepts the same input as etcd's gateway: field names in snake case or camel case, 64-bit
+   * integers as numbers or strings, and bytes as base64. Unknown fields are ignored. Throws if a
+   * value has the wrong type.
    */
   fromJson(json: unknown): Message<Name> {
     return this.#type.fromObject(spelt(this.#type, json) as object) as unknown as Message<Name>;
@@ -118,7 +119,10 @@ function spelt(type: protobuf.Type, json: unknown): unknown {
   return found;
 }
 
-/** protobufjs would coerce values of any type, and let large integers wrap around. */
+/**
+ * Checks a field's value. protobufjs itself would coerce values of any type, and would let large
+ * integers wrap around.
+ */
 function checked({ name, type }: protobuf.Field, given: unknown): unknown {
   const exact = exactInteger(given);
   const value = exact ?? given;

@@ -2,7 +2,10 @@
 import type { RequestReader, RpcCall, StreamMethod } from "../grpc/method.js";
 import { RpcError } from "../grpc/status.js";
 
-/** Calls `next` or `refuse`, possibly later. May call neither if the call is over by then. */
+/**
+ * Decides whether to admit a call, and calls `next` or `refuse`, possibly asynchronously. If the
+ * call finishes before the decision, neither callback has to be called.
+ */
 export type Admit = (call: RpcCall, next: () => void, refuse: (error: RpcError) => void) => void;
 
 /** The stream is paused until it is admitted, and requests that arrive meanwhile are queued. */
@@ -49,7 +52,7 @@ export function deferringOpen(
   };
 }
 
-/** Runs a callback that has no caller to catch its errors, and fails the stream on an error. */
+/** Runs `run` and fails the stream if it throws. Used where no caller would catch the error. */
 function endingWith(stream: { end(error?: RpcError): void }, run: () => void): void {
   try {
     run();

@@ -1,8 +1,9 @@
 /**
- * Maps the node's failures to etcd's errors. Clients compare the texts, and some use the code to
- * decide whether to retry a write. `unavailable` with any text other than that of `nothingDone`
- * means that the write may have been applied. `deadlineExceeded` is never sent before the client's
- * own deadline.
+ * Maps the node's failures to etcd's errors. Clients match on the error texts, and some clients use
+ * the status code to decide whether to retry a write.
+ *
+ * The status `unavailable` means that the write may have been applied, unless the error is
+ * `nothingDone`. The status `deadlineExceeded` is never sent before the client's own deadline.
  */
 import type { ErrorCode } from "holdfast-protocol";
 import type { Failure } from "../../replica/coordinator/index.js";
@@ -24,7 +25,7 @@ const {
 const error = (code: StatusCode, text: string) => (): RpcError =>
   new RpcError(code, `etcdserver: ${text}`);
 
-/** Each function creates a new error. */
+/** Factories for etcd's errors. Each call creates a new error object. */
 export const ERRORS = {
   emptyKey: error(invalidArgument, "key is not provided"),
   keyNotFound: error(invalidArgument, "key not found"),
@@ -133,17 +134,21 @@ const BY_CODE: Partial<Record<ErrorCode, () => RpcError>> = {
   NO_SUCH_ROLE: ERRORS.roleNotFound,
 };
 
-/** The Go client logs in again after `invalidToken` and, if it has a password, `userEmpty`. */
+/**
+ * Converts an authentication failure. The Go client logs in again after `invalidToken`. If the
+ * client has a password, it also logs in again after `userEmpty`.
+ */
 function notAuthenticated(reason: unknown): RpcError {
   if (reason === "missing") return ERRORS.userEmpty();
-  // Otherwise the Go client would spend seconds trying to renew a token that it does not have.
+  // With `invalidToken`, the Go client would spend seconds trying to renew a token that it does not
+  // have.
   if (reason === "certificate") return ERRORS.permissionDenied();
   return reason === "password" ? ERRORS.authFailed() : ERRORS.invalidToken();
 }
 
 /**
- * Returns the error with which to close a stream. The Go client never resumes its watches after "no
- * leader", so only clients that ask for that error get it (leader-required.ts).
+ * Returns the error with which to close a stream. The Go client never resumes its watches after a
+ * "no leader" error, so that error is sent only to clients that ask for it (leader-required.ts).
  */
 export function endOfStream(reason: unknown): RpcError {
   const isNamed = reason instanceof RpcError && reason.message !== ERRORS.noLeader().message;

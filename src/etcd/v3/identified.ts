@@ -51,7 +51,7 @@ function unaryOf<T extends Extract<Method, { readonly kind: "unary" }>>(
   };
 }
 
-/** Streams fail only with errors after which clients resume them. */
+/** Authenticates a stream. Errors pass through `endOfStream`, so that clients can resume it. */
 const streamOf = (method: StreamMethod<unknown, unknown>, identify: Admit): Method =>
   deferringOpen(method, (call, next, refuse) =>
     identify(call, next, error => refuse(endOfStream(error))),

@@ -12,7 +12,10 @@ export interface KeyspaceHash {
 
 export class KeyspaceHashes {
   readonly #backend: Backend;
-  /** Each connection computes one hash at a time, because a hash retains overwritten data. */
+  /**
+   * The latest hash computation of each connection. A connection computes only one hash at a time,
+   * because a running computation keeps overwritten data in memory.
+   */
   readonly #last = new WeakMap<object, Promise<unknown>>();
 
   constructor(backend: Backend) {
@@ -37,7 +40,7 @@ export class KeyspaceHashes {
     const { coordinator } = this.#backend.context;
     const copy = await settled<KeyspaceCopy>(done => coordinator.copyKeyspace(revision, done));
     for (let hash = 0; ; ) {
-      // The call is over, so this error only stops the loop.
+      // The call has already finished, so no client sees this error. It only stops the loop.
       if (call.isOver) throw ERRORS.stopped();
       const part = await settled<Uint8Array | null>(done => this.#next(copy, call, done));
       if (part === null) return { hash, copy };
@@ -62,7 +65,7 @@ export class KeyspaceHashes {
   }
 }
 
-/** Rejects with etcd's error for a failure. */
+/** Wraps a callback API in a promise. A failure rejects it with the corresponding etcd error. */
 const settled = <T>(start: (done: (result: T | Failure) => void) => void): Promise<T> =>
   new Promise((resolve, reject) => {
     start(result => {

@@ -2,9 +2,9 @@
  * Implements the `hasleader: true` metadata, with which a client asks to fail fast while the node
  * has no leader. Unary calls fail immediately, and streams fail after some time without a leader.
  *
- * A new stream waits for a leader just as long as an open stream does. The Go client never resumes
- * a watch after "no leader", and it typically reconnects right after a restart or during an
- * election.
+ * A new stream gets the same grace period as a stream that is already open. The reason is that the
+ * Go client never resumes a watch after a "no leader" error, and it typically reconnects right
+ * after a restart or during an election.
  */
 import type { Cancel, Clock } from "../../base/ports.js";
 import type { Method, RpcCall, Services } from "../grpc/method.js";
@@ -26,7 +26,10 @@ interface Dependent {
   readonly end: (error: RpcError) => void;
 }
 
-/** Opens and fails the streams that require a leader. Its timer runs only while any exist. */
+/**
+ * Opens the streams that require a leader, and fails them if there is no leader for too long. Its
+ * timer runs only while such streams exist.
+ */
 class LeaderWatch {
   readonly #clock: Clock;
   readonly #hasLeader: () => boolean;

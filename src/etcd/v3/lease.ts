@@ -1,4 +1,6 @@
-/** `etcdserverpb.Lease`. etcd counts in whole seconds, the node in milliseconds. */
+/**
+ * `etcdserverpb.Lease`. etcd measures TTLs in whole seconds, whereas the node uses milliseconds.
+ */
 import { randomBytes } from "node:crypto";
 import type { ResultOf } from "holdfast-protocol";
 import { LIMITS } from "holdfast-protocol";
@@ -12,7 +14,10 @@ import type { Int64, Message, Reply } from "./messages.js";
 import { streaming, unary } from "./service.js";
 import { bytesOf, hexOf, int64, numberOf } from "./values.js";
 
-/** Clients check their leases every 500 ms, and would easily lose a one-second lease. */
+/**
+ * The minimum TTL in seconds. Clients check their leases only every 500 ms, so they could easily
+ * lose a one-second lease.
+ */
 const SHORTEST_S = 2;
 const LONGEST_S = 9_000_000_000;
 const PAGE = 10_000;
@@ -79,8 +84,8 @@ export const leaseService = (backend: Backend): ReadonlyMap<string, Method> =>
   ]);
 
 /**
- * Generates a 53-bit id, although lease ids may have 63 bits. Many programs parse etcd's JSON with
- * parsers that round larger integers, and could then not renew their lease.
+ * Generates a 53-bit id, although lease ids may have 63 bits. Many programs read etcd's JSON with
+ * parsers that round larger integers. With a rounded id, such a program could not renew its lease.
  */
 function generateLeaseId(): string {
   const bytes = randomBytes(7);
@@ -101,7 +106,8 @@ async function grant(
     try {
       return await backend.ask(call, "lease.grant", { ttlMs, lease });
     } catch (error) {
-      // With the maximum of a million leases, one in 10^10 generated ids is already in use.
+      // Even with the maximum of a million leases, only one in 10^10 generated ids is already in
+      // use.
       const isTaken = error instanceof RpcError && error.message === ERRORS.leaseExists().message;
       if (wanted !== null || !isTaken) throw error;
     }
@@ -136,7 +142,7 @@ async function timeToLive(
   }
 }
 
-/** Rejects if the caller may not read one of the keys, since even their names are sensitive. */
+/** Rejects unless the caller may read all of the keys, because even key names are sensitive. */
 async function mayRead(
   backend: Backend,
   keys: readonly string[],
@@ -153,7 +159,10 @@ async function mayRead(
 const isNotFound = (error: unknown): boolean =>
   error instanceof RpcError && error.code === STATUS.notFound;
 
-/** All keep-alives of a client come over one stream, and each gets a response. */
+/**
+ * Handles a keep-alive stream. A client sends all of its keep-alives over one stream, and each
+ * keep-alive gets a response.
+ */
 class KeepAlives implements RequestReader<Message<"LeaseRequest">> {
   readonly #backend: Backend;
   readonly #stream: RpcStream<Reply<"LeaseKeepAliveResponse">>;
@@ -167,7 +176,7 @@ class KeepAlives implements RequestReader<Message<"LeaseRequest">> {
   }
 
   message({ ID }: Message<"LeaseRequest">): void {
-    // Uses the revision before the renewal, at which the lease was still alive.
+    // Take the header before the renewal, so that the lease was certainly alive at its revision.
     const header = this.#backend.headerNow();
     const lease = leaseOf(ID);
     if (lease === null) {

@@ -16,15 +16,21 @@ const CANCEL_DOWNGRADE = 2;
 const NEVER_COMPACTED = -1;
 
 const NO_SPACE = 1;
-/** With less free space than this, a large value is rejected. */
+/** The state counts as full below this much free space, because large values are then rejected. */
 const ROOM_BYTES = 2 * 1024 * 1024;
 
-/** The alarm is derived from the state, so clients cannot set or clear it. */
+/**
+ * Whether the NOSPACE alarm is active. It is derived from the state, so clients cannot set or clear
+ * it.
+ */
 const isFull = (counters: Readonly<Record<string, number>>): boolean =>
   (counters["state_state_bytes"] ?? 0) + ROOM_BYTES >
   (counters["state_max_state_bytes"] ?? Number.POSITIVE_INFINITY);
 
-/** Returns false if the role cannot be read, because Status must work without permissions. */
+/**
+ * Whether this node is a learner. Returns false if the member list cannot be read, because Status
+ * must work without permissions.
+ */
 async function isOwnRoleLearner(backend: Backend, call: RpcCall): Promise<boolean> {
   const own = formatNodeId(backend.status.nodeId);
   try {
@@ -90,7 +96,8 @@ export const maintenanceService = (backend: Backend): ReadonlyMap<string, Method
       "Downgrade",
       unary("DowngradeRequest", "DowngradeResponse", async ({ action }) => {
         if (action !== CANCEL_DOWNGRADE) throw ERRORS.badDowngrade();
-        // No downgrade is ever in progress. Cancelling anyway succeeds in etcd 3.6 and later.
+        // No downgrade is ever in progress. In etcd 3.6 and later, cancelling succeeds even without
+        // a downgrade in progress.
         return { header: backend.headerNow(), version: ETCD_VERSION.replace(/\.\d+$/, "") };
       }),
     ],

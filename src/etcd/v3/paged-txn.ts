@@ -1,7 +1,7 @@
 /**
- * Runs read-only transactions whose result does not fit into one response of the node. The node
- * evaluates the comparisons first. The ranges of the chosen branches are then read in pages, all at
- * the revision of that evaluation.
+ * Runs read-only transactions whose result is too large for a single response from the node. The
+ * node first evaluates the comparisons. The ranges in the chosen branches are then read in pages,
+ * at the revision at which the comparisons were evaluated.
  */
 import type { TxnBranches, TxnOperation, TxnResult, TxnStepResult } from "holdfast-protocol";
 import type { RpcCall } from "../grpc/method.js";
@@ -14,16 +14,16 @@ type Request = Message<"TxnRequest">;
 
 /**
  * No further range is read once the response is this large. A single range is limited by the size
- * of the keyspace, but a transaction could list the same keys 128 times.
+ * of the keyspace, but without this limit a transaction could list the same keys 128 times.
  */
 const MAX_RESPONSE_BYTES = 64 * 1024 * 1024;
-/** Counted for each record in addition to its key and value. */
+/** The overhead that is counted for each record, in addition to its key and value. */
 const RECORD_BYTES = 64;
 
 export const readsOnly = ({ success = [], failure = [] }: TxnBranches): boolean =>
   [...success, ...failure].every(step => "range" in step || ("txn" in step && readsOnly(step.txn)));
 
-/** `branches` is the same transaction as `request`, in the node's terms. */
+/** `branches` is the transaction `request`, converted to the node's format. */
 export const pagedTxn = (
   backend: Backend,
   request: Request,
@@ -43,7 +43,10 @@ const CHECKED_FIELDS: ReadonlySet<string> = new Set([
   "revision",
 ]);
 
-/** The ranges stay, so that the node checks their permissions and revisions. */
+/**
+ * Reduces each range read to a single key without its value. The ranges are not removed, so that
+ * the node still checks their permissions and revisions.
+ */
 function withoutRecords({ success = [], failure = [], ...rest }: TxnBranches): TxnBranches {
   const shorten = (step: TxnOperation): TxnOperation => {
     if ("txn" in step) return { txn: withoutRecords(step.txn) };
@@ -87,7 +90,7 @@ class RangeReader {
       );
     }
     const params = { revision: this.#revision, ...stepParams(request) };
-    // This node has applied that revision, so the leader need not confirm the read again.
+    // This node has already applied the revision, so the leader need not confirm the read again.
     const own = { ...params, consistency: "serializable" } as const;
     const range = await completeRange(this.#backend, own, limitOf(request), this.#call);
     for (const { key, value = "" } of range.records)

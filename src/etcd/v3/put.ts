@@ -1,4 +1,4 @@
-/** `Put`, alone and within a transaction. */
+/** Implements `Put`, both as a separate call and as a step of a transaction. */
 import type { TxnOperation } from "holdfast-protocol";
 import type { Mutable } from "../../base/mutable.js";
 import type { RpcError } from "../grpc/status.js";

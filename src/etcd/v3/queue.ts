@@ -1,7 +1,7 @@
 /**
- * Enters the queue of a lock or an election as etcd's Go client does: with the key `<name>/<lease
- * in hex>`, created by a transaction. The node treats such a key as a lock request, and reports
- * when it is granted.
+ * Joins the queue of a lock or an election in the same way as etcd's Go client: a transaction
+ * creates the key `<name>/<lease in hex>`. The node treats such a key as a lock request, and
+ * reports when the request is granted.
  */
 import { isLeaseId } from "../../base/ids.js";
 import type { RpcCall } from "../grpc/method.js";
@@ -11,7 +11,7 @@ import { ERRORS } from "./errors.js";
 import type { Int64 } from "./messages.js";
 import { byteString, hexOf } from "./values.js";
 
-/** The TTL of the lease that is created for a caller without one. It is never renewed. */
+/** The TTL of the lease that is created if the caller supplies no lease. It is never renewed. */
 const OWN_LEASE_MS = 60_000;
 
 /** A granted request. */
@@ -25,8 +25,9 @@ export interface Grant {
 }
 
 /**
- * Removes an error's status code, because etcd runs these services on an internal client that loses
- * the codes. `unavailable` and `unimplemented` are kept.
+ * Replaces an error's status code with `unknown`, as etcd does. etcd runs the lock and election
+ * services on an internal client that loses the codes. The codes `unavailable` and `unimplemented`
+ * are kept.
  */
 export function withoutCode(error: unknown): unknown {
   const isOfCaller =
@@ -37,8 +38,8 @@ export function withoutCode(error: unknown): unknown {
 }
 
 /**
- * Resolves when the request is granted. If the caller disconnects first, the request is removed, or
- * the lock is released if it has just been granted.
+ * Resolves when the request is granted. If the caller disconnects first, the request is removed
+ * from the queue. If the lock had just been granted, it is released.
  */
 export async function enter(
   backend: Backend,
@@ -77,8 +78,8 @@ async function granted(backend: Backend, call: RpcCall, key: string): Promise<vo
   const connection = backend.context.coordinator.connect(null);
   let isGranted = false;
   const wait = backend.askOn(call, connection, "lock.wait", { key, waitMs: -1 });
-  // This must follow the call. The caller may already be gone, and closing the connection removes
-  // the lock request only if the wait has begun.
+  // Register this callback only after the wait has started. The caller may have disconnected
+  // already, and closing the connection removes the lock request only if the wait has started.
   call.whenOver(() => connection.close(!isGranted));
   try {
     await wait;

@@ -18,7 +18,8 @@ type Part = Reply<"RangeStreamResponse">;
 type Records = ResultOf<"kv.range">["records"];
 
 /**
- * Encoding this many records takes about a millisecond. Most clients reject messages over 4 MiB.
+ * The size limits of one part. Encoding this many records takes about a millisecond, and most
+ * clients reject messages over 4 MiB.
  */
 const PART_RECORDS = 1_000;
 const PART_BYTES = 1024 * 1024;
@@ -129,7 +130,10 @@ class RangeSender {
   }
 }
 
-/** Returns the end index of a part that holds as many records as fit, but at least one. */
+/**
+ * Returns the end index of the next part. A part holds as many records as fit, and always at least
+ * one record.
+ */
 function endOfPart(records: Records, from: number): number {
   let bytes = 0;
   let at = from;

@@ -1,6 +1,7 @@
 /**
- * Reads ranges. The node responds in pages, but etcd clients expect the whole range, so further
- * pages are read at the same revision until the client's limit or the end of the range.
+ * Reads ranges. The node responds in pages, but etcd clients expect the whole range in one
+ * response. Further pages are therefore read at the same revision, until the client's limit or the
+ * end of the range is reached.
  */
 import type { ParamsOf, ResultOf } from "holdfast-protocol";
 import { LIMITS } from "holdfast-protocol";
@@ -19,7 +20,7 @@ type ListedRecord = Page["records"][number];
 
 const SORT_BY = ["key", "version", "createRevision", "modRevision", "value"] as const;
 const DESCEND = 2;
-/** The history may be compacted while pages are read. */
+/** How often a read is attempted. It must start over if its revision is compacted between pages. */
 const ATTEMPTS = 5;
 
 /** Returns the error for an invalid request, and otherwise null. */
@@ -103,7 +104,8 @@ export function completeRange(
   if (isOneKey(params) || params.countOnly === true) return firstPage(backend, params, limit, call);
   const read = async (): Promise<Page> => {
     if (params.sortBy === undefined) return readOn(backend, params, limit, call);
-    // A sorted page cannot be continued. If one page is not enough, the range is sorted here.
+    // The node cannot continue a sorted read on a second page. If one page is not enough, the whole
+    // range is read and then sorted here.
     if (limit <= LIMITS.rangeRecords) {
       const sorted = await firstPage(backend, params, limit, call);
       if (!sorted.more || sorted.records.length >= limit) return sorted;
@@ -113,7 +115,7 @@ export function completeRange(
   return params.revision === undefined ? retryingCompacted(read) : read();
 }
 
-/** Retries `read` if the revision that it chose is compacted before it finishes. */
+/** Retries `read` if its revision is compacted before all pages have been read. */
 export async function retryingCompacted<Result>(read: () => Promise<Result>): Promise<Result> {
   for (let attempt = 1; ; attempt += 1) {
     try {

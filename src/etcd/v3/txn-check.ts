@@ -1,6 +1,6 @@
 /**
- * The checks that etcd performs before it runs a transaction. They reject too many operations and
- * keys that are written twice, even in a branch that is not taken.
+ * The checks that etcd performs before it runs a transaction. A transaction is rejected if it has
+ * too many operations or writes a key twice, even in a branch that is not taken.
  */
 import type { RpcError } from "../grpc/status.js";
 import { ERRORS } from "./errors.js";
@@ -21,7 +21,10 @@ export function txnProblem(txn: Txn): RpcError | null {
   return isSound(txn.success) && isSound(txn.failure) ? null : ERRORS.duplicateKey();
 }
 
-/** Whether no key is written twice. Most transactions write one key and skip the full check. */
+/**
+ * Whether the branch writes each key at most once. Most transactions write only one key, so they
+ * skip the full check.
+ */
 function isSound(branch: readonly Operation[]): boolean {
   let writes = 0;
   for (const { request_range, request_txn } of branch) {
@@ -30,7 +33,7 @@ function isSound(branch: readonly Operation[]): boolean {
   return writes < 2 || writesOf(branch) !== null;
 }
 
-/** Nested transactions share the limit with the transactions around them. */
+/** Nested transactions share the limit with the transactions that enclose them. */
 function partsProblem({ compare, success, failure }: Txn, max: number): RpcError | null {
   const longest = Math.max(compare.length, success.length, failure.length);
   if (longest > max) return ERRORS.tooManyOperations();
@@ -106,7 +109,8 @@ function united(ranges: readonly Range[]): readonly Range[] {
 }
 
 /**
- * Returns null if any choice of nested branches could put a key twice, or both put and delete it.
+ * Returns the keys that the branch may write. Returns null if some combination of nested branches
+ * would put a key twice, or would both put and delete a key.
  */
 function writesOf(branch: readonly Operation[]): Writes | null {
   const puts = new Set<string>();
@@ -123,7 +127,7 @@ function writesOf(branch: readonly Operation[]): Writes | null {
     if (nested === null) continue;
     const [success, failure] = [writesOf(nested.success), writesOf(nested.failure)];
     if (success === null || failure === null) return null;
-    // Only one of the two branches runs, so a key may be in both.
+    // Only one of the two branches runs, so both branches may write the same key.
     if (![...new Set([...success.puts, ...failure.puts])].every(add)) return null;
     deletes.add(success.deletes);
     deletes.add(failure.deletes);

@@ -73,9 +73,12 @@ function compareOf(compare: Message<"Compare">): Compare {
 }
 
 /**
- * The node does not support negative numbers, but the Go client's mutex compares with -1 once it is
- * unlocked. All versions, revisions and leases are greater than a negative number, so the outcome
- * is known. A comparison with `HIGHEST`, which no key reaches, produces the same outcome.
+ * Converts a numeric comparison. The node does not support negative operands, but the Go client's
+ * mutex compares with -1 after it has been unlocked.
+ *
+ * All versions, revisions and leases are greater than any negative number, so the outcome of such a
+ * comparison is known in advance. It is replaced by a comparison that has the same outcome and uses
+ * `HIGHEST`, a value that no key ever reaches.
  */
 function numeric(
   target: "version" | "createRevision" | "modRevision",
@@ -89,7 +92,7 @@ function numeric(
   return { target, op: isMet ? "!=" : "=", to: HIGHEST, ...span };
 }
 
-/** The check has ensured that one of the four kinds is present. */
+/** Converts one step. Validation has already ensured that one of the four request kinds is set. */
 function operationOf(operation: Message<"RequestOp">): TxnOperation {
   const { request_range, request_put, request_delete_range, request_txn } = operation;
   if (request_put !== null) return { put: putParams(request_put) };
@@ -104,8 +107,9 @@ function operationOf(operation: Message<"RequestOp">): TxnOperation {
     range.limit = 1;
     return { range };
   }
-  // Clients assume that they get all records they asked for, and a write cannot be undone. So
-  // `whole` makes the node reject the transaction if the range does not fit into one response.
+  // Clients assume that they get all the records that they asked for, and the transaction's writes
+  // cannot be undone afterwards. `whole` therefore makes the node reject the transaction if the
+  // range does not fit into one response.
   const limit = limitOf(request_range);
   range.whole = true;
   if (limit <= LIMITS.rangeRecords) range.limit = limit;
@@ -113,8 +117,9 @@ function operationOf(operation: Message<"RequestOp">): TxnOperation {
 }
 
 /**
- * Converts the results of steps. Their headers contain only a revision, which is the old revision
- * until the transaction's first change.
+ * Converts the results of a transaction's steps. The header of each result contains only a
+ * revision. Steps before the transaction's first change report the old revision, and all other
+ * steps report the new revision.
  */
 class StepResponses {
   readonly #before: number;

@@ -16,13 +16,16 @@ export const bytesOf = (text: string): Uint8Array => Buffer.from(text, "latin1")
 /** Decodes a byte string as UTF-8 text. */
 export const textOf = (text: string): string => Buffer.from(text, "latin1").toString("utf8");
 
-/** The result is inexact beyond 2^53, but is then still greater than any valid number. */
+/**
+ * Converts to a number. Above 2^53 the result is inexact, but it still exceeds every valid value.
+ */
 export const numberOf = ({ high, low }: Int64): number => high * 2 ** 32 + (low >>> 0);
 
 export const HIGHEST = Number.MAX_SAFE_INTEGER;
 
 /**
- * Caps a version or revision at the node's maximum. No key reaches it, so results are unchanged.
+ * Caps a version or revision at the node's maximum. No key ever reaches the maximum, so capping
+ * does not change any result.
  */
 export const safeNumberOf = (given: Int64): number => Math.min(numberOf(given), HIGHEST);
 
@@ -67,15 +70,16 @@ export function keyValueOf(record: KeyRecord): Reply<"KeyValue"> {
   return shown;
 }
 
-/** Spans in the form of the node's operations. */
+/** A key, a prefix or a key range, in the format that the node's operations use. */
 export type Span =
   | { readonly key: string; readonly rangeEnd?: string; readonly toEnd?: true }
   | { readonly prefix: string };
 
 /**
- * etcd describes a range by its first key and its end. An empty end selects only that key, and a
- * zero byte selects all keys from it onwards. A range that equals a prefix is converted to that
- * prefix, because prefixes are cheaper to watch.
+ * Converts etcd's range, which consists of a first key and an end. An empty end selects only the
+ * first key. An end that is a single zero byte selects all keys from the first key onwards. A range
+ * that is equivalent to a prefix is converted to that prefix, because prefixes are cheaper to
+ * watch.
  */
 export function spanOf({
   key,

@@ -1,7 +1,7 @@
 /**
- * Batches the events of one stream's watches. The events of one event-loop iteration become one
- * message per watch, size permitting, because a client that is catching up receives thousands of
- * revisions at a time.
+ * Batches the events of the watches on one stream. All events of a watch from one event-loop
+ * iteration are sent as one message, if they fit. Batching matters because a client that is
+ * catching up receives thousands of revisions at a time.
  */
 import type { WatchedChange } from "holdfast-protocol";
 import type { Reply } from "./messages.js";
@@ -10,11 +10,11 @@ import { bytesOf, keyValueOf } from "./values.js";
 type Event = Reply<"Event">;
 
 /**
- * The same limit as in etcd. A message holds at least one revision, which is split only if the
- * client accepts fragments.
+ * The maximum message size, which is the same as in etcd. A revision that exceeds the limit is
+ * split only if the client accepts fragments, and is otherwise sent whole.
  */
 const MESSAGE_BYTES = 1.5 * 1024 * 1024;
-/** Counted for each event in addition to its keys and values. */
+/** The overhead that is counted for each event, in addition to its keys and values. */
 const EVENT_BYTES = 64;
 
 export interface Receiver {
@@ -27,7 +27,7 @@ interface Batch {
   bytes: number;
 }
 
-/** Receives the events with their last revision, from which clients resume. */
+/** Sends a batch of events. The revision is that of the last event, and clients resume after it. */
 export type SendEvents<Watch> = (
   watch: Watch,
   revision: number,
@@ -62,7 +62,7 @@ export class EventBatches<Watch extends Receiver> {
     for (const change of changes) batch.events.push(eventOf(change));
   }
 
-  /** Must be called before any other message about a watch. */
+  /** Sends all pending events. Must be called before any other message about a watch is sent. */
   flush(): void {
     const batches = [...this.#batches];
     this.#batches.clear();
@@ -90,7 +90,7 @@ const sizeOfEvent = ({ kv, prev_kv }: Event): number =>
   (prev_kv?.value?.length ?? 0) +
   2 * (kv?.key?.length ?? 0);
 
-/** A single event is never split. */
+/** Splits events into fragments that fit into a message. A single event is never split. */
 function fragmentsOf(events: readonly Event[]): readonly (readonly Event[])[] {
   const parts: Event[][] = [[]];
   let bytes = 0;
@@ -106,7 +106,7 @@ function fragmentsOf(events: readonly Event[]): readonly (readonly Event[])[] {
   return parts;
 }
 
-/** For a deletion etcd reports only the key and its revision. */
+/** Converts a change to an event. For a deletion, etcd reports only the key and its revision. */
 function eventOf(change: WatchedChange): Event {
   const { kind, key, modRevision, prev } = change;
   const former = prev === undefined ? {} : { prev_kv: keyValueOf(prev) };

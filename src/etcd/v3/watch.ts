@@ -21,7 +21,8 @@ type Create = Message<"WatchCreateRequest">;
 const NO_WATCH = -1;
 const [NO_PUTS, NO_DELETES] = [0, 1];
 /**
- * While no progress can be reported, the check is retried with a delay that doubles up to a cap.
+ * The first and the maximum retry delay for a progress request that cannot be answered yet. The
+ * delay doubles with each retry.
  */
 const [PROGRESS_AGAIN_MS, MAX_PROGRESS_DELAY_MS] = [20, 5_000];
 
@@ -49,7 +50,7 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
   readonly #watches = new Map<number, Watch>();
   readonly #numbers = new Map<number, number>();
   readonly #events: EventBatches<Watch>;
-  /** Counts watches that are starting and pending progress requests. */
+  /** Counts the watches that are still starting and the progress requests that are unanswered. */
   readonly #inProgress: RequestWindow;
   #lastNumber = 0;
   #nextId = 0;
@@ -73,7 +74,10 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
     else if (request.progress_request !== null) this.#progress();
   }
 
-  /** Responds once all watches are up to date, which a newly created watch is not. */
+  /**
+   * Answers a progress request once all watches are up to date. A newly created watch is not up to
+   * date yet, so the response may be delayed.
+   */
   #progress(againMs = PROGRESS_AGAIN_MS): void {
     if (againMs === PROGRESS_AGAIN_MS) this.#inProgress.begin();
     this.#connection.watchProgress(revision => {
@@ -124,8 +128,8 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
     this.#lastNumber += 1;
     const number = this.#lastNumber;
     const start = safeNumberOf(request.start_revision);
-    // Without a start revision, the watch begins at this node's current revision, without asking
-    // the leader. It is started at that revision, whose changes are then omitted.
+    // If the request has no start revision, the watch starts at this node's current revision,
+    // without asking the leader. The changes of that revision itself are then filtered out.
     const params = { from: start > 0 ? start : revision, ...optionsOf(request), ...span };
     const { caller } = this.#stream;
     const known = caller === null ? {} : { caller };
@@ -204,7 +208,8 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
         canceled: true,
         cancel_reason: errorOf(error).message,
       });
-    // A client does not restart a cancelled watch, but it resumes all watches if the stream fails.
+    // Fail the whole stream. A client does not restart a cancelled watch, but it resumes all of its
+    // watches after a stream fails.
     else this.#stream.end(endOfStream(isOfNode(error) ? errorOf(error) : null));
   }
 }
@@ -213,7 +218,7 @@ const named = (id: number): Reply<"WatchResponse"> => (id === 0 ? {} : { watch_i
 
 const created = (id: number): Reply<"WatchResponse"> => ({ created: true, ...named(id) });
 
-/** Sent when the history no longer contains changes that a watch still needs. */
+/** Creates the response for a watch that needs changes that have been compacted. */
 function compacted(id: number, { details }: Failure): Reply<"WatchResponse"> {
   const { oldestRevision } = (details ?? {}) as { readonly oldestRevision?: number };
   // A compact revision of 0 would look like an ordinary cancellation.

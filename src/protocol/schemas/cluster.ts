@@ -1,4 +1,4 @@
-/** The status of a node and its cluster, and changes of the members. */
+/** The status of a node and its cluster, and membership changes. */
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
 import { count, record } from "./fields.js";

@@ -1,14 +1,15 @@
 /**
- * Fields shared by operations. A string marked `x-holdfast: "bytes"` is a byte string within a node
- * and text or bytes outside; one marked `"text"` is UTF-8 text outside. All others are plain ASCII.
- * `maxLength` counts bytes, since checks run on byte strings.
+ * Fields that several operations share. A string marked `x-holdfast: "bytes"` is a byte string
+ * within a node, and is text or bytes on the wire. A string marked `"text"` is UTF-8 text on the
+ * wire. All other strings are plain ASCII. `maxLength` counts bytes, because validation runs on
+ * byte strings.
  */
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
 
 const SAFE = Number.MAX_SAFE_INTEGER;
 
-/** Unknown fields in parameters and results are errors. */
+/** Creates an object schema that rejects unknown fields, in both parameters and results. */
 export const record = <P extends Type.TProperties>(
   properties: P,
   description?: string,
@@ -101,11 +102,11 @@ export const LastKnown = record(
   "Present if no leader is known. The result is then the last known state, which may be stale.",
 );
 
-/** A grant by its key, or by name and token. */
+/** Identifies a grant, either by its key or by lock name and token. */
 export const GrantRef = Type.Union([record({ key: Key }), record({ name: Name, token: Token })]);
 export const QueueName = text("The name of a work queue: 1 to 256 bytes.", 1);
 export const ClaimToken = count("The token of a claim. Each later claim has a higher token.", 1);
-/** The claim on an item. */
+/** Identifies the claim on a queue item. */
 export const ClaimRef = record({ queue: QueueName, token: ClaimToken });
 export const HeldBy = Type.Union(
   [record({ key: Key }), record({ name: Name, token: Token }), ClaimRef],

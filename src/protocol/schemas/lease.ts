@@ -36,8 +36,8 @@ const OneKeptAlive = record({
   stamp: Type.Optional(Stamp),
 });
 /**
- * The result for one lease of a batch. It contains either the times or `ended`. If it contains
- * neither, the lease was not renewed because its expiry is in progress.
+ * The result for one lease in a batch. It contains either the lease's time fields or `ended`. If it
+ * contains neither, the lease was not renewed because it is already expiring.
  */
 const OneOfMany = record({
   lease: Lease,

@@ -1,4 +1,4 @@
-/** Locks: queues of lock requests, which are leased, sequenced keys. */
+/** Locks. A lock is a queue of lock requests, and each request is a sequenced key with a lease. */
 
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
@@ -35,7 +35,7 @@ import {
 import { GUARDED, LINED, RELEASED } from "./operation-errors.js";
 import { acquireRule } from "./rules.js";
 
-/** The parameters of every request that may wait; shared with campaigns. */
+/** The parameters of every request that may wait, including election campaigns. */
 export const queued = {
   name: Name,
   lease: Type.Optional(Lease),
@@ -63,7 +63,7 @@ const granted = {
 };
 const HELD = "The lock is now held.";
 
-/** The grant of a single name, which is also the response to a claim. */
+/** The grant of a single lock name. The response to a claim uses the same schema. */
 export const Granted = record(granted, HELD);
 const GrantedAll = record(
   {

@@ -1,7 +1,7 @@
 /**
- * The operations with their schemas and errors, in one table. Routes, validation, the OpenAPI
- * document, the clients' types and the docs follow from it. It loads TypeBox, so clients and the
- * command line import only types from here.
+ * One table of all operations with their schemas and errors. Routes, validation, the OpenAPI
+ * document, the clients' types and the documentation are derived from this table. This module loads
+ * TypeBox, so clients and the command line import only types from it.
  */
 import { ADMIN_OPERATIONS } from "./admin-operations.js";
 import { DIAGNOSIS_OPERATIONS } from "./diagnosis-operations.js";

@@ -115,7 +115,7 @@ const held: Rule = ({ name, names, mode, permits }) => {
   return null;
 };
 
-/** The part of the limits that the enclosing transactions have used. */
+/** How much of the transaction limits the enclosing transactions have already used. */
 interface Around {
   readonly depth: number;
   readonly compares: number;
@@ -124,7 +124,7 @@ interface Around {
 
 const TOP: Around = { depth: 0, compares: 0, operations: 0 };
 
-/** Checks a transaction with all nested ones: their size, and every span. */
+/** Checks the size and the key spans of a transaction, including all nested transactions. */
 function txnProblem(txn: TxnBranches, path: string, around: Around): Problem | null {
   const { txnDepth, txnCompares, txnOperations } = LIMITS;
   const { compare = [], success = [], failure = [] } = txn;
@@ -167,7 +167,7 @@ function branchProblem(
   return null;
 }
 
-/** Checks the options that a put has only within a transaction. */
+/** Checks the put options that are available only within a transaction. */
 function stepPutProblem(
   put: { readonly key: string; readonly directory?: boolean; readonly ttlMs?: number },
   path: string,

@@ -1,4 +1,7 @@
-/** Scheduled runs of jobs. One client at a time can claim a run, until the run has an outcome. */
+/**
+ * Scheduled runs of jobs. Only one client at a time can claim a run, and a run can be claimed until
+ * it has an outcome.
+ */
 
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";

@@ -1,7 +1,8 @@
 /**
- * Transactions, a superset of etcd's. If all comparisons are true, `success` is executed, else
- * `failure`, all at one revision; a branch may contain further transactions. The types are written
- * out here, since they refer to themselves.
+ * Transactions, which are a superset of etcd's transactions. If all comparisons are true, `success`
+ * is executed, and otherwise `failure` is executed. The whole transaction runs at one revision, and
+ * a branch may contain nested transactions. The types are written by hand, because they are
+ * recursive.
  */
 
 import * as Type from "typebox";
@@ -55,7 +56,7 @@ const op = Type.Union([
   Type.Literal(">"),
 ]);
 
-/** The field's name selects what is compared; absent keys count as 0 or "". */
+/** A comparison of the field that `target` names. An absent key compares as 0 or "". */
 const compareNumber = record({
   ...span,
   target: Type.Union([

@@ -1,5 +1,6 @@
 /**
- * Watching the keyspace: a response when the watch has started, then events until it is cancelled.
+ * Watches on the keyspace. A watch responds once it has started, and then sends events until it is
+ * cancelled.
  */
 
 import * as Type from "typebox";
