@@ -1,15 +1,21 @@
-/** State of the log entry that is being applied. Not part of the replicated state. */
+/**
+ * Temporary data about the log entry that is being applied. This data is not part of the replicated
+ * state.
+ */
 import { NOBODY } from "./access/caller.js";
 import { type Refusal, refuse } from "./command/result.js";
 import type { LockQueue } from "./lock/lock-queue.js";
 import { type MachineOutput, SILENT } from "./output.js";
 import { FREE_WORK, MAX_WORK } from "./work.js";
 
-/** The refusal of a command whose entry has used up its budget. */
+/** Creates the refusal that a command receives when its log entry has used up the work budget. */
 export const overBudget = (): Refusal => refuse("STATE_FULL", { work: MAX_WORK });
 
 export class ApplyContext {
-  /** The format in which the entry was written. It decides which rules apply to its commands. */
+  /**
+   * The format in which the entry was written. The format decides which rules apply to the entry's
+   * commands.
+   */
   format = 0;
   out: MachineOutput = SILENT;
   /** The user who sent the current command. */
@@ -24,9 +30,15 @@ export class ApplyContext {
   readonly touched: LockQueue[] = [];
   /** Private leases whose key this command has deleted or moved to another lease. */
   readonly ownLeasesLeft: string[] = [];
-  /** The number of keys deleted in cascades by this command, or by the deadlines before it. */
+  /**
+   * The number of keys that were deleted in cascades, either by the current command or by the
+   * deadline handling that precedes the commands.
+   */
   gone = 0;
-  /** The sum of `gone` over all that the entry did before the current command. */
+  /**
+   * The sum of the earlier values of `gone` in this log entry, up to the start of the current
+   * command.
+   */
   goneBefore = 0;
   #work = 0;
   #workBefore = 0;
@@ -41,7 +53,10 @@ export class ApplyContext {
     this.#workBefore = 0;
   }
 
-  /** A command that begins within the budget is always completed. */
+  /**
+   * Starts the next command. If the entry is still within its work budget at this point, the
+   * command is allowed to complete.
+   */
   beginCommand(user: number): void {
     this.user = user;
     this.goneBefore += this.gone;
@@ -63,19 +78,22 @@ export class ApplyContext {
   }
 
   /**
-   * Whether the current command will be refused if it needs more than `FREE_WORK`. Before format 5
-   * a command found that out only after it had been planned in full.
+   * Whether the current command will be rejected if it needs more work than `FREE_WORK`. Before
+   * format 5, such a command was rejected only after it had been planned in full.
    */
   get allowsOnlyFreeWork(): boolean {
     return this.#workBefore >= MAX_WORK && this.format >= 5;
   }
 
-  /** Counts work that was done without changing anything. Before format 5 it was not counted. */
+  /**
+   * Counts work that was done without changing the state. Before format 5, such work was not
+   * counted.
+   */
   waste(work: number): void {
     if (this.format >= 5 && work > FREE_WORK) this.#work += work;
   }
 
-  /** Counts work that must be done in any case. */
+  /** Counts work that must be done even if the budget is used up. */
   spend(work: number): void {
     this.#work += work;
   }

@@ -2,8 +2,9 @@
 import type { KeyMap } from "./kv/key-map.js";
 
 /**
- * Limits the size of a response by counting the strings whose length callers control, before each
- * item is built. The first item always fits. Once an item does not fit, no later item does.
+ * Limits the size of a response. Before each item is built, the budget counts the item's strings
+ * whose length clients control. The first item always fits. After one item has failed to fit, all
+ * later items are rejected too.
  */
 export class ByteBudget {
   readonly #limitBytes: number;
@@ -30,7 +31,10 @@ export class ByteBudget {
 
 export type Page = [prefix: string, after: string, limit: number];
 
-/** Selects the page of names with this prefix that follows `after` and fits in a response. */
+/**
+ * Selects one page of the names that have this prefix. The page starts after the name `after` and
+ * is small enough to fit in a response.
+ */
 export function pageByName<T>(
   table: KeyMap<T>,
   [prefix, after, limit]: Page,

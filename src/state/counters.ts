@@ -5,7 +5,10 @@ import type { ReadonlyState } from "./replicated-state.js";
 export interface StateCounters {
   readonly keys: number;
   readonly leases: number;
-  /** Lock queues that are not empty; named as the released metric `holdfast_state_lines`. */
+  /**
+   * The number of non-empty lock queues. The field is named after the released metric
+   * `holdfast_state_lines`.
+   */
   readonly lines: number;
   readonly entries: number;
   readonly stateBytes: number;
@@ -19,7 +22,7 @@ export interface StateCounters {
   readonly deadItems: number;
   readonly jobs: number;
   readonly sequences: number;
-  /** Locks with settings of their own. */
+  /** The number of locks that have their own settings. */
   readonly configuredLocks: number;
 }
 

@@ -1,6 +1,7 @@
 /**
  * Processes deadlines in cluster time. Before the commands of an entry run, the deadlines that have
- * passed are handled, up to the limits for one entry. The rest are left for the next entry.
+ * passed are handled, up to the limits for one entry. The remaining deadlines are left for the next
+ * entry.
  */
 import { endTokens } from "./access/access-commands.js";
 import { endRevocations } from "./access/end-revocations.js";

@@ -3,10 +3,10 @@
  * set when a cluster's state is created and change only through the log. Their names are stored in
  * snapshots and must not change.
  *
- * Every version creates a new state with the limits of the first release, because nodes of
- * different versions may start a cluster together. A raised limit applies from the first entry of a
- * format that only newer versions write. If you raise a value in the clients' `LIMITS` that is used
- * here, first copy its old value to this file.
+ * Every program version creates a new state with the limits of the first release, because nodes of
+ * different versions may start a cluster together. A raised limit takes effect with the first entry
+ * of a newer format, which only newer versions write. This file uses some values from the clients'
+ * `LIMITS`. Before you raise such a value, copy its old value to this file.
  */
 import { LIMITS } from "holdfast-protocol";
 
@@ -18,7 +18,10 @@ const FIRST_RELEASE = {
   maxTtlMs: 86_400_000,
 } as const;
 
-/** The raised values since format 3. They belong to that format, even if `LIMITS` changes. */
+/**
+ * The higher limits that apply since format 3. These values are part of that format and must stay
+ * the same even if `LIMITS` changes.
+ */
 const SINCE_FORMAT_3: Record<keyof typeof FIRST_RELEASE, number> = {
   maxValueBytes: 1_572_864,
   maxKeysPerCommand: 100_000,
@@ -72,7 +75,10 @@ export const STATE_LIMITS = {
 
 export type StateLimits = { readonly [Name in keyof typeof STATE_LIMITS]: number };
 
-/** Applies the limits that format 3 raised, except those that were configured to other values. */
+/**
+ * Applies the higher limits of format 3. A limit that was configured to a different value is left
+ * unchanged.
+ */
 export function raised(limits: StateLimits): StateLimits {
   const next: { -readonly [Name in keyof StateLimits]: number } = { ...limits };
   for (const name of Object.keys(FIRST_RELEASE) as (keyof typeof FIRST_RELEASE)[]) {
@@ -85,7 +91,7 @@ const DAY_MS = 86_400_000;
 
 /**
  * Since format 4, ended grants are remembered for a day, so that an operator can see who held the
- * lock of a nightly job. `endedEntriesKept` still limits their number.
+ * lock of a nightly job. `endedEntriesKept` still limits the number of remembered grants.
  */
 export function rememberedForDay(limits: StateLimits): StateLimits {
   if (limits.endedEntryKeptMs !== STATE_LIMITS.endedEntryKeptMs) return limits;

@@ -1,7 +1,7 @@
 /**
  * The state machine applies log entries. The feature folders implement the commands. This file
- * defines their order and the steps around each command: deduplication and the permission check
- * before it, and granting waiters after it.
+ * defines the order of execution and the steps around each command. Deduplication and the
+ * permission check run before the command, and waiters are granted after the command.
  */
 
 import { assert } from "../base/assert.js";
@@ -66,7 +66,10 @@ export class StateMachine {
     };
   }
 
-  /** The argument of every read function. Reads see exactly the entries applied so far. */
+  /**
+   * The read-only state, which is passed to every read function. Reads see exactly the entries that
+   * have been applied so far.
+   */
   get state(): ReadonlyState {
     return this.#state;
   }
@@ -96,10 +99,11 @@ export class StateMachine {
   }
 
   /**
-   * Applies one committed entry. An empty payload only advances the index. A stop is returned
-   * before anything has changed, and every later call returns it again.
+   * Applies one committed entry. An empty payload only advances the index. If this program cannot
+   * apply the entry, the method changes nothing and returns a `StateStop`. Every later call then
+   * returns the same `StateStop`.
    *
-   * @throws CommandFailure if a bug is hit
+   * @throws CommandFailure if applying the entry hits a bug
    */
   apply(index: number, payload: Uint8Array, out: MachineOutput): StateStop | null {
     if (this.#stop !== null) return this.#stop;
@@ -150,7 +154,7 @@ export class StateMachine {
     state.wallTimeMs = wallTimeMs;
   }
 
-  /** Drops ended leases, ended requests and stored responses whose retention has passed. */
+  /** Drops ended leases, ended requests and stored responses whose retention period has passed. */
   #forget(): void {
     const state = this.#state;
     const { limits, clusterTimeMs: now } = state;
@@ -185,9 +189,10 @@ export class StateMachine {
   }
 
   /**
-   * Executes the command, or returns the result of its first execution. Refusals are stored too.
-   * For example, a client receives `STATE_FULL` and gives up. If a second copy of its command
-   * arrives through another node when there is space again, that copy must not be executed.
+   * Executes the command, or returns the result of its first execution. Refusals are stored too,
+   * because a rejected command must not succeed later. For example, a client receives `STATE_FULL`
+   * and gives up. A second copy of its command may arrive through another node when there is space
+   * again, and that copy must not be executed.
    */
   #once(command: Command): CommandResult {
     const { client, idempotencyKey } = this.#entry;
@@ -253,19 +258,27 @@ export class StateMachine {
     return this.#state.skipped;
   }
 
-  /** Whether the leader must not expire this lease yet, because its expiry was skipped. */
+  /**
+   * Whether the leader must wait before it expires this lease, because an earlier command to expire
+   * the lease was skipped.
+   */
   isExpiryPostponed(lease: string): boolean {
     const { clusterTimeMs, postponed } = this.#state;
     return clusterTimeMs < postponed.expiryMs && postponed.leases.has(lease);
   }
 
-  /** Whether the leader must not change the replicated limits yet, because a change was skipped. */
+  /**
+   * Whether the leader must wait before it changes the replicated limits, because an earlier
+   * command to change them was skipped.
+   */
   get areLimitsPostponed(): boolean {
     const { clusterTimeMs, postponed } = this.#state;
     return clusterTimeMs < postponed.limitsMs;
   }
 
-  /** The work of the last entry (see `work.ts`). It is 0 for ordinary writes and lock commands. */
+  /**
+   * The work of the last entry (see `work.ts`). Ordinary writes and lock commands count as 0 work.
+   */
   get workOfEntry(): number {
     return this.#state.applying.work;
   }
@@ -275,7 +288,10 @@ export class StateMachine {
     return this.#state.access;
   }
 
-  /** This read and `readTxn` are methods so that the simulator can charge for their CPU time. */
+  /**
+   * Reads a range of keys. Unlike other reads, `range` and `readTxn` are methods, so that the
+   * simulator can account for their CPU time.
+   */
   range(query: RangeQuery): RangeResult | Refusal {
     return readRange(this.#state, query);
   }
@@ -285,13 +301,19 @@ export class StateMachine {
     return readTxn(this.#state, command);
   }
 
-  /** The remaining quiet time after a restore, during which nothing is granted. */
+  /**
+   * The time that remains of the quiet time after a restore. Nothing is granted during the quiet
+   * time.
+   */
   get quietForMs(): number {
     const { quietTime, clusterTimeMs } = this.#state;
     return Math.max(0, quietTime.untilMs - clusterTimeMs);
   }
 
-  /** Takes O(1) time. The snapshot can be streamed while further entries are applied. */
+  /**
+   * Captures a snapshot in O(1) time. The snapshot can be streamed while further entries are
+   * applied.
+   */
   snapshot(): StateView {
     return new SnapshotStream(this.#bytes, this.#state);
   }
@@ -302,7 +324,10 @@ export class StateMachine {
     return gone ?? new KeyspaceStream(this.#bytes, this.#state, revision);
   }
 
-  /** Returns 16 hex digits over the snapshot bytes. Takes time proportional to the state size. */
+  /**
+   * Returns a hash of the snapshot bytes, as 16 hex digits. Takes time proportional to the size of
+   * the state.
+   */
   hash(): string {
     const digest = new StateDigest();
     const view = this.snapshot();
@@ -322,8 +347,8 @@ function asksAgain(command: Command, result: CommandResult): command is CommandO
 }
 
 /**
- * A placeholder that reserves the response's slot, however many other requests the client makes
- * while the claim waits.
+ * Builds a placeholder response for a claim that is waiting for items. The placeholder reserves a
+ * slot for the real response, no matter how many other requests the client makes in the meantime.
  */
 const openClaim = ({ lease }: CommandOf<"queue.claim">): ClaimedResult => ({
   kind: "claimed",

@@ -1,7 +1,7 @@
 /**
- * The events that `apply` reports, as method calls in order. The objects belong to the state; they
- * are immutable and may be kept. The replica and tests implement this interface. Its methods may
- * read from the machine, but must not call `apply`.
+ * The interface through which `apply` reports events, as method calls in order. The objects in the
+ * events belong to the state. They are immutable, so the receiver may keep them. The replica and
+ * tests implement this interface. Its methods may read from the machine, but must not call `apply`.
  */
 import type { CommandResult, EndReason } from "./command/result.js";
 import type { Blame } from "./lock/ended.js";
@@ -47,7 +47,10 @@ export interface YieldAsk {
   readonly graceMs: number;
 }
 
-/** A waiting request was requeued for a chosen successor, and has a new key. */
+/**
+ * A waiting request was requeued so that a chosen successor can go first. The request has a new
+ * key.
+ */
 export interface Move {
   readonly name: string;
   readonly key: string;
@@ -78,7 +81,10 @@ export interface MachineOutput {
   /** A request left its queue without having been granted. */
   waitEnded(end: RequestEnd): void;
   yieldAsked(ask: YieldAsk): void;
-  /** Follows the `waitEnded` event of the old key, whose reason is `moved`. */
+  /**
+   * Reports a requeued request. This event follows the `waitEnded` event for the request's old key,
+   * which has the reason `moved`.
+   */
   moved(move: Move): void;
   /** Items of this work queue can be claimed now. */
   itemsClaimable(queue: string): void;
@@ -106,7 +112,10 @@ export const SILENT: MachineOutput = {
   permissionsRevoked() {},
 };
 
-/** This program cannot apply further entries. The process must log the reason and exit. */
+/**
+ * Indicates that this program cannot apply further entries. The process must log the reason and
+ * exit.
+ */
 export interface StateStop {
   readonly code: "STATE_FORMAT_TOO_NEW";
   readonly message: string;

@@ -1,6 +1,7 @@
 /**
- * All data of the state machine: the replicated state, which snapshots contain, and the indexes
- * over it, which the snapshot loader rebuilds. The rules are in the feature folders.
+ * Holds all data of the state machine. Snapshots contain the replicated state, and the snapshot
+ * loader rebuilds the indexes over that state. The rules for changing the data are in the feature
+ * folders.
  */
 import { assert } from "../base/assert.js";
 import { DeadlineHeap } from "../base/deadline-heap.js";
@@ -66,7 +67,10 @@ export class ReplicatedState {
   readonly deadlines = new DeadlineHeap<string>();
   /** Maps the original key of each requeued request to its current key. */
   readonly moved = new Map<string, string>();
-  /** The size of records, leases, lock settings and clearings. Other tables count their own. */
+  /**
+   * The total size of records, leases, lock settings and `clearings`. The other tables track their
+   * own sizes.
+   */
   bytes = 0;
 
   readonly applying = new ApplyContext();
@@ -85,7 +89,10 @@ export class ReplicatedState {
     return this.quietTime.untilMs > this.clusterTimeMs;
   }
 
-  /** Called for the first entry of a newer format, which proves that every member can read it. */
+  /**
+   * Switches to a newer format. Called for the first entry of that format, whose presence in the
+   * log proves that every member can read the format.
+   */
   upgrade(format: number): void {
     if (this.entryFormat < 3 && format >= 3) this.limits = raised(this.limits);
     if (this.entryFormat < 4 && format >= 4) this.limits = rememberedForDay(this.limits);
@@ -173,7 +180,10 @@ type Table =
   | "workQueues";
 type View<T> = Readonly<Omit<T, Mutator>>;
 
-/** The state as reads see it. The compiler rejects assignments and the usual modifying methods. */
+/**
+ * A read-only view of the state, for read functions. The compiler rejects assignments and calls to
+ * the usual modifying methods.
+ */
 export type ReadonlyState = View<Omit<ReplicatedState, Table>> & {
   readonly [Name in Table]: View<ReplicatedState[Name]>;
 };

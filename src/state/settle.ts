@@ -1,4 +1,4 @@
-/** The work that follows each command, and each deadline, that changed the state. */
+/** The follow-up work that runs after a command or a deadline has changed the state. */
 import { endOwnLeasesLeft } from "./kv/remove.js";
 import { settleQueues } from "./lock/admit.js";
 import type { ReplicatedState } from "./replicated-state.js";
@@ -7,7 +7,8 @@ import type { ReplicatedState } from "./replicated-state.js";
 export function settle(state: ReplicatedState, revisionBefore: number): void {
   const { format, ownLeasesLeft, touched } = state.applying;
   // Granting removes waiters that have lost their permission, which can leave more private leases
-  // unused. Neither list is in a snapshot, so both must be empty when the entry is finished.
+  // unused. Snapshots contain neither the list of changed queues nor the list of unused leases, so
+  // repeat until both lists are empty.
   do {
     if (ownLeasesLeft.length > 0) endOwnLeasesLeft(state);
     if (touched.length > 0) settleQueues(state);

@@ -15,12 +15,18 @@ import { type Refusal, refuse } from "./command/result.js";
 import type { ReplicatedState } from "./replicated-state.js";
 import { StateDigest } from "./snapshot/digest.js";
 
-/** Applying a command threw. The state may be partly modified, so the process must exit. */
+/**
+ * The error that is thrown when applying a command fails. The state may be partly modified, so the
+ * process must exit.
+ */
 export class CommandFailure extends Error {
   override readonly name = "CommandFailure";
   /** The log entry's index. */
   readonly index: number;
-  /** The kind of the command, or a description of what else the entry was doing. */
+  /**
+   * The kind of the command. If the failure occurred outside a command, a description of the step
+   * that failed.
+   */
   readonly kind: string;
   /** The id to pass to `StateMachine.skip`. */
   readonly id: string;
@@ -42,16 +48,20 @@ const SINCE_FORMAT = 4;
 /** The number of most recent skips that are remembered. In practice, skips are years apart. */
 export const MAX_SKIPPED = 1_000;
 /**
- * The cluster issues some commands itself, and would retry a skipped one immediately and crash
- * again. Such work is postponed for this long, so that an operator can remove its cause.
+ * How long automatic work is postponed after it was skipped. The cluster issues some commands
+ * itself. Without a delay, it would retry a skipped command immediately and crash again. The delay
+ * gives an operator time to remove the cause.
  */
 const POSTPONED_MS = 3_600_000;
 
-/** The cluster times until which automatic work is postponed. It is immutable and replicated. */
+/**
+ * The cluster times until which each kind of automatic work is postponed. The object is immutable
+ * and part of the replicated state.
+ */
 export interface Postponed {
   /** Postpones the processing of deadlines. */
   readonly deadlinesMs: number;
-  /** Postpones dropping data whose retention has passed. */
+  /** Postpones the removal of data whose retention period has passed. */
   readonly forgettingMs: number;
   /** Postpones the expiry of `leases`. */
   readonly expiryMs: number;
@@ -74,7 +84,10 @@ export function entryOfSkipped(id: string): number | null {
   return found === null ? null : Number(found[1]);
 }
 
-/** Removes the suffix of a command that throws even when it is skipped. */
+/**
+ * Returns a skip id without the `UNRECORDED` suffix, which marks a command that throws even when it
+ * is skipped.
+ */
 export const withoutSkipSuffix = (id: string): string =>
   id.endsWith(UNRECORDED) ? id.slice(0, -UNRECORDED.length) : id;
 
@@ -169,8 +182,8 @@ export class Skipping {
 }
 
 /**
- * Records a skip. It also raises the format, so that older programs, which cannot skip and would
- * diverge, stop at the next entry.
+ * Records a skip, and raises the state's entry format. Older programs cannot skip commands and
+ * would diverge, so the newer format makes them stop at the next entry.
  */
 function note(state: ReplicatedState, id: string): void {
   if (state.entryFormat < SINCE_FORMAT) state.upgrade(SINCE_FORMAT);

@@ -1,11 +1,11 @@
 /**
- * A FIFO queue made of append-only chunks. An iterator over its current content copies no items and
- * is not affected by later changes. It holds data that is kept in time order: the history, ended
- * leases and ended requests.
+ * A FIFO queue made of append-only chunks. An iterator over the queue's current content copies no
+ * items and is not affected by later changes. The queue holds data that is kept in time order: the
+ * history, ended leases and ended requests.
  *
  * A chunk is freed as a whole, so a removed item stays in memory until the rest of its chunk is
- * removed. Chunks are therefore limited in bytes as well as in items. If 256 values of 1 MiB are
- * removed one by one, only a few of them remain in memory at any time.
+ * removed. Chunks are therefore limited in bytes as well as in items. For example, if 256 values of
+ * 1 MiB are removed one by one, only a few of the removed values remain in memory at any time.
  */
 const CHUNK_ITEMS = 256;
 const CHUNK_BYTES = 1024 * 1024;
@@ -33,7 +33,7 @@ class Chunk<T> {
   }
 }
 
-/** Iterates over the items that were there when it was created, oldest first. */
+/** Iterates, oldest first, over the items that were in the queue when the iterator was created. */
 export class SnapshotQueueIterator<T> {
   #chunk: Chunk<T> | null;
   #offset: number;
@@ -46,9 +46,9 @@ export class SnapshotQueueIterator<T> {
   }
 
   /**
-   * Returns an equivalent iterator that is safe to keep for a long time, as a snapshot does. It
-   * does not retain items that are added to the queue later. Takes time proportional to the number
-   * of chunks.
+   * Returns an equivalent iterator that is safe to keep for a long time, for example in a snapshot.
+   * The new iterator does not retain items that are added to the queue later. Takes time
+   * proportional to the number of chunks.
    */
   toKeep(): SnapshotQueueIterator<T> {
     if (this.#chunk === null) return this;
@@ -90,7 +90,7 @@ export class SnapshotQueue<T> {
     return this.#size;
   }
 
-  /** Pass the item's size as `bytes` if it can retain a lot of memory. */
+  /** Appends an item. If the item can retain a lot of memory, pass its size as `bytes`. */
   push(item: T, bytes = 0): void {
     let tail = this.#tail;
     if (tail.isFull) {
@@ -118,15 +118,16 @@ export class SnapshotQueue<T> {
     return item;
   }
 
-  /** Returns an iterator over all current items, which is safe to keep for a long time. */
+  /** Returns an iterator over all current items. The iterator is safe to keep for a long time. */
   walk(): SnapshotQueueIterator<T> {
     this.#skipSpentChunk();
     return new SnapshotQueueIterator(this.#head, this.#gone, this.#size).toKeep();
   }
 
   /**
-   * Starts at the first item for which `reached` is true; `reached` must be false for all items
-   * before it and true for all after. Takes time proportional to the number of chunks.
+   * Returns an iterator that starts at the first item for which `reached` is true. `reached` must
+   * be false for all earlier items and true for all later items. Takes time proportional to the
+   * number of chunks.
    */
   walkFrom(reached: (item: T) => boolean): SnapshotQueueIterator<T> {
     this.#skipSpentChunk();

@@ -1,6 +1,7 @@
 /**
- * A point in time on both clocks of a log entry. All changes of one entry share one object, because
- * numbers this large are heap-allocated and a lock request has four of them.
+ * The time of a log entry, as both cluster time and wall-clock time. All changes of one entry share
+ * one object to save memory: numbers this large are heap-allocated, and a lock request would
+ * otherwise hold four such numbers.
  */
 export class Timestamp {
   /** Cluster time. */

@@ -2,11 +2,11 @@
  * The work budget of a log entry. All nodes apply the same entry at the same time and serve no
  * requests meanwhile, not even keep-alives, so one entry must not take much longer than 10 ms.
  *
- * The node that receives a command estimates its work and encodes the estimate before the command.
- * The leader starts a new entry when the estimates would exceed `ENTRY_WORK`. The actual work is
- * counted while the entry is applied, and once it exceeds `MAX_WORK`, later commands of the entry
- * are rejected. That happens only if the estimates were far off. See
- * docs/internals/adr/0010-work-budget-of-a-log-entry.md.
+ * The node that receives a command estimates the command's work, and encodes the estimate in front
+ * of the command. The leader starts a new entry when the sum of the estimates would exceed
+ * `ENTRY_WORK`. The actual work is counted while the entry is applied. Once the actual work exceeds
+ * `MAX_WORK`, later commands of the entry are rejected, which happens only if the estimates were
+ * far too low. See docs/internals/adr/0010-work-budget-of-a-log-entry.md.
  */
 
 /**
@@ -22,7 +22,10 @@ export const ENTRY_WORK = 40_000;
 /** A command that starts while the entry's work is below this limit always runs to completion. */
 export const MAX_WORK = 60_000;
 
-/** A command that needs no more than this is never refused because of others in its entry. */
+/**
+ * A command that needs at most this much work is never rejected because of the work of other
+ * commands in its entry.
+ */
 export const FREE_WORK = 100;
 
 /** How many keys or items a command can change with `FREE_WORK`. */

@@ -1,4 +1,7 @@
-/** Applies changes to users, roles and tokens. Each function validates before it modifies. */
+/**
+ * Applies changes to users, roles and tokens. Each function validates its input before it modifies
+ * the state.
+ */
 import { unreachable } from "../../base/assert.js";
 import type { KeySpan } from "../command/command.js";
 import { type Refusal, refuse } from "../command/result.js";
@@ -139,7 +142,7 @@ function addUser(state: ReplicatedState, name: string, password: string): Result
   if (full !== null) return full;
   const id = access.nextId++;
   const passwordId = password === "" ? 0 : access.nextId++;
-  // A user with this name is meant to be an administrator.
+  // A user named "root" is meant to be an administrator, so it starts with the root role.
   const roleIds = name === ROOT.name ? [ROOT.id] : [];
   access.putUser({ id, name, password, passwordId, roleIds });
   return changed(id);
@@ -242,7 +245,7 @@ function createToken(state: ReplicatedState, change: TokenCreateChange): Result 
   const { hash, label, ttlMs, passwordId } = change;
   const user = access.users.get(change.user);
   if (user === undefined) return noSuchUser(change.user);
-  // The password was changed while the node was verifying it.
+  // The password was changed while the node was verifying the old password.
   if (passwordId !== 0 && passwordId !== user.passwordId)
     return refuse("NOT_AUTHENTICATED", { reason: "password" });
   if (hash.length !== HASH_BYTES) return invalid("hash");

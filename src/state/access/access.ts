@@ -52,7 +52,7 @@ const tokenBytes = ({ label }: ApiToken): number => TOKEN_BYTES + label.length;
 
 export class Access {
   mode: AccessMode = "off";
-  /** The cluster time since which permissions have been enforced, or 0. */
+  /** The cluster time at which permissions began to be enforced, or 0. */
   enforcedMs = 0;
   /** Increases with each change. */
   revision = 1;

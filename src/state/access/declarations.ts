@@ -1,6 +1,6 @@
 /**
- * Changes of users, roles and API tokens. The log holds hashes only: passwords and tokens are
- * hashed on the node that receives them.
+ * Declares the commands that change users, roles and API tokens. The log contains only hashes,
+ * because passwords and tokens are hashed on the node that receives them.
  */
 
 import {
@@ -48,7 +48,10 @@ const CHANGES = {
   "user.revoke": subcommand(5, 3, roleOfUser, admin),
   "role.add": subcommand(6, 3, struct({ role: byteString }), admin),
   "role.remove": subcommand(7, 3, struct({ role: byteString }), admin),
-  /** Sets the role's verbs for this range. `verbs` holds bits of `VERB_BIT`; 0 removes them all. */
+  /**
+   * Sets the verbs that the role allows on this range. `verbs` is a mask of `VERB_BIT` values. A
+   * mask of 0 removes all verbs.
+   */
   "role.permit": subcommand(8, 3, struct({ role: byteString, span, verbs: count }), admin),
   /**
    * Creates a token, or restarts the TTL of an existing token. Before format 4, sessions were
@@ -63,7 +66,10 @@ const CHANGES = {
       hash: byteString,
       label: byteString,
       ttlMs: count,
-      /** For a session, the password that opened it; changing it ends the session. Otherwise 0. */
+      /**
+       * For a session, the id of the password that was used to log in. Changing that password ends
+       * the session. For other tokens, the value is 0.
+       */
       passwordId: count,
     }),
     self,
@@ -71,7 +77,10 @@ const CHANGES = {
   "token.revoke": subcommand(10, 3, struct({ id: count }), ({ id }, permissions) =>
     permissions.token(id),
   ),
-  /** Restarts the TTL of a live token. Only nodes propose this, for sessions that are in use. */
+  /**
+   * Restarts the TTL of a live token. Only nodes propose this change, to renew sessions that are in
+   * use.
+   */
   "token.renew": subcommand(11, 4, struct({ id: count }), admin),
 };
 
@@ -96,7 +105,8 @@ export const ACCESS = {
 
 export const ACCESS_RESULTS = {
   /**
-   * `changed` is false if nothing had to change. `id` identifies the user, role or token, or is 0.
+   * `changed` is false if the command had no effect. `id` identifies the user, role or token, or is
+   * 0.
    */
   accessChanged: { changed: shape.flag, id: shape.count },
 } satisfies ResultTable;

@@ -23,13 +23,16 @@ import { NEED } from "./verbs.js";
 // These limits affect the results of commands, so they are part of the log entry format.
 const LEASES_AT_ONCE = 100;
 /**
- * The budget for revocations in one log entry, in addition to the entry's commands. It is twice the
- * maximum number of keys on a lease, so each entry makes progress even though it counts the lease's
- * keys again.
+ * The work budget for revocations in one log entry, in addition to the budget for the entry's
+ * commands. Each entry counts the keys of the current lease again. The budget is twice the maximum
+ * number of keys on a lease, so that each entry still makes progress.
  */
 const MAX_WORK = 20_000;
 
-/** The name shown as the party that asked for a lock or broke it. */
+/**
+ * The name that is reported as the requester when a revocation asks a holder to release a lock, or
+ * breaks the lock.
+ */
 const BY = "the cluster";
 
 const FROM_START = { from: "", afterKey: "" } as const;
@@ -70,7 +73,8 @@ function checkSome(state: ReplicatedState, revocation: Revocation, untilWork: nu
       access.revocations.put({ ...revocation, from: lease, afterKey: reached });
       return;
     }
-    // Before format 5 a lease without keys, and claims that are kept, were examined for free.
+    // Before format 5, examining a lease without keys, or a claim that the user may keep, did not
+    // count as work.
     if (applying.format >= 5) applying.spend((1 + workQueues.countClaims(lease)) * WORK.record);
     if (!revocation.isAsking) checkClaims(state, lease);
     access.revocations.put({ ...revocation, from: `${lease}\0`, afterKey: "" });
@@ -121,7 +125,10 @@ function checkLocks(
   return null;
 }
 
-/** Returns forbidden claims to their queues. This does not count as a failed attempt. */
+/**
+ * Returns to their queues the claimed items that the lease's user may no longer work on. Returning
+ * an item does not count as a failed attempt.
+ */
 function checkClaims(state: ReplicatedState, lease: string): void {
   const { applying, workQueues } = state;
   for (const token of workQueues.tokensOf(lease)) {

@@ -4,9 +4,10 @@ import { FIRST_ID } from "./access.js";
 import type { Need } from "./verbs.js";
 
 /**
- * Describes the permission that the lease's user lacks for these names, or returns null if none is
- * missing. Leases created before access control was enforced may have no user and are not checked.
- * The text is stored in the replicated state, so it must not change.
+ * Describes the permission that the lease's user lacks for these names, or returns null if no
+ * permission is missing. A lease that was created before access control was enforced may have no
+ * user, and such a lease is not checked. The description is stored in the replicated state, so its
+ * wording must not change.
  */
 export function missingPermission(
   { access, leases }: ReplicatedState,

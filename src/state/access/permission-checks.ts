@@ -17,7 +17,10 @@ export function firstRefusal<T>(
   return null;
 }
 
-/** Returns the lease that the command names, or "" if it has none or creates its own. */
+/**
+ * Returns the existing lease that the command refers to. Returns "" if the command has no lease or
+ * creates a private lease.
+ */
 export const existingLease = (lease: string | PrivateLease | undefined): string =>
   typeof lease === "string" ? lease : "";
 
@@ -28,13 +31,16 @@ export const sequencePermission = (
 ): Refusal | null =>
   permissions.name(NEED.append, name) ?? (item === undefined ? null : permissions.claim(item));
 
-/** Requires `need` on the lock, queue or sequence that the command names. */
+/** Builds a check that requires the permission `need` on the command's lock, queue or sequence. */
 export const onName =
   (need: Need) =>
   ({ name }: { readonly name: string }, permissions: Permissions): Refusal | null =>
     permissions.name(need, name);
 
-/** Requires `need`, unless the command's grant belongs to the caller. */
+/**
+ * Builds a check that requires the permission `need`, unless the command's grant belongs to the
+ * caller.
+ */
 export const onGrant =
   (need: Need) =>
   ({ grant }: { readonly grant: GrantRef }, permissions: Permissions): Refusal | null =>

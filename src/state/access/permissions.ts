@@ -4,7 +4,8 @@
  * caller may not see.
  *
  * A lock, election, job, queue or sequence called NAME is checked as the key range below `NAME/`.
- * The keys of a lock really are in that range; for the others it is a convention.
+ * The keys of a lock really are in that range. For the other kinds of objects, the range is only a
+ * convention.
  */
 import { prefixEnd } from "../../base/byte-string.js";
 import type { Caller, GrantRef, KeySpan } from "../command/command.js";
@@ -72,7 +73,10 @@ export class Permissions {
     return this.#allows(need, `${name}/`, `${name}0`) ? null : this.#denied(need, { name });
   }
 
-  /** Returns the first key of each of the caller's ranges that satisfy `need`, unordered. */
+  /**
+   * Returns the first key of each range in which the caller has the permission `need`. The keys are
+   * in no particular order.
+   */
   rangeStarts({ bits }: Need): string[] {
     const roles = this.#user === null ? [] : this.#state.access.rolesOf(this.#user);
     const permissions = roles.flatMap(role => role.permissions);
@@ -96,7 +100,7 @@ export class Permissions {
     if (owner !== undefined && owner === this.#caller.user) return null;
     // The error is the same whether or not the grant exists.
     if (this.name(NEED.see, name) !== null) return this.#denied(need, { name });
-    // Users who could have held it may see how it ended.
+    // A user who could have held the grant may see how the grant ended.
     if (record === undefined) return null;
     return this.name(owner === NOBODY.user ? NEED.lock : need, name);
   }
@@ -104,7 +108,7 @@ export class Permissions {
   #grantBefore4(need: Need, grant: GrantRef): Refusal | null {
     const record = findRequest(this.#state, grant);
     const name = record?.request.name ?? ("key" in grant ? lockNameOf(grant.key) : grant.name);
-    // Users who could have held it may see how it ended.
+    // A user who could have held the grant may see how the grant ended.
     if (record === undefined) return this.name(NEED.see, name);
     const owner = this.#ownerOf(record);
     if (owner === this.#caller.user) return null;
@@ -131,8 +135,9 @@ export class Permissions {
   }
 
   /**
-   * Checks a put that attaches the key to `lease`, or to no lease if it is "". `isFirst` means that
-   * no delete precedes the put, so an existing lock request is still a lock request.
+   * Checks a put that attaches the key to `lease`, or to no lease if `lease` is "". `isFirst` is
+   * true if no delete precedes the put. In that case, a key that was a lock request before the
+   * command is still a lock request when the put runs.
    */
   put(key: string, lease: string, isFirst = true): Refusal | null {
     if (isFirst && this.ownsKey(key)) return null;
@@ -148,13 +153,17 @@ export class Permissions {
     return credential === id || (isOwn && !this.#hasToken) ? null : this.admin();
   }
 
-  /** Whether the caller used a token. A token may not create tokens, which could outlive it. */
+  /**
+   * Whether the caller authenticated with an API token. Such a caller may not create tokens,
+   * because the new tokens could outlive the caller's token.
+   */
   get #hasToken(): boolean {
     return this.#state.access.token(this.#caller.credential) !== undefined;
   }
 
   /**
-   * Returns the user of a lock request, or undefined if it is a plain key or has lost its lease.
+   * Returns the user who owns a lock request. Returns undefined if the record is a plain key or has
+   * lost its lease.
    */
   #ownerOf({ request, lease }: KvRecord): number | undefined {
     return request === null ? undefined : this.#state.leases.get(lease)?.user;
@@ -182,7 +191,10 @@ function shownRange(span: Exclude<KeySpan, { readonly key: string }>): Where {
   return to === null ? { key: from, toEnd: true } : { key: from, rangeEnd: to };
 }
 
-/** Returns the caller's permissions in any mode, or a refusal if the caller is unauthenticated. */
+/**
+ * Returns the caller's permissions, whether or not access control is enforced. Returns a refusal if
+ * the caller is unauthenticated.
+ */
 export function permissionsOf(state: ReadonlyState, caller: Caller): Permissions | Refusal {
   if (bypassesPermissions(caller)) return new Permissions(state, caller, null);
   const user = state.access.userOf(caller);

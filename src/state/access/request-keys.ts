@@ -1,15 +1,18 @@
 /**
- * Idempotency keys are easy to guess (`order-42`). While access control is enforced, each user
- * therefore has a separate namespace and cannot see or block the responses of other users. If the
- * first attempt of a request came before access control was switched on or off, its response is
- * found under the other form of the key.
+ * Idempotency keys, such as `order-42`, are easy to guess. While access control is enforced, a key
+ * is therefore stored together with its user, so that one user cannot see or block the responses of
+ * another user. Access control may be switched on or off between two attempts of a request, so a
+ * retry looks for its response under both forms of the key, with and without the user.
  */
 import type { Caller } from "../command/command.js";
 import type { Access } from "./access.js";
 
 interface Keys {
   readonly own: string;
-  /** The other form of the key, or null if access control was never configured. */
+  /**
+   * The form that the key had before access control was switched on or off. Null if access control
+   * was never configured.
+   */
   readonly former: string | null;
 }
 

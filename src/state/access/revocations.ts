@@ -1,12 +1,12 @@
 /**
- * Tracks users who lost a permission, until everything they hold without it has been released. See
- * `end-revocations.ts`.
+ * Tracks each user who has lost a permission, until all the locks and items that required the
+ * permission have been released. See `end-revocations.ts`.
  */
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 
 /**
  * How long a user keeps a lock or an item after losing the permission for it. The value affects the
- * results of log entries, so it is part of their format.
+ * results of log entries, so it is part of the log entry format.
  */
 export const HELD_FOR_MS = 60_000;
 
@@ -21,7 +21,10 @@ export interface Revocation {
   readonly isAsking: boolean;
   /** The cluster time at which the second pass starts. */
   readonly endMs: number;
-  /** The user's leases with lower ids have already been checked. */
+  /**
+   * The id of the lease at which the check continues. The user's leases with lower ids have already
+   * been checked.
+   */
   readonly from: string;
   /** The last key of lease `from` that has been checked, or "". */
   readonly afterKey: string;

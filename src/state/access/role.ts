@@ -29,7 +29,10 @@ export class Role {
   readonly name: string;
   /** Sorted by (from, to). Each range occurs once. */
   readonly permissions: readonly Permission[];
-  /** For each set of verbs, a cache of the sorted, disjoint ranges that allow any of them. */
+  /**
+   * A cache that maps a set of verbs to the sorted, disjoint ranges in which the role allows at
+   * least one of those verbs.
+   */
   readonly #allowed = new Map<number, readonly Range[]>();
 
   constructor(id: number, name: string, permissions: readonly Permission[]) {
@@ -45,7 +48,10 @@ export class Role {
     return bytes;
   }
 
-  /** Returns a copy with these verbs for exactly this range. With 0, the range is removed. */
+  /**
+   * Returns a copy of the role that allows these verbs on exactly this range. If `verbs` is 0, the
+   * copy omits the range.
+   */
   permit(span: KeySpan, verbs: number): Role {
     const { from, to } = rangeOf(span);
     const others = this.permissions.filter(one => one.from !== from || one.to !== to);

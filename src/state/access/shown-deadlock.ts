@@ -1,4 +1,7 @@
-/** Removes the locks that the caller may not see from the cycle reported in a deadlock error. */
+/**
+ * A deadlock error reports a cycle of locks. This file removes from the cycle any locks that the
+ * caller may not see.
+ */
 import type { Caller } from "../command/command.js";
 import type { CommandResult } from "../command/result.js";
 import { lockNameOf } from "../lock/grant-status.js";

@@ -1,4 +1,4 @@
-/** Users, roles and tokens in a snapshot. */
+/** Writes users, roles and tokens to a snapshot, and loads them from a snapshot. */
 
 import type { Reader, Writer } from "../../base/codec.js";
 import { ITEM, readText, readWord, writeWord } from "../snapshot/format.js";

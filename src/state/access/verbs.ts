@@ -25,9 +25,12 @@ export const bitsOf = (verbs: readonly Verb[]): number =>
   verbs.reduce((bits, verb) => bits | VERB_BIT[verb], 0);
 
 export interface Need {
-  /** The sufficient verb that an administrator would normally grant. Errors name it. */
+  /**
+   * The verb that an administrator would normally grant to allow the action. Permission errors name
+   * this verb.
+   */
   readonly verb: Verb;
-  /** Any one of these verbs is sufficient. */
+  /** A bit mask of verbs. Any one of these verbs is sufficient for the action. */
   readonly bits: number;
 }
 
@@ -48,6 +51,6 @@ export const NEED = {
   append: need("append", "write"),
   work: need("work", "write"),
   configure: need("configure"),
-  /** Seeing who holds a lock, or how long a queue is. */
+  /** The permission to see who holds a lock, or how long a queue is. */
   see: need("read", "write", "lock", "break", "work", "configure"),
 } as const;

@@ -9,9 +9,9 @@ import type { CommandResult, Refusal } from "./result.js";
 export interface Rules<T> {
   /**
    * Whether the command may use the reserved part of the deduplication tables (see
-   * `dedup/retention.ts`). It is false for bulk writes of keys, items and sequences, so that they
-   * cannot crowd out locks and leases. The value affects results and must never change once
-   * released.
+   * `dedup/retention.ts`). The value is false for bulk writes of keys, items and sequences, so that
+   * these writes cannot crowd out lock and lease commands. The value affects results and must never
+   * change after it has been released.
    */
   readonly dedupReserve: boolean;
   /**
@@ -63,7 +63,7 @@ export class Codec<Table extends Declarations> {
   readonly #table: Table;
   readonly #byNumber: { kind: string; since: number; fields: AnyDeclaration["fields"] }[] = [];
 
-  /** Throws, naming a free number, if a command's number is reserved or used twice. */
+  /** Throws if a command's number is reserved or used twice. The error names a free number. */
   constructor(table: Table, reserved: readonly number[] = []) {
     this.#table = table;
     const free = Math.max(...reserved, ...Object.values(table).map(({ number }) => number)) + 1;
@@ -94,8 +94,8 @@ export class Codec<Table extends Declarations> {
   }
 
   /**
-   * Returns the name of the command or parameter that entries of `format` cannot hold, or null if
-   * they can hold the whole command.
+   * Returns the name of the command or parameter that is not supported in entries of `format`.
+   * Returns null if the format supports the whole command.
    */
   newer(command: Declared<Table>, format: number): string | null {
     const { since, fields } = this.#table[command.kind] as AnyDeclaration;

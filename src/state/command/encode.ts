@@ -43,8 +43,8 @@ export function writeCommand(
 }
 
 /**
- * Encodes a command for `EntryBuilder` or for forwarding, both of which copy it. Do not keep the
- * result, because it shares memory with other commands.
+ * Encodes a command for `EntryBuilder` or for forwarding to the leader. Both copy the bytes. Do not
+ * keep the result, because it shares memory with other encoded commands.
  */
 export function encodeCommand(
   scratch: Writer,

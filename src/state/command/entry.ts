@@ -35,7 +35,10 @@ export class EntryBuilder {
     return this.#commands;
   }
 
-  /** Whether the entry has room for this command and its work; always true for the first. */
+  /**
+   * Whether the entry's work budget has room for this command. The first command of an entry always
+   * fits.
+   */
   hasRoomFor(encoded: Uint8Array): boolean {
     return this.#commands === 0 || this.#work + this.#workOf(encoded) <= ENTRY_WORK;
   }
@@ -45,7 +48,10 @@ export class EntryBuilder {
     return this.#into.length;
   }
 
-  /** Both times are whole milliseconds. `format` must be one that all members can read. */
+  /**
+   * Starts a new entry. Both times are in whole milliseconds. All members must be able to read
+   * `format`.
+   */
   begin(clusterTimeMs: number, wallTimeMs: number, format: number = ENTRY_FORMAT): void {
     this.#into.reset();
     this.#commands = 0;
@@ -125,7 +131,9 @@ export class EntryReader {
   /** The fingerprint of the command's body. It is set only if `client` is set. */
   readonly fingerprint = new Fingerprint();
   command: Command | null = null;
-  /** Explains why `command` is null. It is "" if even the origin is unreadable. */
+  /**
+   * Explains why `command` is null. The text is "" if not even the command's origin could be read.
+   */
   problem = "";
 
   constructor(bytes: Bytes) {
@@ -144,7 +152,10 @@ export class EntryReader {
     return this.command === null || COMMANDS[this.command.kind].dedupReserve;
   }
 
-  /** Returns false for an invalid header. If `format` is too new, nothing else is read. */
+  /**
+   * Reads the entry's header, and returns false if the header is invalid. If the entry's format is
+   * too new, only `format` is read.
+   */
   open(payload: Uint8Array): boolean {
     this.command = null;
     this.#payload = payload;
@@ -169,7 +180,10 @@ export class EntryReader {
     return true;
   }
 
-  /** The first half of `next`. It finds the next command, which `read` then decodes. */
+  /**
+   * Finds the next command without decoding it. `next` calls this method and then `read`, which
+   * decodes the command.
+   */
   nextFrame(): boolean {
     if (this.#entry.remaining === 0) return false;
     let end: number;
@@ -273,7 +287,7 @@ export class EntryReader {
   }
 }
 
-/** Treats a `DecodeError` as unreadable input and rethrows everything else, which is a bug. */
+/** Treats a `DecodeError` as unreadable input. Any other error indicates a bug and is rethrown. */
 function notReadable(error: unknown): false {
   if (error instanceof DecodeError) return false;
   throw error;
@@ -296,7 +310,9 @@ export interface DecodedEntry {
   readonly commands: readonly DecodedCommand[];
 }
 
-/** Decodes a whole entry into objects, for tools and tests. Returns null if it is invalid. */
+/**
+ * Decodes a whole entry into objects, for tools and tests. Returns null if the entry is invalid.
+ */
 export function decodeEntry(bytes: Bytes, payload: Uint8Array): DecodedEntry | null {
   const reader = new EntryReader(bytes);
   if (!reader.open(payload)) return null;

@@ -9,7 +9,8 @@
 import type { Reader, Writer } from "../../base/codec.js";
 import type { PrivateLease } from "./command.js";
 
-// Generous bounds of the format. Applying checks the actual limits and names the one exceeded.
+// These bounds of the encoding are deliberately generous. The actual limits are checked when the
+// command is applied, so that the error can name the limit that was exceeded.
 const MAX_STRING_BYTES = 2 * 1024 * 1024;
 export const MAX_LIST_ITEMS = 100_000;
 
@@ -19,7 +20,10 @@ export const readString = (from: Reader, name: string): string =>
 export interface Decoding {
   /** The format of the log entry. */
   format: number;
-  /** The offset at which the fingerprinted bytes end, or -1 if they include the whole command. */
+  /**
+   * The offset at which the fingerprinted bytes end, or -1 if the fingerprint covers the whole
+   * command.
+   */
   end: number;
 }
 
@@ -27,13 +31,16 @@ export interface Decoding {
 export interface Field<T> {
   write(into: Writer, value: T): void;
   read(from: Reader, name: string, decoding: Decoding, bits: number): T;
-  /** The bits that a value sets in the struct's `flags`, and the bits that a format allows. */
+  /**
+   * For a field that uses the struct's `flags` byte, `bits` returns the bits that a value sets, and
+   * `known` returns the bits that a format allows.
+   */
   readonly flag?: { bits(value: T): number; known(format: number): number };
   /** A part of the value that is encoded after all fields, because it differs between retries. */
   readonly last?: { write(into: Writer, value: T): void; read(from: Reader, value: T): void };
   /** Whether the value may differ between retries. Such fields must come last in a command. */
   readonly isVolatile?: boolean;
-  /** Returns the name of the parameter that entries of this format cannot hold, or null. */
+  /** Returns the name of a parameter that this entry format does not support, or null. */
   newer?(value: T, format: number, name: string): string | null;
 }
 
@@ -68,15 +75,16 @@ export const yesOrNo: Field<boolean> = {
   write: (into, value) => into.boolean(value),
   read: (from, name) => from.boolean(name),
 };
-/** Written as "" when it is absent. */
+/** An optional byte string. An absent value is encoded as "". */
 export const byteStringOrNone: Field<string | undefined> = {
   write: (into, value) => into.string(value ?? ""),
   read: (from, name) => readString(from, name) || undefined,
 };
 
 /**
- * An enumeration. A word's index is its code, so `words` is append-only. `since` gives the first
- * format of words that were added later.
+ * An enumeration of strings. Each string is encoded as its index in `words`, so new strings must be
+ * appended at the end. For a string that was added later, `since` gives the first format that
+ * supports it.
  */
 export const oneOf = <const T extends string>(
   words: readonly T[],
@@ -157,7 +165,10 @@ export const yesNoOrNone = (yes: number, no: number): Field<boolean | undefined>
   },
 });
 
-/** An existing lease, or a private lease that the command creates with an id from the node. */
+/**
+ * A field that holds either the id of an existing lease, or a private lease that the command
+ * creates. The node generates the id of a private lease.
+ */
 export const lease = (bit: number): Field<string | PrivateLease> => ({
   write: (into, value) => {
     if (typeof value === "string") into.string(value);

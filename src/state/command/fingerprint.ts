@@ -1,18 +1,22 @@
 /**
- * A 64-bit digest of a command's bytes, which detects two different requests under one id. It
- * guards against client mistakes, not attackers, and only samples long commands. It is held as two
- * 32-bit words in memory and as eight bytes in a snapshot.
+ * A 64-bit digest of a command's bytes, which detects two different requests that use the same id.
+ * The digest guards against client mistakes, not against attackers, and for a long command it
+ * covers only a sample of the bytes. It is stored as two 32-bit words in memory and as eight bytes
+ * in a snapshot.
  */
 const SAMPLED_FROM = 4096;
 const EDGE = 1024;
 const STRIDE = 251;
 
-/** Both words are signed 32-bit integers. */
+/** A fingerprint, stored as two signed 32-bit integers. */
 export class Fingerprint {
   a = 0;
   b = 0;
 
-  /** Computes the digest of `from[start, end)`, its length and the command's number. */
+  /**
+   * Computes a digest that covers the bytes `from[start, end)`, their length and the command's
+   * number.
+   */
   take(from: Uint8Array, start: number, end: number, number: number): void {
     this.a = 0x811c9dc5 ^ number;
     this.b = 0x1b873593 ^ (end - start);
@@ -38,12 +42,12 @@ export class Fingerprint {
   }
 }
 
-/** Converts the two words to a byte string of length eight. */
+/** Converts the two 32-bit words of a fingerprint to a string of eight bytes. */
 export function fingerprintText(a: number, b: number): string {
   return textOf(a) + textOf(b);
 }
 
-/** Extracts one of the two words from the byte string. */
+/** Extracts one of the two 32-bit words from a fingerprint's byte string. */
 export function fingerprintWord(text: string, which: 0 | 1): number {
   let word = 0;
   for (let i = 3; i >= 0; i--) word = (word << 8) | text.charCodeAt(4 * which + i);

@@ -1,28 +1,29 @@
 /**
- * The versions and tags of the log entry format. A number is never reused. A new command, a new
- * flag or a new effect of a command belongs to a new format, so every node applies an entry of an
- * older format in the same way, whichever version it runs.
+ * The versions and tags of the log entry format. A number is never reused. Any new command, new
+ * flag or new effect of a command requires a new format. Every node therefore applies an entry of
+ * an older format in the same way, whichever program version the node runs.
  */
 
 /** The newest entry format that this program reads. */
 export const ENTRY_FORMAT = 5;
 
 /**
- * The format that every member can read, which is the format of the oldest release that may share a
- * cluster with this program. A leader writes it until all members have reported that they read a
- * newer format, because a node that encounters a format it cannot read must stop.
+ * The format that every member can read. It is the format of the oldest release that may share a
+ * cluster with this program. A leader writes this format until all members have reported that they
+ * can read a newer format, because a node must stop when it encounters a format that it cannot
+ * read.
  */
 export const BASE_ENTRY_FORMAT = 4;
 
 /**
- * The format of a new state until an entry is applied. It is the format of the first release, whose
- * logs and snapshots can still be opened.
+ * The format that a new state has until its first entry is applied. It is the format of the first
+ * release, whose logs and snapshots can still be opened.
  */
 export const FIRST_ENTRY_FORMAT = 2;
 
 /**
- * The command number of a put that keeps the key's value or lease (since format 3). The flags that
- * say what is kept precede the other fields of the put.
+ * The command number of a put that keeps the key's value or lease (since format 3). Such a put
+ * begins with flags that select what to keep, followed by the normal fields.
  */
 export const KEEPING_PUT = 6;
 

@@ -89,16 +89,19 @@ const grantOr = <T extends AnyGuard = never>(
 const isClaim = (guard: AnyGuard, format: number): boolean =>
   guard !== undefined && "queue" in guard && format >= 3;
 
-/** A grant by its key, or by name and token. */
+/** A field that identifies a grant, either by its key or by lock name and token. */
 export const grant = grantOr();
-/** A grant or, since format 3, the claim on an item. */
+/** A field that identifies a grant or, since format 3, the claim on an item. */
 export const guard = grantOr<ClaimRef>(isClaim);
 export const guardOrNone = grantOr<ClaimRef | undefined>(
   (one, format) => one === undefined || isClaim(one, format),
 );
-/** A grant, or a lock name with the lease that holds the lock. */
+/**
+ * A field that identifies a grant, either directly or by a lock name and the lease that holds the
+ * lock.
+ */
 export const grantOrLease = grantOr<OfLease>(one => one !== undefined && "lease" in one);
-/** A grant, or a lock name that stands for all its holders. */
+/** A field that identifies either one grant or, by a lock name alone, all holders of that lock. */
 export const grantOrQueue = grantOr<OfQueue>(
   one => one !== undefined && "name" in one && !("lease" in one),
 );

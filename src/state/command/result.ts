@@ -8,10 +8,10 @@ import type { Fields, Shaped } from "./shape.js";
 import type { RESULTS, STEP_RESULTS } from "./table.js";
 
 /**
- * Why a lock request or a lease ended. `cancelled` means that the wait was cancelled, `overdue`
- * that the lock was held for `maxHoldMs`, `moved` that the request was requeued under another key
- * to let a successor go first, and `forgotten` that the reason is no longer stored. The order is
- * part of the snapshot format.
+ * The reasons why a lock request or a lease can end. `cancelled` means that the wait was cancelled.
+ * `overdue` means that the lock was held for `maxHoldMs`. `moved` means that the request was
+ * requeued under another key to let a successor go first. `forgotten` means that the reason is no
+ * longer stored. The order of this list is part of the snapshot format.
  */
 export const END_REASONS = [
   "released",
@@ -39,7 +39,7 @@ export interface TxnResult {
   readonly results: readonly TxnStepResult[];
 }
 
-/** The result of a command or read that was rejected. It has changed nothing. */
+/** The result of a command or read that was rejected. A rejected command has changed nothing. */
 export type Refusal = {
   readonly kind: "refused";
   readonly code: StateErrorCode;

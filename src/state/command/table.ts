@@ -1,4 +1,4 @@
-/** Combines the declarations of all features, and dispatches commands according to them. */
+/** Combines the command declarations of all features, and uses them to dispatch commands. */
 
 import { ACCESS, ACCESS_RESULTS, APPLY_ACCESS } from "../access/declarations.js";
 import { permissionsOf } from "../access/permissions.js";
@@ -46,7 +46,10 @@ export type CommandKind = keyof typeof COMMANDS;
 export type CommandOf<Kind extends CommandKind> = Declared<typeof COMMANDS, Kind>;
 export type Command = CommandOf<CommandKind>;
 
-/** Number 0 is never valid. Declare a new command with it, and the error names a free number. */
+/**
+ * The codec for all commands. Command number 0 is never valid. If you declare a new command with
+ * number 0, the resulting error names a free number.
+ */
 export const COMMAND_CODEC = new Codec(COMMANDS, [0, KEEPING_PUT]);
 
 const declarationOf = (command: Command): Declaration<Command> =>
@@ -79,10 +82,12 @@ export function estimateWork(state: ReadonlyState, command: Command): number {
 }
 
 /**
- * Returns the name of the command or parameter that entries of `format` cannot hold, or null if
- * they can hold the whole command. Such a command is not proposed until every member reads the
- * newer format, because in an older entry all nodes would reject it without a useful message. Every
- * member reads `BASE_ENTRY_FORMAT`, even before any entry has been applied.
+ * Returns the name of the command or parameter that is not supported in entries of `format`.
+ * Returns null if the format supports the whole command.
+ *
+ * An unsupported command is not proposed until every member can read the newer format, because in
+ * an older entry all nodes would reject the command without a useful message. Every member can read
+ * `BASE_ENTRY_FORMAT`, even before any entry has been applied.
  */
 export const newerOption = (command: Command, format: number): string | null =>
   COMMAND_CODEC.newer(command, Math.max(format, BASE_ENTRY_FORMAT));

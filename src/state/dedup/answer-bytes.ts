@@ -72,7 +72,7 @@ function recordsBytes(records: readonly RecordView[]): number {
   return bytes;
 }
 
-/** Details are plain data that is nested only a few levels deep. */
+/** Estimates the size of a result's details, which are plain data nested only a few levels deep. */
 function detailBytes(value: unknown): number {
   if (typeof value === "string") return TEXT_BYTES + value.length;
   if (typeof value !== "object" || value === null) return 8;

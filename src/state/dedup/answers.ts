@@ -1,7 +1,7 @@
 /**
- * A client's responses by request number. Numbers are used and released in order, so the low bits
- * of a number serve as its index in an array that is at most a few times longer than the number of
- * responses. The rare collisions go into a map.
+ * Stores a client's responses by request number. Numbers are used and released in order, so the low
+ * bits of a number can serve as an array index. The array's length is at most a few times the
+ * number of responses. In the rare case that two numbers collide, a map holds the extra response.
  */
 import type { CommandResult } from "../command/result.js";
 import { answerBytes } from "./answer-bytes.js";
@@ -12,7 +12,8 @@ const SPARSE = 4;
 export class KeptAnswer {
   readonly number: number;
   /**
-   * The words of the command's fingerprint, to detect a different command under the same number.
+   * `a` and `b` are the two halves of the command's fingerprint. They are used to detect a
+   * different command that has the same request number.
    */
   readonly a: number;
   readonly b: number;
@@ -95,7 +96,7 @@ export class Answers {
     return true;
   }
 
-  /** Doubles the list. Numbers that did not collide before do not collide now. */
+  /** Doubles the array's length. Doubling never causes new collisions between request numbers. */
   #spread(): void {
     const before = this.#places;
     this.#places = noAnswers(2 * before.length);

@@ -2,9 +2,10 @@
  * Provides at-most-once execution. Responses are stored by client and request number, or by
  * Idempotency-Key, and a retried request receives the first response.
  *
- * A client's window is kept while its session's lease is live, and for `requestClientKeptMs` after
- * its last use. A key is kept for `idempotencyKeptMs` after its last use. Both are always kept
- * while a lock request that they created is waiting or held.
+ * The stored responses of one client are called its window. A window is kept while the session's
+ * lease is live, and for `requestClientKeptMs` after the window's last use. An idempotency key is
+ * kept for `idempotencyKeptMs` after its last use. A window or key is also kept as long as a lock
+ * request that it created is waiting or held.
  */
 import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
@@ -41,7 +42,7 @@ export class IdempotentAnswer {
 export interface NumberedRequest extends NewRow {
   readonly client: string;
   readonly number: number;
-  /** The lowest number whose response the client has not received yet. */
+  /** The lowest request number for which the client has not yet received a response. */
   readonly low: number;
   readonly fingerprint: { readonly a: number; readonly b: number };
 }
@@ -53,8 +54,8 @@ export interface KeyedRequest extends NewRow {
 }
 
 /**
- * The maximum number of rows that one log entry removes (since format 3), which is about 10 ms of
- * work. An entry adds far fewer rows, so a backlog shrinks quickly.
+ * The maximum number of rows that one log entry removes (since format 3). Removing that many rows
+ * takes about 10 ms. An entry adds far fewer rows, so a backlog shrinks quickly.
  */
 const MAX_FORGOTTEN = 1_500;
 
@@ -62,8 +63,9 @@ const MAX_FORGOTTEN = 1_500;
 export type IsLive = (result: CommandResult) => boolean;
 
 /**
- * A waiting claim that will create a private lease has no lease yet, so it stays live as long as
- * its client's window. To keep windows bounded, at most `maxWaiting` such claims count as live.
+ * Extends `isLive` to waiting claims. A waiting claim that will create a private lease has no lease
+ * yet, so the claim counts as live for as long as its client's window exists. To limit the size of
+ * a window, at most `maxWaiting` such claims count as live.
  */
 function orWaiting(isLive: IsLive, maxWaiting: number): IsLive {
   let waiting = 0;
@@ -82,15 +84,16 @@ export interface DedupView {
 export class DedupTable {
   readonly #windows = new KeyMap<ClientWindow>();
   readonly #idempotent = new KeyMap<IdempotentAnswer>();
-  /** Windows by client, for lookups by each request. */
+  /** An index of the windows by client id. Each request uses the index to find its window. */
   readonly #byClient = new Map<string, ClientWindow>();
   readonly #byLease = new Map<string, Set<string>>();
   /**
-   * When to check each row for removal. The time is never late but often early, because using a row
-   * does not update it. Keys are `c` plus a client id, or `i` plus an idempotency key.
+   * The time at which to check each row for removal. The time is never later than the row's expiry,
+   * but it is often earlier, because using a row does not update this heap. Keys are `c` plus a
+   * client id, or `i` plus an idempotency key.
    */
   readonly #deadlines = new DeadlineHeap<string>();
-  /** The window of the last `find` that returned null. */
+  /** The window that was used by the most recent `find` call that returned null. */
   #present: ClientWindow | null = null;
   #epoch = 1;
   #bytes = 0;
@@ -108,8 +111,9 @@ export class DedupTable {
   }
 
   /**
-   * Returns the stored result of a request that was seen before, or a refusal. If it returns null,
-   * execute the request and then call `keep`. Also updates the client's floor and session.
+   * Returns the stored result of a request that was seen before, or a refusal. Returns null for a
+   * new request, in which case the caller must execute the request and then call `keep`. Also
+   * updates the floor and the session of the client's window.
    */
   find(
     request: NumberedRequest,
@@ -148,7 +152,10 @@ export class DedupTable {
     return kept.result ?? refuse("REQUEST_EXPIRED", { low: window.floor });
   }
 
-  /** Stores the first result. Must follow a `find` that returned null, within the same command. */
+  /**
+   * Stores the result of a request's first execution. Call this method only after `find` has
+   * returned null for the same command.
+   */
   keep(
     { client, number, fingerprint, format }: NumberedRequest,
     result: CommandResult,
@@ -211,9 +218,9 @@ export class DedupTable {
 
   /**
    * Removes expired rows in order of (expiry time, id). Since log entry format 3, one entry removes
-   * a limited number of rows. The order therefore matters, and must be the same on a node that
-   * started from a snapshot and has the exact times in its heap. For that reason, a row that was
-   * used after its time was recorded is first reinserted with the exact time.
+   * only a limited number of rows, so all nodes must use the same order. A node that started from a
+   * snapshot has exact expiry times in its heap, whereas other nodes may have earlier times. A row
+   * that was used after its time was recorded is therefore reinserted with its exact time first.
    */
   expire(nowMs: number, limits: StateLimits, isLive: IsLive, format: number): void {
     let left = format < 3 ? Number.POSITIVE_INFINITY : MAX_FORGOTTEN;
@@ -234,7 +241,10 @@ export class DedupTable {
     }
   }
 
-  /** Returns when a row expires, or null if it does not exist or is kept by a session. */
+  /**
+   * Returns the time at which a row expires. Returns null if the row does not exist or a live
+   * session keeps it.
+   */
   #dueMs(id: string, limits: StateLimits): number | null {
     if (id.startsWith("c")) {
       const window = this.#byClient.get(id.slice(1));
@@ -273,7 +283,7 @@ export class DedupTable {
     this.#deadlines.set(`i${answer.key}`, answer.lastUsedMs + limits.idempotencyKeptMs);
   }
 
-  /** Returns the client's window in a form that may be modified, creating it if necessary. */
+  /** Returns a writable version of the client's window, and creates the window if necessary. */
   #own(
     found: ClientWindow | undefined,
     client: string,
@@ -316,7 +326,8 @@ export class DedupTable {
     const window = this.#byClient.get(id.slice(1));
     assert(window !== undefined, "a row that is due exists");
     if (window.holdsLive(isLive)) {
-      // Counts as used now, so that a node that started from a snapshot checks it at the same time.
+      // Mark the window as used now, so that a node that starts from a snapshot checks the window
+      // at the same time as this node.
       this.#own(window, window.client, nowMs, limits).lastUsedMs = nowMs;
       this.#deadlines.set(id, nowMs + limits.requestClientKeptMs);
       return;

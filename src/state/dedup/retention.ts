@@ -1,8 +1,8 @@
 /**
  * Decides how much of each response is stored. The deduplication tables may use a quarter of
- * `maxStateBytes`. Beyond that they store less, but they always record that a request was seen,
- * because it could otherwise be executed twice. A retry whose response was not stored fails with
- * `REQUEST_EXPIRED`, which means that its outcome is unknown.
+ * `maxStateBytes`. Above that size, they store fewer responses. They still record that each request
+ * was seen, because the request could otherwise be executed twice. If a response was not stored, a
+ * retry fails with `REQUEST_EXPIRED`, which means that the outcome of the request is unknown.
  */
 import { type CommandResult, requestKeyOf } from "../command/result.js";
 import type { StateLimits } from "../limits.js";
@@ -11,15 +11,21 @@ import type { StateLimits } from "../limits.js";
 const SHARE = 4;
 /** One client's window counts as too large when it holds this many responses of maximum size. */
 const MAX_LARGE_ANSWERS_PER_WINDOW = 16;
-/** The largest response stored under memory pressure. It is enough for most writes. */
+/**
+ * The size of the largest response that is stored under memory pressure. The responses to most
+ * writes fit within this size.
+ */
 const SMALL_ANSWER_BYTES = 1_024;
-/** Under memory pressure a window has this fraction (1/16) of its capacity, and at least a few. */
+/**
+ * Under memory pressure, a window's capacity is reduced to this fraction (1/16), but the window can
+ * always hold a few responses.
+ */
 const PRESSED_WINDOW = 16;
 const MIN_WINDOW = 8;
 
 /**
- * The share of the space for new rows that is reserved for commands with `dedupReserve`, such as
- * those of locks, elections, runs and leases.
+ * The fraction of the space for new rows that only commands with `dedupReserve` may use. Examples
+ * are the commands for locks, elections, runs and leases.
  */
 const RESERVED_FOR_LOCKS = 1 / 10;
 
@@ -31,11 +37,11 @@ export interface NewRow {
 }
 
 /**
- * Whether a table must reject a new row. A table may always hold `rows.limit` rows. Beyond that, it
- * is bounded by the tables' share of the state's bytes. For example, a service that sends 1,000
- * keyed writes per second has 600,000 rows after ten minutes, which take about 200 MB. Thanks to
- * the reserve, other clients' lock requests are still accepted when such a service has used up the
- * space for writes.
+ * Whether a table must reject a new row. A table may always hold `rows.limit` rows. It may hold
+ * more rows as long as the tables stay within their share of the state's bytes. For example, a
+ * service that sends 1,000 writes with idempotency keys per second has 600,000 rows after ten
+ * minutes, which take about 200 MB. Part of the space is reserved, so that other clients' lock
+ * requests are still accepted after such a service has used up the space for writes.
  */
 export function isFull(
   { format, mayUseReserve }: NewRow,
@@ -50,7 +56,10 @@ export function isFull(
   return tableBytes * SHARE >= limits.maxStateBytes * part;
 }
 
-/** Whether the tables exceed their share, so that windows must store less. */
+/**
+ * Whether the deduplication tables exceed their share of the state's bytes, in which case windows
+ * must store less.
+ */
 function pressed(tableBytes: number, limits: StateLimits): boolean {
   return tableBytes * SHARE >= limits.maxStateBytes;
 }
@@ -64,10 +73,12 @@ export function windowCapacity(tableBytes: number, limits: StateLimits): number 
 }
 
 /**
- * Returns the size of the largest response that is stored. `windowBytes` is the size of the
- * client's window, or 0 if there is none. The result of an acquire is always stored, because a
- * retry needs it to find its lock request. That result is small, and there is only one for each
- * lock request that fit into the state. The same applies to a claim of items.
+ * Returns the size of the largest response that may be stored. `windowBytes` is the size of the
+ * client's window, or 0 if the client has no window.
+ *
+ * The result of an acquire is always stored, because a retry needs the result to find its lock
+ * request. Such results are small, and their number is bounded by the number of lock requests that
+ * fit in the state. The result of a claim of queue items is always stored for the same reasons.
  */
 export function maxKeptBytes(
   result: CommandResult,

@@ -1,4 +1,4 @@
-/** The deduplication table in a snapshot. */
+/** Writes the deduplication table to a snapshot, and loads it from a snapshot. */
 
 import type { Reader, Writer } from "../../base/codec.js";
 import { fingerprintText, fingerprintWord } from "../command/fingerprint.js";
@@ -70,7 +70,10 @@ function readResult(from: Reader): CommandResult | null {
   throw from.error("result", "has an unexpected shape");
 }
 
-/** Writes each client's window, followed by its responses, which may take many slices. */
+/**
+ * Writes each client's window, followed by the window's responses. The responses of one window may
+ * span many slices of the snapshot.
+ */
 function windowsPart(out: ItemWriter, live: LiveMap<ClientWindow>): Part {
   let answers: readonly KeptAnswer[] = [];
   let written = 0;

@@ -1,6 +1,7 @@
 /**
- * Encodes plain data (strings, counts, booleans, null, arrays, objects) as canonical bytes, for
- * stored results in snapshots. Fields are in order of name; absent and undefined are the same.
+ * Encodes plain data (strings, counts, booleans, null, arrays, objects) as canonical bytes.
+ * Snapshots use this encoding for stored results. Fields are sorted by name, and an undefined field
+ * is encoded like an absent field.
  */
 import { AssertionError } from "../../base/assert.js";
 import type { Reader, Writer } from "../../base/codec.js";

@@ -1,6 +1,7 @@
 /**
- * One client's responses by request number. Only its owner changes it in place: a window that a
- * snapshot may be reading is copied before its first change (see `DedupTable`).
+ * A window holds one client's responses by request number. Only the window's owner modifies it in
+ * place. If a snapshot may still be reading a window, the window is copied before its first change
+ * (see `DedupTable`).
  */
 import type { CommandResult } from "../command/result.js";
 import { Answers, type KeptAnswer } from "./answers.js";
@@ -14,13 +15,18 @@ export class ClientWindow {
   /** The session's lease while it is live, otherwise "". */
   lease = "";
   lastUsedMs = 0;
-  /** Requests with lower numbers are rejected, unless their response is still stored. */
+  /** A request with a number below the floor is rejected, unless its response is still stored. */
   floor = 0;
-  /** How many responses are allowed before the lowest settled ones are dropped. */
+  /**
+   * The maximum number of responses. Above this number, the lowest-numbered responses are dropped,
+   * except for responses whose lock request is still waiting or held.
+   */
   overflowAt: number;
   bytes = WINDOW_BYTES;
   readonly answers: Answers;
-  /** Whether an overflow may have left responses below the floor. */
+  /**
+   * Whether responses with numbers below `floor` may still be stored after a call to `overflow`.
+   */
   #strays = true;
 
   constructor(client: string, epoch: number, overflowAt: number, answers: Answers) {
@@ -45,7 +51,7 @@ export class ClientWindow {
     this.bytes += answer.bytes;
   }
 
-  /** Removes a response so that another can replace it. */
+  /** Removes a response so that a new response can replace it. */
   forget(number: number): void {
     this.#drop(number);
   }
@@ -64,8 +70,8 @@ export class ClientWindow {
 
   /**
    * Whether the window must drop responses, either because it is full or because it was filled when
-   * `capacity` was larger. After an `overflow` has dropped all it can, this is false until more
-   * responses are added.
+   * `capacity` was larger. After `overflow` has dropped every response that it can, this method
+   * returns false until more responses are added.
    */
   isBeyond(capacity: number): boolean {
     const { size } = this.answers;

@@ -10,8 +10,8 @@ import { type KvRecord, viewOf } from "./record.js";
 import { DIGITS, isSequencedForm, lockNameOfNewKey, twentyDigits } from "./sequence.js";
 
 /**
- * Reports an invalid parameter. The API has already validated parameters, so this happens only if a
- * faulty node proposed the command.
+ * Reports an invalid parameter. The API has already validated the parameters, so this error occurs
+ * only if a faulty node proposed the command.
  */
 export function invalid(parameter: string): Refusal {
   return refuse("INVALID_PARAMETER", { parameter });
@@ -47,10 +47,13 @@ export function checkRoom(state: ReplicatedState, growth: number): Refusal | nul
   return refuse("STATE_FULL", { limitBytes });
 }
 
-/** Keys may use more of a response than values: there are up to 100,000 of them. */
+/**
+ * In a response, keys may use this many times more bytes than values, because a response can
+ * contain up to 100,000 keys.
+ */
 const KEYS_SHARE = 10;
 
-/** Checks that the previous records that a delete returns fit in its response. */
+/** A delete can return the deleted records. Checks that these records fit in the response. */
 export function checkFormer(
   { limits, applying }: ReplicatedState,
   records: readonly KvRecord[],
@@ -116,8 +119,8 @@ function isReserved({ applying }: ReplicatedState, key: string, revision: number
 }
 
 /**
- * A plain key cannot join a semaphore's queue. Its client (etcd's lock recipe) does not know about
- * permits and would consider itself the only holder.
+ * Rejects a plain key that would join a semaphore's queue. The client that writes such a key
+ * (etcd's lock recipe) does not know about permits and would consider itself the only holder.
  */
 export function checkPlainKey(
   state: ReplicatedState,

@@ -19,12 +19,16 @@ export interface Clearing {
 const CLEARING_BYTES = 100;
 
 /**
- * How many keys the end of a lease or lock deletes before it leaves directories to later entries.
- * This always covers the keys on the lease itself, and is about 40 ms of work.
+ * Returns how many keys are deleted immediately when a lease or lock ends. Any further keys below
+ * directories are left to later log entries. The limit always covers the keys on the lease itself,
+ * and corresponds to about 40 ms of work.
  */
 export const maxAtOnce = ({ maxKeysPerLease }: StateLimits): number => 2 * maxKeysPerLease;
 
-/** How many keys each later entry deletes, which is about 10 ms of work. */
+/**
+ * Returns how many of the remaining keys each later log entry deletes. The limit corresponds to
+ * about 10 ms of work.
+ */
 export const maxLater = ({ maxKeysPerLease }: StateLimits): number =>
   Math.ceil(maxKeysPerLease / 2);
 

@@ -3,10 +3,10 @@
 export const KEEP_FLAG = { value: 1, lease: 2 } as const;
 
 /**
- * The tags of transaction steps. `keepingPut` and later tags exist since format 3. `richPut` is a
- * put whose flags select further fields. `leasedAppend` is an append with a private lease; the ids
- * of such leases follow the whole transaction. `numberedAppend` is a sequence name followed by an
- * append.
+ * The tags of transaction steps. `keepingPut` and the tags after it were added in format 3.
+ * `richPut` is a put whose flags select further fields. `leasedAppend` is an append with a private
+ * lease, whose id is encoded after the whole transaction. `numberedAppend` is a sequence name
+ * followed by an append.
  */
 export const STEP_TAG = {
   put: 1,
@@ -23,7 +23,7 @@ export const STEP_TAG = {
   numberedAppend: 12,
 } as const;
 
-/** The flags of `richPut`. Bits 1 and 2 are those of `KEEP_FLAG`. */
+/** The flags of `richPut`. The values 1 and 2 have the same meaning as in `KEEP_FLAG`. */
 export const RICH_FLAG = { privateLease: 4, directory: 8, cause: 16 } as const;
 
 export const PUT_CAUSES = ["set", "create", "update", "compareAndSwap", "refresh"] as const;
@@ -66,7 +66,7 @@ export const RANGE_FLAG = {
   maxCreateRevision: 64,
   minModRevision: 128,
   maxModRevision: 256,
-  /** This flag and the following flags exist since format 3. */
+  /** This flag and the following flags were added in format 3. */
   revision: 512,
   whole: 1024,
   countAll: 2048,

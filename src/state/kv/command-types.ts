@@ -3,12 +3,13 @@ import type { GrantRef, GuardRef, KeySpan, PrivateLease } from "../command/comma
 import type { QueueStep } from "../work-queue/step-codec.js";
 
 /**
- * Every condition that is given must hold. Otherwise the command fails with `CONDITION_FAILED` or,
- * for `heldBy`, with `NOT_HELD` or `NOT_CLAIMED`.
+ * The conditions of a write. Every condition that is given must hold. If `heldBy` does not hold,
+ * the command fails with `NOT_HELD` or `NOT_CLAIMED`. If any other condition does not hold, the
+ * command fails with `CONDITION_FAILED`.
  */
 export interface Conditions {
   readonly prevExist?: boolean;
-  /** The key's expected mod revision. With 0, the key must not exist. */
+  /** The key's expected mod revision. A value of 0 means that the key must not exist. */
   readonly prevRevision?: number;
   readonly prevValue?: string;
   readonly heldBy?: GuardRef;
@@ -27,7 +28,10 @@ export interface PutCommand extends Conditions, Keeping {
   readonly prev?: boolean;
 }
 
-/** The parts of a key that a put keeps (since format 3). A missing key gives `NO_SUCH_KEY`. */
+/**
+ * Selects the parts of an existing key that a put leaves unchanged (since format 3). If the key
+ * does not exist, the put fails with `NO_SUCH_KEY`.
+ */
 export interface Keeping {
   /** Keeps the value. The put's `value` must be "". */
   readonly keepValue?: boolean;
@@ -82,7 +86,9 @@ export interface RangeQuery {
    * the range. Transactions support this option and `countAll` since format 3.
    */
   readonly whole?: boolean;
-  /** `count` covers all keys of the range and ignores the bounds on revisions. */
+  /**
+   * If true, `count` includes all keys of the range, even keys that the revision filters exclude.
+   */
   readonly countAll?: boolean;
 }
 
@@ -113,7 +119,7 @@ export type TxnStep =
       readonly value: string;
       /** With a private lease (since format 3), the key is not a lock request. */
       readonly lease?: string | PrivateLease;
-      /** Ends the key with this sequence's next number, in 16 digits. Since format 3. */
+      /** Appends this sequence's next number to the key, as 16 digits. Since format 3. */
       readonly sequence?: string;
     }
   | { readonly op: "delete"; readonly span: KeySpan; readonly prev?: boolean }
@@ -123,8 +129,8 @@ export type TxnStep =
   | QueueStep;
 
 /**
- * All comparisons, including nested ones, see the state before the transaction. Each step sees the
- * effects of earlier steps.
+ * A transaction. All comparisons, including nested comparisons, see the state as it was before the
+ * transaction. Each step sees the effects of earlier steps.
  */
 export interface Txn {
   readonly compare: readonly Compare[];

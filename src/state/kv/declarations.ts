@@ -49,8 +49,8 @@ export const KV = {
     },
   ),
   /**
-   * For a range, the only meaningful conditions are `heldBy` and `prevExist: true`, which requires
-   * at least one key.
+   * Deletes a key or a range. For a range, only two conditions are meaningful: `heldBy`, and
+   * `prevExist: true`, which requires the range to contain at least one key.
    */
   "kv.delete": command(
     3,
@@ -101,7 +101,7 @@ const recordView = shape.record({
 });
 export type RecordView = shape.Of<typeof recordView>;
 
-/** Results that a step of a transaction can also have. */
+/** The results that both a command and a transaction step can return. */
 export const KV_STEP_RESULTS = {
   put: {
     key: shape.text,
@@ -121,7 +121,10 @@ export const KV_STEP_RESULTS = {
     /** The number of lock requests that were skipped, if there were any. */
     locksSkipped: shape.optional(shape.count),
   },
-  /** `count` includes all matching keys, whatever the limit. No command returns this directly. */
+  /**
+   * The result of a range read. `count` includes all matching keys, regardless of the limit.
+   * Commands return this result only as part of a transaction's result.
+   */
   range: {
     records: shape.list(recordView),
     count: shape.count,

@@ -43,7 +43,9 @@ export function applyDelete(
   return result;
 }
 
-/** Returns all records of a range, or null if it contains a lock request or too many keys. */
+/**
+ * Returns all records of a range, or null if the range contains a lock request or too many keys.
+ */
 function plainRecords(
   { kv, limits }: ReplicatedState,
   from: string,
@@ -60,7 +62,10 @@ function plainRecords(
   return isPlain ? found : null;
 }
 
-/** Deleting plain keys has no cascade, so this skips the plan, which would double the time. */
+/**
+ * Deletes plain keys without making a plan. Such deletes have no cascade, and planning would double
+ * their cost.
+ */
 function deletePlain(
   state: ReplicatedState,
   command: CommandOf<"kv.delete">,

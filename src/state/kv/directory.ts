@@ -1,7 +1,7 @@
 /**
- * A directory is a key whose lease, when it ends, also deletes every key that begins with the
- * directory's key. That deletion happens long after the put, on behalf of the user who made the
- * put, so the user must still have permission for it.
+ * A directory is a special kind of key. When its lease ends, every key that has the directory's key
+ * as a prefix is deleted too. That deletion happens long after the put, on behalf of the user who
+ * put the directory, so the user must still have permission to delete those keys.
  */
 import { prefixEnd } from "../../base/byte-string.js";
 import { FIRST_ID } from "../access/access.js";
@@ -13,7 +13,7 @@ import type { KvRecord } from "./record.js";
 /** Since format 5, the tag is followed by the id of the user who put the directory, if known. */
 const DIRECTORY_TAG = "d";
 
-/** The tag of a directory that the current command puts. */
+/** Returns the tag to store with a directory that the current command puts. */
 export function directoryTag({ applying: { format, user } }: ReplicatedState): string {
   return format >= 5 && user !== NOBODY.user ? `${DIRECTORY_TAG}${user}` : DIRECTORY_TAG;
 }
@@ -21,8 +21,9 @@ export function directoryTag({ applying: { format, user } }: ReplicatedState): s
 export const isDirectory = ({ tag }: KvRecord): boolean => tag.startsWith(DIRECTORY_TAG);
 
 /**
- * Whether the directory's user may currently delete the keys below it. If the tag names no user,
- * the owner of the lease is checked instead. Call this before the lease is closed.
+ * Whether the user who put the directory may currently delete the keys below it. If the tag names
+ * no user, the owner of the lease is checked instead. Call this function before the lease is
+ * closed.
  */
 export function mayDeleteBelow(
   { access, leases }: ReadonlyState,
@@ -31,7 +32,8 @@ export function mayDeleteBelow(
   if (access.mode !== "on") return true;
   const named = tag.slice(DIRECTORY_TAG.length);
   const id = named === "" ? (leases.get(lease)?.user ?? NOBODY.user) : Number(named);
-  // An administrator without a user account, or an anonymous caller from before access control.
+  // The directory was put by an administrator without a user account, or by an anonymous caller
+  // before access control was enforced.
   if (id < FIRST_ID) return true;
   const user = access.user(id);
   return user !== undefined && access.allows(user, NEED.write, key, prefixEnd(key));

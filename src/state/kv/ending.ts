@@ -25,9 +25,15 @@ export interface Ending {
   readonly state: ReadonlyState;
   /** The log entry format whose rules apply. */
   readonly format: number;
-  /** How many keys this write has removed or, since format 5, passed over. */
+  /**
+   * The number of keys that this write has removed. Since format 5, the number also includes keys
+   * that were examined and kept.
+   */
   readonly gone: number;
-  /** Once `gone` reaches this limit, directories are left to later entries. */
+  /**
+   * Once `gone` reaches this limit, the remaining keys below directories are left to later log
+   * entries.
+   */
   readonly limit: number;
   /** The revision of the write. */
   readonly revision: number;
@@ -35,14 +41,14 @@ export interface Ending {
   /** Returns the lease's keys in byte order. */
   keysOn(lease: string): readonly string[];
   /**
-   * All keys, in a map that reflects later calls of `remove`. Returns null if nothing is to be
-   * deleted below this directory.
+   * Returns a map of all keys that also reflects later calls to `remove`. Returns null if no keys
+   * are to be deleted below this directory.
    */
   keysFor(clearing: Clearing): KeyMap<KvRecord> | null;
-  /** Counts a key below a directory that was examined and stays. */
+  /** Counts a key below a directory that was examined but not deleted. */
   pass(): void;
   remove(record: KvRecord, removal: Removal): void;
-  /** Keeps the request for its lock delay, detached from its lease. */
+  /** Detaches the request from its lease, and keeps the request until its lock delay has passed. */
   delay(record: KvRecord, delayMs: number): void;
   endLease(lease: string, removal: Removal): void;
   clearLater(rest: Clearing): void;
@@ -72,7 +78,9 @@ interface Walk {
   readonly removal: Removal;
   /** A stack of the remaining steps. */
   readonly left: Step[];
-  /** Null until a directory is opened; most endings have none. */
+  /**
+   * The removed keys. Null until a directory is opened, because most cascades contain no directory.
+   */
   removed: RemovedKeys | null;
 }
 
@@ -124,7 +132,10 @@ function endKeysOn(walk: Walk, lease: string): void {
     });
 }
 
-/** Opens as much of a directory as this write may still delete, and postpones the rest. */
+/**
+ * Starts to delete the keys below a directory. Selects as many keys as this write may still delete,
+ * and postpones the rest.
+ */
 function open(walk: Walk, clearing: Clearing): void {
   const { ending, left } = walk;
   const keys = ending.keysFor(clearing);
@@ -153,9 +164,9 @@ function endNext(walk: Walk, directory: OpenDirectory): void {
 }
 
 /**
- * Leaves the rest of a directory to a later write, from the next key that existed when the
- * directory was opened. That key is stored in the state even if it has been deleted since, so the
- * choice is part of the log entry format.
+ * Leaves the rest of a directory to a later write. That write resumes at the next key that existed
+ * when the directory was opened. The resume key is stored in the state even if it has since been
+ * deleted, so the rule for choosing it is part of the log entry format.
  */
 function postpone(ending: Ending, directory: OpenDirectory): void {
   const { clearing, keys, removed, openedAt, from, to } = directory;
@@ -164,7 +175,10 @@ function postpone(ending: Ending, directory: OpenDirectory): void {
   if (next !== undefined) ending.clearLater({ ...clearing, from: next });
 }
 
-/** Removes the record and the other requests of a multi-lock. Their private lease ends next. */
+/**
+ * Removes the record and, for a multi-lock, its other requests. If the requests have a private
+ * lease, ending that lease is the next step.
+ */
 function endRequest(walk: Walk, record: KvRecord, keepsDelay: boolean): void {
   const { ending, left } = walk;
   const { request, lease } = record;
@@ -195,9 +209,11 @@ function lockDelayMs(state: ReadonlyState, { request }: KvRecord): number {
 }
 
 /**
- * Whether a key below a directory is kept. A request in its lock delay is kept, because nobody may
- * have the lock yet; before format 4 it was kept only if the delay began while the directory was
- * open. A key that was written after the lease ended is kept when the rest is deleted later.
+ * Whether a key below a directory must be kept. Two kinds of keys are kept:
+ * - A request in its lock delay, because the lock must not be granted yet. Before format 4, such a
+ *   request was kept only if its delay began while the directory was being deleted.
+ * - A key that was written after the lease ended, but before a later entry deleted the rest of the
+ *   directory.
  */
 function stays(
   { format, revision }: Ending,

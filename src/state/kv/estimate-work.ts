@@ -8,7 +8,10 @@ import { pageSize, unboundedWork } from "./range.js";
 import type { KvRecord } from "./record.js";
 import { boundsOf } from "./scan.js";
 
-/** The work of deleting a record. Usually only its own key is deleted, which is not counted. */
+/**
+ * Estimates the work of deleting a record. Usually only the record's own key is deleted, and that
+ * key is not counted.
+ */
 export function endWork(state: ReadonlyState, record: KvRecord | undefined): number {
   const keys = countEndingWithRecord(state, record);
   return keys > 1 ? keys * WORK.endedKey : 0;
@@ -29,8 +32,8 @@ export function deleteWork(state: ReadonlyState, span: KeySpan): number {
 }
 
 /**
- * Only one branch of each transaction is taken, but estimating examines all of them. Beyond this
- * much work in all branches together, the command simply gets an entry of its own.
+ * A transaction executes only one branch, but the estimate examines all branches. If the total work
+ * of all branches exceeds this limit, the command simply gets its own log entry.
  */
 const MAX_EXAMINED_WORK = 4 * ENTRY_WORK;
 

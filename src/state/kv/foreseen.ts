@@ -1,11 +1,17 @@
-/** Counts the cascade of a deletion without performing it, to estimate a command's work. */
+/**
+ * Counts the keys that a deletion would remove in its cascade, without deleting them. The count is
+ * used to estimate a command's work.
+ */
 import type { ReadonlyState } from "../replicated-state.js";
 import { ENTRY_WORK, WORK } from "../work.js";
 import { type Ending, endLease, endRecord } from "./ending.js";
 import type { KeyMap } from "./key-map.js";
 import type { KvRecord } from "./record.js";
 
-/** A command with a larger cascade gets its own entry, so the exact size does not matter. */
+/**
+ * Counting can stop at this number of keys. A command with a larger cascade gets its own log entry,
+ * so the exact size does not matter.
+ */
 const ENOUGH = Math.ceil(ENTRY_WORK / WORK.endedKey);
 
 /** Counts the keys that are deleted with this record. Counting may stop at `ENOUGH`. */
@@ -36,7 +42,7 @@ class Counted implements Ending {
   /** The number of keys that were counted without being added to `#seen`. */
   #others = 0;
   readonly #seen = new Set<string>();
-  /** The live keys except those in `#seen`. It is null until a directory needs it. */
+  /** The live keys, excluding the keys in `#seen`. The map is null until a directory needs it. */
   #keys: KeyMap<KvRecord> | null = null;
 
   constructor(state: ReadonlyState) {

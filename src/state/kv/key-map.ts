@@ -1,21 +1,31 @@
 /**
- * A copy-on-write B+tree with byte strings as keys. Each node knows the size of its subtree, so any
- * range can be counted in O(log n) and a page of a large listing can include the total count.
- * Cloning takes constant time; a node is copied when a map that does not own it first modifies it.
- * A map must not be modified during one of its own scans; scan a clone instead.
+ * A copy-on-write B+tree with byte strings as keys. Each node stores the size of its subtree, so
+ * any range can be counted in O(log n) and a page of a large listing can include the total count.
+ * Cloning takes constant time, because the clones share their nodes. A map copies a shared node
+ * before modifying it for the first time. Do not modify a map while scanning it; scan a clone
+ * instead.
  */
 import { assert } from "../../base/assert.js";
 
 const MAX = 32;
 const SMALL = 8;
 
-/** The owner of a node may change it in place. Compared by identity. */
+/**
+ * Marks which map owns a node and may therefore modify it in place. Owners are compared by
+ * identity.
+ */
 class Owner {}
 
-/** A leaf has values and a branch has children. The other list is null. */
+/**
+ * A tree node. A leaf has values and no children (null). A branch has children and no values
+ * (null).
+ */
 class Node<V> {
   readonly owner: Owner;
-  /** A leaf's keys, or a branch's lower bound for each child. The first bound is unused. */
+  /**
+   * In a leaf, the keys. In a branch, the lower bound of each child, where the first child's bound
+   * is unused.
+   */
   readonly keys: string[];
   readonly values: V[] | null;
   readonly children: Node<V>[] | null;
@@ -48,9 +58,9 @@ export class KeyMap<V> {
    */
   #sought: string | null = null;
   readonly #path: Node<V>[] = [];
-  /** Which child the path takes at each level. */
+  /** The index of the child that the remembered path follows at each level. */
   readonly #places: number[] = [];
-  /** The leaf's level, and the key's index there. */
+  /** The level of the leaf on the remembered path, and the key's index in that leaf. */
   #depth = 0;
   #foundAt = 0;
 
@@ -173,8 +183,8 @@ export class KeyMap<V> {
   }
 
   /**
-   * The leaf where `key` is or would be. The path is remembered, so that a change after a lookup of
-   * the same key need not search again.
+   * Returns the leaf that contains `key`, or would contain it. The path to the leaf is remembered,
+   * so that a change after a lookup of the same key does not have to search again.
    */
   #seek(key: string): Node<V> {
     if (this.#sought === key) return this.#nodeAt(this.#depth);
@@ -212,7 +222,7 @@ export class KeyMap<V> {
     return this.#nodeAt(this.#depth);
   }
 
-  /** Puts `child` below the node at `level`, in the place that the path takes. */
+  /** Sets `child` as the child that the remembered path follows from the node at `level`. */
   #setChild(level: number, child: Node<V>): void {
     const { children } = this.#nodeAt(level);
     assert(children !== null, "the path goes through branches");
@@ -220,8 +230,8 @@ export class KeyMap<V> {
   }
 
   /**
-   * Splits the path's leaf, which `key` has made too long, and then each ancestor that has become
-   * too long.
+   * Splits the leaf on the remembered path after inserting `key` has overfilled it. Then splits
+   * each ancestor that has become overfull.
    */
   #splitUp(key: string): void {
     this.#sought = null;
@@ -264,8 +274,8 @@ export class KeyMap<V> {
   }
 
   /**
-   * Splits a node in the middle, or near the end if keys arrive in ascending order, so that nodes
-   * stay full.
+   * Splits a node in the middle. If keys are being inserted in ascending order, splits it near the
+   * end instead, so that nodes stay full.
    */
   #split(node: Node<V>, key: string): Node<V> {
     const { keys, values, children } = node;
@@ -285,7 +295,7 @@ export class KeyMap<V> {
     return new Node<V>(this.#owner, rightKeys, null, rightChildren, size);
   }
 
-  /** Merges the children at `at` and after it, if the result is not too long. */
+  /** Merges the children at indexes `at` and `at + 1`, if they fit in one node. */
   #merge(node: Node<V>, at: number): void {
     const children = node.children;
     assert(children !== null, "only branches have children to merge");
@@ -295,8 +305,8 @@ export class KeyMap<V> {
     children[at] = left;
     const start = left.keys.length;
     for (const key of right.keys) left.keys.push(key);
-    // The right branch's first bound was unused. After the merge it is needed, and equals the bound
-    // that the parent had for that branch.
+    // The right branch's first bound was unused until now. The merged node needs that bound, so
+    // take it from the parent's bound for the right branch.
     if (right.children !== null) left.keys[start] = node.keys[at + 1] ?? "";
     for (const value of right.values ?? []) left.values?.push(value);
     for (const child of right.children ?? []) left.children?.push(child);

@@ -14,16 +14,23 @@ import type { KvRecord } from "./record.js";
 /** The records that were visible at one revision. They stay in memory while the view exists. */
 export interface KeyspaceView {
   readonly revision: number;
-  /** Revisions before this one were unreadable when the view was created. It is 0 if none was. */
+  /**
+   * Revisions below this revision were already unreadable when the view was created. The value is 0
+   * if all revisions were readable.
+   */
   readonly compactRevision: number;
   /**
-   * Returns about `maxBytes` of the canonical bytes, or null at the end. Slices are empty while
-   * later changes are being undone. The bytes are the same on all nodes and at any time.
+   * Returns the next slice of the canonical bytes, about `maxBytes` long, or null at the end. The
+   * first slices may be empty while the view undoes the changes that followed its revision. The
+   * bytes do not depend on the node or on when they are read.
    */
   next(maxBytes: number): Uint8Array | null;
 }
 
-/** The number of later changes that one slice undoes, which takes a few milliseconds. */
+/**
+ * The number of changes that are undone per slice. Undoing that many changes takes a few
+ * milliseconds.
+ */
 const UNDONE_AT_ONCE = 1_000;
 
 export class KeyspaceStream implements KeyspaceView {

@@ -22,7 +22,10 @@ export const deletePermission = (
 export const txnPermission = (txn: TxnCommand, permissions: Permissions): Refusal | null =>
   guardPermission(txn.heldBy, permissions) ?? transaction(txn, permissions, deletes(txn));
 
-/** A failed condition or a returned previous record reveals the key, so both need `read`. */
+/**
+ * A failed condition and a returned previous record both reveal the key's data, so both options
+ * require the `read` permission.
+ */
 function conditions(
   command: Conditions & { readonly prev?: boolean },
   span: KeySpan,
@@ -43,7 +46,10 @@ export function guardPermission(
   return "queue" in by ? permissions.name(NEED.see, by.queue) : permissions.grant(NEED.see, by);
 }
 
-/** With an existing lease, an append is a request for the lock that the prefix names. */
+/**
+ * Checks the permission for an append. An append with an existing lease counts as a request for the
+ * lock whose name is the append's prefix.
+ */
 export const appendPermission = (
   prefix: string,
   lease: string | PrivateLease | undefined,

@@ -1,6 +1,6 @@
 /**
- * Plans a write of several keys in full before anything is modified. Later steps see earlier steps
- * through an overlay, and a rejected step leaves no trace.
+ * Plans a write of several keys in full before anything is modified. Each step sees the effects of
+ * earlier steps through an overlay, and a rejected step changes nothing.
  */
 
 import type { KeySpan } from "../command/command.js";
@@ -42,12 +42,12 @@ export class Plan {
     return this.#changes.writes;
   }
 
-  /** The cost of committing. */
+  /** The work that is needed to commit the plan. */
   get work(): number {
     return this.#changes.work;
   }
 
-  /** Counts the work of planning a command that is refused, and returns the refusal. */
+  /** Counts the work that was spent on planning a rejected command, and returns the refusal. */
   abandon(refusal: Refusal): Refusal {
     this.#state.applying.waste(Math.max(this.work, this.#scanned * WORK.record));
     return refusal;
@@ -105,15 +105,15 @@ export class Plan {
     return rangeOver(this.#state, this.#changes.layer, query, this.#changes.revision);
   }
 
-  /** How many planned keys a step over this span walks past. */
+  /** Returns how many of the plan's changed keys a step would visit when it scans this span. */
   plannedWithin(span: KeySpan): number {
     const { from, to } = boundsOf(span);
     return this.#changes.layer.count(from, to);
   }
 
   /**
-   * Checks that the whole write fits into the state, even if each step fits alone. `others` is the
-   * number of bytes that the command adds apart from its keys.
+   * Checks that the state has room for the whole write, which can be too large even if each step
+   * fits on its own. `others` is the number of bytes that the command adds apart from its keys.
    */
   check(others: number): Refusal | null {
     return checkRoom(this.#state, this.#changes.growth + others);

@@ -1,7 +1,8 @@
 /**
- * The changes that a plan will make, and a view of the keyspace with those changes. Each key
- * changes at most once in a write, so (revision, key) identifies one change. If a transaction puts
- * and then deletes a key, only the deletion of the previous record remains, if there was one.
+ * The changes that a plan will make, and a view of the keyspace that includes those changes. Each
+ * key changes at most once in a write, so (revision, key) identifies one change. If a transaction
+ * puts a key and then deletes it, the put is cancelled. If the key existed before the transaction,
+ * the plan deletes the previous record instead.
  */
 import { overBudget } from "../apply-context.js";
 import { type Refusal, refuse } from "../command/result.js";
@@ -25,7 +26,10 @@ interface PlannedPut {
   readonly cause: PutCause | undefined;
 }
 
-/** Before format 4, a record whose cascade is followed only when the plan is committed. */
+/**
+ * A planned deletion whose cascade is followed only when the plan is committed. Used only before
+ * format 4.
+ */
 interface Whole {
   readonly whole: KvRecord;
 }
@@ -34,7 +38,10 @@ interface EndingLease {
   readonly lease: string;
 }
 
-/** A bare record is removed without a cascade. Null marks a change that was cancelled. */
+/**
+ * One change in a plan. A `KvRecord` stands for the removal of that record without a cascade. Null
+ * marks a change that was cancelled.
+ */
 type PlannedChange = PlannedPut | KvRecord | Whole | EndingLease | Clearing | null;
 
 const DELETED: Removal = { cause: "deleted" };
@@ -45,7 +52,7 @@ const NONE: ReadonlyMap<string, Lease> = new Map();
 class PlannedPuts {
   /** The position of each key's put among the changes. */
   readonly at = new Map<string, number>();
-  /** The keys that were attached to each lease. */
+  /** The keys that the plan's puts attach to each lease. */
   readonly onLease = new Map<string, string[]>();
 
   add({ prev, record: { key, lease } }: PreparedPut, at: number): void {
@@ -70,12 +77,15 @@ export class PlannedChanges implements Ending, EarlierSteps {
   readonly #isOld: boolean;
   /** How many keys the plan may change. */
   readonly #maxKeys: number;
-  /** How many keys below directories were examined and stay. */
+  /** The number of keys below directories that were examined but not deleted. */
   #passed = 0;
-  /** The live keys with the layer applied; null until a directory needs them. */
+  /** The live keys with the overlay applied. The map is null until a directory needs it. */
   #merged: KeyMap<KvRecord> | null = null;
   readonly #changes: PlannedChange[] = [];
-  /** Created by the first deletion. Most plans never need it. */
+  /**
+   * The index of the plan's puts. It is created by the first deletion, so most plans never create
+   * it.
+   */
   #puts: PlannedPuts | null = null;
   #ending: Set<string> | null = null;
   /** The number of keys that each lease will gain. */
@@ -90,7 +100,8 @@ export class PlannedChanges implements Ending, EarlierSteps {
     const { applying, limits } = state;
     this.format = applying.format;
     this.#isOld = applying.format < 4;
-    // A plan that will be refused for its work must stop before it has done that work.
+    // If the command will be rejected for exceeding the work budget, planning must stop before that
+    // work is done.
     const affordable = applying.allowsOnlyFreeWork ? FREE_CHANGES : Number.POSITIVE_INFINITY;
     this.#maxKeys = Math.min(limits.maxKeysPerCommand, affordable);
     this.limit = Math.min(maxAtOnce(limits), affordable + 1);
@@ -109,7 +120,7 @@ export class PlannedChanges implements Ending, EarlierSteps {
     return this.#leasesMade ?? NONE;
   }
 
-  /** The cost of planning and committing. */
+  /** The work that is needed to plan and commit the changes. */
   get work(): number {
     return (this.layer.size + this.#passed) * WORK.change;
   }
@@ -119,7 +130,7 @@ export class PlannedChanges implements Ending, EarlierSteps {
     return this.layer.size + keys <= this.#maxKeys;
   }
 
-  /** The refusal for a plan that has no room. */
+  /** Returns the refusal for a plan that would change too many keys. */
   tooManyKeys(): Refusal {
     const limit = this.state.limits.maxKeysPerCommand;
     return this.#maxKeys < limit ? overBudget() : refuse("TOO_MANY_KEYS", { limit });
@@ -154,7 +165,10 @@ export class PlannedChanges implements Ending, EarlierSteps {
     this.growth += growth(prev, record);
   }
 
-  /** Plans the deletion of a record that the plan can see, including its cascade. */
+  /**
+   * Plans the deletion of a record, including its cascade. The record must be visible in the plan's
+   * view of the keyspace.
+   */
   delete(record: KvRecord): Refusal | null {
     if (this.#isOld) this.#changes.push({ whole: record });
     endRecord(this, record, DELETED);
@@ -195,7 +209,8 @@ export class PlannedChanges implements Ending, EarlierSteps {
   keysOn(lease: string): readonly string[] {
     const joined = this.#putsSoFar().onLease.get(lease) ?? [];
     if (this.#isOld && joined.length > 0) this.#refusal ??= twice(lease);
-    // Every key on the lease is changed by this plan, so too many are refused without sorting them.
+    // The plan would change every key on the lease. If the lease has too many keys, reject the plan
+    // now, before sorting the keys.
     if (this.format >= 5 && this.state.leaseKeys.count(lease) > this.#maxKeys) {
       this.#refusal ??= this.tooManyKeys();
       return [];

@@ -28,13 +28,13 @@ import { lockNameOfNewKey } from "./sequence.js";
 
 /** The changes that earlier steps of the same write have planned. */
 export interface EarlierSteps {
-  /** The number of changes, and so the position of the next one. */
+  /** The number of planned changes, which is also the position of the next change. */
   readonly size: number;
   readonly leasesMade: ReadonlyMap<string, Lease>;
   isEnding(lease: string): boolean;
 }
 
-/** One key's change. */
+/** A validated change to one key that has not been written yet. */
 export interface PreparedPut {
   readonly prev: KvRecord | undefined;
   readonly record: KvRecord;
@@ -56,7 +56,7 @@ interface Append extends Pick<Conditions, "heldBy"> {
   readonly lease?: string | PrivateLease;
 }
 
-/** `earlier` is null outside a transaction. */
+/** Validates a put and builds its record. `earlier` is null outside a transaction. */
 export function preparePut(
   state: ReplicatedState,
   put: Put,
@@ -89,7 +89,7 @@ export function preparePut(
   return { prev, record, made };
 }
 
-/** `key` is the prefix followed by the next revision. */
+/** Validates an append and builds its record. `key` is the prefix followed by the next revision. */
 export function prepareAppend(
   state: ReplicatedState,
   append: Append,
@@ -104,7 +104,8 @@ export function prepareAppend(
     checkGuard(state, append.heldBy) ??
     checkEnding(named, earlier) ??
     (named === "" ? null : checkLease(state, named)) ??
-    // The order is part of the log entry format, and a transaction checks this last.
+    // The order of these checks is part of the log entry format. In a transaction, the lease's key
+    // limit is checked last instead of here.
     (named === "" || earlier !== null ? null : checkLeaseRoom(state, named, 1)) ??
     checkPlainKey(state, key, state.revision + 1, named) ??
     makeLease(state, append.lease, key, earlier);
@@ -119,7 +120,7 @@ function checkEnding(lease: string, earlier: EarlierSteps | null): Refusal | nul
   return refuse("LEASE_ENDED", { lease, reason: "deleted" });
 }
 
-/** Builds the key's private lease, or returns null if the write does not ask for one. */
+/** Builds the key's private lease. Returns null if the write does not request a private lease. */
 function makeLease(
   state: ReplicatedState,
   wanted: string | PrivateLease | undefined,
@@ -140,7 +141,10 @@ interface Next {
   readonly lease: string;
 }
 
-/** A lock request keeps its lease. Any other key is attached to the given lease. */
+/**
+ * Builds the new record of an existing key. A lock request keeps its lease, and any other key is
+ * attached to the given lease.
+ */
 function rewritten(
   state: ReplicatedState,
   prev: KvRecord,
@@ -149,15 +153,18 @@ function rewritten(
 ): KvRecord {
   const changes: { value: string; lease?: string; tag?: string } = { value };
   if (prev.request === null) changes.lease = lease;
-  // The end of a directory's lease deletes everything below it. A key therefore stays a directory
-  // only if each put says so, which is when permission for the other keys is checked. Before format
-  // 4, a put left the tag unchanged.
+  // When a directory's lease ends, all keys below the directory are deleted. The permission to
+  // delete those keys is checked only for a put that sets `isDirectory`, so any other put turns the
+  // directory into a plain key. Before format 4, such a put left the tag unchanged.
   if (isDirectory || state.applying.format >= 4)
     changes.tag = isDirectory ? directoryTag(state) : "";
   return prev.rewritten(state.revision + 1, changes);
 }
 
-/** A new key whose name has the form of a lock request is one, unless its lease is private. */
+/**
+ * Builds the record of a new key. If the key's name has the form of a lock request, the key becomes
+ * a lock request, unless its lease is private.
+ */
 function newRecord(
   state: ReplicatedState,
   { key, value, lease }: Next,
@@ -172,7 +179,10 @@ function newRecord(
   return KvRecord.created(revision, { key, value, lease, request, tag });
 }
 
-/** A request created by a plain put. It shows the owner and labels of its lease. */
+/**
+ * Builds the lock request for a key that a plain put created. The request shows the owner and
+ * labels of its lease.
+ */
 function plainRequest(
   state: ReplicatedState,
   queue: string,
@@ -181,7 +191,7 @@ function plainRequest(
 ): LockRequest {
   const shown = state.leases.get(lease);
   return new LockRequest({
-    // Reuse the queue's string if there is one, so that the name is hashed and stored only once.
+    // If the queue exists, reuse its name string, so that the name is hashed and stored only once.
     name: state.lockQueues.get(queue)?.name ?? queue,
     sub,
     mode: "exclusive",

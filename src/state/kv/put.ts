@@ -1,4 +1,4 @@
-/** Applies `kv.put` and `kv.append`. Each writes a single key, so neither needs a plan. */
+/** Applies `kv.put` and `kv.append`. Both commands write a single key, so they need no plan. */
 import type { Mutable } from "../../base/mutable.js";
 import type { CommandOf } from "../command/command.js";
 import type { CommandResult, Refusal } from "../command/result.js";

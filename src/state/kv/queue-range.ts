@@ -1,7 +1,7 @@
 /**
  * Finds the oldest or newest key below a lock's name. etcd's clients send this query when they join
- * a lock's queue and while they wait. It is answered from the lock queue, because a scan would take
- * time proportional to the length of the queue.
+ * a lock's queue and while they wait. The query is answered from the lock queue's index, because a
+ * scan of the keys would take time proportional to the length of the queue.
  */
 import { prefixEnd } from "../../base/byte-string.js";
 import type { ReadonlyState } from "../replicated-state.js";
@@ -40,7 +40,8 @@ export function firstOfQueue(
   const sign = descending ? -1 : 1;
   found.sort((a, b) => sign * (a.createRevision - b.createRevision));
   const [first, second] = found;
-  // A scan breaks ties in the create revision by key, which may select a different record.
+  // If two records have the same create revision, a scan orders them by key and may select a
+  // different record than the queue does. Fall back to a scan in that case.
   return first?.createRevision === second?.createRevision && second !== undefined
     ? null
     : found.slice(0, 2);

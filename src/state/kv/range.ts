@@ -11,9 +11,9 @@ import { type KvRecord, viewOf } from "./record.js";
 import { type Bounds, boundsOf, type Layer, layerOfPast, scan, within } from "./scan.js";
 
 /**
- * The maximum number of records that one command or read may examine. For a transaction, this
- * counts the records in its ranges and range comparisons, including those that its earlier steps
- * changed.
+ * The maximum number of records that one command or read may examine. For a transaction, the limit
+ * covers the records in all its range reads and range comparisons, including the records that its
+ * earlier steps changed.
  */
 export const MAX_EXAMINED = 100_000;
 const RECORD_BYTES = 48;
@@ -35,7 +35,7 @@ export function readRange(state: ReadonlyState, asked: RangeQuery): RangeResult 
   return checkWhole(query, result, state.limits) ?? result;
 }
 
-/** Refuses a truncated response if the query does not allow one. */
+/** Rejects a truncated response if the query does not allow truncation. */
 export function checkWhole(
   { whole, limit = Number.POSITIVE_INFINITY }: RangeQuery,
   { records, more }: RangeResult,
@@ -49,7 +49,10 @@ export function checkWhole(
   );
 }
 
-/** Drops the sort order from a count-only query, which would otherwise examine every record. */
+/**
+ * Removes the sort order from a query that only counts keys, because sorting would examine every
+ * record.
+ */
 export function withoutUselessSort(query: RangeQuery): RangeQuery {
   if (query.countOnly !== true || query.sortBy === undefined) return query;
   const { sortBy: _order, ...unsorted } = query;
@@ -67,7 +70,10 @@ export function checkPast(state: ReadonlyState, revision: number | undefined): R
   return null;
 }
 
-/** The caller has checked that `unboundedWork` and the size of the layer are within the limit. */
+/**
+ * Reads a range from the live keys and an optional layer. The caller must have checked that
+ * `unboundedWork` and the size of the layer are within the limit.
+ */
 export function rangeOver(
   state: ReadonlyState,
   layer: Layer | null,
@@ -122,7 +128,10 @@ function layerGrowth(live: KeyMap<KvRecord>, layer: Layer | null, bounds: Bounds
   return growth;
 }
 
-/** Returns the number of records that a sorted or filtered query must examine, or else 0. */
+/**
+ * Returns the number of records that a sorted or filtered query must examine. Returns 0 for any
+ * other query.
+ */
 export function unboundedWork(live: KeyMap<KvRecord>, query: RangeQuery): number {
   const sorted = query.sortBy !== undefined && query.sortBy !== "key";
   if (!sorted && !filters(query)) return 0;
@@ -130,7 +139,7 @@ export function unboundedWork(live: KeyMap<KvRecord>, query: RangeQuery): number
   return live.count(from, to);
 }
 
-/** How many records a query returns at most. */
+/** Returns the maximum number of records that a query may return. */
 export function pageSize({ kv, limits }: ReadonlyState, query: RangeQuery): number {
   const { countOnly, limit = limits.maxRangeItems, span } = query;
   if (countOnly === true) return 0;
@@ -159,7 +168,7 @@ function walkAll(
   return { records: picked.records, count, more: picked.more };
 }
 
-/** The part of the range after `after`, in the requested order. */
+/** Returns the part of the range that follows the key `after` in the requested order. */
 function pageBounds(bounds: Bounds, query: RangeQuery): Bounds {
   const { after } = query;
   if (after === undefined) return bounds;
@@ -179,7 +188,9 @@ function filters(query: RangeQuery): boolean {
   );
 }
 
-/** The first records that fit, in the order in which they are added. */
+/**
+ * Collects the records of one page, in the order in which they are added, until the page is full.
+ */
 class Picked {
   readonly records: RecordView[] = [];
   more = false;
@@ -220,7 +231,7 @@ function sortedRange(
   const { limit } = picked;
   const byField = orderBy(query.sortBy ?? "key");
   const order: Order = query.descending === true ? (a, b) => byField(b, a) : byField;
-  // Select one extra record, to find out whether there are more.
+  // Select one extra record, to find out whether more records follow the page.
   const first = limit < FEW ? new FirstFew(limit + 1, order) : null;
   const found: KvRecord[] = first?.records ?? [];
   let count = 0;
@@ -238,10 +249,16 @@ function sortedRange(
 
 type Order = (a: KvRecord, b: KvRecord) => number;
 
-/** Smaller pages are selected during the scan, which is several times faster than sorting. */
+/**
+ * For a page smaller than this size, the records are selected during the scan, which is several
+ * times faster than sorting all records.
+ */
 const FEW = 32;
 
-/** Selects the first `maximum` of the added records, as a stable sort would. */
+/**
+ * Keeps the `maximum` records that sort first among the added records. Ties are resolved as in a
+ * stable sort.
+ */
 class FirstFew {
   readonly records: KvRecord[] = [];
   readonly #maximum: number;

@@ -1,7 +1,7 @@
 /**
  * The record of a key, with additional data if the key is a lock request. Records are immutable and
- * shared by the live map, the history and snapshots. There can be millions, so they are instances
- * of one class with a fixed shape.
+ * shared by the live map, the history and snapshots. The state can contain millions of records, so
+ * they are all instances of one class with a fixed shape.
  */
 import type { Labels } from "../command/command.js";
 import type { Timestamp } from "../timestamp.js";
@@ -12,7 +12,7 @@ export type LockMode = "exclusive" | "shared" | "permit";
 
 /** A client's request that the holder release the lock. */
 export interface Asked {
-  /** Who asked and why. Both are informational. */
+  /** Who asked for the release (`by`) and why (`why`). Both fields are only informational. */
   readonly by: string;
   readonly why: string;
   /** The cluster time by which the holder should release. */
@@ -23,7 +23,7 @@ export interface Asked {
   readonly breaks: boolean;
 }
 
-/** The run of a job that a request claims. */
+/** The scheduled run that a lock request claims. */
 export interface SlotClaim {
   readonly job: string;
   /** Identifies the run. By convention it is the scheduled time in milliseconds since 1970. */
@@ -42,19 +42,23 @@ export interface LockRequestOptions {
    */
   readonly fence: number;
   /**
-   * In a multi-lock, the first request lists the keys of all requests in order, and the other
-   * requests list only the first key (see `ReplicatedState.groupOf`). It is empty for a single
-   * lock.
+   * The keys of a multi-lock's requests. The first request lists the keys of all requests in order,
+   * and each other request lists only the first key (see `ReplicatedState.groupOf`). The list is
+   * empty for a single lock.
    */
   readonly group: readonly string[];
   /**
-   * The cluster time at which `maxHoldMs` ends the grant or, if the lease has expired, at which the
-   * lock delay ends and the request is removed. It is 0 if there is no deadline.
+   * The cluster time of the request's deadline, or 0 if there is no deadline. Normally this is the
+   * time at which `maxHoldMs` ends the grant. If the lease has expired, it is the time at which the
+   * lock delay ends and the request is removed.
    */
   readonly deadlineMs: number;
-  /** The progress that its holder reports. */
+  /** The progress that the holder has reported. */
   readonly progress: string;
-  /** The cluster time of the last progress change, or 0 if there was none since format 4. */
+  /**
+   * The cluster time of the last progress change, or 0 if no change was recorded. The time is
+   * recorded only since format 4.
+   */
   readonly progressMs: number;
   readonly asked: Asked | null;
   /**
@@ -65,13 +69,13 @@ export interface LockRequestOptions {
   /** The run that the request claims, or null for an ordinary lock. */
   readonly claim: SlotClaim | null;
   /**
-   * Whether a plain put created the request. Such a client (etcd's lock recipe) relies on the key's
-   * create revision.
+   * Whether a plain put created the request. A client that creates requests this way (etcd's lock
+   * recipe) relies on the key's create revision.
    */
   readonly isPlainKey: boolean;
 }
 
-/** The group of a request for a single lock. */
+/** The value of `group` in a request for a single lock. */
 export const NO_GROUP: readonly string[] = [];
 /** The options of an ordinary request. */
 export const DEFAULTS: LockRequestOptions = {
@@ -89,11 +93,14 @@ export const DEFAULTS: LockRequestOptions = {
 /** The options of a request that a plain put created. */
 export const PLAIN_KEY: LockRequestOptions = { ...DEFAULTS, isPlainKey: true };
 
-/** The data that makes a key a lock request. It is immutable; `with` copies it. */
+/**
+ * The data that makes a key a lock request. The object is immutable, and `with` returns a modified
+ * copy.
+ */
 export class LockRequest {
   /** The name of the lock. */
   readonly name: string;
-  /** Its position within the write that created it. */
+  /** The request's position within the write that created it. */
   readonly sub: number;
   readonly mode: LockMode;
   readonly owner: string;
@@ -101,11 +108,11 @@ export class LockRequest {
   readonly actor: string;
   /** Whether the lease is private and ends with the request. */
   readonly ownsLease: boolean;
-  /** When it was created. */
+  /** The time at which the request was created. */
   readonly entered: Timestamp;
   /** The revision at which the request was granted, or 0 while it waits. */
   readonly grantRevision: number;
-  /** `NEVER` while the request waits. */
+  /** The time at which the request was granted, or `NEVER` while the request waits. */
   readonly grantedAt: Timestamp;
   readonly extra: LockRequestOptions;
 
@@ -140,7 +147,10 @@ export class LockRequest {
     return this.grantedAt.wallMs;
   }
 
-  /** A copy with these fields changed. The others are fixed when the request is created. */
+  /**
+   * Returns a copy with these fields changed. All other fields are fixed when the request is
+   * created.
+   */
   with(changes: {
     readonly sub?: number;
     readonly actor?: string;
@@ -191,7 +201,7 @@ export class KvRecord {
     this.request = fields.request;
   }
 
-  /** A key's first record. */
+  /** Builds the first record of a new key. */
   static created(
     revision: number,
     fields: Pick<KvRecordFields, "key" | "value" | "lease" | "request"> & { readonly tag?: string },
@@ -208,7 +218,10 @@ export class KvRecord {
     });
   }
 
-  /** Returns a copy with a different request. This is not a write, so the revision is unchanged. */
+  /**
+   * Returns a copy with a different request. The change does not count as a write, so the revision
+   * is unchanged.
+   */
   with({ request }: { readonly request: LockRequest }): KvRecord {
     return new KvRecord({
       key: this.key,
@@ -222,7 +235,7 @@ export class KvRecord {
     });
   }
 
-  /** The record after one more write of its key, at `revision`. */
+  /** Returns the record that results from writing the key again at `revision`. */
   rewritten(
     revision: number,
     changes: {
@@ -250,7 +263,7 @@ export type ActiveRequest = KvRecord & { readonly request: LockRequest };
 
 /**
  * Whether the record is a lock request that is held or waiting. A request whose lease has expired
- * may stay in the queue during the lock delay to block other requests, but it is not active.
+ * is not active, although it may stay in the queue to block other requests during the lock delay.
  */
 export function isActiveRequest(record: KvRecord | null | undefined): record is ActiveRequest {
   if (record === undefined || record === null) return false;
@@ -272,8 +285,8 @@ export function growth(prev: KvRecord | undefined, next: KvRecord): number {
 }
 
 /**
- * The size of the strings whose length callers control, apart from the key: the value and the
- * details of a lock request.
+ * Returns the total size of the record's value and lock request details. Apart from the key, these
+ * are the only strings whose length clients control.
  */
 export function textBytes(record: KvRecord): number {
   const { request, value } = record;
@@ -296,8 +309,8 @@ function extraBytes(extra: LockRequestOptions): number {
 }
 
 /**
- * Returns the shared `DEFAULTS` or `PLAIN_KEY` object if the options equal it, so that equal states
- * have equal byte counts.
+ * If the options are equal to `DEFAULTS` or `PLAIN_KEY`, returns that shared object instead, so
+ * that equal states have equal byte counts.
  */
 export function compactExtra(extra: LockRequestOptions): LockRequestOptions {
   const { permits, fence, group, deadlineMs, progress, asked, was, claim, isPlainKey } = extra;

@@ -1,4 +1,6 @@
-/** Why a record is removed, and what must be remembered with the reason. */
+/**
+ * Describes why a record is removed, with the details that must be remembered about the removal.
+ */
 import type { Blame } from "../lock/ended.js";
 import type { ClaimOutcome } from "../slot/slots.js";
 

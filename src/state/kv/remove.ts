@@ -26,7 +26,7 @@ export function removeRecord(state: ReplicatedState, record: KvRecord, removal: 
   const before = state.applying.gone;
   endRecord(new LiveEnding(state), record, removal);
   const work = (state.applying.gone - before) * WORK.endedKey;
-  // The estimate on the proposing node ignores such a small amount too.
+  // Work up to `FREE_WORK` is not counted, just as in the proposing node's estimate.
   if (state.applying.format >= 4 && work > FREE_WORK) state.applying.spend(work);
 }
 
@@ -38,9 +38,9 @@ export function endLeaseWithin(state: ReplicatedState, lease: string, removal: R
 }
 
 /**
- * Ends the private leases that the command's keys have left, unless they are still in use. This
- * runs at the end of the command, because a transaction may delete a key and attach another key to
- * its lease.
+ * Ends each private lease whose key this command has deleted or moved, unless the lease is still in
+ * use. This step runs at the end of the command, because a transaction may delete a key and then
+ * attach another key to the same lease.
  */
 export function endOwnLeasesLeft(state: ReplicatedState): void {
   for (const lease of state.applying.ownLeasesLeft.splice(0)) {
@@ -53,8 +53,8 @@ export function endOwnLeasesLeft(state: ReplicatedState): void {
 }
 
 /**
- * Counts the keys that are deleted below a lease's directories when the lease ends. Only entries
- * before format 4 need this.
+ * Counts the keys that are deleted below a lease's directories when the lease ends. Only log
+ * entries before format 4 need this count.
  */
 export function keysBelowDirectories({ kv, leaseKeys, limits }: ReplicatedState, lease: string) {
   let keys = 0;
@@ -93,7 +93,8 @@ class LiveEnding implements Ending {
     const { applying, limits } = this.state;
     if (applying.format < 4) return Number.POSITIVE_INFINITY;
     const limit = maxAtOnce(limits);
-    // Releases are never refused, so only this limits an entry that holds many of them.
+    // Releases are never rejected, so this check is the only limit on the work of an entry that
+    // contains many releases.
     return applying.format >= 5 && applying.goneBefore >= limit ? 0 : limit;
   }
   get revision(): number {
@@ -139,7 +140,10 @@ class LiveEnding implements Ending {
   }
 }
 
-/** Starts its write only at the first change, because there may be nothing left to delete. */
+/**
+ * A cascade that continues to clear a directory in a later entry. It begins its write only when it
+ * makes its first change, because there may be nothing left to delete.
+ */
 class LaterEnding extends LiveEnding {
   #hasBegun = false;
 

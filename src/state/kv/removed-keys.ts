@@ -1,7 +1,7 @@
 /**
- * The keys that one cascade has removed or delayed, in order. A directory uses them to reconstruct
- * which keys existed when it was opened. A list of those keys for each open directory would take
- * memory in proportion to levels × keys.
+ * The keys that one cascade has removed or put into a lock delay, in order. From this list, the
+ * cascade can reconstruct which keys existed when it opened a directory. Storing a list of keys for
+ * each open directory instead would take memory in proportion to levels × keys.
  */
 import { assert } from "../../base/assert.js";
 import { KeyMap } from "./key-map.js";
@@ -10,7 +10,7 @@ export class RemovedKeys {
   readonly #inOrder: string[] = [];
   /** The position at which each request began its lock delay. */
   readonly #delayedAt = new Map<string, number>();
-  /** The keys from position `#sortedFrom` on. */
+  /** A sorted set of the keys that were added at or after position `#sortedFrom`. */
   readonly #sorted = new KeyMap<true>();
   #sortedFrom: number | null = null;
 
@@ -29,9 +29,11 @@ export class RemovedKeys {
   }
 
   /**
-   * The first key in the range that was added at or after `position`. After the first call no key
-   * may be added and positions must not increase, so each key is sorted only once. Both hold while
-   * an ending that has reached its limit closes its directories, innermost first.
+   * Returns the first key in the range that was added at or after `position`.
+   *
+   * So that each key is sorted only once, two rules apply after the first call: no key may be
+   * added, and `position` must not increase. Both rules are met when a cascade that has reached its
+   * limit closes its directories, innermost first.
    */
   firstSince(position: number, from: string, to: string | null): string | undefined {
     const end = this.#sortedFrom ?? this.position;

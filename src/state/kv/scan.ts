@@ -9,8 +9,8 @@ import { KeyMap } from "./key-map.js";
 import type { KvRecord } from "./record.js";
 
 /**
- * Records that replace the live ones. A null value hides a key. The layer is ordered, so a range
- * scan visits only the keys in its range.
+ * An overlay of records that replace the live records. A null value hides a key. The layer is
+ * ordered, so a range scan visits only the keys in its range.
  */
 export type Layer = KeyMap<KvRecord | null>;
 
@@ -117,9 +117,9 @@ export function recordOfPast(state: ReadonlyState, key: string, revision: number
 }
 
 /**
- * Builds the layer that shows the range as of `revision`. It contains the old record of each key in
- * the range that has changed since. The function visits every later change, and gives up once the
- * layer exceeds `limit`, because the read then fails anyway.
+ * Builds the layer that shows the range as it was at `revision`. The layer contains the old record
+ * of each key in the range that has changed since that revision. The function visits every later
+ * change. It stops early if the layer grows beyond `limit`, because the read will then fail anyway.
  */
 export function layerOfPast(
   state: ReadonlyState,

@@ -4,7 +4,7 @@ import type { Bytes } from "../../base/ports.js";
 export const DIGITS = 20;
 const SLASH = 0x2f;
 
-/** A revision as the last segment of a sequenced key: 20 digits. */
+/** Formats a revision as 20 digits, which form the last segment of a sequenced key. */
 export function twentyDigits(revision: number): string {
   return revision.toString().padStart(DIGITS, "0");
 }
@@ -15,7 +15,10 @@ export function sequencedKey(prefix: string, revision: number): string {
 
 const PREFIX = 512;
 
-/** Builds sequenced keys as flat strings, which are cheaper to compare and to keep. */
+/**
+ * Builds sequenced keys as flat strings, which are faster to compare and use less memory than
+ * concatenated strings.
+ */
 export class SequencedKeys {
   readonly #bytes: Bytes;
   readonly #room: Uint8Array;
@@ -58,14 +61,17 @@ export function isSequencedForm(key: string): boolean {
   return true;
 }
 
-/** Whether the key ends like a lock request on this lease. If not, it cannot be one. */
+/**
+ * Whether the key's suffix has the form of a lock request on this lease. A key without such a
+ * suffix cannot be a lock request.
+ */
 export const mayBeRequest = (key: string, lease: string): boolean =>
   isSequencedForm(key) || (key.endsWith(lease) && lastSegment(key) === key.length - lease.length);
 
 /**
- * Returns the lock that a key requests if it is created at `revision` with `lease`, or "" if it is
- * a plain key. A key is a request if its last segment is that revision in 20 digits or, as in
- * etcd's lock recipe, the lease's id.
+ * Returns the name of the lock that a new key requests when it is created at `revision` with
+ * `lease`. Returns "" for a plain key. A key is a lock request if its last segment is either that
+ * revision in 20 digits or, as in etcd's lock recipe, the lease's id.
  */
 export function lockNameOfNewKey(key: string, revision: number, lease: string): string {
   if (lease === "") return "";

@@ -34,8 +34,8 @@ function writeTxnCommand(into: Writer, command: TxnCommand): void {
 }
 
 /**
- * Writes the ids of the leases that a transaction creates, in step order. They come last because
- * they differ between retries.
+ * Writes the ids of the leases that a transaction creates, in step order. The ids are written last
+ * because they differ between retries.
  */
 function writeLeaseIds(into: Writer, { success, failure }: Txn): void {
   for (const step of [...success, ...failure])
@@ -148,7 +148,7 @@ function writeRange(into: Writer, query: RangeQuery): void {
 
 const NESTED = 64;
 
-/** Leases that a transaction creates. Their ids follow after its steps. */
+/** The leases that a transaction creates. Their ids are encoded after the transaction's steps. */
 type LeasesToCome = Mutable<PrivateLease>[];
 
 function readTxnCommand(from: Reader, decoding: Decoding): TxnCommand {

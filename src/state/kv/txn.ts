@@ -42,7 +42,10 @@ import {
 import type { KvRecord } from "./record.js";
 import { boundsOf, scan } from "./scan.js";
 
-/** The digits of a sequence number in a key. With 20, keys could collide with `kv.append`. */
+/**
+ * The number of digits of a sequence number in a key. With 20 digits, such keys could collide with
+ * the keys that `kv.append` creates.
+ */
 const NUMBER_DIGITS = 16;
 
 /** The maximum number of steps in all branches of one transaction. */
@@ -89,9 +92,9 @@ export function readTxn(state: ReplicatedState, command: TxnCommand): TxnResult 
 }
 
 /**
- * A nested transaction shares the limits on steps and comparisons with the transactions that
- * enclose it. There is also a limit for all branches together, because every branch is decoded
- * whether or not it runs.
+ * Checks the limits on a transaction's steps and comparisons. A nested transaction shares these
+ * limits with the transactions that enclose it. There is also a limit on the total size of all
+ * branches, because every branch is decoded whether or not it runs.
  */
 function checkShape(state: ReplicatedState, txn: Txn): Refusal | null {
   if (state.applying.format < 3) return checkSum(state, txn);
@@ -154,7 +157,10 @@ class Run {
   readonly plan: Plan;
   refusal: Refusal | null = null;
   readonly #state: ReplicatedState;
-  /** Created by the first step that needs it. Most transactions use only keys. */
+  /**
+   * The plan for work queue steps. It is created by the first step that needs it, because most
+   * transactions use only keys.
+   */
   #queues: QueuePlan | null = null;
   #lookedAt = 0;
 
@@ -173,8 +179,9 @@ class Run {
   }
 
   /**
-   * Commits queue items first, because a lease that ends with a deleted key would take their claims
-   * away. The private leases of claims end last, because a step may have attached a key to one.
+   * Commits the transaction. Queue items are committed first, because deleting a key can end a
+   * lease and with it the claims on those items. The private leases of claims end last, because a
+   * step may have attached a key to such a lease.
    */
   commit(): void {
     this.#queues?.commit();
@@ -187,7 +194,10 @@ class Run {
     return this.#queues;
   }
 
-  /** If `refusal` is set afterwards, the return value is meaningless. */
+  /**
+   * Plans a transaction and returns its result. If `refusal` is set after the call, the result is
+   * meaningless.
+   */
   txn(txn: Txn): TxnResult {
     const succeeded = this.#decide(txn);
     const results: TxnStepResult[] = [];
@@ -241,7 +251,8 @@ class Run {
 
   #range(asked: RangeQuery): RangeResult | Refusal {
     const state = this.#state;
-    // Before format 3, a range ignored `revision` and sorted even if it only counted.
+    // Before format 3, a range read ignored `revision`, and it sorted the records even if the query
+    // only asked for a count.
     const isOld = state.applying.format < 3;
     const query = isOld ? asked : withoutUselessSort(asked);
     if (state.applying.allowsOnlyFreeWork && pageSize(state, query) * WORK.record > FREE_WORK)
@@ -257,7 +268,10 @@ class Run {
     return partial ?? this.#look(result.records.length) ?? result;
   }
 
-  /** Reads a past revision like `kv.range`, without the transaction's earlier steps. */
+  /**
+   * Reads a past revision in the same way as `kv.range`. The read does not see the transaction's
+   * earlier steps.
+   */
   #rangeOfPast(query: RangeQuery, past: number): RangeResult | Refusal {
     const state = this.#state;
     const gone = checkPast(state, past);
@@ -295,7 +309,8 @@ class Run {
       all = recordHolds(compare, record);
       return all && seen + this.#lookedAt <= maximum;
     });
-    // `#look` does not count work that exceeds the limit, but this scan has already been done.
+    // `#look` does not count work that exceeds the limit. This scan has already been done, so count
+    // its work here.
     if (seen + this.#lookedAt > MAX_EXAMINED) state.applying.waste(seen * WORK.record);
     this.refusal = this.#look(seen) ?? this.refusal;
     return seen === 0 ? absentHolds(compare) : all;

@@ -51,7 +51,10 @@ export function putRecord(
   if (prev !== undefined && before !== record.lease) leaveOwnLease(state, prev);
 }
 
-/** Remembers the private lease of a plain key that is no longer attached to it. */
+/**
+ * If a plain key is leaving its private lease, records the lease so that it can be ended when the
+ * command finishes.
+ */
 function leaveOwnLease({ applying, leases }: ReplicatedState, { key, lease }: KvRecord): void {
   if (lease !== "" && leases.get(lease)?.belongsTo === key) applying.ownLeasesLeft.push(lease);
 }
@@ -86,7 +89,10 @@ export function removeForMove(state: ReplicatedState, record: KvRecord, movedTo:
   removeOne(state, record, { cause: "moved", movedTo });
 }
 
-/** Ends a lease whose keys and directories have been removed, and ends its claims on items. */
+/**
+ * Ends a lease and its claims on queue items. The lease's keys and directories must already have
+ * been removed.
+ */
 export function closeLease(state: ReplicatedState, id: string, { cause }: Removal): void {
   const lease = state.leases.get(id);
   assert(lease !== undefined, "only a live lease can end");
@@ -122,7 +128,7 @@ function reportChange(
 
 function enterQueue(state: ReplicatedState, record: KvRecord, request: LockRequest): void {
   const queue = indexRequest(state, record, request);
-  // A request that is granted when it is created needs no admission.
+  // A request that was granted on creation needs no check for grants at the end of the command.
   if (!request.granted) state.touch(queue);
 }
 
@@ -152,7 +158,8 @@ function leaveQueue(
   if (request.extra.deadlineMs > 0) state.deadlines.delete(record.key);
   forgetMoves(state, record, request);
   state.touch(queue);
-  // A request without a lease was in its lock delay. Its end was reported when the delay began.
+  // A request without a lease was in its lock delay. The end of the grant was already reported when
+  // the delay began.
   if (record.lease === "") return;
   state.waitGraph.leave(record);
   reportEnd(state, record, request, removal);
@@ -163,7 +170,7 @@ function forgetMoves({ moved }: ReplicatedState, { key }: KvRecord, { extra }: L
   if (extra.was !== "" && moved.get(extra.was) === key) moved.delete(extra.was);
 }
 
-/** Remembers how a request ended, and reports it. */
+/** Remembers how a request ended, and reports the corresponding event. */
 function reportEnd(
   state: ReplicatedState,
   record: KvRecord,
@@ -215,7 +222,8 @@ function reportEnd(
 const withoutCause = ({ cause: _cause, ...rest }: Extract<Removal, { cause: "broken" }>) => rest;
 
 /**
- * Ends the claim on a run. If there is no outcome, `onAbandon` decides whether the run is closed.
+ * Ends the claim on a scheduled run. If the holder reported no outcome, `onAbandon` decides whether
+ * the run is closed.
  */
 function closeSlot(
   state: ReplicatedState,

@@ -24,9 +24,10 @@ export const LEASE = {
     work: ({ lease }, state) => (1 + countEndingWithLease(state, lease)) * WORK.endedKey,
   }),
   /**
-   * Only the leader proposes this command, and it is valid only in that leader's term (see
-   * `onlyInTerm` in the log). `asOfIndex` is the last entry that the leader had applied. A lease
-   * that was granted later under the same id is a different lease and is not expired.
+   * Expires leases. Only the leader proposes this command, and the command is valid only in that
+   * leader's term (see `onlyInTerm` in the log). `asOfIndex` is the last entry that the leader had
+   * applied when it proposed the command. A lease that was granted later under the same id is a
+   * different lease and is not expired.
    */
   "lease.expire": command(10, 2, struct({ asOfIndex: count, leases: list(byteString, 2) }), {
     dedupReserve: true,

@@ -14,7 +14,10 @@ export interface Holding {
   readonly value: string;
   /** The token of the grant or claim. */
   readonly token: number;
-  /** The state's own record of a lock or run, which must not be modified. Null for an item. */
+  /**
+   * For a lock or run, the state's own record of the request, which must not be modified. Null for
+   * a queue item.
+   */
   readonly request: ActiveRequest | null;
 }
 

@@ -45,7 +45,10 @@ export function addLease(state: ReplicatedState, lease: Lease): void {
   state.applying.out.leaseGranted(lease);
 }
 
-/** `more` is the number of other leases that the same command creates. */
+/**
+ * Checks that a new lease can be created. `more` is the number of other leases that the same
+ * command creates.
+ */
 export function checkNewLease(
   state: ReplicatedState,
   id: string,
@@ -90,11 +93,11 @@ export function applyLeaseRevoke(
 }
 
 /**
- * Expires the given leases in order, except those that were renewed after the command was proposed.
- * It ends at least one lease, and then as many as the limits on keys and work allow. The
- * `leaseEnded` events report which ones, and the leader proposes the rest again. Waiters are
- * granted only after all these leases have ended, so no lock is granted on a lease that is about to
- * end.
+ * Expires the given leases in order, skipping any lease that was renewed after the command was
+ * proposed. The first eligible lease always ends. Further leases end only as far as the limits on
+ * keys and work allow. The `leaseEnded` events report which leases ended, and the leader proposes
+ * the remaining expiries again. Waiters are granted only after all these leases have ended, so no
+ * lock is granted on a lease that is about to end.
  */
 export function applyLeaseExpire(
   state: ReplicatedState,
@@ -114,7 +117,10 @@ export function applyLeaseExpire(
   return { kind: "leasesExpired", count };
 }
 
-/** Counts a lease's keys. Keys below directories count only before format 4, which limits them. */
+/**
+ * Counts a lease's keys. Before format 4, the count includes the keys below the lease's
+ * directories. Since format 4, those keys have a separate limit.
+ */
 const foreseenKeys = (state: ReplicatedState, lease: string): number =>
   state.leaseKeys.count(lease) +
   (state.applying.format >= 4 ? 0 : keysBelowDirectories(state, lease));

@@ -16,9 +16,9 @@ export class Lease implements LeaseView {
   readonly belongsTo: string;
   readonly user: number;
   /**
-   * The log index of the command that last gave the lease its full TTL, either by granting the
-   * lease or by granting the lock request that owns it. An expiry that was proposed earlier has no
-   * effect.
+   * The log index of the command that last gave the lease its full TTL. That command either granted
+   * the lease or granted the lock request that owns the lease. An expiry that was proposed before
+   * this index has no effect.
    */
   readonly sinceIndex: number;
 
@@ -37,7 +37,7 @@ export class Lease implements LeaseView {
     return Object.keys(this.labels).length === 0 ? null : this.labels;
   }
 
-  /** Returns a copy that was renewed at `sinceIndex` or belongs to another request. */
+  /** Returns a copy of the lease with a new `sinceIndex` (after a renewal) or a new `belongsTo`. */
   with(changes: { readonly belongsTo?: string; readonly sinceIndex?: number }): Lease {
     return new Lease({
       id: this.id,
@@ -98,7 +98,10 @@ export class LeaseKeys {
     return typeof keys === "string" ? [keys] : [...keys].sort();
   }
 
-  /** Returns the keys that may be lock requests. They are few even if the lease has many keys. */
+  /**
+   * Returns the lease's keys that may be lock requests. Such keys are few, even if the lease has
+   * many other keys.
+   */
   requests(lease: string): string[] {
     const keys = this.#keys.get(lease) ?? [];
     const found: string[] = [];
@@ -108,7 +111,7 @@ export class LeaseKeys {
   }
 }
 
-/** Ended leases, limited in number and time. */
+/** Remembers leases that have ended. Only a limited number are kept, for a limited time. */
 export class EndedLeases {
   readonly #queue = new SnapshotQueue<EndedLease>();
   readonly #byId = new Map<string, EndedLease>();

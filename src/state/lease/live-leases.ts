@@ -1,8 +1,8 @@
-/** The live leases: a lookup by id, and a scan in order of id. */
+/** Stores the live leases, and supports lookups by id and scans in order of id. */
 import { KeyMap } from "../kv/key-map.js";
 import type { Lease } from "./lease.js";
 
-/** Sorts the leases of one user by their ids. */
+/** Builds an index key that sorts leases by user and then by lease id. */
 const ownerKey = (user: number, id: string): string => `${user} ${id}`;
 
 export class LiveLeases {
@@ -10,7 +10,7 @@ export class LiveLeases {
   readonly #inOrder = new KeyMap<Lease>();
   /** The ids of the leases that users created, by `ownerKey`. */
   readonly #ofUsers = new KeyMap<string>();
-  /** The result of the last lookup, because a command looks up its lease several times. */
+  /** Caches the result of the last lookup, because a command looks up its lease several times. */
   #last: Lease | null = null;
 
   get size(): number {

@@ -27,7 +27,10 @@ export interface LeaseKeyList {
 const LEASE_BYTES = 96;
 const KEY_BYTES = 4;
 
-/** Lists up to `limit` leases after `after` in order of id, as far as they fit in a response. */
+/**
+ * Lists up to `limit` leases whose ids follow `after`, in order of id. The list stops early if the
+ * response is full.
+ */
 export function listLeases(state: ReadonlyState, after: string, limit: number): LeaseList {
   const leases: LeaseDetails[] = [];
   let more = false;

@@ -10,7 +10,7 @@ export const LOCK_MODES = ["exclusive", "shared", "permit"] as const;
 export interface AcquireCommand {
   readonly kind: "lock.acquire";
   readonly name: string;
-  /** An existing lease, or the private one to create. */
+  /** The id of an existing lease, or a private lease to create. */
   readonly lease: string | PrivateLease;
   /** The value of the request's key, such as an election's proclamation. The default is "". */
   readonly value?: string;
@@ -19,9 +19,15 @@ export interface AcquireCommand {
   readonly actor?: string;
   /** Exclusive by default. `shared` is a read lock, and `permit` takes one semaphore permit. */
   readonly mode?: LockMode;
-  /** The size of the semaphore, in mode `permit` only. All requests must give the same number. */
+  /**
+   * The number of permits of the semaphore. Used only in mode `permit`. All requests must give the
+   * same number.
+   */
   readonly permits?: number;
-  /** Acquires all of these locks or none. `name` must be the first. Only for exclusive locks. */
+  /**
+   * The names of a multi-lock, which acquires either all of these locks or none of them. The first
+   * name must equal `name`. Only exclusive locks are supported.
+   */
   readonly names?: readonly string[];
   /** If false, a request that cannot be granted immediately fails with `LOCK_HELD`. */
   readonly wait: boolean;

@@ -67,8 +67,8 @@ function checkNames(state: ReplicatedState, command: AcquireCommand): Refusal | 
   const { name, names, mode } = command;
   if (names === undefined || names.length === 0) return checkName(state, name);
   if (names.length > state.limits.maxNamesPerAcquire || names[0] !== name) return invalid("names");
-  // A multi-lock has one token for all its names. A reader shares the token of its queue's readers,
-  // which differs from queue to queue.
+  // A multi-lock must be exclusive, because it has one token for all its names. A reader would have
+  // to use the shared token of each queue's readers, and those tokens differ between queues.
   if (mode !== undefined && mode !== "exclusive") return invalid("names");
   for (const one of names) {
     const refused = checkName(state, one);

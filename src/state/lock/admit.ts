@@ -1,9 +1,9 @@
 /**
  * Grants waiting requests at the end of each command, in the queues that the command changed. The
- * granted requests are always a prefix of their queue. In a lock, that is the first request and, if
- * it is a reader, all readers that directly follow it. In a semaphore, it is the first `permits`
- * requests. A multi-lock is granted when it is next in all of its queues, and until then it blocks
- * the requests behind it in each queue.
+ * granted requests are always a prefix of their queue. In a lock, the first request is granted. If
+ * that request is a reader, all readers that directly follow it are granted too. In a semaphore,
+ * the first `permits` requests are granted. A multi-lock is granted when it is next in all of its
+ * queues. Until then, it blocks the requests behind it in each queue.
  */
 import { assert } from "../../base/assert.js";
 import { missingPermission } from "../access/held-permissions.js";
@@ -21,7 +21,10 @@ import type { LockQueue } from "./lock-queue.js";
 import { permitsOf } from "./settings.js";
 import type { Grant, GrantPart } from "./views.js";
 
-/** Grants all requests that are next, queue by queue, in the order in which the queues changed. */
+/**
+ * Grants every request that can be granted now. The queues are handled in the order in which they
+ * changed.
+ */
 export function settleQueues(state: ReplicatedState): void {
   const { touched } = state.applying;
   // Granting a multi-lock adds its other queues to the list, even if they were already handled.
@@ -128,7 +131,8 @@ function hold(
   const { revision: grantRevision, now: grantedAt } = state;
   const holding = record.with({ request: request.with({ grantRevision, grantedAt, extra }) });
   state.kv.set(record.key, holding);
-  // A grant may add a few bytes to a full state, because a queued request is never rejected.
+  // A grant may add a few bytes even if the state is full, because a request that is already queued
+  // is never rejected.
   if (extra !== request.extra) state.bytes += recordBytes(holding) - recordBytes(record);
   queue.granted++;
   state.waitGraph.hold(holding);
@@ -149,7 +153,7 @@ export function shortestHold(state: ReplicatedState, names: readonly string[]): 
 
 /**
  * Sets the token and deadline of a new grant. All parts of a multi-lock get the same `maxHoldMs`,
- * because they end together.
+ * because the parts end together.
  */
 export function extraOfGrant(
   state: ReplicatedState,
@@ -166,15 +170,18 @@ export function extraOfGrant(
 }
 
 /**
- * Returns the token that the current readers share, or 0 if there are no readers. A reader that
- * joins them uses their token, because its own higher token would fence them out.
+ * Returns the token that the current readers share, or 0 if there are no readers. A new reader uses
+ * this shared token, because a higher token of its own would fence out the other readers.
  */
 function runFence(state: ReplicatedState, queue: LockQueue): number {
   const head = queue.granted === 0 ? undefined : queue.keyAt(0);
   return head === undefined ? 0 : tokenOf(recordIn(state, head));
 }
 
-/** The fencing token of a request. For a waiter, it is the token that it would get on its own. */
+/**
+ * Returns the fencing token of a request. For a waiter, returns the token that the waiter would
+ * receive as the only holder.
+ */
 export function tokenOf(record: KvRecord): number {
   const fence = record.request?.extra.fence ?? 0;
   return fence > 0 ? fence : record.createRevision;
@@ -189,8 +196,8 @@ function recordIn(state: ReadonlyState, key: string): EntryRecord {
 }
 
 /**
- * Granting a lock renews its private lease. An expiry that was proposed earlier, but follows the
- * grant in the log, then has no effect.
+ * Renews the private lease of a lock that is being granted. If an expiry was proposed before the
+ * grant but follows the grant in the log, that expiry then has no effect.
  */
 function renew(state: ReplicatedState, id: string): void {
   const lease = state.leases.get(id);

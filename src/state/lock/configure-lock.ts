@@ -1,5 +1,6 @@
 /**
- * Applies `lock.configure`, which changes the settings of a lock or semaphore even while in use.
+ * Applies `lock.configure`, which changes the settings of a lock or semaphore. The lock may be in
+ * use at the time.
  */
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
@@ -15,8 +16,9 @@ import {
 } from "./settings.js";
 
 /**
- * Omitted settings are kept, and 0 removes a setting. Raising `permits` grants waiting requests
- * immediately; lowering it revokes nothing. `maxHoldMs` applies only to later grants.
+ * Changes a lock's settings. Omitted settings are kept, and 0 removes a setting. Raising `permits`
+ * grants waiting requests immediately. Lowering `permits` does not revoke existing grants.
+ * `maxHoldMs` applies only to later grants.
  */
 export function applyLockConfigure(
   state: ReplicatedState,

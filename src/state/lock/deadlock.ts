@@ -7,10 +7,10 @@
  *
  * The result is exact: every deadlock is found, and no other request is rejected. In a lock, a
  * request waits for all requests ahead of it, except that readers do not wait for readers. In a
- * semaphore, it waits until fewer than `permits` requests are ahead of it. The search first assumes
- * that every waiter is stuck, and then repeatedly removes the waiters whose waits can end. If the
- * new request is still stuck at the end, it would complete a deadlock. Only the waiters in the
- * wait-for graph are examined (see `wait-graph.ts`).
+ * semaphore, a request waits until fewer than `permits` requests are ahead of it. The search first
+ * assumes that every waiter is stuck, and then repeatedly removes the waiters that can eventually
+ * be granted. If the new request is still stuck at the end, it would cause a deadlock. Only the
+ * waiters in the wait-for graph are examined (see `wait-graph.ts`).
  */
 import { assert } from "../../base/assert.js";
 import { type Refusal, refuse } from "../command/result.js";
@@ -24,19 +24,22 @@ import { type QueuedRequest, threadOf } from "./wait-graph.js";
 const MAX_SHOWN = 16;
 
 /**
- * The number of queued requests that deadlock detection may examine in one log entry. Once it is
- * used up, later requests in the entry that need a search are rejected, but a search in progress is
- * finished. Without this limit, a thousand requests that each search one large wait-for graph would
- * block the state machine for minutes.
+ * The number of queued requests that deadlock detection may examine in one log entry. Once this
+ * budget is used up, the search in progress is completed, and later requests in the entry are
+ * rejected if they need a search. Without this limit, a thousand requests that each search one
+ * large wait-for graph would block the state machine for minutes.
  */
 const MAX_LOOKS = 20_000;
-/** Each search may examine this many requests without being counted, which is usually enough. */
+/**
+ * The number of requests that each search may examine without using the entry's budget. Most
+ * searches need no more.
+ */
 const FREE_LOOKS = 8;
 
 /**
- * Returns `DEADLOCK`, with the members of the cycle, if this request would complete a deadlock by
- * joining its queues. `isFree` means that it would be granted immediately. Such a request cannot
- * deadlock, but it may still add its thread to the graph.
+ * Returns `DEADLOCK`, with the members of the cycle, if adding this request to its queues would
+ * cause a deadlock. `isFree` means that the request would be granted immediately. Such a request
+ * cannot deadlock, but it may still add its thread to the wait-for graph.
  */
 export function checkDeadlock(
   state: ReplicatedState,
@@ -72,17 +75,20 @@ function isBlocking({ queue, position }: QueuedRequest): boolean {
   return queue.isBlockingQueued(position);
 }
 
-/** The limit on the graph also limits the cost of one search. */
+/** Checks the size limit of the wait-for graph. The same limit bounds the cost of one search. */
 function checkGraphRoom(state: ReplicatedState, more: number): Refusal | null {
   const limit = state.limits.maxEntangledEntries;
   if (more === 0 || state.waitGraph.size + more <= limit) return null;
   return refuse("STATE_FULL", { limit });
 }
 
-/** One wait of a waiter: the queue, and how many requests are ahead. */
+/** A waiter's wait in one lock queue, with the number of requests ahead of it. */
 interface Wait {
   readonly searched: SearchedQueue;
-  /** The number of graph requests at the front of the queue that can block this wait. */
+  /**
+   * The number of requests that can block this wait, counted from the front of the queue. Only
+   * requests in the wait-for graph are counted.
+   */
   readonly behind: number;
   readonly node: Node;
 }
@@ -91,7 +97,7 @@ interface Wait {
 interface Node {
   readonly id: string;
   readonly waits: Wait[];
-  /** The number of its waits that may never end. */
+  /** The number of this waiter's waits that may still be blocked forever. */
   pending: number;
 }
 
@@ -100,15 +106,21 @@ interface SearchedQueue {
   readonly queue: LockQueue;
   /** How many stuck requests it takes to block a wait: 1 in a lock, `permits` in a semaphore. */
   readonly threshold: number;
-  /** The queue's requests that are in the graph, as far as they have been examined. */
+  /** The queue's requests that are in the wait-for graph and have been examined so far. */
   readonly queuedRequests: QueuedRequest[];
   readonly nodes: (Node | null)[];
-  /** The index in `queuedRequests`, by key. */
+  /** Maps each request's key to its index in `queuedRequests`. */
   readonly positions: Map<string, number>;
   readonly waits: Wait[];
-  /** The position of stuck request number `threshold`. All requests before it can be granted. */
+  /**
+   * The position at which the number of stuck requests reaches `threshold`. All requests before
+   * this position can eventually be granted.
+   */
   stuckAt: number;
-  /** The waits before this index, in order of `behind`, are known to end. */
+  /**
+   * An index into `waits`, which is sorted by `behind`. All waits before this index are known to be
+   * granted eventually.
+   */
   nextWait: number;
 }
 
@@ -119,7 +131,10 @@ interface Member {
   readonly owner?: string;
   /** The key of the member's request that blocks the previous member. */
   readonly key: string;
-  /** The lock that the member waits for. It is absent for the last member, the requester. */
+  /**
+   * The lock that the member waits for. The field is absent for the last member, which is the
+   * requester.
+   */
   readonly waitsFor?: string;
 }
 
@@ -190,7 +205,7 @@ class Search {
     return searched;
   }
 
-  /** Adds the waiters of the first `count` requests of that queue to the search. */
+  /** Adds to the search the waiters that own the first `count` requests of the queue. */
   #lookAt(searched: SearchedQueue, count: number): void {
     const from = searched.queuedRequests.length;
     for (const queued of searched.queue.queuedRequests(from, count)) {
@@ -203,7 +218,10 @@ class Search {
     }
   }
 
-  /** Returns null for a thread that is not waiting, since it will eventually release its locks. */
+  /**
+   * Returns the search node of a waiter. Returns null for a thread that is not waiting, because
+   * such a thread will eventually release its locks.
+   */
   #nodeOf(id: string): Node | null {
     const known = this.#nodes.get(id);
     if (known !== undefined)
@@ -221,10 +239,14 @@ class Search {
     return node;
   }
 
-  /** Repeatedly removes the waiters whose waits can end once the removed waiters have finished. */
+  /**
+   * Repeatedly removes from the stuck waiters any waiter that is blocked only by waiters that were
+   * already removed.
+   */
   #free(): void {
     const freed: Node[] = [];
-    // All waiters start as stuck, so every position must be computed before any waiter is removed.
+    // All waiters start as stuck, so `stuckAt` must be computed for every queue before any waiter
+    // is removed.
     for (const searched of this.#searched.values()) {
       searched.waits.sort((a, b) => a.behind - b.behind);
       searched.stuckAt = this.#stuckFrom(searched, 0, searched.threshold);
@@ -241,7 +263,10 @@ class Search {
     }
   }
 
-  /** Returns the position of stuck request number `count` from `from`, or the end of the list. */
+  /**
+   * Counts stuck requests starting at position `from`, and returns the position at which the total
+   * reaches `count`. Returns the length of the list if there are fewer stuck requests.
+   */
   #stuckFrom(searched: SearchedQueue, from: number, count: number): number {
     let left = count;
     let at = from;
@@ -260,7 +285,10 @@ class Search {
     }
   }
 
-  /** Finds the shortest cycle of stuck waiters through the requester by breadth-first search. */
+  /**
+   * Uses breadth-first search to find the shortest cycle of stuck waiters that includes the
+   * requester.
+   */
   #shortest(): Deadlock | null {
     const from = new Map<Node, { readonly node: Node; readonly queued: QueuedRequest }>();
     const looked = new Map<SearchedQueue, number>();

@@ -34,8 +34,8 @@ export const LOCK = {
       permissions.lease(existingLease(lease)),
   }),
   /**
-   * Cancels a wait. If the request was already granted, the response is the grant, which stays
-   * held.
+   * Cancels a wait. If the request was already granted, the lock stays held and the response
+   * contains the grant.
    */
   "lock.cancel": command(17, 2, struct({ key: byteString }), {
     dedupReserve: true,
@@ -66,8 +66,9 @@ export const LOCK = {
     permission: onGrant(NEED.write),
   }),
   /**
-   * Asks holders to release, without ending any grant. `grant` names one holder or all holders of a
-   * lock. `to` is the key of a waiter for the same lock that should be granted next.
+   * Asks holders to release a lock, without ending any grant. `grant` identifies either one holder
+   * or all holders of the lock. `to` is the key of the waiter that should be granted next, and must
+   * belong to the same lock.
    */
   "lock.yield": command(
     21,
@@ -92,9 +93,9 @@ export const LOCK = {
     },
   ),
   /**
-   * Ends another client's grant. With `afterMs`, the holder is asked to release and has that long
-   * to comply; otherwise the grant ends immediately. The node recalculates `afterMs` for each
-   * retry.
+   * Ends another client's grant. With `afterMs`, the holder is asked to release the lock and has
+   * that long to comply. Without `afterMs`, the grant ends immediately. The node recalculates
+   * `afterMs` for each retry.
    */
   "lock.break": command(
     22,
@@ -140,9 +141,9 @@ export const LOCK_RESULTS = {
     enteredMs: shape.count,
   },
   /**
-   * The result of a retried acquire, or of a cancel, whose lock request has already ended.
-   * `granted` tells whether it was ever held. The reason is `forgotten` if the end is no longer
-   * remembered.
+   * The result of a retried acquire or a cancel if the lock request has already ended. `granted` is
+   * true if the request ever held the lock. `reason` is `forgotten` if the state no longer
+   * remembers how the request ended.
    */
   entryEnded: { key: shape.text, reason, granted: shape.flag },
   /** `position` is the position that the request had in the queue. */
@@ -151,7 +152,7 @@ export const LOCK_RESULTS = {
   proclaimed: { key: shape.text, token: shape.count, revision: shape.count },
   lockConfigured: { name: shape.text, rule: ruleView },
   annotated: {},
-  /** Keys of the holders that were asked. */
+  /** The keys of the holders that were asked to release the lock. */
   yieldAsked: { keys: shape.list(shape.text) },
   broken: {
     broken: shape.flag,

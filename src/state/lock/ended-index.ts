@@ -1,8 +1,9 @@
 /**
- * Finds ended requests by name and token. Requests are added and forgotten in the same order, so
- * they are stored in a ring buffer, and requests with the same hash form a chain of sequence
- * numbers. A number below `#oldest` has left the ring and terminates its chain, so forgetting a
- * request costs nothing. A map keyed by the requests' keys made a release twice as slow.
+ * Finds ended requests by name and token. Requests are forgotten in the order in which they were
+ * added, so they are stored in a ring buffer. Requests with the same hash form a chain that is
+ * linked by sequence numbers. A sequence number below `#oldest` refers to a forgotten request and
+ * terminates the chain, so forgetting a request does not have to update any chain. A map indexed by
+ * request key made a release twice as slow.
  */
 import { assert } from "../../base/assert.js";
 import type { EndedRequest } from "./ended.js";
@@ -10,15 +11,16 @@ import type { EndedRequest } from "./ended.js";
 const FIRST_CAPACITY = 64;
 
 export class EndedIndex {
-  /** A power of two, at least the number of requests remembered. */
+  /** The size of the ring. It is a power of two and at least the number of remembered requests. */
   #capacity = FIRST_CAPACITY;
   /** The requests, indexed by sequence number modulo the capacity. */
   #ring = emptyRing(FIRST_CAPACITY);
-  /** The number of the newest request with this hash of its token. */
+  /** For each token hash, the sequence number of the newest request with that hash. */
   #newest = new Float64Array(FIRST_CAPACITY);
-  /** The number of the next older request in the same chain. */
+  /** For each request, the sequence number of the next older request in the same chain. */
   #older = new Float64Array(FIRST_CAPACITY);
-  // Sequence numbers start at 1, so that the 0 of an empty chain is below `#oldest`.
+  // The sequence number of the oldest remembered request. Numbers start at 1, so that 0, which
+  // marks an empty chain, is always below `#oldest`.
   #oldest = 1;
   #next = 1;
 
@@ -39,7 +41,7 @@ export class EndedIndex {
     this.#oldest++;
   }
 
-  /** The newest request of this name and token. */
+  /** Returns the newest request with this name and token. */
   get(name: string, token: number): EndedRequest | undefined {
     const mask = this.#capacity - 1;
     let number = this.#newest[token & mask] as number;

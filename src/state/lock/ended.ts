@@ -1,6 +1,7 @@
 /**
- * Remembers for a limited time how a limited number of requests left their queues. A late release,
- * a retried acquire and `lock.inspect` use this to report what happened to a grant.
+ * Remembers how requests left their queues. Only a limited number of requests are remembered, for a
+ * limited time. A late release, a retried acquire and `lock.inspect` use these records to report
+ * what happened to a grant.
  */
 import type { EndReason } from "../command/result.js";
 import type { LockMode } from "../kv/record.js";
@@ -36,7 +37,10 @@ export interface EndedRequestFields extends EndedExtra {
   readonly reason: EndReason;
   /** False if the request was never granted. */
   readonly held: boolean;
-  /** When the request was granted, or else when it was queued. The wall time is not stored. */
+  /**
+   * When the request was granted or, if it was never granted, when it was queued. The wall time is
+   * not stored.
+   */
   readonly since: Timestamp;
   readonly ended: Timestamp;
 }
@@ -52,7 +56,10 @@ export class EndedRequest implements EndedRequestFields {
   readonly since: Timestamp;
   readonly ended: Timestamp;
   readonly #extra: EndedExtra;
-  /** The queue that lists or listed this request as recent. It is an index, not state. */
+  /**
+   * The queue whose list of recent grants contains, or once contained, this request. The field is
+   * an index and not part of the replicated state.
+   */
   queue: LockQueue | null = null;
 
   constructor(fields: EndedRequestFields) {
@@ -108,15 +115,18 @@ export class EndedRequest implements EndedRequestFields {
 
 export class EndedRequests {
   readonly #queue = new SnapshotQueue<EndedRequest>();
-  /** All requests by name and token, which also finds a sequenced key. */
+  /**
+   * All ended requests, by name and token. This index is also used to find a request by its
+   * sequenced key.
+   */
   readonly #byToken = new EndedIndex();
   /** The requests whose key is not sequenced, by key. */
   readonly #byOtherKey = new Map<string, EndedRequest>();
   /** Requeued requests by their original key. */
   readonly #byFirstKey = new Map<string, EndedRequest>();
   /**
-   * The greatest token that was forgotten. For tokens up to it, "never" and "forgotten" cannot be
-   * distinguished.
+   * The highest token of any forgotten request. For tokens up to this value, the state cannot tell
+   * whether a grant never existed or was forgotten.
    */
   forgottenToken = 0;
 
@@ -164,7 +174,10 @@ export class EndedRequests {
   }
 }
 
-/** Any other request key ends in a lease id, which is shorter than a sequence number. */
+/**
+ * Whether the request has a sequenced key. Any other request key ends in a lease id, which is
+ * shorter than a sequence number.
+ */
 function hasSequencedKey(ended: EndedRequest): boolean {
   return ended.key.length === ended.name.length + 1 + DIGITS;
 }

@@ -27,7 +27,10 @@ interface Entering {
   /** Whether all requests are granted as soon as they are created. */
   readonly isFree: boolean;
   readonly options: LockRequestOptions;
-  /** The number of bytes that must be free in addition to what is written now. */
+  /**
+   * The number of bytes that must be free in the state, in addition to the size of the new
+   * requests.
+   */
   readonly reserved?: number;
 }
 
@@ -42,7 +45,8 @@ export function enter(
   const keys = names.map(name => state.keys.of(name, state.revision + 1));
   const made = typeof lease === "string" ? null : newLease(state, lease, keys[0] ?? "", asked);
   const maxHoldMs = isFree && state.lockSettings.size > 0 ? shortestHold(state, names) : 0;
-  // Only the first request stores all keys. Storing them in each would take O(n²) memory.
+  // Only the first request stores all keys. Storing all keys in every request would take O(n²)
+  // memory.
   const first = keys.length === 1 ? NO_GROUP : keys.slice(0, 1);
   const records = keys.map((key, sub) => {
     const group = sub === 0 && keys.length > 1 ? keys : first;
@@ -60,7 +64,7 @@ export function enter(
   assert(leading !== undefined, "a request has a name");
   const result = presentOf(state, leading, requestOf(leading));
   if (result.kind === "granted") {
-    // Report one grant for each queue, in order. The first is the command's result.
+    // Report one grant for each queue, in order. The first grant is also the command's result.
     state.applying.out.granted(result.grant);
     for (let i = 1; i < records.length; i++) {
       const record = records[i] as KvRecord;
@@ -79,7 +83,7 @@ interface Request {
   readonly maxHoldMs: number;
 }
 
-/** The record of a new request, for the next revision. */
+/** Builds the record of a new request, which will be written at the next revision. */
 function newRequest(
   state: ReplicatedState,
   asked: Asked,
@@ -96,7 +100,8 @@ function newRequest(
     owner: owner === "" ? (state.leases.get(id)?.owner ?? "") : owner,
     labels: labels ?? state.leases.get(id)?.shownLabels ?? null,
     actor,
-    // Removing the first request ends its lease, and with it the rest of the multi-lock.
+    // Only the first request owns a private lease. Removing that request ends the lease, which
+    // removes the rest of the multi-lock.
     ownsLease: typeof lease !== "string" && sub === 0,
     entered: now,
     grantRevision: isFree ? revision : 0,

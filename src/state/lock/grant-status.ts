@@ -23,7 +23,7 @@ const HOLDERS_SHOWN_BYTES = 32_768;
 /** The fixed size that each request adds to a response, apart from its strings. */
 const ENTRY_BYTES = 96;
 
-/** The last segment of a request that is named by its lease. */
+/** Matches the last segment of a request key that ends in its lease id. */
 const LEASE_ID = /^[1-9a-f][0-9a-f]{0,15}$/;
 
 export type GrantLookup =
@@ -34,13 +34,13 @@ export type GrantLookup =
       readonly reason: EndReason | "waiting" | "never" | "ambiguous";
       /** The token of the current holder. */
       readonly currentToken: number | undefined;
-      /** The request, while it waits. */
+      /** The request's record if the request is still waiting, otherwise null. */
       readonly waiting: KvRecord | null;
-      /** How it ended, while that is remembered. */
+      /** How the request ended, or null if that is not remembered. */
       readonly ended: EndedRequest | null;
     };
 
-/** The refusal when a command names a grant that is not held. */
+/** Returns the refusal for a command that refers to a grant that is not held. */
 export function notHeld(
   reason: string,
   currentToken: number | undefined,
@@ -86,14 +86,20 @@ export function grantStatus(state: ReadonlyState, grant: GrantRef): GrantLookup 
   return { held: null, reason, currentToken, waiting: null, ended };
 }
 
-/** A reader's create revision may be the shared token of other readers that still hold the lock. */
+/**
+ * Whether the grant's token is ambiguous. The create revision of a reader that has left may still
+ * be the shared token of other readers that hold the lock.
+ */
 function isAmbiguous(state: ReadonlyState, grant: GrantRef, ended: EndedRequest | null): boolean {
   if ("key" in grant) return false;
   if (ended !== null) return ended.isShared;
   return recordOf(state, grant)?.request?.mode === "shared";
 }
 
-/** Returns the first request of a queue if it is active. It is normally the holder. */
+/**
+ * Returns the first request of a queue if that request is active. The first request is normally the
+ * holder.
+ */
 export function headRecord(state: ReadonlyState, name: string): ActiveRequest | undefined {
   const key = state.lockQueues.get(name)?.keyAt(0);
   const record = key === undefined ? undefined : state.kv.get(key);
@@ -117,8 +123,8 @@ function endedOf(state: ReadonlyState, grant: GrantRef): EndedRequest | undefine
 }
 
 /**
- * Explains a request that is neither active nor remembered. Returns `forgotten` if a request with
- * that token may have been forgotten, and `never` otherwise.
+ * Returns the reason to report for a request that is neither active nor remembered. The reason is
+ * `forgotten` if a request with that token may have been forgotten, and `never` otherwise.
  */
 function absentReason(state: ReadonlyState, grant: GrantRef): "forgotten" | "never" {
   const { forgottenToken } = state.endedRequests;
@@ -139,9 +145,9 @@ export function lockNameOf(key: string): string {
 }
 
 /**
- * Resolves any key that a request ever had to its current key or, if the request has ended, to a
- * key under which its end is remembered. The original key works no matter how often the request was
- * requeued.
+ * Given any key that a request has ever had, returns the request's current key. If the request has
+ * ended, returns a key under which the ended request is remembered. The original key works no
+ * matter how often the request was requeued.
  */
 export function currentKey(state: ReadonlyState, key: string): string {
   const present = state.movedKey(key);
@@ -179,8 +185,8 @@ export function presentOf(
 }
 
 /**
- * Returns the position of a waiting request, where 1 is next. For a multi-lock, this is the highest
- * of its positions.
+ * Returns the position of a waiting request, where 1 is next. For a multi-lock, returns the highest
+ * of its positions in all its queues.
  */
 export function positionOf(state: ReadonlyState, record: KvRecord, request: LockRequest): number {
   const { extra, name } = request;
@@ -188,7 +194,10 @@ export function positionOf(state: ReadonlyState, record: KvRecord, request: Lock
   return deepestPosition(state, record, request).position;
 }
 
-/** Like `positionOf`, but also names the lock. Ties go to a lock that is currently held. */
+/**
+ * Like `positionOf`, but also returns the name of the lock. If several locks have the same
+ * position, a lock that is currently held is preferred.
+ */
 export function deepestPosition(
   state: ReadonlyState,
   record: KvRecord,

@@ -81,8 +81,9 @@ export function applyRelease(
 }
 
 /**
- * Plans the handover to a chosen successor. If the holder names a successor that cannot be next,
- * the release is rejected. If a yield request named it, the first waiter is granted instead.
+ * Plans the handover to a chosen successor. If the holder chose a successor that cannot be granted
+ * next, the release is rejected. If a yield request chose such a successor, the release succeeds
+ * and the first waiter is granted instead.
  */
 function successor(
   state: ReplicatedState,
@@ -90,8 +91,8 @@ function successor(
   to: string,
 ): RequeuePlan | Refusal | null {
   if (to !== "") return planRequeue(state, record, to);
-  // Usually nobody asked. A yield request is stored in every part of a multi-lock, so checking one
-  // part is enough.
+  // Usually there is no yield request. A yield request is stored in every part of a multi-lock, so
+  // checking one part is enough.
   if (record.request.extra.asked === null) return null;
   for (const part of requestsOf(state, record)) {
     const wanted = part.request.extra.asked?.to ?? "";
@@ -141,7 +142,8 @@ export function applyProclaim(
 }
 
 /**
- * Returns the first request if it is on this lease, otherwise a reference that matches no grant.
+ * Returns a reference to the queue's first request if that request uses this lease. Otherwise
+ * returns a reference that matches no grant.
  */
 function headOfLease(
   state: ReplicatedState,

@@ -1,8 +1,8 @@
 /**
  * A lock queue contains the requests directly below a name, in order of (create revision, sub,
- * key). It is an index over the records, which the snapshot loader rebuilds, and it finds ranks and
- * positions in O(log n). Most queues have at most one request and need no tree. `admit.ts` decides
- * which requests are granted.
+ * key). The queue is an index over the records, and the snapshot loader rebuilds it. It finds ranks
+ * and positions in O(log n). Most queues have at most one request and need no tree. `admit.ts`
+ * decides which requests are granted.
  */
 import { assert } from "../../base/assert.js";
 import { CountedTree } from "../../base/counted-tree.js";
@@ -10,7 +10,7 @@ import type { KvRecord } from "../kv/record.js";
 import type { EndedRequest } from "./ended.js";
 import type { QueuedRequest } from "./wait-graph.js";
 
-/** A request's position. */
+/** The sort key that determines a request's position in its queue. */
 export class QueuePosition {
   readonly revision: number;
   readonly sub: number;
@@ -35,7 +35,8 @@ export function queuePositionOf(record: KvRecord): QueuePosition {
 
 export class LockQueue {
   readonly name: string;
-  // The position of the only request while there is no tree. The key is "" if the queue is empty.
+  // The position of the queue's only request, used while the queue has no tree. The key is "" if
+  // the queue is empty.
   #onlyKey = "";
   #onlyRevision = 0;
   #onlySub = 0;
@@ -50,7 +51,10 @@ export class LockQueue {
   granted = 0;
   /** The number of requests in mode `shared` or `permit`. */
   #sharing = 0;
-  /** A ring buffer of the grants that ended last. It is either full or starts at index 0. */
+  /**
+   * A ring buffer of the most recently ended grants. Until the buffer is full, the oldest grant is
+   * at index 0.
+   */
   readonly #recent: EndedRequest[] = [];
   #oldest = 0;
   /** Whether the queue has changed and must be checked for grants when the command finishes. */
@@ -71,7 +75,10 @@ export class LockQueue {
     return [...ring.slice(this.#oldest), ...ring.slice(0, this.#oldest)].reverse();
   }
 
-  /** Remembers an ended grant. It replaces the oldest if there are already `maximum`. */
+  /**
+   * Remembers an ended grant. If `maximum` grants are already remembered, the new grant replaces
+   * the oldest grant.
+   */
   show(ended: EndedRequest, maximum: number): void {
     const ring = this.#recent;
     if (maximum < 1) return;
@@ -86,8 +93,8 @@ export class LockQueue {
   }
 
   /**
-   * Forgets `ended`, which is the oldest ended request of all queues. Returns true if this queue
-   * still listed it.
+   * Forgets `ended`, which must be the oldest ended request across all queues. Returns true if this
+   * queue still listed the request.
    */
   hide(ended: EndedRequest): boolean {
     const ring = this.#recent;
@@ -108,13 +115,16 @@ export class LockQueue {
     return this.#onlyKey === "" ? 0 : 1;
   }
 
-  /** The key of the request at `position`, 0 being the head. */
+  /** Returns the key of the request at `position`. The first request has position 0. */
   keyAt(position: number): string | undefined {
     if (this.#tree !== null) return this.#tree.keyAt(position)?.key;
     return position === 0 && this.#onlyKey !== "" ? this.#onlyKey : undefined;
   }
 
-  /** Counts the requests created at or before this revision, which are at the front. */
+  /**
+   * Counts the requests that were created at or before this revision. These requests are at the
+   * front of the queue.
+   */
   createdUpTo(revision: number): number {
     if (this.#tree !== null) return this.#tree.rank(new QueuePosition(revision + 1, 0, ""));
     return this.#onlyKey !== "" && this.#onlyRevision <= revision ? 1 : 0;
@@ -148,8 +158,8 @@ export class LockQueue {
   }
 
   /**
-   * Counts how many of the first `rank` requests block a reader behind them. These are all requests
-   * up to and including the last one that is not a reader.
+   * Counts how many of the first `rank` requests would block a reader that is queued behind them.
+   * The reader is blocked by all requests up to and including the last non-reader.
    */
   readersWaitBehind(rank: number): number {
     const readers = this.#readers;
@@ -189,7 +199,10 @@ export class LockQueue {
     );
   }
 
-  /** Returns the queue's requests in the wait-for graph whose index is in [from, to). */
+  /**
+   * Of this queue's requests that are in the wait-for graph, returns the requests at indexes [from,
+   * to).
+   */
   queuedRequests(from: number, to: number): QueuedRequest[] {
     const found: QueuedRequest[] = [];
     if (this.#queuedRequests === null || from >= to) return found;

@@ -1,4 +1,7 @@
-/** All lock queues, by name and in order of name. Drops a queue when it is no longer needed. */
+/**
+ * Stores all lock queues, and supports lookups by name and scans in order of name. A queue is
+ * dropped when it is no longer needed.
+ */
 import { KeyMap } from "../kv/key-map.js";
 import type { KvRecord } from "../kv/record.js";
 import type { EndedRequest } from "./ended.js";
@@ -7,7 +10,7 @@ import { LockQueue } from "./lock-queue.js";
 export class LockQueues {
   readonly #byName = new Map<string, LockQueue>();
   readonly #inOrder = new KeyMap<LockQueue>();
-  /** The result of the last lookup, because a command looks up its queue several times. */
+  /** Caches the result of the last lookup, because a command looks up its queue several times. */
   #last: LockQueue | null = null;
   #requests = 0;
   #occupied = 0;
@@ -17,7 +20,7 @@ export class LockQueues {
     return this.#requests;
   }
 
-  /** The number of non-empty queues. Empty queues are kept only for their recent grants. */
+  /** The number of non-empty queues. An empty queue is kept only to remember its recent grants. */
   get occupied(): number {
     return this.#occupied;
   }

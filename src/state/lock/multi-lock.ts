@@ -26,8 +26,8 @@ export function requestsOf(state: ReadonlyState, record: ActiveRequest): readonl
 }
 
 /**
- * Updates the metadata of all requests of these grants, or of none if the state has no room.
- * `isNamed` is true for the request that the client named.
+ * Updates the metadata of all requests that belong to these grants. If the state has no room for
+ * the change, no request is updated. `isNamed` is true for the request that the client specified.
  */
 export function updateAll(
   state: ReplicatedState,

@@ -15,8 +15,8 @@ export interface LockFacts {
 }
 
 /**
- * Visits up to `limit` queues after `after`, including empty queues that remember recent grants.
- * Returns the last name if there may be more queues.
+ * Visits up to `limit` queues whose names follow `after`, including empty queues that remember
+ * recent grants. If there may be more queues, returns the name of the last queue that was visited.
  */
 export function scanLocks(
   state: ReadonlyState,
@@ -59,7 +59,7 @@ function factsOf(state: ReadonlyState, name: string, queue: LockQueue | undefine
 /** The number of remembered grants that is needed to estimate the usual hold time. */
 const MIN_SAMPLES = 3;
 
-/** Returns the longest hold time among recent grants, or null if too few are remembered. */
+/** Returns the longest hold time among recent grants, or null if too few grants are remembered. */
 export function usualHoldMs(state: ReadonlyState, name: string): number | null {
   const held = (state.lockQueues.get(name)?.recent() ?? []).filter(one => one.held);
   if (held.length < MIN_SAMPLES) return null;

@@ -1,4 +1,7 @@
-/** Reads of lock queues. Each takes O(log n) time plus the size of its response. */
+/**
+ * Functions that read lock queues. Each read takes O(log n) time, plus time proportional to the
+ * size of its response.
+ */
 
 import { prefixEnd } from "../../base/byte-string.js";
 import { ByteBudget } from "../byte-budget.js";
@@ -33,8 +36,9 @@ export type GrantStatus =
   | {
       readonly held: false;
       /**
-       * `waiting` means that the request is still queued, `never` that no such grant existed, and
-       * `ambiguous` that the grant was named by a token that several readers may share.
+       * Why the grant is not held. `waiting` means that the request is still queued. `never` means
+       * that no such grant existed. `ambiguous` means that the grant was identified by a token that
+       * several readers may share.
        */
       readonly reason: EndReason | "waiting" | "never" | "ambiguous";
       /** The token of the current holder, if there is one. */
@@ -52,7 +56,7 @@ export interface PastEntry {
   readonly reason: EndReason;
   /** False if the request was never granted. */
   readonly held: boolean;
-  /** When the request was granted, or else when it was queued. */
+  /** When the request was granted or, if it was never granted, when it was queued. */
   readonly sinceMs: number;
   readonly endedMs: number;
   readonly endedWallMs: number;
@@ -96,7 +100,10 @@ const MAX_IGNORED = 32;
 const QUEUE_BYTES = 128;
 const PAST_BYTES = 96;
 const KEY_BYTES = 4;
-/** The number of keys that are examined in each range that may contain stray keys. */
+/**
+ * The number of keys that are examined in each range when searching for keys that are not lock
+ * requests.
+ */
 const MAX_SEARCHED = 256;
 
 export function checkGrant(state: ReadonlyState, grant: GrantRef): GrantStatus {
@@ -115,7 +122,10 @@ export function checkGrant(state: ReadonlyState, grant: GrantRef): GrantStatus {
   return { held: true, name: request.name, request: requestViewOf(held, request), ttlMs };
 }
 
-/** Fills the response with holders, then waiters, ended requests and stray keys, while they fit. */
+/**
+ * Describes one lock. The response is filled in this order until it is full: holders, waiters,
+ * ended requests, and keys that are not lock requests.
+ */
 export function inspectLock(state: ReadonlyState, name: string, maxWaiters: number): LockQueueView {
   const queue = state.lockQueues.get(name);
   const size = queue?.size ?? 0;
@@ -133,7 +143,10 @@ export function inspectLock(state: ReadonlyState, name: string, maxWaiters: numb
   };
 }
 
-/** Maps the leases of the first `limit` requests to their first position, in queue order. */
+/**
+ * Maps each lease that is used by the first `limit` requests to the position of that lease's first
+ * request. The map is in queue order.
+ */
 export function leasesInQueue(
   state: ReadonlyState,
   name: string,
@@ -170,8 +183,9 @@ function pastRequest(ended: EndedRequest): PastEntry {
 }
 
 /**
- * Finds keys directly below the name that are not lock requests. Sequenced keys start with four
- * zeros, so the search samples the ranges before, among and after those keys.
+ * Finds keys directly below the name that are not lock requests. The last segment of a sequenced
+ * key starts with four zeros, so the search samples three ranges: before, among and after the
+ * sequenced keys.
  */
 function strays(state: ReadonlyState, name: string): string[] {
   const found: string[] = [];
@@ -247,7 +261,10 @@ function holdsIn(state: ReadonlyState, name: string, owner: string): boolean {
   return false;
 }
 
-/** Returns 0 for a holder, 1 for the next waiter and so on, or undefined if it is not queued. */
+/**
+ * Returns 0 for a holder, 1 for the next waiter, and so on. Returns undefined if the request is not
+ * queued.
+ */
 export function requestPosition(state: ReadonlyState, key: string): number | undefined {
   const record = state.kv.get(state.movedKey(key));
   if (!isActiveRequest(record)) return undefined;
@@ -262,7 +279,7 @@ export function firstHolder(state: ReadonlyState, name: string): LockRequestView
 }
 
 /**
- * Returns the first holder of the lock for which a request waits. For a multi-lock, it uses the
+ * Returns the first holder of the lock that a request is waiting for. For a multi-lock, uses the
  * queue in which the request is furthest back.
  */
 export function holderBefore(state: ReadonlyState, key: string): LockRequestView | undefined {

@@ -1,4 +1,6 @@
-/** The snapshot encoding of a live lock request, which is stored as part of its key. */
+/**
+ * The snapshot encoding of a live lock request. A request is stored as part of its key's record.
+ */
 
 import type { Reader, Writer } from "../../base/codec.js";
 import {

@@ -1,15 +1,17 @@
 /**
  * Hands a lock over to a chosen waiter, ahead of the other waiters.
  *
- * A queue is ordered by create revision, and so are fencing tokens. The waiters ahead cannot simply
- * be skipped, because a later grant to one of them would have a lower token than the grant before
- * it. Instead they are requeued at the end, in order, each with a new key and token. For example, 5
- * holds the lock, 6, 7 and 8 wait, and 5 hands over to 8. Then 6 and 7 become 9 and 10, and the
- * lock is granted to 8, 9 and 10.
+ * A queue is ordered by create revision, and so are fencing tokens. The waiters ahead of the chosen
+ * waiter cannot simply be skipped, because a later grant to a skipped waiter would have a lower
+ * token than the grant before it. Instead they are requeued at the end, in order, each with a new
+ * key and token. For example, request 5 holds the lock and hands it over to request 8, while
+ * requests 6, 7 and 8 are waiting. Requests 6 and 7 then become 9 and 10, and the lock is granted
+ * in the order 8, 9, 10.
  *
- * The release is rejected if a request cannot be requeued. A waiter that is in several queues might
- * complete a deadlock at the end of this queue. A plain key cannot move, because its client (etcd's
- * lock recipe) identifies its position by its create revision.
+ * The release is rejected if a request cannot be requeued. A waiter that is in several queues
+ * cannot be requeued, because moving it to the end of this queue might cause a deadlock. A plain
+ * key cannot be requeued either, because its client (etcd's lock recipe) identifies its position by
+ * its create revision.
  */
 import { assert } from "../../base/assert.js";
 import { type Refusal, refuse } from "../command/result.js";
@@ -25,15 +27,15 @@ import { WORK } from "../work.js";
 import { currentKey } from "./grant-status.js";
 import { waiterOf } from "./wait-graph.js";
 
-/** A successor that can be granted next. */
+/** A validated plan for granting the lock to a chosen successor next. */
 export interface RequeuePlan {
   /** The keys of the requests to requeue, in order. */
   readonly ahead: readonly string[];
 }
 
 /**
- * Plans to grant the request `to` directly after `leaver`. It must be waiting in the same queue,
- * and all waiters ahead of it must be movable.
+ * Plans to grant the request `to` directly after `leaver`. The request `to` must be waiting in the
+ * same queue, and it must be possible to requeue all waiters ahead of it.
  */
 export function planRequeue(
   state: ReplicatedState,

@@ -1,7 +1,8 @@
 /**
- * The settings of a lock: the number of permits, the maximum hold time and the lock delay. Whether
- * a queue is a lock or a semaphore otherwise follows from its requests. Configured settings are
- * stored separately from the queue and outlive it.
+ * The settings of a lock: the number of permits, the maximum hold time and the lock delay. If no
+ * number of permits is configured, the requests in a queue determine whether it is a lock or a
+ * semaphore. Configured settings are stored separately from the queue, and remain after the queue
+ * is dropped.
  */
 import { type Refusal, refuse } from "../command/result.js";
 import type { LockMode, LockRequest } from "../kv/record.js";
@@ -14,9 +15,12 @@ export interface LockSettings {
   readonly name: string;
   /** The number of concurrent holders, or 0 if it is not configured. */
   readonly permits: number;
-  /** The number of permits before it was configured. Clients may still send this number. */
+  /**
+   * The number of permits that applied before `permits` was configured. Clients may still send this
+   * number.
+   */
   readonly declared: number;
-  /** How long nothing is granted after a holder's lease has expired. */
+  /** How long the lock is not granted to anyone after a holder's lease has expired. */
   readonly lockDelayMs: number;
   /** The maximum time for which a grant may be held, or 0 for no limit. */
   readonly maxHoldMs: number;
@@ -29,7 +33,10 @@ export function settingsBytes(rule: LockSettings): number {
   return RULE_BYTES + rule.name.length;
 }
 
-/** Returns a semaphore's number of permits, or 0 for a lock or an undetermined queue. */
+/**
+ * Returns a semaphore's number of permits. Returns 0 for a lock, and for an empty queue that has no
+ * configured number of permits.
+ */
 export function permitsOf(state: ReadonlyState, queue: LockQueue): number {
   const configured = state.settingsOf(queue.name)?.permits ?? 0;
   if (configured > 0) return configured;

@@ -52,9 +52,12 @@ export const lockRequestView = shape.record({
   labels: shape.optional(shape.labels),
   actor: shape.optional(shape.text),
   value: shape.text,
-  /** The cluster time at which the request was granted, or else at which it was queued. */
+  /**
+   * The cluster time at which the request was granted or, if it is still waiting, at which it was
+   * queued.
+   */
   sinceMs: shape.count,
-  /** The same moment on the leader's wall clock, in milliseconds since 1970. */
+  /** The same moment as `sinceMs` on the leader's wall clock, in milliseconds since 1970. */
   sinceWallMs: shape.count,
   /** Whether the lease belongs to this request and ends with it. */
   privateLease: shape.flag,
@@ -66,8 +69,8 @@ export const lockRequestView = shape.record({
   /** Set if the holder has been asked to release. */
   asked: shape.optional(askedView),
   /**
-   * Set if the request's lease has expired. The request stays in the queue until this cluster time,
-   * when the lock delay ends, so that nothing else is granted earlier.
+   * The cluster time at which the lock delay ends. Set only if the request's lease has expired. The
+   * request stays in the queue until then, so that no other request is granted earlier.
    */
   shutUntilMs: shape.optional(shape.count),
   /** The cluster time at which the grant ends, even if its lease is still live. */

@@ -3,11 +3,12 @@
  * thread, identified by lease and actor name, or a multi-lock request. The edges follow from the
  * queues, because a waiter waits for the requests ahead of it.
  *
- * A waiter can be part of a deadlock only if it has at least two requests and one of them is
- * waiting, so that it holds or blocks one lock while it waits for another. For example, a thread
- * that holds `a` and waits for `b` is in the graph. A thread that only waits for `b` is not,
- * because it blocks no other lock. Only the requests of waiters in the graph are registered with
- * their queues (`addEdge`), and their number is limited by `maxEntangledEntries`.
+ * To be part of a deadlock, a waiter must hold or block one lock while it waits for another lock.
+ * It must therefore have at least two requests, at least one of which is waiting. For example, a
+ * thread that holds `a` and waits for `b` is in the graph. A thread that only waits for `b` is not
+ * in the graph, because it blocks no other lock. Only the requests of waiters in the graph are
+ * registered with their queues (`addEdge`). `maxEntangledEntries` limits the number of these
+ * requests.
  *
  * The graph is an index that the snapshot loader rebuilds, so it must depend only on which requests
  * exist and not on the order in which they were added.
@@ -21,7 +22,7 @@ import {
   queuePositionOf,
 } from "./lock-queue.js";
 
-/** A request of a waiter that may be in several queues. */
+/** One lock request of a thread or multi-lock, which may also have requests in other queues. */
 export interface QueuedRequest {
   /** The id of the thread or multi-lock. */
   readonly id: string;
@@ -41,8 +42,8 @@ interface Waiter {
 const NOBODY: readonly QueuedRequest[] = [];
 
 /**
- * Returns the id of the request's waiter. It is "" for a single lock without an actor, which cannot
- * be part of a deadlock.
+ * Returns the id of the thread or multi-lock that owns the request. Returns "" for a request for a
+ * single lock without an actor, because such a request cannot be part of a deadlock.
  */
 export function waiterOf({ lease, request }: KvRecord): string {
   if (request === null) return "";

@@ -45,7 +45,10 @@ export function applyYield(
   return { kind: "yieldAsked", keys: asked.map(({ key }) => key) };
 }
 
-/** Reports how long the holder has to release, capped by the grant's own deadline. */
+/**
+ * Reports how much time the holder has left to release the lock. The time is capped by the grant's
+ * own deadline.
+ */
 function reportYield(
   state: ReplicatedState,
   { key, lease, request }: ActiveRequest,
@@ -76,7 +79,7 @@ export function giveNotice(
   reportYield(state, record, by, why, untilMs);
 }
 
-/** Withdraws the notice from `giveNotice`, because the grant is kept after all. */
+/** Withdraws the notice that `giveNotice` stored, because the grant is no longer going to end. */
 export function forgetNotice(state: ReplicatedState, record: ActiveRequest, by: string): void {
   if (record.request.extra.asked?.by !== by) return;
   updateAll(state, [record], extra => compactExtra({ ...extra, asked: null }));
@@ -123,10 +126,10 @@ function checkSaid(state: ReplicatedState, by: string, why: string): Refusal | n
 }
 
 /**
- * Ends a grant, either immediately or after `afterMs` if the holder has not released by then. It
- * can also cut a lock delay short. Who broke the lock and why is remembered. The former holder may
- * still be working; resources that check fencing tokens reject it once they have seen the next
- * token.
+ * Ends a grant, either immediately or after `afterMs` if the holder has not released the lock by
+ * then. A break can also end a lock delay early. The state records who broke the lock and why. The
+ * former holder may still be working, but a resource that checks fencing tokens rejects that holder
+ * once it has seen the next token.
  */
 export function applyBreak(
   state: ReplicatedState,
@@ -140,7 +143,8 @@ export function applyBreak(
   if (found.held !== null && afterMs > 0 && isActiveRequest(found.held)) {
     return scheduleBreak(state, found.held, afterMs, { by, why });
   }
-  // Readers share one token. One of them may be in its lock delay while others hold.
+  // Readers share one token. One reader may be in its lock delay while other readers still hold the
+  // lock.
   const holding = "name" in grant ? (state.lockQueues.get(grant.name)?.granted ?? 0) : 1;
   if (found.held === null && found.reason === "ambiguous" && holding > 1) {
     return refuse("AMBIGUOUS_GRANT", named(grant));
@@ -161,7 +165,10 @@ export function applyBreak(
   return { kind: "broken", broken: false, ended: { reason } };
 }
 
-/** If a break is already pending, the earlier deadline wins and its requester is remembered. */
+/**
+ * Schedules a break. If a break is already pending, the earlier deadline is kept, together with the
+ * name of the client that requested it.
+ */
 function scheduleBreak(
   state: ReplicatedState,
   record: ActiveRequest,

@@ -33,11 +33,17 @@ export const SLOT = {
     struct({
       flags,
       onAbandon: either(2, "reclaim", "close"),
-      /** Also claims a closed run, unless it is `done`. The previous outcome is discarded. */
+      /**
+       * Allows the claim even if the run is closed, unless its outcome is `done`. The previous
+       * outcome is discarded.
+       */
       retry: option(8, 3),
       job: byteString,
       slot: count,
-      /** Rejects the claim if the wall clock is more than this far past the slot. */
+      /**
+       * Rejects the claim if the wall clock is more than this many milliseconds past the run's
+       * scheduled time.
+       */
       lateMs: flagged(4, count),
       owner: byteStringOrNone,
       labels,
@@ -63,7 +69,7 @@ export const SLOT = {
     }),
     { dedupReserve: true, permission: onGrant(NEED.write), work: grantWork },
   ),
-  /** Discards a job and its closed runs, which can then be claimed again. */
+  /** Discards a job and the records of its closed runs. Those runs can then be claimed again. */
   "slot.forget": command(30, 3, struct({ job: byteString }), {
     dedupReserve: true,
     permission: ({ job }, permissions) => permissions.name(NEED.write, job),

@@ -10,11 +10,14 @@ export interface SlotRun {
   readonly state: "running" | "done" | "failed" | "abandoned";
   /** The note that was given with the outcome, or "". */
   readonly note: string;
-  /** The progress that its holder has reported. */
+  /** The progress that the run's holder has reported. */
   readonly progress: string;
   readonly token: number;
   readonly owner: string;
-  /** How long the run was claimed, or has been so far. It is absent if that is unknown. */
+  /**
+   * How long the claim on the run was held, or has been held so far. Absent if the duration is
+   * unknown.
+   */
   readonly heldMs?: number;
   /** When the run ended, on the leader's wall clock. */
   readonly endedWallMs?: number;
@@ -37,7 +40,7 @@ export interface SlotRunList {
   /** The runs, highest slot first. */
   readonly runs: readonly SlotRun[];
   readonly more: boolean;
-  /** All runs with lower slots are closed and no longer remembered. */
+  /** All runs whose slot is below this value are closed and no longer remembered. */
   readonly floor: number;
 }
 
@@ -94,7 +97,10 @@ function closedRun(state: ReadonlyState, closed: ClosedSlot): SlotRun {
   return { slot, state: outcome, note, progress: "", token, owner, endedWallMs, ...held };
 }
 
-/** Before format 3 the duration was not stored, so this looks it up in the ended requests. */
+/**
+ * Before format 3, a run's duration was not stored, so this function looks up the duration in the
+ * ended lock requests.
+ */
 function heldBefore(state: ReadonlyState, { job, slot, token }: ClosedSlot): { heldMs?: number } {
   const ended = state.endedRequests.byToken(Slots.queueOf(job, slot), token);
   return ended === undefined ? {} : { heldMs: Math.max(0, ended.endedMs - ended.sinceMs) };

@@ -1,7 +1,7 @@
 /**
- * Applies the commands of scheduled runs. A claim is the only request in a lock queue of its own,
- * so it has a lease and a fencing token and is shown like any other grant. In addition, its outcome
- * is remembered.
+ * Applies the commands of scheduled runs. A claim on a run is a lock request, and is the only
+ * request in its lock queue. A claim therefore has a lease and a fencing token, and is shown like
+ * any other grant. In addition, the run's outcome is remembered.
  */
 import type { CommandOf, GrantRef } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";

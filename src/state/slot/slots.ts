@@ -1,7 +1,7 @@
 /**
- * The closed runs of jobs and their outcomes. Each job keeps its latest runs and a floor below
- * which every run counts as closed. A run that is currently claimed is a lock request instead (see
- * `lock/`).
+ * Stores the closed runs of jobs and their outcomes. Each job keeps its latest runs and a floor,
+ * which is the slot below which every run counts as closed. A run that is currently claimed is
+ * stored as a lock request instead (see `lock/`).
  */
 import { KeyMap } from "../kv/key-map.js";
 import { twentyDigits } from "../kv/sequence.js";
@@ -20,7 +20,7 @@ export interface ClosedSlot {
   readonly slot: number;
   readonly outcome: SlotOutcome;
   readonly note: string;
-  /** The fencing token of its claim. */
+  /** The fencing token of the run's claim. */
   readonly token: number;
   readonly owner: string;
   /** When the run ended, on the leader's wall clock. */
@@ -32,7 +32,7 @@ export interface ClosedSlot {
 /** The immutable summary of a job. */
 export interface SlotJob {
   readonly name: string;
-  /** All runs with lower slots count as closed. */
+  /** All runs whose slot is below this value count as closed. */
   readonly floor: number;
   /** How many runs are remembered. */
   readonly closed: number;
@@ -66,7 +66,9 @@ export class Slots {
     this.closed.scanBackward(keyOf(job, 0), end, (_key, closed) => visit(closed));
   }
 
-  /** The bytes that remembering another run of this job may add. */
+  /**
+   * Returns the number of bytes that the state may grow by if another run of this job is recorded.
+   */
   growth(job: string, noteBytes: number): number {
     const own = SLOT_BYTES + 2 * job.length + noteBytes;
     return this.jobs.get(job) === undefined ? own + JOB_BYTES + job.length : own;
@@ -140,8 +142,8 @@ function slotBytes({ job, note, owner }: ClosedSlot): number {
 }
 
 /**
- * Each key starts with the length of the job's name, so the keys of one job are adjacent whatever
- * bytes the name contains.
+ * Each key starts with the length of the job's name, so the keys of one job are adjacent regardless
+ * of which bytes the name contains.
  */
 function keyOf(job: string, slot: number): string {
   return `${twentyDigits(job.length)}${job}${twentyDigits(slot)}`;

@@ -1,11 +1,17 @@
-/** Stores jobs and their closed runs in a snapshot. Claimed runs are lock requests. */
+/**
+ * Stores jobs and their closed runs in a snapshot. Runs that are currently claimed are stored as
+ * lock requests instead.
+ */
 
 import type { Reader, Writer } from "../../base/codec.js";
 import { ITEM, readText, readWord, writeWord } from "../snapshot/format.js";
 import type { Section } from "../snapshot/section.js";
 import type { ClosedSlot, SlotJob, SlotOutcome } from "./slots.js";
 
-/** The index of a word is its code in the snapshot, so this list is append-only. */
+/**
+ * Each outcome is stored in snapshots as its index in this list, so new outcomes must be appended
+ * at the end.
+ */
 const OUTCOMES: readonly SlotOutcome[] = ["done", "failed", "abandoned"];
 
 function writeJob(into: Writer, job: SlotJob): void {

@@ -9,8 +9,8 @@ import type { Labels } from "../command/command.js";
 export const STATE_MAGIC = "HFSTATE";
 /**
  * The newest state format that this program reads. A state is written in the format of the newest
- * log entry that it has applied (`ReplicatedState.entryFormat`), so a node that can read the log
- * can read the snapshot.
+ * log entry that was applied to it (`ReplicatedState.entryFormat`), so a node that can read the log
+ * can also read the snapshot.
  */
 export const STATE_FORMAT = 5;
 

@@ -42,9 +42,10 @@ export class SnapshotLoader {
   }
 
   /**
-   * Returns a stop if the format is newer than this program.
+   * Adds the next slice of the snapshot. Returns a `StateStop` if the snapshot's format is too new
+   * for this program.
    *
-   * @throws DecodeError if the bytes are invalid, as does `finish`
+   * @throws DecodeError if the bytes are invalid; `finish` can throw the same error
    */
   add(slice: Uint8Array): StateStop | null {
     if (this.#stop !== null) return this.#stop;
@@ -74,7 +75,10 @@ export class SnapshotLoader {
     return all;
   }
 
-  /** Reads the item at `at`. Returns its end, or -1 if it is not complete yet. */
+  /**
+   * Reads the item at offset `at`. Returns the offset of the item's end, or -1 if the item is not
+   * complete yet.
+   */
   #readFrame(all: Uint8Array, at: number): number {
     const reader = this.#reader;
     const headEnd = lengthEnd(all, at);

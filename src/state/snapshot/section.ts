@@ -6,8 +6,9 @@ import type { SnapshotQueueIterator } from "../snapshot-queue.js";
 
 export interface Section {
   /**
-   * Captures the section's data in constant time. The parts run later, after further entries have
-   * been applied, so they must not read `state`. Items that the state's format lacks are omitted.
+   * Captures the section's data in constant time. The returned parts run later, after further
+   * entries have been applied, so they must not read `state`. Items are omitted if the state's
+   * format does not support them.
    */
   parts(state: ReplicatedState, out: ItemWriter): Part[];
   /** Returns the functions that load the section's items into `state`. */
@@ -28,9 +29,12 @@ export interface LiveMap<T> {
   clone(): KeyMap<T>;
 }
 
-/** Frames items, and creates the parts that write whole tables in slices. */
+/**
+ * Writes length-prefixed snapshot items, and creates the `Part` functions that write whole tables
+ * in slices.
+ */
 export class ItemWriter {
-  /** The content of the next item, until `emit` is called. */
+  /** A buffer that collects the content of the next item until `emit` is called. */
   readonly item: Writer;
   readonly #out: Writer;
   /** The number of items emitted so far. */

@@ -1,7 +1,7 @@
 /**
- * Streams the state as of one moment as canonical bytes. Creating the stream takes only a few
- * constant-time clones. Each slice takes time proportional to its size, and entries can be applied
- * between slices.
+ * Streams a point-in-time copy of the state as canonical bytes. Creating the stream takes only a
+ * few constant-time clones. Each slice takes time proportional to its size, and entries can be
+ * applied between slices.
  */
 
 import { Writer } from "../../base/codec.js";
@@ -12,16 +12,22 @@ import { ITEM, STATE_MAGIC } from "./format.js";
 import { ItemWriter, type Part } from "./section.js";
 import { SECTIONS } from "./table.js";
 
-/** The state as of one moment. That state stays in memory while the view exists. */
+/** A point-in-time view of the state. The viewed state stays in memory while the view exists. */
 export interface StateView {
   readonly appliedIndex: number;
-  /** Returns the next slice of at most `maxBytes` (at least 1) bytes, or null at the end. */
+  /**
+   * Returns the next slice, which has at most `maxBytes` bytes, or null at the end. `maxBytes` must
+   * be at least 1.
+   */
   next(maxBytes: number): Uint8Array | null;
 }
 
 export class SnapshotStream implements StateView {
   readonly appliedIndex: number;
-  /** The parts that remain to be written. Each retains its data until it is removed. */
+  /**
+   * The parts that remain to be written. Each part keeps its data in memory until the part is
+   * removed from this list.
+   */
   readonly #parts: Part[];
   readonly #out: Writer;
   /** Bytes that are encoded but not returned yet. */

@@ -1,4 +1,4 @@
-/** Commands that nodes propose, never clients. */
+/** Commands that only nodes can propose. Clients cannot send them. */
 
 import { type Applied, command, onlyNodes } from "../command/declare.js";
 import { count, either, flagged, flags, option, struct } from "../command/field.js";
@@ -28,15 +28,20 @@ export const SYSTEM = {
     33,
     3,
     struct({
-      /** How long nothing is granted, in cluster time. */
+      /**
+       * The length of the quiet time, during which nothing is granted. Measured in cluster time.
+       */
       quietMs: count,
       flags,
-      /** Sequences continue from the copy's values, and may issue some numbers a second time. */
+      /**
+       * If true, sequences continue from their values in the copy, and may issue some numbers a
+       * second time.
+       */
       keepsSequences: either<boolean>(1, false, true),
       /**
-       * Treats `quietMs` as a minimum, and extends the quiet time to cover the longest lease that
-       * holds something and any earlier quiet time. Without it, the operator's value is used as
-       * given.
+       * If set, `quietMs` is a minimum. The quiet time is extended to cover any earlier quiet time,
+       * and the longest TTL of any lease that holds a lock or an item. If not set, the operator's
+       * `quietMs` is used as given.
        */
       coversLeases: option(2),
     }),

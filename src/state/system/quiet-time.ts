@@ -19,9 +19,12 @@ import { announce } from "../work-queue/changes.js";
 const MAX_QUEUES = 2_000;
 
 export class QuietTime {
-  /** The cluster time at which the quiet time ends. It returns to 0 once all queues are checked. */
+  /**
+   * The cluster time at which the quiet time ends. The value is reset to 0 once all lock queues
+   * have been checked.
+   */
   untilMs = 0;
-  /** Lock queues with lower names have been checked. */
+  /** Lock queues whose names sort before this name have already been checked. */
   settledTo = "";
 }
 
@@ -41,7 +44,9 @@ export function longestHoldMs(state: ReplicatedState): number {
   return longestMs;
 }
 
-/** Ends the quiet time. It marks the queues with waiters, so that `settle` grants them. */
+/**
+ * Ends the quiet time. Marks the queues that have waiters, so that `settle` grants those waiters.
+ */
 export function endQuietTime(state: ReplicatedState): void {
   const { applying, lockQueues, quietTime, workQueues } = state;
   let looked = 0;

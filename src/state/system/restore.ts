@@ -1,15 +1,16 @@
 /**
- * Applies `system.restore`. The state is a copy, and the original cluster may have continued after
- * the copy was taken. Nothing that the original cluster issued may be issued again.
+ * Applies `system.restore`. The restored state is a copy, and the original cluster may have
+ * continued to run after the copy was taken. No revision, token or sequence number that the
+ * original cluster issued may be issued again.
  *
- * For example, a backup is taken at revision 100, and the old cluster then grants a lock with token
- * 107 and is lost. If the backup were restored unchanged, the next token would be 101. A resource
- * that has seen 107 would reject it, and would accept the old holder's writes until the new tokens
- * passed 107.
+ * For example, a backup is taken at revision 100. The old cluster then grants a lock with token 107
+ * and is lost. If the backup were restored unchanged, the next token would be 101. A resource that
+ * has seen token 107 would reject token 101, and would accept the old holder's writes until the new
+ * tokens passed 107.
  *
  * Revisions, tokens and sequences therefore jump further than any cluster could have advanced. The
- * history before the jump is dropped, so a client that was watching the old cluster must read
- * again.
+ * history before the jump is dropped, so a client that was watching the old cluster must read the
+ * keys again.
  */
 import type { CommandOf } from "../command/command.js";
 import type { CommandResult } from "../command/result.js";
@@ -18,8 +19,8 @@ import type { ReplicatedState } from "../replicated-state.js";
 import { longestHoldMs } from "./quiet-time.js";
 
 /**
- * At a million writes per second, a cluster needs 12 days to advance this far. The jump leaves room
- * for 4,096 restores.
+ * The number of revisions that a restore skips. At a million writes per second, a cluster needs 12
+ * days to advance this far. The jump leaves room for 4,096 restores.
  */
 export const REVISIONS_SKIPPED = 2 ** 40;
 const MAX_REVISION = 2 ** 52;
@@ -34,7 +35,8 @@ export function applyRestore(
   state.revision += REVISIONS_SKIPPED;
   state.compactRevision = state.revision;
   history.restartAt(state.revision + 1);
-  // Any skipped token may have been granted, so none can be reported as `never`.
+  // The original cluster may have granted any of the skipped tokens, so these tokens must be
+  // reported as `forgotten` and not as `never`.
   endedRequests.forgottenToken = state.revision;
   workQueues.counter += REVISIONS_SKIPPED;
   if (!command.keepsSequences) skipNumbers(state);

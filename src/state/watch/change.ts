@@ -2,7 +2,7 @@
 import type { PutCause } from "../kv/command-types.js";
 import { type KvRecord, textBytes } from "../kv/record.js";
 
-/** The cause of a change; for a deletion, why the key was removed. */
+/** The cause of a change. For a deletion, the cause is the reason why the key was removed. */
 export type Cause =
   | "put"
   | PutCause
@@ -27,7 +27,10 @@ export class Change {
   readonly record: KvRecord | null;
   /** The record before the change, or null if the key did not exist. */
   readonly prev: KvRecord | null;
-  /** The change's size in the history, cached so that removal need not compute it again. */
+  /**
+   * The change's size in the history. The size is cached so that it is not computed again when the
+   * change is dropped.
+   */
   readonly bytes: number;
 
   constructor(

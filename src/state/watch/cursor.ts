@@ -5,8 +5,8 @@ import type { ReadonlyState } from "../replicated-state.js";
 import type { Change } from "./change.js";
 
 /**
- * How many changes one call examines, so that a cursor over a rarely changed key does not block the
- * node.
+ * The maximum number of changes that one call examines. The limit prevents a cursor over a rarely
+ * changed key from blocking the node.
  */
 const MAX_EXAMINED = 10_000;
 
@@ -21,7 +21,7 @@ export function readHistory(
 ): HistoryCursor | Refusal {
   const { revision } = state;
   const { oldestRevision } = state.history;
-  // The first write has revision 2, so an earlier revision means the beginning.
+  // The first write has revision 2, so any lower revision starts the cursor at the beginning.
   const first = Math.max(fromRevision, 2);
   if (first < oldestRevision) return refuse("HISTORY_GONE", { oldestRevision, revision });
   return new HistoryCursor(state, first, from, to);
@@ -56,9 +56,10 @@ export class HistoryCursor {
   }
 
   /**
-   * Returns the next matching changes in (revision, sub) order, always in whole revisions. Each
-   * call examines a bounded number of changes, so only `caughtUp`, not an empty result, signals the
-   * end. Fails with `HISTORY_GONE` if the history window has moved past the cursor.
+   * Returns the next matching changes in (revision, sub) order, and never splits a revision. Each
+   * call examines a bounded number of changes, so an empty result does not mean that the cursor has
+   * reached the end. Check `caughtUp` instead. Fails with `HISTORY_GONE` if the history window has
+   * moved past the cursor.
    */
   next(maxChanges: number): readonly Change[] | Refusal {
     const { history, revision } = this.#state;
@@ -71,7 +72,7 @@ export class HistoryCursor {
     const walk = history.walkFrom(this.#position);
     let seen = 0;
     for (let change = walk.next(); change !== undefined; change = walk.next()) {
-      // Stop only between revisions, so that none is returned in parts.
+      // Stop only between revisions, so that no revision is split across calls.
       if (change.revision !== this.#position) {
         if (found.length >= maxChanges || seen >= MAX_EXAMINED) {
           this.#position = change.revision;

@@ -1,7 +1,7 @@
 /**
- * The history window contains every change from `oldestRevision` on, and is limited in revisions
- * and bytes. When a revision is added, the oldest revisions that no longer fit are removed whole.
- * The newest revision is always kept.
+ * The history window contains every change since `oldestRevision`. Both its number of revisions and
+ * its size in bytes are limited. When a revision is added, the oldest revisions that no longer fit
+ * are removed, each with all its changes. The newest revision is always kept.
  */
 import { SnapshotQueue, type SnapshotQueueIterator } from "../snapshot-queue.js";
 import type { Change } from "./change.js";
@@ -19,7 +19,10 @@ export class History {
     return this.#bytes;
   }
 
-  /** The first revision whose changes are all stored, or the next revision if it is empty. */
+  /**
+   * The first revision whose changes are all stored. If the history is empty, this is the next
+   * revision to be written.
+   */
   get oldestRevision(): number {
     return this.#oldest;
   }
@@ -29,7 +32,10 @@ export class History {
     this.#bytes += change.bytes;
   }
 
-  /** Removes the revisions that exceed the limits, but never `newest`, the latest revision. */
+  /**
+   * Removes the oldest revisions until the history is within its limits. The latest revision,
+   * `newest`, is never removed.
+   */
   slide(newest: number, maxRevisions: number, maxBytes: number): void {
     const least = newest - maxRevisions + 1;
     while (this.#oldest < newest && (this.#oldest < least || this.#bytes > maxBytes)) {

@@ -13,7 +13,10 @@ import { ITEM, readText, readWord, writeWord } from "../snapshot/format.js";
 import type { Section } from "../snapshot/section.js";
 import { type Cause, Change } from "./change.js";
 
-/** The index of a word is its code in the snapshot, so this list is append-only. */
+/**
+ * Each cause is stored in snapshots as its index in this list, so new causes must be appended at
+ * the end.
+ */
 const CAUSES: readonly Cause[] = [
   "put",
   "deleted",
@@ -28,10 +31,13 @@ const CAUSES: readonly Cause[] = [
   ...PUT_CAUSES,
 ];
 
-/** Where a record is stored. `last` means the new record of the key's previous change. */
+/**
+ * Where a change's record is stored in the snapshot. `last` refers to the record that the previous
+ * change of the same key wrote.
+ */
 const PLACE = { none: 0, here: 1, live: 2, last: 3 } as const;
 
-/** The records that were written, or read, so far. */
+/** Tracks the records that have already been written to, or read from, the snapshot. */
 class KnownRecords {
   readonly live: KeyMap<KvRecord>;
   readonly last = new Map<string, KvRecord>();

@@ -1,7 +1,8 @@
 /**
- * Isolates items that may be crashing their workers. Items whose worker died are retried. If that
- * keeps happening, one item may be the cause, and the items claimed with it would use up their
- * attempts too. After half of the attempts, the items are therefore tried one after another:
+ * Isolates items that may be crashing their workers. When a worker dies, its items are retried. If
+ * workers keep dying, one item may be the cause, and the other items that are claimed with it would
+ * use up their attempts too. Once half of the attempts are used, the items therefore form a chain
+ * and are tried one after another:
  *
  *     a process claims five items and crashes, five times in a row
  *     the first item is now tried alone and succeeds, and so does the second
@@ -14,14 +15,21 @@ import type { ReplicatedState } from "../replicated-state.js";
 import { itemKey, type QueueItem, stateOf } from "./item.js";
 
 // These limits affect the results of commands, so they are part of the log entry format.
-/** Fewer deaths may have other causes, so the items are still retried together. */
+/**
+ * The minimum number of worker deaths before an item is isolated. Fewer deaths may have other
+ * causes, so the items are still retried together.
+ */
 const MIN_DEATHS = 3;
 /**
- * The longest time that an item waits for its predecessor, which may take days, after its own
- * backoff has ended. The backoff of a held item therefore ends at `dueMs - HELD_MS`.
+ * The maximum time that an item waits for its predecessor in the chain, counted from the end of the
+ * item's own backoff. The limit is needed because the predecessor may take days. The backoff of a
+ * waiting item ends at `dueMs - HELD_MS`.
  */
 const HELD_MS = 3_600_000;
-/** The maximum length of a chain, which equals the number of claims that one lease may hold. */
+/**
+ * The maximum length of a chain of isolated items. It equals the number of claims that one lease
+ * may hold.
+ */
 const MAX_APART = 1_000;
 
 const keyOf = ({ queue, id }: QueueItem): string => itemKey(queue, id);
@@ -29,7 +37,7 @@ const keyOf = ({ queue, id }: QueueItem): string => itemKey(queue, id);
 /** An item whose worker died. */
 export interface Ended {
   readonly item: QueueItem;
-  /** The item that was waiting for it and is tried now. */
+  /** The item that was waiting for `item` to finish, and is tried now. */
   readonly waited: QueueItem | undefined;
 }
 
@@ -46,8 +54,8 @@ export function tryApart(state: ReplicatedState, ended: readonly Ended[]): void 
 }
 
 /**
- * Returns the item that is waiting for this item, unless that wait has timed out or the item was
- * requeued by hand.
+ * Returns the item that is waiting for `item` to finish. Returns undefined if there is no such
+ * item, if its wait has timed out, or if it was requeued manually.
  */
 export function waitingFor(
   { workQueues }: ReplicatedState,
@@ -73,7 +81,9 @@ export function tryNext(state: ReplicatedState, over: QueueItem): void {
   if (queue.claimable > 0 && !isQuiet) applying.out.itemsClaimable(queue.name);
 }
 
-/** Returns the last item of the chain that starts at `first`, or undefined if it is too long. */
+/**
+ * Returns the last item of the chain that starts at `first`, or undefined if the chain is too long.
+ */
 function lastAfter(state: ReplicatedState, first: string): QueueItem | undefined {
   let item = state.workQueues.items.get(first);
   for (let seen = 1; seen < MAX_APART && item !== undefined; seen++) {
@@ -93,7 +103,7 @@ function holdBehind(
   const { applying, workQueues, clusterTimeMs } = state;
   const queue = workQueues.ofItem(item);
   if (stateOf(item) === "ready") queue.ready.remove(item.id, item.turn);
-  // Before format 5, a held item lost its backoff.
+  // Before format 5, an item lost its backoff when it began to wait for a predecessor.
   const pauseEndMs = applying.format >= 5 ? Math.max(item.dueMs, clusterTimeMs) : clusterTimeMs;
   workQueues.put(queue, item, { ...item, isHeld: true, dueMs: pauseEndMs + HELD_MS });
   workQueues.put(workQueues.ofItem(before), before, { ...before, next: keyOf(item) });

@@ -19,7 +19,7 @@ export interface Failed {
   readonly isDeath?: boolean;
 }
 
-/** The claim ended without an outcome from its worker. */
+/** The failure that is recorded when a claim ends without an outcome from its worker. */
 export const LOST: Failed = { outcome: "retry" };
 
 /** Notifies the nodes whose workers wait for an item. */
@@ -37,7 +37,7 @@ export function tellEnded(
   applying.out.claimEnded({ queue, token, lease, reason });
 }
 
-/** Adds an item at the end of its group. `prev` is as in `WorkQueues.put`. */
+/** Adds an item at the end of its group. `prev` has the same meaning as in `WorkQueues.put`. */
 export function enter(
   { workQueues }: ReplicatedState,
   queue: WorkQueue,
@@ -51,8 +51,8 @@ export function enter(
 }
 
 /**
- * Makes the group's next item claimable if this item was the first. An item further back stays in
- * the list and is skipped later.
+ * Removes an item from its group. If the item was first in the group, the next item becomes
+ * claimable. Otherwise the item's id stays in the group's list and is skipped later.
  */
 function leaveGroup(state: ReplicatedState, queue: WorkQueue, item: QueueItem): void {
   const { workQueues, clusterTimeMs: sinceMs } = state;
@@ -76,7 +76,7 @@ function leaveGroup(state: ReplicatedState, queue: WorkQueue, item: QueueItem): 
   queue.groups.delete(item.group);
 }
 
-/** Ends a claim whose item is not done. */
+/** Ends the claim on an item that was not completed. */
 export function fail(
   state: ReplicatedState,
   queue: WorkQueue,
@@ -105,7 +105,10 @@ export function fail(
   return waiting;
 }
 
-/** Ends an item's delay, which is either the delay of its push or a backoff. */
+/**
+ * Ends an item's delay, which is either the delay that was requested in its push or a retry
+ * backoff.
+ */
 export function endDelay(state: ReplicatedState, queue: WorkQueue, item: QueueItem): void {
   const { workQueues, clusterTimeMs: sinceMs } = state;
   if (item.place === 0) {
@@ -117,9 +120,9 @@ export function endDelay(state: ReplicatedState, queue: WorkQueue, item: QueueIt
 }
 
 /**
- * Removes an item. An item that is done keeps its dedupe key for the requested time. A deleted item
- * frees the key, because its work was never done and the next push with that key must not be
- * ignored.
+ * Removes an item. If the item is done, its dedupe key stays taken for the requested time. If the
+ * item was deleted, the key is freed, because the work was never done and the next push with that
+ * key must not be ignored.
  */
 export function remove(
   state: ReplicatedState,
@@ -135,7 +138,10 @@ export function remove(
   leaveGroup(state, queue, item);
 }
 
-/** Frees the item's dedupe key. A key with time left stays taken, unless `atOnce` is set. */
+/**
+ * Frees the item's dedupe key. If the key's minimum time has not passed yet, the key stays taken
+ * unless `atOnce` is set.
+ */
 export function freeDedupeKey(
   { workQueues }: ReplicatedState,
   queue: WorkQueue,
@@ -148,8 +154,8 @@ export function freeDedupeKey(
 }
 
 /**
- * Ends the claims of a lease. Each counts as an attempt, because the item may have crashed its
- * worker.
+ * Ends the claims of a lease. Each claim counts as an attempt, because the item may have crashed
+ * its worker.
  */
 export function endClaims(state: ReplicatedState, lease: string): void {
   const { workQueues } = state;

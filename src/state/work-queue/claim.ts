@@ -1,4 +1,7 @@
-/** Applies `queue.claim`, which claims items in turn order on an existing or a private lease. */
+/**
+ * Applies `queue.claim`, which claims items in order of their `turn`. The claim uses either an
+ * existing lease or a private lease.
+ */
 import { ByteBudget } from "../byte-budget.js";
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, refuse } from "../command/result.js";
@@ -15,7 +18,10 @@ import type { WorkQueue } from "./work-queue.js";
 
 // These limits affect the results of commands, so they are part of the log entry format.
 const MAX_CLAIMED = 100;
-/** All claims of a lease end in one step, which must not take long. */
+/**
+ * This number is limited because all claims of a lease end in one step, and that step must not take
+ * long.
+ */
 const MAX_CLAIMS_PER_LEASE = 1_000;
 
 const NOTHING = { kind: "claimed", token: 0, count: 0, lease: "", ttlMs: 0 } as const;
@@ -51,7 +57,10 @@ export function applyQueueClaim(
   return { kind: "claimed", token, count, lease: id, ttlMs: state.leases.get(id)?.ttlMs ?? 0 };
 }
 
-/** Claims up to `maxItems` items, as many as fit in a response but at least one. */
+/**
+ * Claims up to `maxItems` items. Stops early if the response is full, but the first item always
+ * fits.
+ */
 function take(state: ReplicatedState, queue: WorkQueue, lease: string, maxItems: number): number {
   const { workQueues, clusterTimeMs, limits } = state;
   const { maxRunMs } = queue.settings;

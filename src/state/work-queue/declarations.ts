@@ -55,16 +55,16 @@ const claimed = { name: byteString, token: count };
 const ids = list(count, 1);
 
 export const QUEUE = {
-  /** All items are pushed, or none. */
+  /** Pushes items atomically: either all items are added or no item is added. */
   "queue.push": command(40, 3, struct({ name: byteString, items: pushedItems }), {
     dedupReserve: false,
     permission: onName(NEED.append),
     work: ({ items }) => items.length * WORK.change,
   }),
   /**
-   * `lease` is an existing lease, or a private lease that is created with `owner` and ends with the
-   * last claimed item. With `asksAgain`, an empty result is not stored as the response, because the
-   * node retries when items arrive.
+   * Claims items. `lease` is either an existing lease or a private lease. A private lease is
+   * created with `owner`, and ends when its last claim ends. With `asksAgain`, an empty result is
+   * not stored as the response, because the node will retry when items arrive.
    */
   "queue.claim": command(
     41,
@@ -98,7 +98,7 @@ export const QUEUE = {
       work: ({ puts }) => puts.length * WORK.change,
     },
   ),
-  /** Restarts a claim's `maxRunMs`. */
+  /** Restarts the `maxRunMs` timer of a claim. */
   "queue.extend": command(43, 3, struct(claimed), {
     dedupReserve: false,
     permission: ({ name, token }, permissions) => permissions.claim({ queue: name, token }),
@@ -127,13 +127,19 @@ export const QUEUE = {
     dedupReserve: false,
     permission: onName(NEED.configure),
   }),
-  /** Makes the given dead items claimable again or, without `ids`, one batch of dead items. */
+  /**
+   * Makes the dead items in `ids` claimable again. Without `ids`, makes one batch of dead items
+   * claimable again.
+   */
   "queue.requeue": command(46, 3, struct({ name: byteString, ids }), {
     dedupReserve: false,
     permission: onName(NEED.write),
     work: itemWork,
   }),
-  /** Deletes the given items or, without `ids`, one batch of all items or of dead items. */
+  /**
+   * Deletes the items in `ids`. Without `ids`, deletes one batch of items, which contains only dead
+   * items if `onlyDead` is set.
+   */
   "queue.purge": command(47, 3, struct({ name: byteString, onlyDead: yesOrNo, ids }), {
     dedupReserve: false,
     permission: onName(NEED.write),
@@ -141,7 +147,7 @@ export const QUEUE = {
   }),
   /**
    * Allocates the next `count` numbers. With `item`, the numbers are bound to that item, so every
-   * attempt to process it receives the same numbers.
+   * attempt to process the item receives the same numbers.
    */
   "sequence.next": command(48, 3, struct({ name: byteString, count, item: claimOrNone }), {
     dedupReserve: false,
@@ -170,11 +176,11 @@ const settingsView: shape.Shape<QueueSettings> = shape.record({
   paused: shape.flag,
 });
 
-/** Results that a step of a transaction can also have. */
+/** The results that both a command and a transaction step can return. */
 export const QUEUE_STEP_RESULTS = {
   /**
-   * `ids` lists the items in order; for a duplicate, it has the id of the original item.
-   * `duplicates` contains the indexes of the duplicates in `ids`.
+   * `ids` lists the ids of the pushed items in order. For a duplicate, the list contains the id of
+   * the original item. `duplicates` contains the indexes of the duplicates in `ids`.
    */
   pushed: { ids: shape.list(shape.count), duplicates: shape.list(shape.count) },
   itemAcked: {},
@@ -183,19 +189,20 @@ export const QUEUE_STEP_RESULTS = {
 
 export const QUEUE_RESULTS = {
   /**
-   * This result may be stored for a long time, so it does not contain the items. `claimedItems`
-   * returns the items that are still claimed.
+   * The result of a claim. It may be stored for a long time, so it does not contain the items
+   * themselves. Use `claimedItems` to get the items that are still claimed.
    */
   claimed: {
-    /** The token of the first item. The other items have the following tokens. */
+    /** The token of the first item. The tokens of the other items follow consecutively. */
     token: shape.count,
     count: shape.count,
     /** The lease of the claim, or "" if no item was available. */
     lease: shape.text,
     ttlMs: shape.count,
     /**
-     * Marks a placeholder that is stored but never returned. No item has been found yet and the
-     * node will retry. `lease` is then the lease that the command named.
+     * Marks a placeholder, which is stored but never returned to a client. It means that no item
+     * has been found yet and the node will retry. In a placeholder, `lease` is the lease that the
+     * command specified.
      */
     isOpen: shape.optional(shape.yes),
   },

@@ -6,13 +6,19 @@ import { announce, endDelay, fail, LOST, tellEnded } from "./changes.js";
 import { itemKey } from "./item.js";
 import type { WorkQueue } from "./work-queue.js";
 
-/** The `belongsTo` value of a claim's private lease, which ends with the claim's last item. */
+/**
+ * The `belongsTo` value that marks a private lease that was created for a claim. Such a lease ends
+ * together with its last claimed item.
+ */
 export const CLAIM_LEASE = "queue.claim";
 
-/** The maximum number of items that one command, or the deadlines of one entry, may change. */
+/**
+ * The maximum number of items that one command may change. The same limit applies to the deadline
+ * handling of one log entry.
+ */
 export const MAX_CHANGES = 1_000;
 
-/** A lease created for a claim ends with the last of its items. */
+/** Ends a lease that was created for a claim, if the lease has no claims and no keys left. */
 export function endClaimLease(state: ReplicatedState, lease: string): void {
   if (state.leases.get(lease)?.belongsTo !== CLAIM_LEASE) return;
   const isUsed = state.workQueues.countClaims(lease) > 0 || state.leaseKeys.count(lease) > 0;
@@ -47,7 +53,10 @@ export function fireDueItems(state: ReplicatedState): void {
   for (const queue of touched) announce(state, queue);
 }
 
-/** Ends a dedupe key's minimum time. The key stays taken only until its item is first claimed. */
+/**
+ * Handles the end of a dedupe key's minimum time. If the key's item has not been claimed yet, the
+ * key stays taken until the first claim. Otherwise the key is freed.
+ */
 function dedupeTimeOver({ workQueues }: ReplicatedState, name: string): void {
   const taken = workQueues.takenKeys.get(name);
   if (taken === undefined) return;

@@ -6,23 +6,28 @@ export interface ItemNumbers {
 }
 
 export const NO_NUMBERS: readonly ItemNumbers[] = [];
-/** Part of the log entry format. */
+/** This limit is part of the log entry format. */
 export const MAX_SEQUENCES_PER_ITEM = 8;
 
 /** An item of a work queue. It is immutable; a change replaces the object. */
 export interface QueueItem {
-  /** The number of its queue. */
+  /** The number that identifies the item's queue. */
   readonly queue: number;
   readonly id: number;
   readonly value: string;
-  /** Items of one group are processed one after another. It is "" for an item without a group. */
+  /**
+   * The item's group, or "" if it has no group. Items of one group are processed one after another.
+   */
   readonly group: string;
   /** The dedupe key, or "". */
   readonly dedupeKey: string;
   readonly pushedMs: number;
   /** The item's position in its group, or 0 while its push is delayed. */
   readonly place: number;
-  /** Items are claimed in order of turn. It is 0 until the item first becomes claimable. */
+  /**
+   * The item's position in the order of claims. The lowest turn is claimed first. The value is 0
+   * until the item first becomes claimable.
+   */
   readonly turn: number;
   /** The number of times the item was claimed, not counting returned claims. */
   readonly attempt: number;

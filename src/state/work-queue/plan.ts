@@ -28,7 +28,10 @@ export const MAX_DELAY_MS = 31_622_400_000;
 const MAX_DEDUPE_MS = 604_800_000;
 const DEDUPE_MS = 600_000;
 const MAX_SEQUENCE_COUNT = 1_000_000;
-/** The share of `maxStateBytes` for queues, so that a backlog cannot prevent locking. */
+/**
+ * The fraction of `maxStateBytes` that work queues may use. The limit prevents a backlog of items
+ * from leaving no room for locks.
+ */
 const QUEUES_SHARE = 1 / 2;
 
 type Push = Extract<QueueStep, { readonly op: "push" }>;
@@ -49,7 +52,9 @@ export class QueuePlan {
   readonly #sizes = new Map<string, number>();
   /** The next number of each sequence that the plan uses. */
   readonly #next = new Map<string, number>();
-  /** The numbers that each item will have, by the token of its claim. */
+  /**
+   * The sequence numbers that will be bound to each item, indexed by the token of the item's claim.
+   */
   readonly #numbers = new Map<number, readonly ItemNumbers[]>();
   #pushed = 0;
   /** The number of items and sequences that change. */
@@ -130,7 +135,10 @@ export class QueuePlan {
     return this.#acked.has(token) ? undefined : this.#state.workQueues.claimedIn(queue, token);
   }
 
-  /** Allocates the next numbers, or returns the numbers that the item already has. */
+  /**
+   * Allocates the next numbers of a sequence. If numbers of that sequence are already bound to the
+   * item, returns those numbers instead.
+   */
   next({ name, count, item: claim }: Draw): SequenceResult | Refusal {
     const { workQueues } = this.#state;
     const refused = checkQueueName(this.#state, name);

@@ -1,4 +1,7 @@
-/** Applies the commands of work queues and sequences. Each validates before it modifies. */
+/**
+ * Applies the commands of work queues and sequences. Each command validates its input before it
+ * modifies the state.
+ */
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
 import { checkRoom, invalid } from "../kv/check.js";
@@ -14,7 +17,7 @@ import type { QueueStep } from "./step-codec.js";
 import type { QueuePause, WorkQueue } from "./work-queue.js";
 
 // These limits affect the results of commands, so they are part of the log entry format.
-/** A command with this few items costs no more than a put, so its work is not counted. */
+/** A command with at most this many items costs no more than a put, so its work is not counted. */
 const UNCOUNTED_ITEMS = 4;
 
 const MAX_SETTINGS: { readonly [Name in (typeof COUNTED_SETTINGS)[number]]: number } = {
@@ -117,7 +120,7 @@ export function applyQueueConfigure(
   return { kind: "queueConfigured", settings: configured };
 }
 
-/** Pausing an already paused queue without a reason keeps the original reason. */
+/** If the queue is already paused and the command gives no reason, the original reason is kept. */
 function pauseOf(
   { applying, clusterTimeMs }: ReplicatedState,
   { pause }: WorkQueue,
@@ -138,8 +141,8 @@ function checkSettings(settings: Partial<QueueSettings>): Refusal | null {
 }
 
 /**
- * Selects the items that a command names or, without ids, the first batch of all items or of dead
- * items. `more` is true if items remain after the batch.
+ * Selects the items whose ids the command lists. Without ids, selects the first batch of items,
+ * either from all items or only from dead items. `more` is true if items remain after the batch.
  */
 function chosen(
   { applying, workQueues }: ReplicatedState,
@@ -155,7 +158,8 @@ function chosen(
     if (item !== undefined && isMeant(item)) items.push(item);
   }
   if (ids.length > 0) return { items, more: false };
-  // If the budget is used up, one item beyond the free allowance is enough to cause the refusal.
+  // If the work budget is used up, a command with more than `FREE_CHANGES` items will be rejected,
+  // so there is no need to select more than one extra item.
   const limit = applying.allowsOnlyFreeWork ? FREE_CHANGES + 1 : MAX_CHANGES;
   let more = false;
   const visit = (key: string): boolean => {
@@ -172,8 +176,9 @@ function chosen(
 }
 
 /**
- * Restarts dead items at the end of their group, or in their old position if they block the group.
- * A delayed item that is named by id is made claimable immediately.
+ * Requeues dead items. A dead item goes to the end of its group, unless it is blocking the group,
+ * in which case it keeps its position. If the command lists the id of a delayed item, that item
+ * becomes claimable immediately.
  */
 export function applyQueueRequeue(
   state: ReplicatedState,

@@ -12,9 +12,11 @@ export interface WorkQueueView {
   readonly settings: QueueSettings;
   readonly pause: QueuePause | null;
   readonly counts: Readonly<Record<ItemState, number>>;
-  /** When the oldest item that is not dead was pushed, or null if there is none. */
+  /** The push time of the oldest item that is not dead, or null if there is no such item. */
   readonly oldestMs: number | null;
-  /** When the next item to be claimed became claimable, or null if there is none. */
+  /**
+   * The time since which the next item in line has been claimable, or null if no item is claimable.
+   */
   readonly readySinceMs: number | null;
 }
 
@@ -68,7 +70,8 @@ function oldestMs({ workQueues }: ReadonlyState, queue: WorkQueue): number | nul
     return found === null && ++looked < MAX_SCANNED_DEAD;
   });
   if (found !== null) return found;
-  // All items up to `below` are dead, and at least one item up to `id` is not.
+  // Invariant of the binary search: all items with ids up to `below` are dead, and at least one
+  // item with an id up to `id` is not dead.
   let id = 0;
   items.scanBackward(from, itemKey(queue.number + 1, 0), (_key, item) => {
     id = item.id;
@@ -151,7 +154,7 @@ export function claimsOf({ workQueues }: ReadonlyState, lease: string): ClaimVie
   });
 }
 
-/** The items of this claim that are still claimed. */
+/** Returns the items from this claim result that are still claimed. */
 export function claimedItems(
   { workQueues }: ReadonlyState,
   { token, count }: ClaimedResult,

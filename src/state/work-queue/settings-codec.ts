@@ -9,12 +9,18 @@ import { COUNTED_SETTINGS, type QueueSettings, SWITCHED_SETTINGS } from "./setti
 export interface QueueConfiguration {
   readonly name: string;
   readonly settings: Partial<QueueSettings>;
-  /** Who pauses the queue and why, with `paused: true`. It is informational. Since format 4. */
+  /**
+   * Who paused the queue (`by`) and why (`why`). These informational fields are used only with
+   * `paused: true`. Since format 4.
+   */
   readonly by?: string;
   readonly why?: string;
 }
 
-/** A value of the `paused` byte. It means that the queue is paused and `by` and `why` follow. */
+/**
+ * A value of the `paused` byte. It means that the queue is paused, and that the fields `by` and
+ * `why` are encoded next.
+ */
 const PAUSED_BY = 3;
 
 export const queueSettings: Field<QueueConfiguration> = {

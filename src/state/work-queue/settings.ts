@@ -10,7 +10,10 @@ export interface QueueSettings {
   readonly blockOnDead: boolean;
   /** The maximum number of items that may be claimed at the same time, or 0 for no limit. */
   readonly maxClaimed: number;
-  /** How long a claim lasts unless it is extended. With 0, it lasts as long as its lease. */
+  /**
+   * How long a claim lasts unless it is extended. If the value is 0, a claim lasts as long as its
+   * lease.
+   */
   readonly maxRunMs: number;
   readonly maxItems: number;
   /** While a queue is paused, no item can be claimed. */
@@ -29,7 +32,7 @@ export const DEFAULT_SETTINGS: QueueSettings = {
   paused: false,
 };
 
-/** The order of these lists is the order in commands and snapshots. */
+/** Commands and snapshots encode the settings in the order of these lists. */
 export const COUNTED_SETTINGS = [
   "maxAttempts",
   "retryMs",

@@ -53,7 +53,7 @@ const STEPS = {
   draw: struct({ name: byteString, count, item: claimOrNone }),
 };
 
-/** The step forms of `queue.push`, `queue.ack` and `sequence.next`. */
+/** `queue.push`, `queue.ack` or `sequence.next` as a step of a transaction. */
 export type QueueStep = {
   [Op in keyof typeof STEPS]: { readonly op: Op } & Of<(typeof STEPS)[Op]>;
 }[keyof typeof STEPS];
@@ -62,7 +62,7 @@ export type QueueStep = {
 export const writeQueueStep = (into: Writer, step: QueueStep): void =>
   (STEPS[step.op] as Field<QueueStep>).write(into, step);
 
-/** Returns null if the tag is not that of a queue step. */
+/** Reads a queue step. Returns null if the tag does not identify a queue step. */
 export function readQueueStep(from: Reader, tag: number, decoding: Decoding): QueueStep | null {
   if (tag === STEP_TAG.push) return { op: "push", ...STEPS.push.read(from, "push", decoding, 0) };
   if (tag === STEP_TAG.ack) return { op: "ack", ...STEPS.ack.read(from, "ack", decoding, 0) };

@@ -1,6 +1,6 @@
 /**
- * The index of one work queue. It knows which items can be claimed, in which order, and which item
- * is next in each group. The snapshot loader rebuilds it from the items.
+ * The index of one work queue. It tracks which items can be claimed and in which order, and which
+ * item is next in each group. The snapshot loader rebuilds the index from the items.
  */
 import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
@@ -16,9 +16,12 @@ export interface QueueRecord {
   readonly pause: QueuePause | null;
 }
 
-/** Who paused a queue and why, or "" if unknown. It is informational and immutable. */
+/**
+ * Records who paused a queue and why. Unknown values are "". The record is immutable and only
+ * informational.
+ */
 export interface QueuePause {
-  /** Cluster time. */
+  /** The cluster time at which the queue was paused. */
   readonly atMs: number;
   readonly by: string;
   readonly why: string;
@@ -31,7 +34,9 @@ const GONE = 0;
 export class IdQueue {
   #ids: number[] = [];
   #gone = 0;
-  /** The number of remaining ids whose items have been removed. */
+  /**
+   * The number of stale ids, which are still in the list although their items have been removed.
+   */
   #stale = 0;
 
   get first(): number | undefined {
@@ -43,9 +48,9 @@ export class IdQueue {
   }
 
   /**
-   * Records that an item other than the first was removed. Stale ids are purged once they make up
-   * half of the list. Otherwise a first item that stays for weeks would retain every id that was
-   * ever behind it.
+   * Records that an item other than the first item was removed. Stale ids are purged once they make
+   * up half of the list. Without purging, a first item that stays for weeks would keep every id
+   * that was ever queued behind it in memory.
    */
   noteGone(exists: (id: number) => boolean): void {
     this.#stale++;
@@ -68,8 +73,9 @@ export class IdQueue {
 }
 
 /**
- * The claimable items, lowest turn first. New turns only increase, so new items are kept in sorted
- * arrays. Only items that return with an old turn need a heap.
+ * The claimable items, lowest turn first. Each new turn is higher than all earlier turns, so new
+ * items can be appended to sorted arrays. Only items that become claimable again with an old turn
+ * need a heap.
  */
 export class ReadyItems {
   #turns: number[] = [];
@@ -137,7 +143,10 @@ export class ReadyItems {
     this.#first = 0;
   }
 
-  /** Drops `GONE` markers, which pile up if items behind the first are purged during a pause. */
+  /**
+   * Drops `GONE` markers. They accumulate if items other than the first item are purged while the
+   * queue is paused.
+   */
   #compact(): void {
     const isThere = (_: number, at: number) => at >= this.#first && this.#ids[at] !== GONE;
     this.#turns = this.#turns.filter(isThere);

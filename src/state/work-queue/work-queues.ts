@@ -13,9 +13,12 @@ import { IdQueue, type QueuePause, type QueueRecord, WorkQueue } from "./work-qu
 export interface TakenKey {
   readonly queue: number;
   readonly key: string;
-  /** The item that took the key. It may no longer exist. */
+  /** The id of the item that took the key. The item may no longer exist. */
   readonly id: number;
-  /** The key stays taken at least until this time. With 0, only until its item is claimed. */
+  /**
+   * The key stays taken at least until this time. If the value is 0, the key stays taken only until
+   * its item is claimed.
+   */
   readonly untilMs: number;
 }
 
@@ -44,7 +47,10 @@ export class WorkQueues {
   readonly #tokensOfLease = new Map<string, Set<number>>();
   /** Ids of dead items, by the items' keys. */
   readonly dead = new KeyMap<number>();
-  /** Deadlines by item key, or by the name of a dedupe key with the prefix `d`. */
+  /**
+   * The deadlines of items and dedupe keys. An item is identified by its item key, and a dedupe key
+   * by its name with the prefix `d`.
+   */
   readonly due = new DeadlineHeap<string>();
   bytes = 0;
 
@@ -116,7 +122,10 @@ export class WorkQueues {
     return item !== undefined && this.ofItem(item).name === name ? item : undefined;
   }
 
-  /** Yields the queue and lease of each claimed item. It stays valid while entries are applied. */
+  /**
+   * Yields the queue and lease of each claimed item. The generator stays valid while entries are
+   * applied.
+   */
   *claims(): Generator<readonly [queue: string, lease: string], void, undefined> {
     for (const item of this.#claims.values()) yield [this.ofItem(item).name, item.lease];
   }
@@ -130,7 +139,10 @@ export class WorkQueues {
     return [...(this.#tokensOfLease.get(lease) ?? [])].sort((a, b) => a - b);
   }
 
-  /** Replaces `prev` with `item`. A null `prev` adds an item, and a null `item` removes one. */
+  /**
+   * Replaces `prev` with `item`. If `prev` is null, `item` is added. If `item` is null, `prev` is
+   * removed.
+   */
   put(queue: WorkQueue, prev: QueueItem | null, item: QueueItem | null): void {
     const { id } = (item ?? prev) as QueueItem;
     const key = itemKey(queue.number, id);
