@@ -1,6 +1,6 @@
 /**
- * Rearranges arguments for commander: shared options may be anywhere, and the words after `--` may
- * be a command to run.
+ * Rearranges the command-line arguments before commander parses them. Users may put the common
+ * options anywhere, and the arguments after `--` may be a command to run.
  */
 
 /** The options that all commands share. The value says whether the option takes an argument. */
@@ -20,19 +20,20 @@ const FAMILIES: ReadonlySet<string> = new Set([
   ...["backup", "config", "lease", "member", "queue"],
   ...["auth", "user", "role", "token"],
 ]);
-/** Options of `watch` that have a value. */
+/** The options of `watch` that take a value. */
 const WATCH_VALUES: ReadonlySet<string> = new Set([
   ...[...COMMON].flatMap(([option, hasValue]) => (hasValue ? [option] : [])),
   "--from",
 ]);
 /**
- * Commands that run the command after `--`. For all others, `--` only marks the end of the options.
+ * The commands that run a child command, which follows `--`. For all other commands, `--` only
+ * marks the end of the options.
  */
 const RUNNERS: ReadonlySet<string | undefined> = new Set(["lock", "elect", "once"]);
 
 /**
- * Moves options that precede the command behind it, so that `--endpoints URL member list` works as
- * it does in etcdctl.
+ * Moves options that come before the command name to after it, so that `--endpoints URL member
+ * list` works as it does in etcdctl.
  */
 export function withOptionsLast(argv: readonly string[]): readonly string[] {
   const path: string[] = [];
@@ -60,8 +61,8 @@ export function withOptionsLast(argv: readonly string[]): readonly string[] {
 }
 
 /**
- * Whether KEY has been given already, so that a word after `--` is not a key that looks like an
- * option.
+ * Returns whether the arguments of `watch` already include KEY. If they do, the arguments after
+ * `--` are a command to run. Otherwise `--` introduces a key that looks like an option.
  */
 function hasKey(words: readonly string[]): boolean {
   for (let at = 1; at < words.length; at += 1) {

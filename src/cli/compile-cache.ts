@@ -1,8 +1,10 @@
 /**
- * Turns on Node's cache of compiled code (Node 22.8 and later), because compiling the bundle takes
- * much of a short command's time. Node runs whatever it finds in the cache, and its default
- * directory is in /tmp, where another user could create it first. So the cache is used only in a
- * directory that no other user can change.
+ * Enables Node's cache of compiled code (Node 22.8 and later), because a short command spends much
+ * of its time compiling the bundle.
+ *
+ * Node runs whatever code it finds in the cache. The default cache directory is in /tmp, where
+ * another user could create it first. The cache is therefore used only in a directory that no other
+ * user can modify.
  */
 import { existsSync, mkdirSync, realpathSync, statSync } from "node:fs";
 import Module from "node:module";
@@ -32,7 +34,8 @@ export function cacheDirectory(variables: NodeJS.ProcessEnv, uid: number): strin
     for (const name of [...(cacheHome ? [] : [".cache"]), "holdfast", "compile-cache"]) {
       const inner = join(directory, name);
       if (!existsSync(inner)) {
-        // Under sudo, HOME may belong to another user, who must not be left with root's files.
+        // Under sudo, HOME may belong to another user. Do not leave files owned by root in that
+        // user's home directory.
         if (!isPrivate(directory, uid)) return null;
         mkdirSync(inner, { recursive: true, mode: 0o700 });
       }
@@ -44,7 +47,7 @@ export function cacheDirectory(variables: NodeJS.ProcessEnv, uid: number): strin
   }
 }
 
-/** Node itself handles NODE_COMPILE_CACHE, which takes precedence. */
+/** Enables the cache. If NODE_COMPILE_CACHE is set, it takes precedence and Node handles it. */
 export function enableCompileCache(): void {
   const { enableCompileCache: enable } = Module as { enableCompileCache?: (path: string) => void };
   const { NODE_COMPILE_CACHE: chosen, NODE_DISABLE_COMPILE_CACHE: disabled } = process.env;

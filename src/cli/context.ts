@@ -1,6 +1,6 @@
 /**
- * Shared by all commands: creates a client for the given endpoints, prints output, and converts
- * errors to a message on stderr and an exit code.
+ * The context that all commands share. It creates a client for the given endpoints, prints output,
+ * and converts each error to a message on stderr and an exit code.
  */
 import { type Client, type ConnectOptions, connect, HoldfastError } from "holdfast-client";
 import { EXIT, exitCodeOf } from "./output/exit-codes.js";
@@ -28,7 +28,7 @@ export interface Context {
   say(text: string): void;
 }
 
-/** The ways in which a command's behaviour differs from the default. */
+/** Options with which a command overrides the default behaviour. */
 export interface Manner extends Pick<ConnectOptions, "ttlMs" | "marginMs" | "owner"> {
   readonly codeOf?: (error: HoldfastError) => number;
   readonly usageCode?: number;
@@ -44,7 +44,7 @@ export interface Manner extends Pick<ConnectOptions, "ttlMs" | "marginMs" | "own
   /** How long to wait for a quorum, instead of {@link DEFAULT_TIMEOUT_MS}. */
   readonly patienceMs?: number;
   /**
-   * Called when the wait for a quorum begins. The returned function is called when the wait is
+   * Called when the wait for a quorum begins. Returns a function that is called when the wait is
    * over.
    */
   onWaitingForCluster?(client: Client): () => void;
@@ -55,8 +55,8 @@ export interface Manner extends Pick<ConnectOptions, "ttlMs" | "marginMs" | "own
 /** The default time limit for one call, including retries. */
 export const DEFAULT_TIMEOUT_MS = 5_000;
 /**
- * How long commands that run CMD wait for the cluster, both before and after CMD runs. A restart or
- * an election must not cause a job to be skipped or finished work to be repeated.
+ * How long a command that runs CMD waits for the cluster, both before and after CMD runs. The wait
+ * is long so that a restart or an election does not cause a job to be skipped or run twice.
  */
 export const PATIENCE_MS = 30_000;
 /** The pause between two attempts to reach a cluster that refuses connections. */
@@ -83,8 +83,9 @@ function makeClient(options: CommonOptions, manner: Manner): Client {
 const pauseMs = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms));
 
 /**
- * The client may give up early, for example if every node refuses connections. This function keeps
- * trying until the limit, because a cluster that is restarting looks the same.
+ * Waits up to `limitMs` for the cluster to be ready. The client may give up earlier, for example if
+ * every node refuses connections. This function then tries again, because a cluster that is
+ * restarting also refuses connections.
  */
 async function readyWithin(client: Client, limitMs: number): Promise<void> {
   const endsAtMs = performance.now() + limitMs;
@@ -101,8 +102,8 @@ async function readyWithin(client: Client, limitMs: number): Promise<void> {
 }
 
 /**
- * Waits for a quorum before sending any other request. A request that was never sent cannot have an
- * unknown outcome, so without a quorum the command can report that nothing was applied.
+ * Waits for a quorum before any other request is sent. If there is no quorum, the command's request
+ * is never sent, so the command can report that nothing was applied instead of an unknown outcome.
  */
 async function quorum(client: Client, manner: Manner): Promise<void> {
   const stop = manner.onWaitingForCluster?.(client);
@@ -112,7 +113,7 @@ async function quorum(client: Client, manner: Manner): Promise<void> {
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
     const { code, details } = error;
-    // Drop the name of the probing operation.
+    // Remove the name of the probe operation from the message.
     const message = error.message.replace(/^[a-z]+\.[a-z]+: /, "");
     throw new HoldfastError({ code, message, details, retryable: true, cause: error });
   } finally {
@@ -136,7 +137,8 @@ async function hasLeader(client: Client, manner: Manner): Promise<boolean> {
   try {
     return await Promise.race([found, lost]);
   } finally {
-    found.catch(() => {}); // The client may be closed while this is still pending.
+    // Ignore the rejection that occurs if the client is closed while this promise is still pending.
+    found.catch(() => {});
     clearTimeout(timer);
     stop();
   }
@@ -197,8 +199,8 @@ export function complain(message: string, { json }: CommonOptions): number {
 }
 
 /**
- * Runs a command with a client, which it closes; returns the exit code. Unexpected errors are
- * thrown.
+ * Runs a command with a new client, closes the client, and returns the exit code. Unexpected errors
+ * are rethrown.
  */
 export async function withContext(
   options: CommonOptions,

@@ -1,6 +1,6 @@
 /**
- * Writes files atomically. The content goes to a temporary file in the same directory, which is
- * renamed once it is on disk.
+ * Writes files atomically. The content is written to a temporary file in the same directory, and
+ * that file is renamed after it has been synced to disk.
  */
 import { randomBytes } from "node:crypto";
 import { createWriteStream } from "node:fs";
@@ -8,7 +8,7 @@ import { open, readdir, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import type { Writable } from "node:stream";
 
-/** An unfinished file that has not grown for this long was left by a process that was killed. */
+/** A temporary file that has not grown for this long is assumed to belong to a killed process. */
 const ABANDONED_MS = 3_600_000;
 
 /** The file cannot be written. */
@@ -17,8 +17,9 @@ export class FileError extends Error {
 }
 
 /**
- * `write` must write all content and end the stream. If it rejects, `path` is left unchanged and
- * the error is passed on. The file is readable only by its owner.
+ * Replaces the file at `path`. The `write` callback must write all content and end the stream. If
+ * `write` rejects, the file is left unchanged and the error is rethrown. The new file is readable
+ * only by its owner.
  */
 export async function writeDurably<Result>(
   path: string,

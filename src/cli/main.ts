@@ -1,7 +1,8 @@
 #!/usr/bin/env node
 /**
- * The entry point of the `holdfast` command. It loads as little as possible, because loading takes
- * most of a short command's time and delays a node's signal handlers.
+ * The entry point of the `holdfast` command. It loads as little code as possible, because a short
+ * command spends most of its time loading. Loading also delays the installation of a node's signal
+ * handlers.
  */
 import { withOptionsLast } from "./command-line.js";
 import { enableCompileCache } from "./compile-cache.js";

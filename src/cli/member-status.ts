@@ -1,7 +1,8 @@
 /**
  * Fetches the status of another member. Passwords and tokens are sent only to endpoints that the
- * user specified. Other addresses come from the cluster, and may use plain HTTP or, through a
- * tunnel, lead to an unrelated service on this machine.
+ * user specified. Addresses that the cluster reports are not trusted with credentials, because they
+ * may use plain HTTP. If the user connects through a tunnel, such an address may even lead to an
+ * unrelated service on this machine.
  */
 import { type Client, type ClusterStatus, connect, HoldfastError } from "holdfast-client";
 import { DEFAULT_ENDPOINTS, parseEndpoint } from "holdfast-protocol";
@@ -22,7 +23,8 @@ function placeOf(endpoint: string): string | null {
 }
 
 /**
- * Whether connecting is safe, because there are no credentials or the user specified this endpoint.
+ * Returns whether it is safe to connect to `url`. It is safe if there are no credentials to send,
+ * or if the user specified this endpoint.
  */
 export function mayConnect(url: string, endpoints = "", variables: Variables = process.env) {
   const { HOLDFAST_USER: user, HOLDFAST_PASSWORD: password } = variables;
@@ -48,8 +50,8 @@ async function throughNode(client: Client, member: string, timeoutMs: number) {
 }
 
 /**
- * Queries the member directly if that is safe, and otherwise through the node that `client` is
- * connected to.
+ * Queries the member directly if that is safe. Otherwise the query goes through the node that
+ * `client` is connected to.
  */
 export async function statusFrom(
   client: Client,

@@ -1,6 +1,6 @@
 /**
  * Advice for options that users of etcdctl and flock may type out of habit. docs/guides/shell.md
- * maps the commands of those tools.
+ * lists the Holdfast equivalents of those tools' commands.
  */
 
 const ETCDCTL = "use etcdctl with the same endpoints for this";
@@ -29,7 +29,7 @@ const EXCLUSIVE = "omit it, because locks are exclusive unless you use --shared"
 const UNMARKED = /too many arguments for '(once|elect|watch|work)'/;
 const BEHIND = "put the command to run after --, as in holdfast lock jobs/42 -- ./job.sh";
 
-/** Options of flock, for commands that run another one. */
+/** Advice for flock's options. It applies to the commands that run CMD. */
 const FLOCK_OPTIONS: Readonly<Record<string, string>> = {
   "-n": TRY,
   "--nb": TRY,

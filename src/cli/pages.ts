@@ -8,8 +8,8 @@ interface Page<Item> {
 }
 
 /**
- * Reads all pages. The last name of a page is passed back unchanged as the cursor. Converting it to
- * text would alter bytes that are not UTF-8, and the listing might never finish.
+ * Reads all pages. The last name on each page is passed back unchanged as the cursor. Converting
+ * the name to text would alter bytes that are not UTF-8, and the listing might then never finish.
  */
 export async function allPages<Item>(
   read: (place: { readonly after?: Name }) => Promise<Page<Item>>,

@@ -1,4 +1,7 @@
-/** Reads passwords from a terminal without echo, or from a pipe, and checks other credentials. */
+/**
+ * Reads passwords from a pipe, or from a terminal without echoing them. Also validates the other
+ * kinds of credentials.
+ */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
@@ -63,7 +66,8 @@ const readToken = (file: string): string => tokenText(file, readFileSync(file));
 export const readPem = (file: string): string => pemText(file, readFileSync(file));
 
 /**
- * Fails early if the token file is unreadable. The client would treat that as temporary and retry.
+ * Fails early if the token file is unreadable. The client would otherwise treat the error as
+ * temporary and keep retrying.
  */
 function checkTokenFile({ HOLDFAST_AUTH_TOKEN: token, HOLDFAST_AUTH_TOKEN_FILE: file }: Variables) {
   if (token || !file) return;
@@ -93,7 +97,10 @@ function checkCertificate({ HOLDFAST_CERT: cert, HOLDFAST_KEY: key = cert }: Var
   if (problem !== null) throw new HoldfastError({ code: "INVALID_PARAMETER", message: problem });
 }
 
-/** Secrets that come from a file, as in Kubernetes, include its line ending and BOM. */
+/**
+ * Removes a byte order mark and the final line ending. A secret that comes from a file, as in
+ * Kubernetes, may include both.
+ */
 const withoutLineEnd = (text: string): string => text.replace(/^\ufeff|[\r\n]+$/g, "");
 
 /** Prompts for the password of `--user NAME`, or splits `NAME:PASSWORD`. */
@@ -115,8 +122,8 @@ export async function completeLogin(): Promise<void> {
 }
 
 /**
- * Returns a hint for NOT_AUTHENTICATED, whose message reports a wrong password even if none was
- * given.
+ * Returns a hint for a NOT_AUTHENTICATED error. The error's own message reports a wrong password,
+ * even if no password was given.
  */
 export function hintOfLogin({ code }: HoldfastError): string {
   const { HOLDFAST_USER: user, HOLDFAST_PASSWORD: password } = process.env;

@@ -1,4 +1,7 @@
-/** The commander setup: options of all commands, usage errors, exit codes. */
+/**
+ * Configures commander with the options that all commands share, the usage errors and their exit
+ * codes.
+ */
 import { Command, type CommanderError, Help, InvalidArgumentError, Option } from "commander";
 import { parseDuration } from "holdfast-protocol";
 import { type CommonOptions, errorDocument, misuseError } from "./context.js";
@@ -19,7 +22,8 @@ export function durationMs(text: string): number {
 }
 
 /**
- * Returns a parser for a duration within limits. The limits are text so that errors can quote them.
+ * Returns a parser for a duration between two limits. The limits are given as text so that error
+ * messages can quote them.
  */
 export const durationWithin =
   (least: string, most: string) =>
@@ -29,7 +33,7 @@ export const durationWithin =
     throw new InvalidArgumentError(`it must be between ${least} and ${most}.`);
   };
 
-/** A lease's TTL, and the time for a holder to release. */
+/** Parsers for a lease's TTL and for the grace period in which a holder should release a lock. */
 export const ttlMs = durationWithin("1s", "24h");
 export const graceMs = durationWithin("0", "24h");
 /** The longest wait is 2^31 milliseconds, rounded down to whole hours. */
@@ -42,7 +46,7 @@ export function timeoutMs(text: string): number {
   return ms;
 }
 
-/** Requires at least one endpoint. The client validates the endpoints themselves. */
+/** Checks that there is at least one endpoint. The client validates the individual endpoints. */
 export function endpoints(text: string): string {
   if (text.split(",").some(one => one.trim() !== "")) return text;
   throw new InvalidArgumentError("specify at least one node, such as 127.0.0.1:2379.");
@@ -57,7 +61,10 @@ export function wholeNumber(text: string): number {
   return value;
 }
 
-/** Checked before parsing, since the parsing itself may fail. */
+/**
+ * Returns whether --json was given. This is checked before parsing, because parsing itself may
+ * fail.
+ */
 function isJsonAsked(): boolean {
   const dashes = process.argv.indexOf("--");
   return process.argv.slice(2, dashes < 0 ? undefined : dashes).includes("--json");
@@ -72,8 +79,9 @@ function writeMisuse({ code, message }: CommanderError, isRunner: boolean): void
 }
 
 /**
- * Makes usage errors of `command` exit with the right code. A runner is a command that runs CMD.
- * Its stdout belongs to CMD, so with --json it writes JSON lines to stderr.
+ * Makes usage errors of `command` exit with the right code. `isRunner` is true for a command that
+ * runs CMD. The stdout of such a command belongs to CMD, so with --json it writes JSON lines to
+ * stderr.
  */
 export function withUsageCode(command: Command, isRunner = false): Command {
   const isJson = isJsonAsked();
@@ -89,7 +97,7 @@ export function withUsageCode(command: Command, isRunner = false): Command {
   });
 }
 
-/** A command with subcommands only, like `lease`. */
+/** Creates a command that only groups subcommands, such as `lease`. */
 export function familyCommand(
   name: string,
   description: string,
@@ -111,8 +119,9 @@ const PROOFS = [
 ] as const;
 
 /**
- * The client library reads these variables, so they apply to every node that a command connects to.
- * The `--key` of `break` is that of a lock request, so there only the variable is supported.
+ * Adds the credential options, which set environment variables. The client library reads those
+ * variables, so they apply to every node that a command connects to. In `break`, `--key` names a
+ * lock request, so the TLS key can be set only through its variable.
  */
 function withProofs(command: Command): Command {
   const proofs = PROOFS.filter(([flag]) => flag !== "key" || command.name() !== "break");
@@ -131,7 +140,7 @@ function withProofs(command: Command): Command {
   });
 }
 
-/** Options that all these commands have, and their heading in the help. */
+/** The heading in the help for the options that all cluster commands share. */
 const SHARED = "Common options:";
 
 /** Shows a command's own options first. */
@@ -149,7 +158,7 @@ class CommandHelp extends Help {
   }
 }
 
-/** A command that connects to a cluster. */
+/** Creates a command that connects to a cluster. */
 export function clusterCommand(name: string, description: string, isRunner = false): Command {
   const timeout = isRunner
     ? "how long to wait for the cluster before CMD runs (default: --wait, or 30s)"

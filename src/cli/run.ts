@@ -15,7 +15,10 @@ Commands that connect to a cluster accept --endpoints, --timeout and --json,
 before or after the command name.
 Durations require a unit, as in 500ms, 30s, 5m, 1h30m or 1d.`;
 
-/** Users of other tools may try these commands, for which commander would suggest `lease`. */
+/**
+ * Commands that users of other tools may try. Without special handling, commander would suggest
+ * `lease` for them.
+ */
 const RELEASE = ["release", "unlock"] as const;
 
 function noRelease(name: string): Command {
@@ -36,13 +39,13 @@ async function program(name: string, afterDashes: readonly string[]): Promise<Co
     )
     .version(version())
     .commandsGroup(OTHERS)
-    .helpCommand(true) // List `help` in that group.
+    .helpCommand(true) // List the `help` command in the `OTHERS` group.
     .enablePositionalOptions()
     .showHelpAfterError("(holdfast --help lists the commands)")
     .addHelpText("after", HELP);
   for (const make of await commandsFor(name)) holdfast.addCommand(make(afterDashes));
   for (const other of RELEASE) holdfast.addCommand(noRelease(other), { hidden: true });
-  // Declared only for the help, because main.ts handles `serve` itself.
+  // `serve` is declared here only so that it appears in the help. main.ts handles the command.
   holdfast
     .command("serve")
     .helpGroup(CLUSTER)

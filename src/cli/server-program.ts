@@ -8,8 +8,8 @@ import { fileURLToPath } from "node:url";
 export const SERVER_PROGRAM = fileURLToPath(new URL("../server/main.js", import.meta.url));
 
 /**
- * The program for commands that work on a node's files. It is part of the server, which knows their
- * formats.
+ * The program that implements the commands for a node's files. It is part of the server, because
+ * the server knows the file formats.
  */
 const OFFLINE_PROGRAM = fileURLToPath(new URL("../server/offline/main.js", import.meta.url));
 

@@ -1,11 +1,14 @@
 /**
  * Handles the signals that terminate a command. `nohup` makes a program ignore SIGHUP, but Node
- * resets that at startup, so `nohup` has to be detected by its other effects.
+ * resets all signal handling at startup. `nohup` therefore has to be detected by its other effects.
  */
 import { readFileSync } from "node:fs";
 import { constants } from "node:os";
 
-/** Shells store the started program in this variable; `nohup` replaces itself by its command. */
+/**
+ * The environment variable in which a shell stores the program that it started. It still names
+ * `nohup` after `nohup` has replaced itself with its command.
+ */
 const STARTED = "_";
 const HANGUP_BIT = 1n << BigInt(constants.signals.SIGHUP - 1);
 const ACCESS_MODE = 3;
@@ -19,13 +22,16 @@ function fieldOf(path: string, field: RegExp): string | undefined {
   }
 }
 
-/** `nohup` replaces a terminal by an input that cannot be read. */
+/** Returns whether standard input is write-only. `nohup` replaces a terminal with such an input. */
 function isInputUnreadable(): boolean {
   const flags = fieldOf("/proc/self/fdinfo/0", /^flags:\s*([0-7]+)/m);
   return flags !== undefined && (Number.parseInt(flags, 8) & ACCESS_MODE) === WRITE_ONLY;
 }
 
-/** A script that ignores the signal (`trap '' HUP`) passes that on to its children. */
+/**
+ * Returns whether the parent process ignores SIGHUP. The children of a script that runs `trap ''
+ * HUP` are meant to ignore the signal too.
+ */
 function isIgnoredByParent(): boolean {
   const mask = fieldOf(`/proc/${process.ppid}/status`, /^SigIgn:\s*([0-9a-f]+)/m);
   return mask !== undefined && (BigInt(`0x${mask}`) & HANGUP_BIT) !== 0n;
@@ -34,8 +40,8 @@ function isIgnoredByParent(): boolean {
 let isIgnored: boolean | null = null;
 
 /**
- * The first call must happen while the parent is alive, because the parent may exit with the
- * terminal.
+ * Returns whether this process was started with SIGHUP ignored. Make the first call while the
+ * parent is still alive, because the parent may exit when the terminal closes.
  */
 export function isHangupIgnored(): boolean {
   isIgnored ??=
@@ -55,8 +61,9 @@ export const endingSignals = (): readonly ("SIGINT" | "SIGTERM" | "SIGHUP")[] =>
 type Ending = ReturnType<typeof endingSignals>[number];
 
 /**
- * Handles signals that arrive before CMD starts. They cancel the wait, prevent CMD from starting,
- * and release a lock that was acquired in the meantime. Once CMD runs, held/child.ts takes over.
+ * Handles signals that arrive before CMD starts. Such a signal cancels the wait and prevents CMD
+ * from starting. A lock that was acquired in the meantime is released. Once CMD is running,
+ * held/child.ts handles signals instead.
  */
 export class Interruption {
   readonly #controller = new AbortController();
@@ -75,7 +82,7 @@ export class Interruption {
     }
   }
 
-  /** Aborts at the first signal. */
+  /** An AbortSignal that is aborted when the process receives its first signal. */
   get signal(): AbortSignal {
     return this.#controller.signal;
   }

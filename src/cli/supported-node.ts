@@ -1,9 +1,9 @@
-/** Checks the version of Node, before anything is loaded that would fail with an older one. */
+/** Checks the Node version before loading any code that would fail on an older version. */
 
 /**
- * Matches `engines` in package.json. Node 21, 22.0 and 22.1 lack `zlib.crc32`. In Node 22.7,
- * writing a string to a buffer can throw or produce wrong bytes, which would corrupt requests and
- * the log.
+ * Returns whether the Node version is supported. This must match `engines` in package.json. Node
+ * 21, 22.0 and 22.1 lack `zlib.crc32`. In Node 22.7, writing a string to a buffer can throw or
+ * produce wrong bytes, which would corrupt requests and the log.
  */
 export function isSupported(version: string): boolean {
   const [major = 0, minor = 0] = version.split(".").map(Number);

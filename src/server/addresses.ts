@@ -1,4 +1,6 @@
-/** Resolves the host name in a URL to listen on, and finds addresses that others can dial. */
+/**
+ * Resolves the host names in listen URLs, and finds addresses that other machines can connect to.
+ */
 import { lookup } from "node:dns/promises";
 import { networkInterfaces } from "node:os";
 import type { Endpoint } from "./configuration.js";
@@ -8,7 +10,10 @@ type Interfaces = ReturnType<typeof networkInterfaces>;
 /** Whether the host stands for all addresses of this machine. Such an address cannot be dialled. */
 export const isWildcard = (host: string): boolean => host === "0.0.0.0" || host === "::";
 
-/** `host` or, for a wildcard, the first address of this machine that others may reach. */
+/**
+ * Returns `host`, unless it is a wildcard. For a wildcard, returns the first address of this
+ * machine that other machines may be able to reach.
+ */
 export function dialable(host: string, interfaces: Interfaces = networkInterfaces()): string {
   if (!isWildcard(host)) return host;
   const all = Object.values(interfaces).flatMap(one => one ?? []);
@@ -23,8 +28,9 @@ export interface ListenAddress {
 }
 
 /**
- * The addresses to listen on, grouped by endpoint. `localhost` is 127.0.0.1 and, on most machines,
- * ::1. Each gets a separate listener here, so that the connection limit covers both.
+ * Returns the addresses to listen on, grouped by endpoint. `localhost` stands for 127.0.0.1 and, on
+ * most machines, also for ::1. Each address gets its own listener, so that the connection limit
+ * covers both addresses.
  */
 export async function listenAddresses(
   endpoints: readonly Endpoint[],
@@ -32,14 +38,17 @@ export async function listenAddresses(
 ): Promise<readonly (readonly ListenAddress[])[]> {
   const listen = async ({ host, port }: Endpoint): Promise<readonly ListenAddress[]> => {
     const found = host === "localhost" ? await addressesOf(host) : [host];
-    // Port 0 would be a different port for each address.
+    // With port 0, use only the first address, because each address would get a different port.
     const hosts = port === 0 ? found.slice(0, 1) : found;
     return hosts.map(one => ({ host: one, port }));
   };
   return Promise.all(endpoints.map(listen));
 }
 
-/** Returns those addresses of `host` that exist on this machine, where IPv6 may be disabled. */
+/**
+ * Returns the addresses of `host` that exist on this machine. An IPv6 address is left out if IPv6
+ * is disabled.
+ */
 async function present(host: string): Promise<readonly string[]> {
   const found = await lookup(host, { all: true }).catch(() => []);
   const own = Object.values(networkInterfaces()).flatMap(one => one ?? []);

@@ -1,9 +1,11 @@
 /**
- * Records in the data directory how far this member has applied the log. If a command crashes the
- * member during a later replay, for example after an upgrade, the record shows that acknowledged
- * writes may already depend on that command, so it must not be skipped.
+ * Records in the data directory how far this member has applied the log. A command may crash the
+ * member during a later replay, for example after an upgrade. The record then shows whether the
+ * command was applied before. If it was, acknowledged writes may depend on the command, so it must
+ * not be skipped.
  *
- * The record is only a lower bound. It is therefore written in the background and never synced.
+ * The record only needs to be a lower bound. It is therefore written in the background and never
+ * synced.
  */
 import { constants, readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
@@ -11,7 +13,10 @@ import { join } from "node:path";
 
 const FILE = "applied-index";
 const INTERVAL_MS = 1_000;
-/** With a fixed width, the file can be overwritten in place and is never seen empty. */
+/**
+ * The index has a fixed width, so that the file can be overwritten in place and a reader never sees
+ * an empty file.
+ */
 const DIGITS = 16;
 
 /** Returns 0 if there is no readable record. */
@@ -63,7 +68,8 @@ export class AppliedIndexRecord {
       await writeFile(this.#path, text, { flag, mode: 0o600 });
       this.#recorded = index;
     } catch {
-      // The old bound remains true, and the log reports a full or failing disk itself.
+      // Ignore the error. The old value is still a valid lower bound, and the replicated log
+      // reports a full or failing disk.
     }
     this.#writing = null;
   }

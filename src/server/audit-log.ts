@@ -18,7 +18,7 @@ export interface AuditLog {
 
 const WRITTEN_WITHIN_MS = 100;
 
-/** Names within a node are byte strings. */
+/** Converts byte strings to text. A node stores names as byte strings. */
 function asText(value: unknown): unknown {
   if (typeof value === "string") return nodeBytes.utf8Decode(value) ?? value;
   if (Array.isArray(value)) return value.map(asText);
@@ -44,7 +44,10 @@ function lineOf(node: string, event: AuditEvent): string {
 
 type Where = Pick<Configuration, "name" | "auditLog">;
 
-/** Opens the audit log, which goes to a file, to standard output (`-`) or nowhere. */
+/**
+ * Opens the audit log. Depending on the configuration, it is written to a file, written to standard
+ * output (`-`), or disabled.
+ */
 export function openAuditLog({ name, auditLog: target }: Where, logger: NodeLogger): AuditLog {
   if (target === null) return { write: () => {}, close: async () => {} };
   const fd = target === "-" ? null : opened(target);
@@ -58,7 +61,8 @@ export function openAuditLog({ name, auditLog: target }: Where, logger: NodeLogg
     },
     fileWriterTo(fd ?? 1),
   );
-  // An uncaught error must not lose the lines that wait for the thread pool.
+  // Flush on exit, so that an uncaught error does not lose the lines that are queued for the thread
+  // pool.
   const flush = (): void => writer.flush();
   process.on("exit", flush);
   return {

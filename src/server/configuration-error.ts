@@ -1,4 +1,6 @@
-/** A configuration that the operator must change. The message names the flag. */
+/**
+ * The error for an invalid configuration, which the operator must fix. Its message names the flag.
+ */
 export class ConfigurationError extends Error {
   override readonly name = "ConfigurationError";
 }

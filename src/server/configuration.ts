@@ -16,7 +16,7 @@ export { ConfigurationError };
 /** An address to listen on or to connect to. */
 export interface Endpoint {
   /**
-   * The endpoint is reachable by unauthenticated clients, so remote clients are served only while
+   * If true, unauthenticated clients can reach the endpoint, so it serves remote clients only while
    * access control is enabled.
    */
   readonly requiresAccessControl?: boolean;
@@ -37,11 +37,11 @@ export interface Configuration {
   readonly listenPeer: readonly Endpoint[];
   readonly advertisePeerUrls: readonly string[];
   readonly listenClient: readonly Endpoint[];
-  /** If empty, the listen URLs are advertised once their ports are known. */
+  /** If this list is empty, the listen URLs are advertised once their ports are known. */
   readonly advertiseClientUrls: readonly string[];
-  /** Listeners that serve only metrics and health. */
+  /** Listeners that serve only metrics and health checks. */
   readonly listenMetrics?: readonly Endpoint[];
-  /** Sorted by name, and including this member. */
+  /** The initial members, including this member, sorted by name. */
   readonly initialCluster: readonly InitialMember[];
   readonly initialClusterState: "new" | "existing";
   readonly token: string;
@@ -51,21 +51,30 @@ export interface Configuration {
   readonly clientTls: TlsSettings | null;
   /** Null if the peer port does not use TLS. */
   readonly peerTls: PeerTlsSettings | null;
-  /** The bytes of log between two snapshots, from 65,536 to 2^34. The default is 2^26. */
+  /**
+   * How many bytes are appended to the log between two snapshots, from 65,536 to 2^34. The default
+   * is 2^26.
+   */
   readonly snapshotAfterBytes: number;
-  /** How much history the cluster keeps while this node is the leader. Null leaves it unchanged. */
+  /**
+   * How much history the cluster keeps while this node is the leader. Null leaves the cluster's
+   * current setting unchanged.
+   */
   readonly historyBytes: number | null;
   readonly historyRevisions: number | null;
   /** The number of threads that handle client sockets. Null or absent means none. */
   readonly socketThreads?: number | null;
-  /** Whether the main thread may wait for small writes of the log. */
+  /** Whether small writes to the log may block the main thread. */
   readonly blockingWrites?: boolean;
   readonly logLevel: string;
-  /** Continue as a cluster of one, because the quorum is permanently lost. */
+  /**
+   * If true, the node continues as a single-member cluster. This is used after the quorum is
+   * permanently lost.
+   */
   readonly forceNewCluster: boolean;
   /**
-   * How long no locks are granted after a forced start. Null means the longest TTL of any lease
-   * that holds a lock or an item.
+   * How long the cluster grants no locks after a start with `--force-new-cluster`. Null means the
+   * longest TTL of any lease that holds a lock or a queue item.
    */
   readonly quietMs: number | null;
   /** The IDs of log commands to skip, as printed by the member that crashed on them. */
@@ -79,7 +88,10 @@ const DEFAULT_PEER_URL = "http://127.0.0.1:2380";
 const DEFAULT_CLIENT_URL = "http://127.0.0.1:2379";
 /** The maximum number of URLs that fit in the handshake between members. */
 const MAX_URLS = 16;
-/** A node may send 4 KiB before it is admitted, and this much of that is available for text. */
+/**
+ * The maximum size of the text in the peer handshake. A node may send only 4 KiB in total before
+ * the other member admits it.
+ */
 const MAX_HELLO_TEXT_BYTES = 3_600;
 const DEFAULT_TOKEN = "holdfast-cluster";
 const SNAPSHOT_AFTER_BYTES = { least: 65_536, usual: 67_108_864, most: 17_179_869_184 } as const;
@@ -97,8 +109,9 @@ function splitList(text: string): string[] {
 }
 
 /**
- * The flags that contain client URLs. Peer URLs are always normalized to http, because they are
- * part of the cluster ID, which must not change when a cluster migrates to TLS.
+ * The flags that contain client URLs, which keep their scheme. Peer URLs are always normalized to
+ * http, because they are part of the cluster ID, and that ID must not change when a cluster
+ * migrates to TLS.
  */
 const CLIENT_FLAGS: ReadonlySet<string> = new Set(["listen-client-urls", "advertise-client-urls"]);
 
@@ -118,7 +131,7 @@ function parseEndpoint(flag: string, url: string): Endpoint {
   if (parsed.pathname !== "/" || parsed.search !== "" || parsed.username !== "") {
     return refuse(flag, `"${url}" must contain only a host and a port, like http://127.0.0.1:2379`);
   }
-  // Check the text, because the URL parser drops the scheme's default port.
+  // Look for the port in the original text, because the URL parser drops a scheme's default port.
   if (!/:\d+\/?$/.test(url)) {
     return refuse(flag, `"${url}" needs a port, like http://${parsed.hostname}:2379`);
   }
@@ -171,7 +184,8 @@ function checkTls(
   const secure = listen.find(isSecure);
   if (settings === null && secure !== undefined)
     refuse("listen-client-urls", `${secure.url} needs --cert-file and --key-file, or --auto-tls`);
-  // A browser presents its client certificate regardless of which site makes the request.
+  // Allowing every origin is unsafe with client certificates, because a browser presents its
+  // certificate regardless of which site makes the request.
   if (settings?.trustedCaFile != null && origins.includes("*"))
     refuse(
       "allowed-origins",
@@ -180,7 +194,10 @@ function checkTls(
     );
 }
 
-/** These listeners expose no data, so they may be reachable from other machines without TLS. */
+/**
+ * Parses the metrics URLs. These listeners expose no stored data, so they may be reachable from
+ * other machines without TLS.
+ */
 function metricsEndpoints({ listenMetricsUrls: urls }: Flags, tls: TlsSettings | null) {
   const list = urls ? endpoints("listen-metrics-urls", urls) : [];
   const secure = list.find(isSecure);
@@ -189,7 +206,7 @@ function metricsEndpoints({ listenMetricsUrls: urls }: Flags, tls: TlsSettings |
   return list;
 }
 
-/** etcd has two levels above `error`. */
+/** Returns the log level. etcd's two levels above `error` are accepted too. */
 function logLevelOf({ logLevel = "info" }: Flags): string {
   const level = logLevel.toLowerCase();
   return level === "fatal" || level === "panic" ? "fatal" : oneOf("log-level", level, LOG_LEVELS);
@@ -235,8 +252,8 @@ const reachable = ({ host, port, url }: Endpoint): string => {
 };
 
 /**
- * The URLs at which the others dial this member: from the flag, else from the initial cluster, else
- * the addresses it listens on.
+ * Returns the URLs at which the other members connect to this member. They come from the flag if it
+ * is set, and otherwise from the initial cluster. The last fallback is the listen addresses.
  */
 function advertisedPeerUrls(flags: Flags, name: string, listen: readonly Endpoint[]) {
   const { initialAdvertisePeerUrls: given, initialCluster: cluster } = flags;
@@ -247,7 +264,10 @@ function advertisedPeerUrls(flags: Flags, name: string, listen: readonly Endpoin
   return urls?.map(url => parseEndpoint("initial-cluster", url)) ?? listen;
 }
 
-/** The client URLs that the cluster reports. Clients use no other addresses for this member. */
+/**
+ * Returns the client URLs that the cluster reports for this member. Clients use no other addresses
+ * for it.
+ */
 function advertisedClientUrls(flags: Flags, listen: readonly Endpoint[]): readonly string[] {
   const { advertiseClientUrls: given } = flags;
   const urls = given === undefined ? listen : endpoints("advertise-client-urls", given);
@@ -268,8 +288,8 @@ function initialCluster(
     return refuse("initial-cluster", `lists ${names}, but this member is --name ${name}`);
   }
   if ([...own.peerUrls].sort().join() !== [...advertised].sort().join()) {
-    // The member has moved. It announces its new address to the others, so the flag need not
-    // change.
+    // An existing member has moved to a new address. It announces that address to the other
+    // members, so `--initial-cluster` does not need to be updated.
     if (isMember)
       return members.map(member => (member === own ? { name, peerUrls: advertised } : member));
     refuse(
@@ -330,7 +350,7 @@ function skipCommands(flags: Flags): readonly string[] {
   return ids;
 }
 
-/** How much of the log and of past changes is kept. */
+/** Parses the settings that determine how much log and how much history the node keeps. */
 function storedSizes(
   flags: Flags,
 ): Pick<Configuration, "snapshotAfterBytes" | "historyBytes" | "historyRevisions"> {

@@ -1,8 +1,9 @@
 /**
  * Derives the limit on client connections from the limit on file descriptors. Each connection uses
- * a descriptor, and the node stops if its log cannot open the next file. Node raises the soft limit
- * to the hard limit at startup, so the value read here is final. The limit is read from /proc, so
- * none is applied on systems other than Linux.
+ * a descriptor, and the node stops if it cannot open the next log file.
+ *
+ * Node raises the soft limit to the hard limit at startup, so the value read here is final. The
+ * value is read from /proc, so connections are limited in this way only on Linux.
  */
 import { readFileSync } from "node:fs";
 import { SHARED_LIMITS } from "../base/limits.js";
@@ -10,12 +11,14 @@ import { PEER_LIMITS } from "../peer/contract.js";
 
 /** Descriptors for Node itself (about 25), the log, snapshots and listeners. */
 const OWN = 64;
-/** One connection to and one from each other member, and the streams of snapshots. */
+/**
+ * Descriptors for one outgoing and one incoming connection per member, and for snapshot transfers.
+ */
 const PEERS = 2 * SHARED_LIMITS.maxMembers + 2;
 /** The number of descriptors that are never available to clients. */
 export const RESERVED = OWN + PEERS + PEER_LIMITS.maxUnknownConnections;
 
-/** A socket thread has an event loop of its own, and its listening sockets. */
+/** Descriptors for a socket thread's own event loop and its listening sockets. */
 const PER_THREAD = 8;
 
 /** The minimum number of connections, so that an operator can always connect. */

@@ -1,10 +1,10 @@
-/** Small files that are written once and read at later starts. */
+/** Durably writes the small files that a node writes once and reads at later starts. */
 import { closeSync, fsyncSync, openSync, renameSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 
 /**
  * Replaces a file atomically, so that a machine crash leaves either the old or the new content. The
- * file is durable when this returns, and is readable only by the node's user.
+ * file is durable when this function returns, and is readable only by the node's user.
  */
 export function writeDurably(path: string, content: string): void {
   const part = `${path}.new`;
@@ -13,7 +13,7 @@ export function writeDurably(path: string, content: string): void {
   syncDirectory(dirname(path));
 }
 
-/** Makes the creation, renaming or removal of a file in that directory durable. */
+/** Syncs a directory, which makes the creation, renaming or removal of its files durable. */
 export function syncDirectory(path: string): void {
   const directory = openSync(path, "r");
   try {

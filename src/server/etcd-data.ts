@@ -1,6 +1,7 @@
 /**
- * Holdfast cannot read etcd's files. A node that replaced etcd in place would start empty and
- * report itself ready, and clients would conclude that their keys and locks do not exist.
+ * Detects an etcd data directory. Holdfast cannot read etcd's files, so a node that replaced etcd
+ * in place would start empty and report itself ready. Clients would then conclude that their keys
+ * and locks do not exist.
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -11,10 +12,13 @@ import { refuse } from "./configuration-error.js";
 const isEtcdData = (directory: string): boolean =>
   ["member/snap", "member/wal", "snap/db"].some(path => existsSync(join(directory, path)));
 
-/** Throws ConfigurationError. A member that an earlier release created there keeps starting. */
+/**
+ * Throws ConfigurationError if etcd's data is found. If an earlier Holdfast release has already
+ * created a member in the directory, that member is still allowed to start.
+ */
 export function rejectEtcdData({ name, dataDirectory }: Configuration): void {
   if (existsSync(join(dataDirectory, IDENTITY_NAME))) return;
-  // Without --data-dir the two programs use different directories.
+  // Without --data-dir, Holdfast and etcd use different default directories, so check etcd's too.
   const etcdDefault = dataDirectory === `${name}.holdfast` ? [`${name}.etcd`] : [];
   const found = [dataDirectory, ...etcdDefault].find(isEtcdData);
   if (found === undefined) return;

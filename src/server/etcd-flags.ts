@@ -1,8 +1,8 @@
 /**
  * The flags of etcd 3.4 to 3.7 that Holdfast does not have. Most are ignored, and some are
  * translated to an equivalent. A flag is rejected if ignoring it would leave the node less
- * protected than its operator believes, or would give it another role. Flags with the same meaning
- * in both programs are in flags.ts.
+ * protected than its operator believes, or would give the node a different role. Flags with the
+ * same meaning in both programs are in flags.ts.
  */
 import { refuse } from "./configuration-error.js";
 import type { Flags } from "./flag-values.js";
@@ -18,7 +18,7 @@ const LOG_LEVEL = "use --log-level";
 const NO_GATEWAY_CLIENT = "a node does not connect to its own client port";
 const CHECKS_STAY = "certificate checks cannot be relaxed";
 
-/** The ignored flags, with the reason. */
+/** The ignored flags, each with the reason why it is ignored. */
 const IGNORED: Readonly<Record<string, string>> = {
   "heartbeat-interval": TIMING,
   "election-timeout": TIMING,
@@ -100,11 +100,11 @@ const IGNORED: Readonly<Record<string, string>> = {
 const IGNORED_FAMILIES = /^(experimental|grpc-keepalive|distributed-tracing)-[a-z0-9-]+$/;
 
 interface Unsupported {
-  /** What to do instead. */
+  /** What the operator should do instead of using the flag. */
   readonly advice: string;
   /**
-   * Values that are accepted, besides the empty string, because they describe what a node does
-   * anyway.
+   * Values that are accepted because they describe what the node does anyway. The empty string is
+   * always accepted.
    */
   readonly harmless?: RegExp;
 }
@@ -198,7 +198,7 @@ export function equivalentsOf({ ofEtcd = {} }: Flags): Flags {
   };
 }
 
-/** The etcd flags that each equivalent replaces. */
+/** Maps each Holdfast equivalent to the etcd flags that it replaces. */
 const TAKEN_BY: Readonly<Record<string, readonly string[]>> = {
   historyRevisions: ["auto-compaction-mode", "auto-compaction-retention"],
   allowedOrigins: ["cors"],

@@ -1,6 +1,7 @@
 /**
- * Reads `ETCD_*` variables, which the systemd units of etcd's packages use for all settings. Only
- * flags that etcd has are read this way, so `ETCD_INSECURE` does not set `--insecure`.
+ * Reads `ETCD_*` variables. The systemd units in etcd's packages use these variables for all
+ * settings. Only flags that exist in etcd can be set this way, so `ETCD_INSECURE` does not set
+ * `--insecure`.
  */
 import { isEtcdOnly } from "./etcd-flags.js";
 import { type Flags, fieldOf } from "./flags.js";
@@ -45,7 +46,9 @@ export const SHARED_FLAGS: readonly string[] = [
 
 const PREFIX = "ETCD_";
 
-/** Images and installation scripts set these. */
+/**
+ * Container images and installation scripts set these variables, but they are not etcd settings.
+ */
 const NOT_SETTINGS: readonly string[] = ["ETCD_VERSION", "ETCD_VER", "ETCD_UNSUPPORTED_ARCH"];
 
 export const etcdVariableOf = (flag: string): string =>

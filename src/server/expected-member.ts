@@ -1,8 +1,10 @@
 /**
  * Guards against a member that has lost its disk and is restarted with flags that list only itself.
- * It would form a separate cluster and grant locks that are already held. The other members still
- * dial its address at least once a second. So before its first start on an empty directory, a node
- * listens briefly on its peer port, and fails to start if an existing cluster connects.
+ * Such a member would form a separate cluster and grant locks that are already held.
+ *
+ * The other members still try to connect to its address at least once a second. Before its first
+ * start on an empty directory, a node therefore listens briefly on its peer port. If a member of an
+ * existing cluster connects, the node fails to start.
  */
 import { DecodeError } from "../base/codec.js";
 import type { Address, Connection, Listener, Network } from "../base/network.js";
@@ -12,10 +14,16 @@ import { decodeHello } from "../peer/hello.js";
 import { type Configuration, ConfigurationError, isLoopback } from "./configuration.js";
 import { nodeBytes, nodeChecksum } from "./ports/index.js";
 
-/** Members wait up to a second for a connection, and another second between attempts. */
+/**
+ * How long to listen. Members wait up to a second for a connection, and another second between
+ * attempts.
+ */
 const LISTEN_MS = 2_500;
 
-/** Resolves with the identity of the first member that connects, or null if none does in time. */
+/**
+ * Resolves with the identity of the first member that connects, or with null if no member connects
+ * in time.
+ */
 export function expectedBy(
   network: Network,
   addresses: readonly Address[],
@@ -49,8 +57,8 @@ export function expectedBy(
     };
     for (const address of addresses)
       network.listen(address, accepted, (_error, listener) => {
-        // If the port is in use, the replicated log fails on it later and the error names the
-        // owner.
+        // Ignore a port that is in use. The replicated log fails on the same port later, with an
+        // error that names the process using it.
         if (listener === null) return;
         if (isOver) listener.close(() => {});
         else listeners.push(listener);
@@ -96,7 +104,8 @@ export async function refuseIfExpected(
   holdsMember: boolean,
 ): Promise<void> {
   const { name, dataDirectory, initialCluster, initialClusterState, listenPeer } = configuration;
-  // Members on other machines can only know an address that they reach.
+  // Check only addresses that other machines can reach, because remote members cannot be using any
+  // other address.
   const open = listenPeer.filter(({ host, port }) => !isLoopback(host) && port !== 0);
   const isAlone = initialCluster.length === 1 && initialClusterState === "new";
   if (holdsMember || !isAlone || open.length === 0) return;

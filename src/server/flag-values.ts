@@ -1,6 +1,6 @@
 /** The flags of a node as unvalidated text. configuration.ts validates them. */
 
-/** The given flags; absent if neither flag nor variable was set. */
+/** The flags that were given. A field is absent if neither its flag nor its variable was set. */
 export interface Flags {
   readonly name?: string;
   readonly dataDir?: string;
@@ -40,7 +40,8 @@ export interface Flags {
   readonly auditLog?: string;
   readonly logLevel?: string;
   readonly configFile?: string;
-  // These switches are `true` if given without a value, and otherwise text such as "false".
+  // These boolean flags are `true` if given without a value. Otherwise they contain text such as
+  // "false".
   readonly clientCertAuth?: boolean | string;
   readonly peerClientCertAuth?: boolean | string;
   readonly autoTls?: boolean | string;
@@ -51,7 +52,8 @@ export interface Flags {
   /** The flags that only etcd has, by name. See etcd-flags.ts. */
   readonly ofEtcd?: Readonly<Record<string, string>>;
   /**
-   * Set by `holdfast dev`. The node leaves SIGINT to its parent, and stops when the parent exits.
+   * Set by `holdfast dev`. The node then lets its parent process handle SIGINT, and stops when the
+   * parent exits.
    */
   readonly supervised?: boolean;
 }

@@ -1,6 +1,6 @@
 /**
- * The flags of `holdfast serve`, which use etcd's names. Each also has an environment variable,
- * such as `HOLDFAST_DATA_DIR` for `--data-dir`. configuration.ts validates the values.
+ * The flags of `holdfast serve`, which use etcd's names. Each flag also has an environment
+ * variable, such as `HOLDFAST_DATA_DIR` for `--data-dir`. configuration.ts validates the values.
  */
 import { Command, Option } from "commander";
 import { etcdOnlyIn, withTwoDashes } from "./etcd-flags.js";
@@ -177,7 +177,10 @@ export const fieldOf = (flag: string): string =>
 /** The environment variables of all flags. */
 export const environmentNames = (): readonly string[] => FLAG_NAMES.map(environmentName);
 
-/** Creates the option for a flag, with its environment variable. Other commands use this too. */
+/**
+ * Creates the option for a flag, including its environment variable. Commands other than `serve`
+ * also use this function.
+ */
 export function optionOf(name: string): Option {
   const found = VALUE_FLAGS.find(([flag]) => flag === name);
   if (found === undefined) throw new Error(`there is no flag ${name}`);

@@ -1,11 +1,11 @@
 /**
- * `--force-new-cluster` applies to one start, but may be left in a systemd unit or Compose file. At
- * the next restart it would remove all members that were added in the meantime. So a marker file
- * exists from the first start with the flag until a start without it, and the flag is ignored while
- * the file exists.
+ * Limits `--force-new-cluster` to one start. An operator may forget the flag in a systemd unit or
+ * Compose file, and at the next restart it would remove all members that were added in the
+ * meantime. The first start with the flag therefore creates a marker file, and the flag is ignored
+ * while that file exists. A start without the flag removes the file.
  *
- * The file is written after this member has become the only one and before others can be added.
- * After a crash in between, applying the flag again is harmless.
+ * The file is written after this member has become the only member, and before other members can be
+ * added. If the node crashes before the file is written, applying the flag again is harmless.
  */
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";

@@ -1,8 +1,8 @@
-/** The facts about this process that the diagnosis uses. */
+/** Collects the information about this process that is needed to diagnose problems. */
 import { getHeapStatistics } from "node:v8";
 import type { NodeHealth } from "../replica/index.js";
 
-/** `freeDiskBytes` returns null while that is unknown. */
+/** `freeDiskBytes` returns null while the amount of free disk space is unknown. */
 export const healthOf =
   (freeDiskBytes: () => number | null, certificateEnds: () => Record<string, number>) =>
   (): NodeHealth => {

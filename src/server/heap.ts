@@ -1,4 +1,4 @@
-/** The heap of this process, and how large the cluster's state can be in it. */
+/** Measures this process's heap, and determines how much cluster state fits in it. */
 import { constants, type PerformanceEntry, PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics } from "node:v8";
 import { HEAP_FOR_ALL_BYTES, type LiveHeap, stateWithin } from "../replica/index.js";
@@ -6,27 +6,32 @@ import { STATE_LIMITS } from "../state/index.js";
 
 const MIB = 1024 * 1024;
 
-/** The last value of a V8 option in MiB, as V8 reads it; 0 if it is not set. */
+/**
+ * Returns the value of a V8 option in MiB, or 0 if it is not set. As in V8, the last occurrence of
+ * the option wins.
+ */
 function optionMib(name: string, options: string): number {
   const form = new RegExp(`--${name.replaceAll("-", "[-_]")}[= ]"?(\\d+)`, "g");
   return Number([...options.matchAll(form)].at(-1)?.[1] ?? 0);
 }
 
 /**
- * V8 does not report the size of its semi-spaces, and derives the default from the machine's
- * memory: at most 16 MiB up to Node 22, 64 MiB in Node 24 and 32 MiB in Node 26. This assumes the
- * largest possible size, capped at a 16th of the heap limit, because both shrink with the memory.
+ * Estimates the default size of a V8 semi-space, which V8 does not report. V8 derives the size from
+ * the machine's memory. The maximum is 16 MiB up to Node 22, 64 MiB in Node 24 and 32 MiB in Node
+ * 26. The estimate is the largest possible size, capped at a 16th of the heap limit, because the
+ * semi-spaces and the heap limit both shrink on machines with less memory.
  */
 const defaultSemiSpaceBytes = (limitBytes: number, nodeMajor: number): number =>
   nodeMajor <= 22 ? 16 * MIB : Math.min(64 * MIB, limitBytes / 16);
 
 /**
- * The size of the old generation, which holds the state. V8's limit also includes three semi-spaces
- * for new objects. `options` are those of Node, in ascending precedence.
+ * Returns the size of V8's old generation, which holds the state. This is less than V8's heap
+ * limit, which also includes three semi-spaces for new objects. `options` contains Node's options
+ * in ascending order of precedence.
  */
 export function heapForState(limitBytes: number, options: string, nodeMajor: number): number {
   const oldSpace = optionMib("max-old-space-size", options) * MIB;
-  // Node lets the percentage override the size.
+  // In Node, the percentage option overrides the size option.
   const isExact = oldSpace > 0 && !/--max[-_]old[-_]space[-_]size[-_]percentage/.test(options);
   if (isExact && oldSpace < limitBytes) return oldSpace;
   const semiSpace = optionMib("max-semi-space-size", options) * MIB;
@@ -56,8 +61,8 @@ export function heapAdvice(heap: number): string | null {
 const BESIDE_HEAP_BYTES = 200 * MIB;
 
 /**
- * Returns a warning if the container's memory limit, `memoryBytes`, could kill the process before
- * its heap is full. Returns null if there is no limit or it is large enough.
+ * Returns a warning if the container's memory limit, `memoryBytes`, could get the process killed
+ * before its heap is full. Returns null if there is no limit or the limit is large enough.
  */
 export function containerAdvice(heapLimitBytes: number, memoryBytes: number): string | null {
   const needed = heapLimitBytes + BESIDE_HEAP_BYTES;
@@ -70,7 +75,10 @@ export function containerAdvice(heapLimitBytes: number, memoryBytes: number): st
   );
 }
 
-/** Above this fraction of the heap, V8 spends most of its time collecting garbage and may abort. */
+/**
+ * When more than this fraction of the heap is in use, V8 spends most of its time collecting garbage
+ * and may abort.
+ */
 const NEARLY_FULL = 0.9;
 
 /**

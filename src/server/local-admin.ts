@@ -1,8 +1,8 @@
 /**
  * Gives the operator of a node administrator access, so that recovering from a lost password needs
  * no restart. A token is generated at each start and stored in the data directory, readable only by
- * the node's user. It permits all operations, on this node only. That grants nothing new, because
- * whoever can read the token could also change the data files.
+ * the node's user. The token permits all operations, but only on this node. It does not weaken
+ * security, because anyone who can read the token could also change the data files.
  */
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,7 +13,8 @@ const FILE = "admin-token";
 export const drawLocalAdminToken = (): string => `hfa_${nodeSecrets.draw()}`;
 
 /**
- * The caller must hold the lock on the data directory, or it could replace a running node's token.
+ * Writes the token file. The caller must hold the lock on the data directory. Otherwise this
+ * function could overwrite the token of a running node.
  */
 export function writeLocalAdminToken(dataDirectory: string, token: string): void {
   const path = join(dataDirectory, FILE);

@@ -10,8 +10,8 @@
 import * as fs from "node:fs";
 
 /**
- * The part of node:fs that is used: returns how many bytes were written, or throws an error with a
- * code.
+ * A synchronous write function, as in node:fs. It returns the number of bytes written, or throws an
+ * error with a code.
  */
 export type WriteNow = (bytes: Uint8Array) => number;
 
@@ -22,10 +22,14 @@ export type WriteLater = (
 ) => void;
 
 export interface LogWriterEvents {
-  /** Writing fails for a reason other than a full buffer. Called once until it works again. */
+  /**
+   * Called when writing fails for a reason other than a full buffer. It is not called again until a
+   * write has succeeded.
+   */
   failed(error: NodeJS.ErrnoException): void;
   /**
-   * Lines can be written again after `count` were dropped; a message about that may be written now.
+   * Called when writing works again after `count` lines were dropped. The callback may log a
+   * message about the dropped lines.
    */
   dropped(count: number): void;
 }
@@ -51,21 +55,27 @@ export class LogWriter {
   #isScheduled = false;
   #isWriting = false;
 
-  /** With `writeLater`, `writeNow` may block and is used only for the last lines. */
+  /**
+   * If `writeLater` is given, `writeNow` may block, and is used only for the last lines before
+   * exit.
+   */
   constructor(writeNow: WriteNow, events: LogWriterEvents, writeLater: WriteLater | null = null) {
     this.#writeLater = writeLater;
     this.#writeNow = writeNow;
     this.#events = events;
   }
 
-  /** Whether another thread is writing to the descriptor, which must stay open until it is done. */
+  /**
+   * Whether another thread is writing to the descriptor. The descriptor must stay open until that
+   * write finishes.
+   */
   get isWriting(): boolean {
     return this.#isWriting;
   }
 
   /**
-   * `line` must end with a line feed. Without `writeLater`, it is written immediately unless
-   * earlier lines are still buffered.
+   * Writes a line, which must end with a line feed. Without `writeLater`, the line is written
+   * immediately unless earlier lines are still buffered.
    */
   write(line: string): void {
     const bytes = Buffer.from(line);
@@ -78,7 +88,10 @@ export class LogWriter {
     if (this.#retry === null) this.#continue();
   }
 
-  /** Writes as much as possible now. For a file this blocks, so call it only before an exit. */
+  /**
+   * Writes as many buffered lines as possible now. For a regular file this call blocks, so use it
+   * only before the process exits.
+   */
   flush(): void {
     this.#writeWaiting();
     this.#reportDropped();
@@ -127,8 +140,8 @@ export class LogWriter {
   }
 
   /**
-   * Makes a final attempt to write the buffer. Resolves when it is empty, on an error, or after
-   * `withinMs`.
+   * Makes a final attempt to write the buffered lines. Resolves when the buffer is empty, when a
+   * write fails, or after `withinMs`.
    */
   async written(withinMs: number): Promise<void> {
     const limit = performance.now() + withinMs;
@@ -146,7 +159,7 @@ export class LogWriter {
       this.#waitingBytes -= count;
       if (count < line.length) {
         this.#waiting[0] = line.subarray(count);
-        // After a partial write, the next attempt reports the reason.
+        // After a partial write, try again. If there is an error, the next attempt reports it.
         if (count === 0) return;
       } else {
         this.#waiting.shift();
@@ -173,7 +186,10 @@ export class LogWriter {
     }
   }
 
-  /** Waits until half of the buffer is free, so that there is room for the report itself. */
+  /**
+   * Reports the dropped lines, but only once half of the buffer is free, so that there is room for
+   * the report itself.
+   */
   #reportDropped(): void {
     if (this.#dropped === 0 || this.#waitingBytes > MAX_WAITING_BYTES / 2) return;
     const count = this.#dropped;
@@ -183,10 +199,12 @@ export class LogWriter {
 }
 
 /**
- * Returns a non-blocking writer for stdout or stderr. Where /proc allows it, a pipe or terminal is
- * reopened, because setting O_NONBLOCK on the inherited descriptor would affect other processes
- * that share it. For a socket or another user's pipe, Node's stream sets the flag, as it does in
- * any program, and resets it at exit. Another user's terminal is left unchanged and may block.
+ * Returns a non-blocking writer for stdout or stderr.
+ *
+ * A pipe or terminal is reopened through /proc if possible, because setting O_NONBLOCK on the
+ * inherited descriptor would affect other processes that share it. For a socket or another user's
+ * pipe, Node's stream sets O_NONBLOCK and resets it at exit, as in any Node program. Another user's
+ * terminal is left unchanged, so writes to it may block.
  */
 export function writerTo(fd: 1 | 2): WriteNow {
   const to = fs.fstatSync(fd).isFile() ? fd : openedAnew(fd);

@@ -1,7 +1,8 @@
 /**
- * A node without settings starts a cluster of one. If the settings were lost, every machine of the
- * intended cluster would do so, and they would all grant the same locks. A first start without a
- * list of members is therefore rejected if there is evidence that settings are missing.
+ * Detects lost settings. A node without settings starts a single-member cluster. If a deployment's
+ * settings were lost, every machine would start its own cluster, and all of those clusters would
+ * grant the same locks. A first start without a list of members is therefore rejected if there is
+ * evidence that settings are missing.
  */
 import { nearest } from "../api/calls/similar.js";
 import { dataDirectoryOf } from "./configuration.js";
@@ -34,7 +35,10 @@ function evidenceIn({
   return null;
 }
 
-/** Call this only if the data directory holds no member yet. Throws ConfigurationError. */
+/**
+ * Throws ConfigurationError if settings appear to be missing. Call this function only if the data
+ * directory does not belong to a member yet.
+ */
 export function rejectLostSettings(sources: Sources): void {
   const evidence = namesMembers(sources.flags) ? null : evidenceIn(sources);
   if (evidence === null) return;
@@ -45,8 +49,9 @@ export function rejectLostSettings(sources: Sources): void {
 }
 
 /**
- * Releases before 0.4.0 ignored `ETCD_*` variables. After an upgrade, those variables must not move
- * an existing member to an empty directory. Throws ConfigurationError.
+ * Throws ConfigurationError if `ETCD_*` variables would move an existing member to an empty
+ * directory. This can happen after an upgrade, because releases before 0.4.0 ignored those
+ * variables.
  */
 export function rejectMovedDirectory(
   { flags, withoutEtcdVariables }: Sources,

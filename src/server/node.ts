@@ -1,7 +1,7 @@
 /**
- * One node, created from its configuration: ports, log, replica and API, in this order. It stops in
- * reverse order, except that the API is drained before the replica stops and closed after it.
- * Programs embed a node with `startNode`.
+ * Creates a node from its configuration. The ports, the log, the replica and the API are created in
+ * this order, and are stopped in reverse order. The exception is the API, which is drained before
+ * the replica stops but closed only afterwards. Programs embed a node with `startNode`.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -53,7 +53,7 @@ import { type Certificates, endOf } from "./tls/certificates.js";
 import { clientCertificates } from "./tls/client-port.js";
 import { peerNetwork } from "./tls/peer-port.js";
 
-/** The reason why a node cannot start or continue. The message says what to do. */
+/** An error that explains why a node cannot start or continue. Its message says what to do. */
 export class NodeFailure extends Error {
   override readonly name = "NodeFailure";
   readonly code: string;
@@ -67,10 +67,11 @@ export interface RunningNode {
   /** The URLs for clients, with the actual ports. */
   readonly clientUrls: readonly string[];
   /**
-   * Resolves when the node cannot continue (damage, a disk error, a member replaced or removed).
+   * Resolves when the node cannot continue, because of damaged data, a disk error, or the
+   * replacement or removal of this member.
    */
   readonly failed: Promise<NodeFailure>;
-  /** Transfers the leadership, closes connections and files. May be called repeatedly. */
+  /** Transfers the leadership, and closes all connections and files. May be called repeatedly. */
   stop(): Promise<void>;
 }
 
@@ -79,8 +80,8 @@ export const VERSION: string = buildVersion(
 );
 
 /**
- * The log must sync directories, which Windows does not support. Deno reports file errors
- * differently, and Bun's server does not accept connections from etcd clients.
+ * Rejects unsupported platforms. Windows cannot sync directories, which the log requires. Deno
+ * reports file errors differently, and Bun's server does not accept connections from etcd clients.
  */
 export function checkPlatform({
   platform,
@@ -92,7 +93,8 @@ export function checkPlatform({
         `the server requires Node.js and cannot run on ${name}; the client and the other ` +
           "commands work on both",
       );
-  // The command checks this too, but a program that embeds a node does not pass through it.
+  // The `holdfast` command also checks the Node version, but a program that embeds a node skips
+  // that check.
   if (versions.node.startsWith("22.7."))
     throw new ConfigurationError("Node 22.7 encodes strings incorrectly; use Node 22.8 or later");
   if (platform !== "win32") return;
@@ -115,7 +117,10 @@ async function prepareDirectory(configuration: Configuration): Promise<void> {
   );
 }
 
-/** 0.1 ms with a power-protected cache, 10 ms and more on spinning disks. */
+/**
+ * The histogram buckets for disk syncs. A sync takes 0.1 ms with a power-protected cache, and 10 ms
+ * or more on a spinning disk.
+ */
 const SYNC_BOUNDS_MS = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500];
 
 function makeLog(
@@ -155,7 +160,10 @@ const apiTls = ({ clientTls }: Configuration, { current }: Certificates): ApiTls
   requiresClientCertificate: clientTls?.trustedCaFile != null,
 });
 
-/** Computes the limit on client connections once, at startup, and warns if it is reduced. */
+/**
+ * Computes the limit on client connections once, at startup. Logs a warning if the limit has to be
+ * reduced.
+ */
 function boundOfSockets(listeners: number, threads: number, logger: NodeLogger): number | null {
   const descriptors = descriptorsAllowed();
   const wanted = API_LIMITS.maxConnections * listeners;
@@ -171,7 +179,8 @@ function boundOfSockets(listeners: number, threads: number, logger: NodeLogger):
 }
 
 /**
- * Converts Node's listen errors to a message with the flag and, if the port is in use, the process.
+ * Converts Node's listen error to a message that names the flag. If the port is in use, the message
+ * also names the process that uses it.
  */
 function listenFailure(error: unknown, configuration: Configuration): unknown {
   const { code, syscall, port } = error as NodeJS.ErrnoException & { port?: number };
@@ -188,7 +197,9 @@ function listenFailure(error: unknown, configuration: Configuration): unknown {
   return taken(flag, url, owner);
 }
 
-/** Like `listenFailure`, for the peer port, whose failure is reported by the replicated log. */
+/**
+ * Like `listenFailure`, but for the peer port. The replicated log reports failures of that port.
+ */
 function peerListenFailure(error: unknown, configuration: Configuration): unknown {
   if (!(error instanceof NodeFailure) || error.code !== "LISTEN_FAILED") return error;
   for (const { url, port } of configuration.listenPeer) {
@@ -222,7 +233,10 @@ async function openNetworks(configuration: Configuration, logger: NodeLogger) {
   return { certificates, peers };
 }
 
-/** `failed` may resolve before the replica has started, if its snapshot or log cannot be read. */
+/**
+ * Starts the replica. `failed` may resolve before the replica has started, if its snapshot or log
+ * cannot be read.
+ */
 function startReplica(replica: Replica, failed: Promise<NodeFailure>): Promise<void> {
   return new Promise((resolve, reject) => {
     void failed.then(reject);
@@ -231,9 +245,10 @@ function startReplica(replica: Replica, failed: Promise<NodeFailure>): Promise<v
 }
 
 /**
- * Resolves when the node has started, although it may still be waiting for other members (see
- * `/readyz`). A node that joins an existing cluster resolves only once a member recognizes it. On
- * failure, it closes everything and rejects with ConfigurationError or {@link NodeFailure}.
+ * Starts a node. Resolves when the node has started, although it may still be waiting for other
+ * members (see `/readyz`). If the node joins an existing cluster, the promise resolves only after a
+ * member has recognized the node. On failure, closes everything and rejects with ConfigurationError
+ * or {@link NodeFailure}.
  */
 export async function startNode(
   configuration: Configuration,
@@ -328,7 +343,10 @@ function clientUrlsOf(
   );
 }
 
-/** Opens the skip records and the audit log. On failure, calls `refused` and rethrows. */
+/**
+ * Opens the records of skipped commands and the audit log. On failure, calls `refused` and rethrows
+ * the error.
+ */
 function filesOf(configuration: Configuration, logger: NodeLogger, refused: () => void) {
   try {
     const skipping = {

@@ -1,6 +1,6 @@
 /**
- * Finds the process that uses a TCP port, so that the error can name it. Linux only, from /proc;
- * elsewhere, or for another user's process, the result is null.
+ * Finds the process that uses a TCP port, so that an error message can name the process. The lookup
+ * uses /proc. The result is null on systems other than Linux, and for another user's process.
  */
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { basename } from "node:path";
@@ -34,15 +34,15 @@ function holdsSocket(pid: string, inodes: ReadonlySet<string>): boolean {
 }
 
 /**
- * Returns the program's name. `comm` holds the name of the first thread, which newer versions of
- * Node call MainThread.
+ * Returns the program's name. `comm` alone is not enough, because it holds the name of the first
+ * thread, and newer versions of Node name that thread MainThread.
  */
 function commandOf(pid: string): string {
   const [program = ""] = readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0");
   return basename(program) || readFileSync(`/proc/${pid}/comm`, "utf8").trim();
 }
 
-/** For example `"node" (pid 4711)`, or null if it cannot be found. */
+/** Returns text such as `"node" (pid 4711)`, or null if the process cannot be found. */
 export function portOwner(port: number): string | null {
   try {
     const inodes = listeningInodes(port);

@@ -35,15 +35,17 @@ const REFUSED: readonly string[] = [
 ];
 
 /**
- * Long enough for a slow reader to get the last lines, but a stalled reader must not delay the
- * exit.
+ * How long to wait at exit for the last log lines to be written. The wait is long enough for a slow
+ * reader, and short enough that a stalled reader does not hold up the exit.
  */
 const WRITTEN_WITHIN_MS = 100;
 
-/** Set when the node cannot continue. It overrides any later exit code. */
+/**
+ * The exit code, set when the node cannot continue. It takes precedence over any later exit code.
+ */
 let failedWith: number | null = null;
 
-/** How far earlier processes of this member have applied the log. */
+/** The log index up to which this member had applied the log before the current start. */
 let appliedBefore = 0;
 
 /** Whether the reason for the exit has been printed. */
@@ -57,14 +59,16 @@ const out = new LogWriter(
   writerTo(1),
   {
     failed: error => {
-      if (hasSaidWhy) return; // The reason for the exit must remain the last line.
+      // Log nothing more, because the reason for the exit must remain the last line.
+      if (hasSaidWhy) return;
       errors.write(`holdfast: cannot write the log, will retry: ${error.message}\n`);
     },
     dropped: count => logger?.error({ dropped: count }, "log lines were dropped"),
   },
   fileWriterTo(1),
 );
-// An uncaught error must not lose the lines that wait for the thread pool.
+// Flush on exit, so that an uncaught error does not lose the lines that are queued for the thread
+// pool.
 process.on("exit", () => out.flush());
 
 const log = isJournal(1) ? { write: (line: string) => out.write(withPriority(line)) } : out;
@@ -75,8 +79,8 @@ async function exit(code: number): Promise<never> {
 }
 
 /**
- * Prints the reason after everything logged, so that it is the last line if both streams have the
- * same target.
+ * Prints the reason for the exit after all log lines, and exits. The reason is thus the last line
+ * even if stdout and stderr go to the same place.
  */
 async function exitSaying(line: string, code: number): Promise<never> {
   failedWith = code;
@@ -99,13 +103,13 @@ const codeOf = ({ code }: NodeFailure): number =>
   REFUSED.includes(code) ? EXIT.refused : EXIT.cannotGoOn;
 
 /**
- * `running` returns null until the node has started. Before that, there is no leadership to
- * transfer.
+ * Installs the signal handlers. `running` returns null until the node has started, and until then
+ * there is no leadership to transfer.
  */
 function stopOnSignals(running: () => RunningNode | null, supervised: boolean): void {
   let isStopping = false;
   const stop = async (signal?: string): Promise<void> => {
-    // A second signal exits immediately.
+    // A second signal makes the process exit immediately.
     if (isStopping) process.exit(failedWith ?? EXIT.cannotGoOn);
     isStopping = true;
     if (failedWith !== null) return; // The node is already exiting and will print the reason.
@@ -115,13 +119,13 @@ function stopOnSignals(running: () => RunningNode | null, supervised: boolean): 
     logger?.info("stopped");
     if (failedWith === null) await exit(EXIT.stopped);
   };
-  // Add the new handler before removing the old one, because Node drops a signal while there is
-  // none.
+  // Add the new handler before removing the old one, because Node drops a signal that arrives while
+  // no handler is installed.
   const first = process.listeners("SIGTERM");
   process.on("SIGTERM", stop);
   for (const listener of first) process.off("SIGTERM", listener);
   process.on("SIGINT", supervised ? () => {} : stop);
-  // Closing the terminal stops the node, but not one started with `nohup … &`.
+  // Closing the terminal stops the node, unless the node was started with `nohup … &`.
   const hasTerminal = [0, 1, 2].some(fd => isatty(fd));
   process.on("SIGHUP", supervised || !hasTerminal ? () => {} : stop);
   if (!supervised) return;
@@ -166,14 +170,15 @@ async function run(sources: Sources): Promise<void> {
   const failure = await node.failed;
   failedWith = codeOf(failure);
   logger.fatal({ code: failure.code }, failure.message);
-  // A removed member shuts down cleanly to notify its clients. Other failures exit immediately.
+  // A removed member shuts down cleanly, so that its clients are notified. After any other failure,
+  // the process exits immediately.
   if (failure.code === "MEMBER_REMOVED") await node.stop();
   await exitWith(failure);
 }
 
 /**
- * Exits synchronously, because the state may be partly changed and nothing may be served from it.
- * Other uncaught errors are left to Node.
+ * Exits synchronously if a command has failed, because the state may be partly changed and must not
+ * be served to clients. Other uncaught errors are left to Node.
  */
 function endOnCommandFailure(error: Error): void {
   if (!(error instanceof CommandFailure)) return;

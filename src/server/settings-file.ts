@@ -16,13 +16,19 @@ import { FLAG_NAMES, type Flags, fieldOf } from "./flags.js";
 
 const NAMES = FLAG_NAMES.filter(name => name !== "config-file");
 
-/** In etcd's files the TLS settings are in two blocks. This is the prefix of their flags. */
+/**
+ * etcd's configuration files keep the TLS settings in two blocks. This maps each block to the
+ * prefix of its flags.
+ */
 const TLS_BLOCKS: ReadonlyMap<string, string> = new Map([
   ["client-transport-security", ""],
   ["peer-transport-security", "peer-"],
 ]);
 
-/** The keys in these blocks whose flags are not simply the prefix and the key. */
+/**
+ * The exceptions in the TLS blocks, where the flag name is not simply the prefix followed by the
+ * key.
+ */
 const RENAMED: ReadonlyMap<string, string> = new Map([
   ["allowed-hostname", "client-cert-allowed-hostname"],
   ["allowed-cn", "client-cert-allowed-hostname"],
@@ -46,7 +52,7 @@ function* settingsIn(pairs: readonly Pair[]): Generator<readonly [name: string, 
   }
 }
 
-/** Throws ConfigurationError, which names the file and the line. */
+/** Reads the flags from the file. Throws a ConfigurationError that names the file and the line. */
 export function flagsFromFile(file: string): Flags {
   const lines = new LineCounter();
   // Keep all scalars as text, so that `name: 007` does not become a number.
@@ -82,7 +88,7 @@ export function flagsFromFile(file: string): Flags {
     if (text === null || problem !== null) {
       const { line } = lines.linePos((key as Node).range?.[0] ?? 0);
       problems.push(`${file}, line ${line}: ${problem}`);
-      // An empty value counts as unset, as it does in a variable.
+      // An empty value counts as unset, just like an empty environment variable.
     } else if (text !== "") flags[fieldOf(name)] = text;
   }
   // Report all problems together, because a file that was written for etcd may have several.
@@ -103,7 +109,7 @@ function problemWith(name: string, text: string | null, earlier?: string): strin
   if (text !== "" && earlier !== undefined && earlier !== text)
     return `${name} is set twice, inside and outside of a block`;
   if (text.includes("\ufffd")) return `${name} is not valid UTF-8; save the file as UTF-8`;
-  // Otherwise a directory that is literally named `~` would be created.
+  // Reject a leading `~`, because the node would otherwise create a directory literally named `~`.
   return /^~(\/|$)/.test(text)
     ? `${name} must be a full path, because only a shell expands ~`
     : null;

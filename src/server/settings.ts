@@ -1,4 +1,7 @@
-/** A node's effective settings by flag name, including defaults, for the log and `config check`. */
+/**
+ * Lists a node's effective settings by flag name, including defaults. The list is shown in the log
+ * and by `config check`.
+ */
 import type { Configuration } from "./configuration.js";
 import { FLAG_NAMES, type Flags, fieldOf } from "./flags.js";
 
@@ -7,7 +10,10 @@ export type Settings = Readonly<Record<string, string | number | boolean>>;
 const urls = (endpoints: readonly { readonly url: string }[]): string =>
   endpoints.map(({ url }) => url).join(",");
 
-/** Returns the settings in the order of the help, omitting those without a value. */
+/**
+ * Returns the settings in the order in which `--help` lists them. Settings without a value are
+ * omitted.
+ */
 export function settingsOf(flags: Flags, configuration: Configuration): Settings {
   const given = flags as Readonly<Record<string, string | boolean | undefined>>;
   const { historyBytes, historyRevisions, initialCluster } = configuration;

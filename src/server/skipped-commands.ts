@@ -1,6 +1,7 @@
 /**
- * The files in the data directory that record crashed and skipped commands
- * (`src/replica/skipping/records.ts`), and the final message of a member that crashes on a command.
+ * Manages the files in the data directory that record crashed and skipped commands (see
+ * `src/replica/skipping/records.ts`). Also formats the final message that a member prints when a
+ * command crashes it.
  */
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -49,8 +50,9 @@ function readIds(path: string): readonly string[] {
 }
 
 /**
- * The member cannot know whether the others have crashed too, and members of 0.3.0 obey the flag
- * unchecked. So the advice must never put the flag on a member that still runs.
+ * Returns the message for a command that crashed this member. The advice must never tell the
+ * operator to set `--skip-command` on a member that is still running. This member cannot know
+ * whether the other members have crashed too, and members on 0.3.0 obey the flag without checking.
  */
 export function failureText(failure: CommandFailure, appliedBefore: number): string {
   const what = `COMMAND_FAILED: ${failure.message}`;

@@ -1,4 +1,4 @@
-/** The program of a socket thread. */
+/** The entry point of a socket thread. */
 import { parentPort, workerData } from "node:worker_threads";
 import type { ThreadData } from "../transport/sockets/index.js";
 import { OpenSockets } from "../transport/sockets/open-sockets.js";

@@ -2,7 +2,9 @@
 import { Worker } from "node:worker_threads";
 import type { SocketThreadOptions } from "../transport/sockets/index.js";
 
-/** Returns undefined for a count of 0, the default: the main thread then owns the sockets. */
+/**
+ * Returns undefined if `count` is 0, which is the default. The main thread then owns the sockets.
+ */
 export function socketThreads(count: number): SocketThreadOptions | undefined {
   if (count === 0) return undefined;
   const program = new URL("./socket-thread.js", import.meta.url);

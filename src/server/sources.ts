@@ -18,7 +18,10 @@ export interface Sources {
   readonly unknownVariables: readonly string[];
   /** The settings as they would be without any `ETCD_*` variable. */
   readonly withoutEtcdVariables: Flags;
-  /** `ETCD_INITIAL_CLUSTER` is set but empty, as when a unit's template expands to nothing. */
+  /**
+   * Whether `ETCD_INITIAL_CLUSTER` is set but empty, for example because a template in a systemd
+   * unit expanded to nothing.
+   */
   readonly hasEmptyMemberList: boolean;
 }
 
@@ -27,13 +30,19 @@ export const namesMembers = (flags: Flags): boolean =>
   (flags.initialCluster ?? flags.discovery ?? flags.discoveryEndpoints ?? flags.discoverySrv) !==
   undefined;
 
-/** The ways to name the members exclude each other, so they are overridden together. */
+/**
+ * Removes all flags that list or discover the members. These flags are mutually exclusive, so a
+ * source that sets one of them overrides all of them.
+ */
 const withoutMembers = (flags: Flags): Flags =>
   Object.fromEntries(
     Object.entries(flags).filter(([field]) => !/^(initialCluster$|discovery)/.test(field)),
   );
 
-/** `given` holds the flags and the `HOLDFAST_*` variables. Throws ConfigurationError. */
+/**
+ * Reads and merges all sources. `given` holds the flags and the `HOLDFAST_*` variables. Throws
+ * ConfigurationError.
+ */
 export function readSources(given: Flags, variables: Variables = process.env): Sources {
   // The nodes of `holdfast dev` must not become members of the machine's real cluster.
   const etcd = readEtcdVariables(given.supervised === true ? {} : variables);
@@ -57,7 +66,10 @@ export function readSources(given: Flags, variables: Variables = process.env): S
   };
 }
 
-/** Adds the variable's name to an error about a flag that was set by an `ETCD_*` variable. */
+/**
+ * If an error concerns a flag that was set by an `ETCD_*` variable, adds the variable's name to the
+ * message.
+ */
 export function withOrigin(error: unknown, { fromEtcdVariables }: Sources): unknown {
   if (!(error instanceof ConfigurationError)) return error;
   const flag = fromEtcdVariables.find(one => error.message.startsWith(`--${one}:`));

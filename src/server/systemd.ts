@@ -5,7 +5,10 @@
 import { execFile } from "node:child_process";
 import { fstatSync } from "node:fs";
 
-/** True if the file descriptor is the journal's: systemd names it in `JOURNAL_STREAM`. */
+/**
+ * Returns whether the file descriptor is connected to the journal. systemd identifies the journal's
+ * stream in `JOURNAL_STREAM`.
+ */
 export function isJournal(fd: number, stream = process.env["JOURNAL_STREAM"]): boolean {
   if (stream === undefined) return false;
   const { dev, ino } = fstatSync(fd);
@@ -21,7 +24,10 @@ const PRIORITIES = [
 ] as const;
 const DEBUG = 7;
 
-/** Prefixes a pino log line with its priority, as sd-daemon(3) specifies. The journal strips it. */
+/**
+ * Prefixes a pino log line with its priority, as sd-daemon(3) specifies. The journal removes the
+ * prefix.
+ */
 export function withPriority(line: string): string {
   const level = Number(/^\{"level":(\d+)/.exec(line)?.[1]);
   const [, priority = DEBUG] = PRIORITIES.find(([from]) => level >= from) ?? [];
@@ -31,14 +37,15 @@ export function withPriority(line: string): string {
 export const asError = (line: string): string => `<3>${line}`;
 
 /**
- * Before version 246, systemd ignores the notification if its sender has already exited. It is
- * therefore sent several times, which is harmless.
+ * Before version 246, systemd ignores a notification if its sender has already exited. The
+ * notification is therefore repeated after these delays, which is harmless.
  */
 const AGAIN_AFTER_MS: readonly number[] = [1_000, 5_000, 30_000];
 
 /**
- * Notifies systemd that the node has started, if systemd expects that. Node does not support Unix
- * datagram sockets, so `systemd-notify` sends the message and the unit needs `NotifyAccess=all`.
+ * Notifies systemd that the node has started, if systemd expects a notification. Node does not
+ * support Unix datagram sockets, so the message is sent by running `systemd-notify`. The unit
+ * therefore needs `NotifyAccess=all`.
  */
 export function notifyStarted(
   failed: (reason: string) => void,

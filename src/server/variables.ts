@@ -1,10 +1,13 @@
 /**
- * Handles the environment variables that deployments get wrong: empty ones, which Compose produces
- * for unset values, and misspelled ones.
+ * Handles two common mistakes with environment variables: empty values and misspelled names. Docker
+ * Compose produces an empty variable for a value that is not set.
  */
 import { environmentNames } from "./flags.js";
 
-/** The variables that clients and other commands read, or set for the programs that they run. */
+/**
+ * The variables that are not server settings. Clients and other commands read them, or set them for
+ * the programs that they run.
+ */
 const OF_CLIENTS: readonly string[] = [
   "AUTH_TOKEN",
   "AUTH_TOKEN_FILE",
@@ -23,17 +26,25 @@ const OF_CLIENTS: readonly string[] = [
   "WATCH_REVISION",
 ].map(name => `HOLDFAST_${name}`);
 
-/** Kubernetes sets these in each pod for every service, such as one named holdfast or etcd. */
+/**
+ * Returns whether the name is a Kubernetes service variable. Kubernetes sets these in each pod for
+ * every service, including a service named holdfast or etcd.
+ */
 export const isServiceLink = (name: string): boolean =>
   /_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT(_\d+_(TCP|UDP|SCTP)\w*)?)$/.test(name);
 
 export type Variables = Record<string, string | undefined>;
 
-/** Returns the value without the CR that an environment file from Windows leaves at its end. */
+/**
+ * Returns the variable's value without a trailing CR, which an environment file saved on Windows
+ * would add.
+ */
 export const settingIn = (variables: Variables, name: string): string =>
   (variables[name] ?? "").replace(/\r$/, "");
 
-/** Removes trailing CRs, and deletes empty variables, which count as not set. */
+/**
+ * Removes trailing CRs from the values. Also deletes empty variables, because they count as unset.
+ */
 export function dropEmpty(variables: Variables): void {
   for (const name of environmentNames()) {
     const value = settingIn(variables, name);

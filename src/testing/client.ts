@@ -20,9 +20,9 @@ import { Process } from "./process.js";
 import { type Message, Traffic } from "./traffic.js";
 import type { VirtualEventLoop } from "./virtual-loop.js";
 
-/** The client's default. */
+/** The client's default timeout. */
 const TIMEOUT_MS = 10_000;
-/** How much longer than its timeout a call may take until its caller is notified. */
+/** How long after a call's timeout the caller may still be waiting to be notified. */
 const SLACK_MS = 1_000;
 const DIAL_WITHIN_MS = 20_000;
 
@@ -52,7 +52,8 @@ export class TestClient {
   }
 
   /**
-   * Returns whether the client is waiting for a response that a healthy cluster sends immediately.
+   * Returns whether the client is waiting for a response that a healthy cluster would send
+   * immediately.
    */
   isResponseDue(nowMs: number): boolean {
     return (

@@ -20,14 +20,14 @@ export interface TestClusterOptions {
 
 /** A cluster that runs in this process, on a virtual clock that the test controls. */
 export interface TestCluster extends AsyncDisposable {
-  /** The virtual time since the cluster became ready. */
+  /** The virtual time that has passed since the cluster became ready, in milliseconds. */
   readonly nowMs: number;
   /** Creates a real client that uses an in-memory connection and the cluster's clock. */
   connect(options?: ConnectOptions): Client;
   /**
-   * Advances the clock by `ms`. Resolves after all events within that time, and the promise
-   * callbacks that depend on them, have run. Concurrent calls share the clock, so their durations
-   * overlap.
+   * Advances the clock by `ms`. Resolves after all events within that time have run, including the
+   * promise callbacks that they trigger. Concurrent calls share one clock, so their durations
+   * overlap instead of adding up.
    */
   advance(ms: number): Promise<void>;
   /**
@@ -36,11 +36,14 @@ export interface TestCluster extends AsyncDisposable {
    */
   until<T>(promise: PromiseLike<T>, limitMs?: number): Promise<T>;
   /**
-   * Pauses the client's process, like SIGSTOP: its clocks continue, but no timer fires and no
-   * message is received or sent. Calls made meanwhile wait.
+   * Pauses the client, like SIGSTOP. Its clocks keep running, but no timer fires and no message is
+   * sent or received. Calls that are made during the pause wait until the client is resumed.
    */
   pause(client: Client): void;
-  /** Resumes the process. It must find out from its clocks whether it still holds its locks. */
+  /**
+   * Resumes a paused client. The client then uses its clocks to determine whether it still holds
+   * its locks.
+   */
   resume(client: Client): void;
   /**
    * Kills the leader's process. Resolves when another node is the leader, the old leader has
@@ -57,7 +60,7 @@ export interface TestCluster extends AsyncDisposable {
 const MAX_NODES = 7;
 const LONGEST_ELECTION_MS = 60_000;
 const UNTIL_MS = 60_000;
-/** How long to wait for the clients to close. Their own limit is shorter. */
+/** How long to wait for the clients to close. The clients' own timeout for closing is shorter. */
 const CLOSE_WITHIN_MS = 10_000;
 /** The longest time before a client retries with a new leader. */
 const ASKED_AGAIN_WITHIN_MS = 250;
@@ -219,7 +222,7 @@ class Cluster implements TestCluster {
     return this.#nodes.find(({ serves }) => serves);
   }
 
-  /** Returns whether there is a serving leader and all other nodes have caught up with it. */
+  /** Returns whether the leader is serving requests and all other nodes have caught up with it. */
   #isWell(): boolean {
     const leader = this.#leader;
     if (leader === undefined) return false;

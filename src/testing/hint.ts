@@ -1,6 +1,7 @@
 /**
- * Emits a Node warning, once per cluster, if a test waits for something that requires the virtual
- * clock to advance. The test would otherwise time out without an explanation.
+ * Emits a Node warning if a test waits for something that cannot happen until the virtual clock
+ * advances. The test would otherwise time out without an explanation. The warning is emitted at
+ * most once per cluster.
  */
 
 // Capture the real timers before a test can replace them with fake timers.
@@ -29,7 +30,7 @@ export class Hint {
         "and until() move it. To wait for a lock, write `await cluster.until(promise)`.";
       process.emitWarning(message, { code: "HOLDFAST_CLOCK_STANDS" });
     }, this.#afterMs);
-    // Does not keep the process running.
+    // The timer must not keep the process running.
     this.#timer.unref();
   }
 

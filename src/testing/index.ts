@@ -1,8 +1,9 @@
 /**
- * `holdfast/testing` provides `startTestCluster()`, which runs a whole cluster in this process on a
- * virtual clock, for testing programs that use Holdfast. It also exports the underlying parts for
- * testing programs that embed Holdfast's modules: a virtual event loop, an in-memory network and
- * disk, and seeded random numbers.
+ * `holdfast/testing` helps to test programs that use Holdfast. Its `startTestCluster()` runs a
+ * whole cluster in this process on a virtual clock.
+ *
+ * For programs that embed Holdfast's modules, it also exports the underlying parts: a virtual event
+ * loop, an in-memory network and disk, and seeded random numbers.
  */
 export type { Disk, DiskError, DiskFile } from "../base/disk.js";
 export type { Connection, Network, NetworkError } from "../base/network.js";
@@ -17,7 +18,7 @@ export {
 } from "./memory-disk.js";
 export { MemoryNetwork, type MemoryNetworkOptions } from "./memory-network.js";
 export {
-  /** The released name of `VirtualEventLoop`. */
+  /** An alias of `VirtualEventLoop`, kept because earlier releases exported this name. */
   VirtualEventLoop as TurnedLoop,
   VirtualEventLoop,
 } from "./virtual-loop.js";

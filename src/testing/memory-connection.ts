@@ -6,7 +6,10 @@ import { assert } from "../base/assert.js";
 import type { Address, CloseReason, Connection, ConnectionEvents } from "../base/network.js";
 import type { MemoryNetwork } from "./memory-network.js";
 
-/** The size of the simulated kernel buffer. `bufferedBytes` counts only the data beyond it. */
+/**
+ * The size of the simulated kernel buffer. `bufferedBytes` counts only the data that does not fit
+ * in this buffer.
+ */
 const SYSTEM_BUFFER_BYTES = 128 * 1024;
 
 interface Packet {
@@ -112,7 +115,7 @@ export class MemoryConnection implements Connection {
     if (other !== null && (!other.#over || other.#queue.length > 0)) other.broken();
   }
 
-  /** The process on this side has died. */
+  /** Simulates the death of the process on this side. */
   die(): void {
     this.#events = null;
     this.destroy();
@@ -142,12 +145,12 @@ export class MemoryConnection implements Connection {
     });
   }
 
-  /** The time between two pieces, on a connection with limited bandwidth. */
+  /** Returns the time between two chunks of data on a connection with limited bandwidth. */
   #paceMs(): number {
     return this.#network.bytesEachMs(this.local, this.remote.host) === null ? 0 : 1;
   }
 
-  /** Delivers a piece; returns true if it should continue. */
+  /** Delivers one chunk of data. Returns true if delivery should continue. */
   #deliver(): boolean {
     const head = this.#queue[0];
     const other = this.#other;
@@ -195,7 +198,8 @@ export class MemoryConnection implements Connection {
   }
 
   /**
-   * Discards the data that has not reached the kernel buffer, possibly in the middle of a write.
+   * Discards the data that has not reached the kernel buffer. This may cut a write off in the
+   * middle.
    */
   #loseBuffered(): void {
     let kept = Math.min(this.#queuedBytes, SYSTEM_BUFFER_BYTES);
@@ -208,7 +212,7 @@ export class MemoryConnection implements Connection {
     }
   }
 
-  /** Drops packets in transit, and then the side itself if it is closed. */
+  /** Drops the packets in transit. If this side is closed, also removes it from the network. */
   #drop(): void {
     this.#queue.length = 0;
     if (this.#over) this.#network.gone(this);

@@ -1,10 +1,11 @@
 /**
  * An in-memory implementation of the Disk port that can simulate the faults of a real disk. It can
- * lose or tear unsynced data, forget names whose directory was not synced, fail, fill up, be slow
- * and corrupt data. Randomness and time are injected. The storage tests and the simulator use it.
+ * lose or tear unsynced data, and lose the entries of a directory that was not synced. It can also
+ * fail operations, fill up, respond slowly and corrupt data. Randomness and time are injected. The
+ * storage tests and the simulator use this disk.
  *
- * A `MemoryDisk` outlives its node, which mounts it again on each start. `crash` simulates a power
- * failure. `kill` terminates only the process, so the page cache survives.
+ * A `MemoryDisk` outlives its node, and the node mounts it again on each start. `crash` simulates a
+ * power failure. `kill` terminates only the process, so the page cache survives.
  */
 import type { Disk, DiskError, DiskErrorCode } from "../base/disk.js";
 import type { Random } from "../base/ports.js";
@@ -37,8 +38,8 @@ export interface DiskOperation {
 export interface MemoryDiskOptions {
   readonly random: Random;
   /**
-   * Must call `complete` in a later event-loop iteration, never synchronously. This determines the
-   * disk's speed and the order of completions.
+   * Schedules the completion of an operation, and thus determines the disk's speed and the order of
+   * completions. It must call `complete` in a later event-loop iteration, never synchronously.
    */
   readonly schedule: (operation: DiskOperation, complete: () => void) => void;
 }
@@ -55,7 +56,8 @@ export interface Outcomes {
   readonly perform: () => void;
   readonly failed: (error: DiskError) => void;
   /**
-   * Applies the partial effect of an operation that a crash or kill interrupts. Default: no effect.
+   * Applies the partial effect of an operation that is interrupted by a crash or a kill. By
+   * default, an interrupted operation has no effect.
    */
   readonly interrupted?: () => void;
 }
@@ -64,11 +66,14 @@ const parentOf = (path: string): string => path.slice(0, Math.max(1, path.lastIn
 const directoryOf = ({ removes, sets }: NameChange): string => parentOf(sets ?? removes ?? "/");
 
 export class MemoryDisk {
-  /** Returns an error code to make an operation fail; called when it would succeed. */
+  /**
+   * Called for each operation that would otherwise succeed. Return an error code to make the
+   * operation fail.
+   */
   fault: (operation: DiskOperation) => DiskErrorCode | null = () => null;
   /** Called before a synchronous write. The callback may call `crash` or `kill`. */
   beforeNow: (operation: DiskOperation) => void = () => {};
-  /** The limit for all files together. */
+  /** The limit on the total size of all files. */
   capacityBytes = Number.MAX_SAFE_INTEGER;
   readonly random: Random;
   readonly #schedule: MemoryDiskOptions["schedule"];
@@ -86,7 +91,9 @@ export class MemoryDisk {
     this.#schedule = options.schedule;
   }
 
-  /** The disk as one process sees it, until the next `crash` or `kill`. */
+  /**
+   * Returns a view of the disk for one process. The view works until the next `crash` or `kill`.
+   */
   mount(): Disk {
     return new Mount(this, this.#process);
   }
@@ -102,7 +109,10 @@ export class MemoryDisk {
     for (const inode of new Set(this.#seen.values())) inode.crash(this.random);
   }
 
-  /** Terminates the process. The next process sees its writes, even those that are not durable. */
+  /**
+   * Terminates the process. The next process sees all earlier writes, even those that are not
+   * durable.
+   */
   kill(): void {
     this.#endProcess();
   }
@@ -118,7 +128,7 @@ export class MemoryDisk {
 
   /**
    * Corrupts a file by calling `change` on the cached bytes and then on the durable bytes. Returns
-   * a function that corrupts the same file again, even after a rename.
+   * a function that corrupts the same file again, even if the file has been renamed.
    */
   rot(
     path: string,
@@ -176,7 +186,8 @@ export class MemoryDisk {
   }
 
   /**
-   * Called before a synchronous operation. Returns false if the process is terminated during it.
+   * Called before a synchronous operation. Returns false if the process is terminated during the
+   * operation.
    */
   outlasts(process: number, operation: DiskOperation, interrupt: () => void): boolean {
     if (process !== this.#process) return false;
@@ -215,7 +226,7 @@ export class MemoryDisk {
     return this.usedBytes + end - inode.sizeBytes <= this.capacityBytes;
   }
 
-  /** The size of all files that have a name. */
+  /** The total size of all files that have a directory entry. */
   get usedBytes(): number {
     let used = 0;
     for (const each of new Set(this.#seen.values())) used += each.sizeBytes;

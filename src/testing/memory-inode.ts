@@ -7,7 +7,7 @@ import type { Random } from "../base/ports.js";
 
 const SECTOR_BYTES = 512;
 
-/** What a sync in progress will make durable when it completes. */
+/** A snapshot of the data that a sync in progress will make durable when it completes. */
 export interface SyncCapture {
   readonly sizeBytes: number;
   readonly sectors: readonly {
@@ -23,10 +23,10 @@ export class MemoryInode {
   #durable = new Uint8Array(SECTOR_BYTES);
   #durableSizeBytes = 0;
   #serial = 0;
-  /** Written sectors that are not synced, with the serial number of their last write. */
+  /** Maps each written but unsynced sector to the serial number of its last write. */
   readonly #dirty = new Map<number, number>();
 
-  /** A copy of what programs see. */
+  /** Returns a copy of the content as programs see it. */
   bytes(): Uint8Array {
     return this.#seen.slice(0, this.sizeBytes);
   }
@@ -79,7 +79,7 @@ export class MemoryInode {
     this.#durableSizeBytes = Math.max(this.#durableSizeBytes, capture.sizeBytes);
   }
 
-  /** A sync that takes no time. */
+  /** Syncs the file instantly. */
   syncNow(): void {
     this.#durable = grown(this.#durable, this.#seen.length);
     for (const sector of this.#dirty.keys()) {
@@ -91,7 +91,8 @@ export class MemoryInode {
   }
 
   /**
-   * Simulates a failed sync. The cache marks all sectors as clean, but only some reach the disk.
+   * Simulates a failed sync. The cache marks all sectors as clean, but only some of them reach the
+   * disk.
    */
   loseTrack(random: Random): void {
     const { sectors } = this.capture();

@@ -1,4 +1,4 @@
-/** A memory disk as one process sees it: the Disk port and its files. */
+/** Implements the Disk port and its files on a `MemoryDisk`, as seen by one process. */
 import type {
   DirectoryLock,
   Disk,
@@ -169,7 +169,10 @@ class MemoryFile implements DiskFile {
     });
   }
 
-  /** Copies the bytes only on completion, which exposes callers that modify them too early. */
+  /**
+   * Copies the bytes only when the write completes. This reveals callers that modify their buffers
+   * too early.
+   */
   writeAndSync(parts: readonly Uint8Array[], position: number, done: DiskDone): void {
     const length = parts.reduce((sum, part) => sum + part.length, 0);
     this.#begin("writeAndSync", length, {

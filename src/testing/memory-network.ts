@@ -19,7 +19,10 @@ interface Dial {
 }
 
 export interface MemoryNetworkOptions {
-  /** If given, data arrives in random pieces; otherwise as written. */
+  /**
+   * If this generator is given, data arrives in chunks of random size. Otherwise it arrives exactly
+   * as it was written.
+   */
   readonly random?: Random;
 }
 
@@ -30,7 +33,7 @@ export class MemoryNetwork {
   readonly #dials = new Set<Dial>();
   readonly #connections = new Set<MemoryConnection>();
   readonly #silent = new Set<string>();
-  /** How often each host has crashed. */
+  /** The number of times that each host has crashed. */
   readonly #lives = new Map<string, number>();
   #delayMs = 0;
   #nextPort = FIRST_FREE_PORT;
@@ -42,7 +45,7 @@ export class MemoryNetwork {
 
   /**
    * Returns the network as seen by a process on the host `name`. The returned object stops working
-   * when the host crashes, so a restarted process must call this again.
+   * when the host crashes, so a restarted process must call this method again.
    */
   host(name: string): Network {
     const life = this.#lifeOf(name);
@@ -94,7 +97,10 @@ export class MemoryNetwork {
     }
   }
 
-  /** Breaks each connection from `from` to `to` once, after this many more bytes have arrived. */
+  /**
+   * Breaks each connection from `from` to `to` once, after another `bytes` bytes have arrived on
+   * it.
+   */
   cutAfter(from: string, to: string, bytes: number): void {
     for (const connection of this.#connections) {
       if (connection.local === from && connection.remote.host === to) connection.cutAfter(bytes);
@@ -132,12 +138,18 @@ export class MemoryNetwork {
     return this.#delayMs;
   }
 
-  /** The delay of data sent now from one host to the other. Can be overridden. */
+  /**
+   * Returns the delay for data that is sent now between the two hosts. Subclasses can override this
+   * method.
+   */
   delayBetween(_from: string, _to: string): number {
     return this.delayMs;
   }
 
-  /** Returns the bandwidth in bytes per millisecond, or null for no limit. Can be overridden. */
+  /**
+   * Returns the bandwidth in bytes per millisecond, or null for no limit. Subclasses can override
+   * this method.
+   */
   bytesEachMs(_from: string, _to: string): number | null {
     return null;
   }
@@ -155,7 +167,7 @@ export class MemoryNetwork {
     return this.#random === null ? length : 1 + this.#random.below(length);
   }
 
-  /** Called by a closed connection without packets in transit. */
+  /** Called by a connection when it is closed and has no more packets in transit. */
   gone(connection: MemoryConnection): void {
     this.#connections.delete(connection);
   }

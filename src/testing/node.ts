@@ -1,7 +1,7 @@
 /**
- * A node of the test cluster: the real log, replica and client sessions, with a disk and a network
- * in memory. It can be killed and restarted with its disk. It has no real sockets, and frames are
- * transferred as written, without the WebSocket protocol.
+ * A node of the test cluster. It runs the real log, replica and client sessions on an in-memory
+ * disk and network. The node can be killed and then restarted from its disk. It uses no real
+ * sockets, and frames are transferred as written, without the WebSocket protocol.
  */
 import { FieldCodec } from "../api/calls/byte-strings.js";
 import { checkedOperations, type Operations } from "../api/calls/validation.js";
@@ -33,7 +33,7 @@ const LOG_LIMITS: LogLimits = {
 /** Prevents the log of a long test from growing forever. */
 const SNAPSHOT_AFTER_BYTES = 2 * 1024 * 1024;
 
-/** Compiled once for all clusters, since it takes a while. */
+/** The operations are compiled once for all clusters, because compiling them is slow. */
 let operations: Operations | null = null;
 const codec = new FieldCodec(nodeBytes, "msgpack");
 

@@ -1,8 +1,12 @@
 /**
- * Decides when the virtual event loop runs. Events that need no time to pass always run. `advance`
- * lets a given time pass. While `isResponseDue` reports that a client waits for a response that a
- * healthy cluster would send immediately, time passes in the smallest possible steps. After each
- * iteration in which a client ran, the test's promise callbacks run first.
+ * Decides when the virtual event loop runs, according to these rules:
+ *
+ * - Events that are due at the current time always run.
+ * - `advance` moves the clock forward by a given time.
+ * - While a client waits for a response that a healthy cluster would send immediately (see
+ *   `isResponseDue`), the clock advances in the smallest possible steps.
+ * - After each iteration in which a client ran, the test's promise callbacks run before the next
+ *   iteration.
  */
 import * as timers from "node:timers";
 import type { VirtualEventLoop } from "./virtual-loop.js";
@@ -19,7 +23,7 @@ const macrotask = (): Promise<void> =>
     setImmediate(resolve);
   });
 
-/** A caller that waits for the clock. All jobs share the same clock. */
+/** A pending call to `advance`. All pending calls share the same clock. */
 interface Job {
   readonly untilMs: number;
   /** Returns true if the job can finish before `untilMs`. */
@@ -77,7 +81,7 @@ export class Pace {
     for (const job of this.#jobs.splice(0)) job.reject(why);
   }
 
-  /** Stops the clock, and rejects pending and future waits with `why`. */
+  /** Stops the clock, and rejects all pending and future waits with `why`. */
   stop(why: Error): void {
     this.#stopped = why;
     this.clear(why);
@@ -97,7 +101,8 @@ export class Pace {
       this.#isDriving = false;
       const job = this.#jobs.shift();
       this.kick();
-      // As in any program, an error thrown out of the event loop is uncaught.
+      // If no job is waiting, rethrow the error. It becomes an uncaught exception, as it would in a
+      // real event loop.
       if (job === undefined) throw error;
       job.reject(error);
     }
@@ -117,7 +122,10 @@ export class Pace {
     return true;
   }
 
-  /** Returns the first job that is done, or else the job with the earliest deadline. */
+  /**
+   * Returns the first job that is done. If no job is done, returns the job with the earliest
+   * deadline.
+   */
   #nextJob(): Job | undefined {
     let next: Job | undefined;
     for (const job of this.#jobs) {

@@ -1,6 +1,7 @@
 /**
- * A simulated process for a node or a client. Every timer, frame and disk completion reaches it
- * through `enter`, so that the process can be paused, resumed or killed. It uses the loop's clock.
+ * A simulated process for a node or a client. Every timer, frame and disk completion reaches the
+ * process through `enter`, so that the process can be paused, resumed or killed. The process uses
+ * the virtual event loop's clock.
  */
 import { type Cancel, type Clock, type EndOfTurn, STAGE, type TurnStage } from "../base/ports.js";
 import { TurnEnd } from "../base/turn-end.js";
@@ -39,7 +40,8 @@ export class Process implements Clock, EndOfTurn {
 
   after(delayMs: number, callback: () => void): Cancel {
     let cancelled = false;
-    // The timer may be cancelled after it has fired, while the paused process holds its callback.
+    // A timer that fires during a pause has its callback queued, and can still be cancelled before
+    // that callback runs.
     const fire = (): void => {
       if (!cancelled) callback();
     };
@@ -56,7 +58,10 @@ export class Process implements Clock, EndOfTurn {
     this.#endSoon();
   }
 
-  /** Runs `callback` now, or after the process is resumed. A killed process never runs it. */
+  /**
+   * Runs `callback` now or, if the process is paused, after it is resumed. A killed process never
+   * runs the callback.
+   */
   enter(callback: () => void): void {
     if (!this.#alive) return;
     if (this.#paused) {
@@ -67,14 +72,14 @@ export class Process implements Clock, EndOfTurn {
     callback();
   }
 
-  /** Like SIGSTOP: its clocks continue, and nothing runs. */
+  /** Pauses the process, like SIGSTOP. Its clocks keep running, but no callbacks run. */
   pause(): void {
     this.#paused = true;
   }
 
   /**
-   * Like SIGCONT. The callbacks that arrived during the pause run in order, each in its own
-   * iteration.
+   * Resumes the process, like SIGCONT. The callbacks that arrived during the pause run in order,
+   * each in its own event-loop iteration.
    */
   resume(): void {
     this.#paused = false;
@@ -89,7 +94,10 @@ export class Process implements Clock, EndOfTurn {
     this.#turnEnd.clear();
   }
 
-  /** Callbacks that are ready at this moment belong to the same iteration. */
+  /**
+   * Schedules the end of the current iteration. All callbacks that are already due count as part of
+   * this iteration.
+   */
   #endSoon(): void {
     if (this.#isEnding) return;
     this.#isEnding = true;

@@ -1,6 +1,6 @@
 /**
- * Secrets for in-process clusters. They are generated from a seed so that runs are reproducible,
- * and passwords are hashed synchronously.
+ * Implements the Secrets port for in-process clusters. Secrets are generated from a seed so that
+ * runs are reproducible, and passwords are hashed synchronously.
  */
 import { createHash } from "node:crypto";
 import type { Random, Secrets } from "../base/ports.js";

@@ -1,11 +1,12 @@
 /**
- * Observes one client's frames to decide whether the clock should advance automatically. It should
- * if the client waits for a response that a healthy cluster sends immediately. Lock waits and
- * keep-alives do not count, because tests advance the clock for those explicitly.
+ * Observes one client's frames to decide whether the clock should advance automatically. The clock
+ * should advance if the client is waiting for a response that a healthy cluster would send
+ * immediately. Lock waits and keep-alives do not count, because tests advance the clock explicitly
+ * for them.
  */
 import { isOperationName, isTransient, OPERATION_KINDS } from "holdfast-protocol";
 
-/** The client's longest pause between two rounds of dialling, with a margin. */
+/** The client's longest pause between two rounds of connection attempts, plus a margin. */
 const LONGEST_PAUSE_MS = 2_100;
 
 /** The fields of a message that are used here. */
@@ -25,11 +26,14 @@ interface Pending {
 }
 
 export class Traffic {
-  /** How long a call counts after its first request. The client has given up by then. */
+  /**
+   * How long after its first request a call still counts as pending. After this time, the client
+   * has given up on the call.
+   */
   readonly #timeoutMs: number;
   readonly #pending = new Map<number, Pending>();
   #isOpen = false;
-  /** When the current search for a node began. */
+  /** When the client began its current search for a node to connect to. */
   #seeksSinceMs: number | null = null;
   #dialsUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -59,7 +63,7 @@ export class Traffic {
     this.#dialsUntilMs = Number.POSITIVE_INFINITY;
   }
 
-  /** Records a lost connection. The client may or may not dial again after a delay. */
+  /** Records a lost connection. The client may or may not try to reconnect after a delay. */
   lost(nowMs: number): void {
     this.#isOpen = false;
     this.#seeksSinceMs ??= nowMs;
@@ -91,7 +95,10 @@ export class Traffic {
     this.#seeksSinceMs = null;
   }
 
-  /** Forgets requests below `low`, which the client has completed or abandoned. */
+  /**
+   * Forgets the requests with IDs below `low`. The client has completed or abandoned those
+   * requests.
+   */
   #forgetBelow(low: number): void {
     for (const id of this.#pending.keys()) if (id < low) this.#pending.delete(id);
   }

@@ -1,7 +1,8 @@
 /**
- * An event loop with virtual time, which implements Clock and EndOfTurn for whole clusters in one
- * thread. Callbacks run in order of their due time and then in the order in which they were
- * scheduled, so runs are reproducible. The loop itself injects no faults.
+ * An event loop with virtual time. It implements the Clock and EndOfTurn ports for a whole cluster
+ * in one thread. Callbacks run in order of their due time, and callbacks with the same due time run
+ * in the order in which they were scheduled. Runs are therefore reproducible. The loop itself
+ * injects no faults.
  */
 import { assert } from "../base/assert.js";
 import { type Cancel, type Clock, type EndOfTurn, STAGE, type TurnStage } from "../base/ports.js";
@@ -10,7 +11,7 @@ import { TurnEnd } from "../base/turn-end.js";
 interface Timer {
   readonly dueMs: number;
   readonly number: number;
-  /** Null if the timer was cancelled. It then stays in the heap until it is due. */
+  /** Null if the timer was cancelled. A cancelled timer stays in the heap until it is due. */
   callback: (() => void) | null;
 }
 
@@ -45,7 +46,7 @@ export class VirtualEventLoop implements Clock, EndOfTurn {
     this.#turnEnd.add(callback, stage);
   }
 
-  /** Runs `callback` in an iteration of its own, without time passing. */
+  /** Runs `callback` in a separate iteration, without advancing the clock. */
   defer(callback: () => void): void {
     this.after(0, callback);
   }
@@ -70,10 +71,13 @@ export class VirtualEventLoop implements Clock, EndOfTurn {
     return true;
   }
 
-  /** Runs everything that is due now, and its consequences, without time passing. */
+  /**
+   * Runs all callbacks that are due now, including any that they schedule for the current time. The
+   * clock does not advance.
+   */
   settle(): void {
     while (this.turn()) {
-      // until nothing is due
+      // Repeat until nothing is due.
     }
   }
 
@@ -81,13 +85,14 @@ export class VirtualEventLoop implements Clock, EndOfTurn {
   advance(ms: number): void {
     const until = this.#nowMs + ms;
     while (this.turn(until)) {
-      // until nothing is due
+      // Repeat until nothing is due.
     }
     this.#nowMs = until;
   }
 
   /**
-   * Advances the clock without running anything, as in a paused process. Due callbacks run late.
+   * Advances the clock without running anything, as in a paused process. Callbacks that become due
+   * in the meantime run late.
    */
   stall(ms: number): void {
     this.#nowMs += ms;
@@ -110,8 +115,10 @@ export class VirtualEventLoop implements Clock, EndOfTurn {
 }
 
 /**
- * A binary heap by (time, number). Unlike base/deadline-heap.ts it has no index by id: a simulated
- * run has a timer for nearly each of its events, and a cancelled one may stay until it is due.
+ * A binary heap of timers, ordered by due time and then by sequence number. Unlike
+ * base/deadline-heap.ts, it keeps no index by ID. An index would be costly, because a simulation
+ * creates a timer for nearly every event. It is also unnecessary, because a cancelled timer can
+ * stay in the heap until it is due.
  */
 class TimerHeap {
   readonly #timers: Timer[] = [];

@@ -1,4 +1,7 @@
-/** The user's permissions, used to hide actions that would fail. The node still enforces them. */
+/**
+ * Tracks the user's permissions, so that the web UI can hide actions that would fail. The node
+ * still enforces the permissions.
+ */
 import { signal } from "@preact/signals";
 import type { WireResultOf } from "holdfast-protocol";
 import { codeOf, hf, logins, needsLogin } from "./connection.js";
@@ -17,13 +20,15 @@ interface Access {
 export const access = signal<Access>({ mayAll: false, permissions: [] });
 
 const encoder = new TextEncoder();
-/** Converts to a string with one character per byte, which sorts in key order. */
+/** Converts text to a string with one character per byte, so that the strings sort in key order. */
 const keyText = (text: Text): string =>
   Array.from(typeof text === "string" ? encoder.encode(text) : text, byte =>
     String.fromCharCode(byte),
   ).join("");
 
-/** Returns the first key after all keys with `prefix`, or null if there is no such key. */
+/**
+ * Returns the first key that sorts after all keys with `prefix`, or null if there is no such key.
+ */
 function endOf(prefix: string): string | null {
   const rest = prefix.replace(/\u00ff+$/, "");
   if (rest === "") return null;

@@ -1,12 +1,13 @@
 /**
  * The web UI's client. It connects to the node that served the web UI. If that node becomes
- * unreachable, it fails over to other members whose client URLs the browser can reach.
+ * unreachable, the client fails over to another member, provided that the browser can reach that
+ * member's client URL.
  */
 import { signal } from "@preact/signals";
 import { type Client, connect, type HoldfastError } from "holdfast-client";
 
 const TOKEN = "holdfast-token";
-/** The delay before failing over, which is about as long as a node restart. */
+/** The delay before failing over to another member. It is about as long as a node restart takes. */
 const OTHERS_AFTER_MS = 1_500;
 const AGAIN_MS = 1_000;
 
@@ -66,7 +67,7 @@ export function knowMembers(urls: readonly string[]): void {
 export async function login(user: string, password: string): Promise<void> {
   const ask = () => client.call("auth.login", { user, password });
   const { token } = await ask().catch(async error => {
-    // After a wrong password, the node enforces a delay, which is short at first.
+    // After a wrong password, the node makes the next login wait. The delay is short at first.
     if (codeOf(error) !== "TOO_MANY_LOGINS") throw error;
     await new Promise(resolve => setTimeout(resolve, AGAIN_MS));
     return ask();

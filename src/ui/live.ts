@@ -15,7 +15,8 @@ export interface Reading<Name extends Operation> {
   readonly result: WireResultOf<Name> | null;
   readonly error: { readonly code: string; readonly message: string } | null;
   /**
-   * When the result arrived, as a `performance.now()` value. Durations are advanced from this time.
+   * When the result arrived, as a `performance.now()` value. Displayed durations are updated
+   * relative to this time.
    */
   readonly atMs: number;
 }
@@ -54,7 +55,7 @@ const keyOf = (operation: Operation, params: object): string =>
     value instanceof Uint8Array ? Array.from(value) : value,
   );
 
-/** The result of a read, kept up to date while the component is shown. */
+/** Returns the result of a read, and keeps the result up to date while the component is shown. */
 export function useRead<Name extends Operation>(
   operation: Name,
   params: WireParamsOf<Name>,
@@ -128,10 +129,10 @@ export async function keepUpToDate(): Promise<never> {
   }
 }
 
-/** The error of the last failed poll. It is shown only in place of data that has not loaded. */
+/** The error from the last failed poll. It is shown only where data has not loaded yet. */
 export const lastError = signal("");
 
-/** Updated every second while the tab is visible. */
+/** The current time, which is updated every second while the tab is visible. */
 export const nowMs = signal(performance.now());
 setInterval(() => {
   if (!document.hidden) nowMs.value = performance.now();

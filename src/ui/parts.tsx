@@ -1,4 +1,4 @@
-/** Small parts that all views share. */
+/** Small components that all views share. */
 import { signal } from "@preact/signals";
 import { type ComponentChildren, createContext } from "preact";
 import { useContext } from "preact/hooks";
@@ -14,7 +14,10 @@ interface ShownProps<T> {
   readonly children: (result: T) => ComponentChildren;
 }
 
-/** Renders the result of a read, or a message while it is loading or after it has failed. */
+/**
+ * Renders the result of a read. If the read is still loading or has failed, renders a message
+ * instead.
+ */
 export function Shown<T>({ of: { result, error, atMs }, children }: ShownProps<T>) {
   if (error !== null) return <p class="soft">{refusalText(error)}</p>;
   if (result === null) return <p class="soft">{lastError.value || "Loading …"}</p>;
@@ -55,7 +58,8 @@ export const Link = ({ to, isCurrent = false, children, ...rest }: LinkProps) =>
 );
 
 /**
- * Renders user-supplied text, isolated so that right-to-left scripts cannot reorder nearby text.
+ * Renders user-supplied text. The text is isolated, so that right-to-left scripts cannot reorder
+ * the text around it.
  */
 export const UserText = ({ text }: { readonly text: Text }) => <bdi>{shown(text)}</bdi>;
 
@@ -99,7 +103,10 @@ export function notify(text: string): void {
   }, 8_000);
 }
 
-/** The Clipboard API is available only over HTTPS or on localhost, so this has a fallback. */
+/**
+ * Copies text to the clipboard. A fallback is needed, because the Clipboard API is available only
+ * over HTTPS or on localhost.
+ */
 async function copy(text: string): Promise<void> {
   if (navigator.clipboard !== undefined) return navigator.clipboard.writeText(text);
   const field = document.createElement("textarea");

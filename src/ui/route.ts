@@ -1,6 +1,7 @@
 /**
  * The URL identifies the current view, so that links can be shared and the back button works.
- * Examples are `/ui?lock=jobs/import` and `/ui?list=locks&search=web`. The node ignores the query.
+ * Examples are `/ui?lock=jobs/import` and `/ui?list=locks&search=web`. The node ignores the query
+ * string.
  */
 import { signal } from "@preact/signals";
 import { fromHex, type Text, toHex } from "./words.js";
@@ -48,7 +49,10 @@ function parse(query: string): Place {
 
 const LONE_SURROGATE = /\p{Surrogate}/gu;
 
-/** Leaves `/`, `:`, `@` and `,` unescaped for readability, which is valid in a query. */
+/**
+ * Encodes text for a query string. `/`, `:`, `@` and `,` are valid there, so they are left
+ * unescaped for readability.
+ */
 const encoded = (text: string): string =>
   encodeURIComponent(text.replace(LONE_SURROGATE, "\ufffd")).replace(
     /%(2F|3A|40|2C)/g,
@@ -74,7 +78,10 @@ addEventListener("popstate", () => {
   place.value = parse(location.search);
 });
 
-/** Navigates to `next`. With `replaces`, overwrites the current history entry, as during typing. */
+/**
+ * Navigates to `next`. If `replaces` is true, the current history entry is overwritten, which is
+ * useful while the user is typing.
+ */
 export function go(next: Place, replaces = false): void {
   const url = urlOf(next);
   if (replaces) history.replaceState(null, "", url);

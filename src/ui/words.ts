@@ -1,13 +1,16 @@
 /** Formats durations, counts and names. */
 import { formatDuration } from "holdfast-protocol";
 
-/** Formats a duration that is still growing, for which milliseconds would only flicker. */
+/**
+ * Formats a duration that is updated continuously. Milliseconds are not shown, because they would
+ * only flicker.
+ */
 export const durationText = (ms: number): string => (ms < 1_000 ? "0 s" : formatDuration(ms));
 
 const NUMBERS = new Intl.NumberFormat("en");
 export const numberText = (count: number): string => NUMBERS.format(count);
 
-/** `1 item`, `1,200 items`. */
+/** Formats a count with its noun, such as `1 item` or `1,200 items`. */
 export const countText = (count: number, one: string, many: string = `${one}s`): string =>
   `${numberText(count)} ${count === 1 ? one : many}`;
 
@@ -22,7 +25,7 @@ const hex = (byte: number): string => byte.toString(16).padStart(2, "0");
  */
 const TURNING = /[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/g;
 
-/** Converts to a displayable string, escaping bytes that are not printable. */
+/** Converts text to a displayable string, escaping bytes that are not printable. */
 export const shown = (text: Text): string =>
   typeof text === "string"
     ? text.replace(TURNING, one => `\\u{${one.charCodeAt(0).toString(16)}}`)
@@ -30,14 +33,16 @@ export const shown = (text: Text): string =>
         byte > 0x20 && byte < 0x7f ? String.fromCharCode(byte) : `\\x${hex(byte)}`,
       ).join("");
 
-/** Converts to a string for operations that do not accept bytes. */
+/** Converts text to a string, for use in operations that do not accept bytes. */
 export const asText = (text: Text): string => (typeof text === "string" ? text : shown(text));
 
 export const toHex = (bytes: Uint8Array): string => Array.from(bytes, hex).join("");
 export const fromHex = (text: string): Uint8Array =>
   Uint8Array.from(text.match(/[0-9a-f]{2}/gi) ?? [], pair => Number.parseInt(pair, 16));
 
-/** Formats a shell command, or returns null if an argument cannot be typed. */
+/**
+ * Formats a shell command. Returns null if an argument contains characters that cannot be typed.
+ */
 export function commandText(...words: readonly Text[]): string | null {
   const typed: string[] = [];
   for (const word of words) {
@@ -55,7 +60,7 @@ const EARLIEST_MS = 946_684_800_000;
 export const slotText = (slot: number): string =>
   slot < EARLIEST_MS ? numberText(slot) : timeText(slot);
 
-/** `14:31`, and with the date if it was another day. */
+/** Formats a time such as `14:31`. The date is included if it is not today. */
 function timeText(ms: number): string {
   const at = new Date(ms);
   const time = at.toLocaleTimeString("en-GB", { hour: "2-digit", minute: "2-digit" });

@@ -36,7 +36,10 @@ export type SaveOutcome =
 
 const LOCAL_HINT = ". If the cluster has no quorum, use --local to save the state of one node";
 const ANSWER_WITHIN_MS = 10_000;
-/** A healthy node sends data every few milliseconds, so a pause this long means that it is gone. */
+/**
+ * A healthy node sends data every few milliseconds. After a pause this long, the node is considered
+ * unreachable.
+ */
 const SILENCE_MS = 60_000;
 
 const unreachable = (message: string): Failure => ({
@@ -117,7 +120,7 @@ export async function saveBackup(file: string, options: SaveOptions): Promise<Sa
       last = await refusalIn(response);
       if (response.statusCode === 503 && options.local !== true) hint = LOCAL_HINT;
     } catch (error) {
-      // Trying another node would not help.
+      // The output file cannot be written, so trying another node would not help.
       if (error instanceof FileError) return { failure: notWritten(file, error.message) };
       last = unreachable((error as Error).message || String((error as { code: unknown }).code));
     }
@@ -166,7 +169,7 @@ async function save(
     const sizeBytes = await copied(response, createWriteStream(file), true);
     return { sizeBytes, revision, endpoint };
   }
-  // Keep a symbolic link, and replace the file that it points to.
+  // If the path is a symbolic link, keep the link and replace the file that it points to.
   const target = found === null ? file : await realpath(file);
   const sizeBytes = await writeDurably(target, into => copied(response, into, false));
   return { sizeBytes, revision, endpoint };

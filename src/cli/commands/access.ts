@@ -27,7 +27,9 @@ const hashing = ({ timeout }: CommonOptions): { readonly timeoutMs: number } => 
   timeoutMs: timeout ?? HASHED_WITHIN_MS,
 });
 
-/** Prints the result of a change and returns the exit code, which is 1 if nothing changed. */
+/**
+ * Prints the result of a change and returns the exit code. The exit code is 1 if nothing changed.
+ */
 function reportChange({ json, print, printJson, say }: Context, changed: boolean, done: string) {
   if (json) printJson({ changed });
   else if (changed) print(done);
@@ -35,7 +37,9 @@ function reportChange({ json, print, printJson, say }: Context, changed: boolean
   return changed ? EXIT.done : EXIT.negative;
 }
 
-/** Like `reportChange`, but also warns that locks can be lost with the revoked permission. */
+/**
+ * Like `reportChange`, but also warns that revoking a permission can make clients lose their locks.
+ */
 async function reportRevocation(context: Context, changed: boolean, done: string): Promise<number> {
   const exitCode = reportChange(context, changed, done);
   if (!changed || context.json) return exitCode;

@@ -1,6 +1,7 @@
 /**
- * `backup save` writes the cluster's state to a file. `verify` and `restore` need no cluster and
- * are implemented by the server (see server-program.ts). They are declared here only for the help.
+ * `backup save` writes the cluster's state to a file. `backup verify` and `backup restore` need no
+ * cluster and are implemented by the server (see server-program.ts). Those two commands are
+ * declared here only so that they appear in the help.
  */
 import { Command } from "commander";
 import { saveBackup } from "../backup/save.js";

@@ -1,4 +1,4 @@
-/** `status`: the state of every member, as each reports it. */
+/** `status` shows the state of every member, as reported by that member. */
 import type { Command } from "commander";
 import { type Client, type ClusterStatus, HoldfastError } from "holdfast-client";
 import { type CommonOptions, type Context, withContext } from "../context.js";
@@ -10,7 +10,7 @@ import { action, clusterCommand } from "../program.js";
 import { type ClusterMember, NODE_TIMEOUT_MS, sorted } from "./member.js";
 import { describeCluster } from "./why.js";
 
-/** One member and its status. The status is null if its client URLs are not known yet. */
+/** One member and its status. The status is null if the member's client URLs are not known yet. */
 interface MemberStatus {
   readonly member: ClusterMember;
   readonly endpoint: string;
@@ -38,14 +38,17 @@ async function ask(
   }
 }
 
-/** Checks that the expected member responded. Several members may advertise the same address. */
+/**
+ * Checks that the response came from the expected member, because several members may advertise the
+ * same address.
+ */
 function ofMember(member: ClusterMember, status: ClusterStatus): ClusterStatus | HoldfastError {
   if (status.nodeId === member.id) return status;
   const message = `another node answers at this address: ${status.name} (${status.nodeId})`;
   return new HoldfastError({ code: "UNAVAILABLE", message, details: { nodeId: status.nodeId } });
 }
 
-/** Returns "leader" or "follower" for a voter, and the role for any other member. */
+/** Returns "leader" or "follower" for a voter. For any other member, returns the member's role. */
 function placeOf({ role }: ClusterMember, status: ClusterStatus): string {
   if (status.leader === status.nodeId) return "leader";
   return role === "voter" ? "follower" : role;
@@ -70,7 +73,7 @@ function row({ member, endpoint, status }: MemberStatus): string[] {
   ];
 }
 
-/** Returns a line for each member that is waiting for something, or "" if none is. */
+/** Returns a line for each member that is waiting for something, or "" if no member is waiting. */
 function waits(all: readonly MemberStatus[]): string {
   const lines = all.flatMap(({ member, status }) => {
     if (status === null || status instanceof HoldfastError) return [];
@@ -91,10 +94,12 @@ const serves = ({ status }: MemberStatus): boolean =>
   status !== null && !(status instanceof HoldfastError) && status.state === "ready";
 
 const STATE = 2;
-/** The limit on findings to fetch. The most severe findings come first. */
+/** The maximum number of findings to fetch. The most severe findings come first. */
 const MAX_FINDINGS = 100;
 
-/** Returns yellow for a member that is starting, and red for any other that is not serving. */
+/**
+ * Returns yellow for a member that is starting, and red for any other member that is not serving.
+ */
 function colourOf(member: MemberStatus | undefined): Colour | null {
   if (member === undefined || serves(member)) return null;
   const { status } = member;
@@ -104,8 +109,8 @@ function colourOf(member: MemberStatus | undefined): Colour | null {
 }
 
 /**
- * Returns a warning if one more failure would cost the cluster its quorum. Returns "" for a single
- * node, and if the quorum is already lost, which the table shows.
+ * Returns a warning if one more failure would make the cluster lose its quorum. Returns "" for a
+ * single-node cluster. Also returns "" if the quorum is already lost, because the table shows that.
  */
 export function reserve(voters: number, serving: number): string {
   const majority = Math.floor(voters / 2) + 1;
@@ -114,15 +119,16 @@ export function reserve(voters: number, serving: number): string {
 }
 
 /**
- * Explains, as `why` does, what fails without a leader and which members to start. Returns "" if
- * the node cannot provide a diagnosis.
+ * Explains which operations fail without a leader and which members to start, as `why` does.
+ * Returns "" if the node cannot provide a diagnosis.
  */
 async function describeLoss(client: Client): Promise<string> {
   try {
     const list = await client.call("diagnosis.list", { limit: MAX_FINDINGS });
     if (list.cluster.hasLeader) return "";
     const found = list.findings.find(({ kind }) => kind === "cluster");
-    // A missing leader becomes a finding only after it has lasted longer than an election.
+    // The node reports a finding only after the cluster has had no leader for longer than an
+    // election takes.
     const says = found === undefined ? describeCluster(list) : `${found.cause} ${found.advice}`;
     return `\n\n${wrap(printable(says), terminalColumns())}`;
   } catch (error) {

@@ -4,14 +4,14 @@ import { withUsageCode } from "../program.js";
 
 const SHELLS = ["bash", "zsh", "fish"] as const;
 
-/** The data about a command and its subcommands that the completion script needs. */
+/** Describes a command and its subcommands for the completion script. */
 interface Completed {
-  /** For example "member list", or "" for holdfast itself. */
+  /** The full command name, such as "member list". It is "" for `holdfast` itself. */
   readonly path: string;
   readonly description: string;
   readonly commands: readonly Completed[];
   readonly options: readonly { readonly flag: string; readonly description: string }[];
-  /** Options with a value. */
+  /** The options that take a value. */
   readonly valued: readonly string[];
 }
 
@@ -31,14 +31,17 @@ function completed(command: Command, path: string): Completed {
 const all = (root: Completed): readonly Completed[] => [root, ...root.commands.flatMap(all)];
 const lastWord = (path: string): string => path.slice(path.lastIndexOf(" ") + 1);
 
-/** After `--` comes another command, which the shell completes as usual. */
+/**
+ * Generates the Bash script. The arguments after `--` are a different command, which the shell
+ * completes as usual.
+ */
 function forBash(root: Completed): string {
   const words = ({ commands, options }: Completed): string =>
     [...commands.map(({ path }) => lastWord(path)), ...options.map(({ flag }) => flag)].join(" ");
   const known = all(root);
   const cases = known.map(one => `    "${one.path}") words="${words(one)}" ;;`);
-  // A few options take a value in some commands only. Treating them as plain flags can at worst
-  // suggest a wrong word.
+  // A few options take a value only in some commands. They are treated as plain flags everywhere,
+  // which at worst causes a wrong suggestion.
   const plain = new Set(
     known.flatMap(one => one.options.map(({ flag }) => flag).filter(f => !one.valued.includes(f))),
   );

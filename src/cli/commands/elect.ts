@@ -1,4 +1,4 @@
-/** `elect`: run CMD while leading an election. */
+/** `elect` campaigns in an election, and runs CMD while this process is the leader. */
 import type { Command } from "commander";
 import { defaultOwner } from "../held/owner.js";
 import { action } from "../program.js";

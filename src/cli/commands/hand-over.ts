@@ -31,7 +31,7 @@ interface BreakOptions extends AskOptions {
   readonly force?: boolean;
 }
 
-/** Creates a command that shows the user's name to the lock holder. */
+/** Creates a command whose request tells the lock holder which user sent it. */
 const askCommand = (name: string, description: string): Command =>
   clusterCommand(name, description)
     .argument("<name>")
@@ -51,8 +51,9 @@ type AskedOne =
   | { readonly key: string; readonly handedOver: true };
 
 /**
- * Returns exactly the holders in `keys`. Some may have released the lock since, and other clients
- * may have asked other holders.
+ * Returns the current state of exactly the holders in `keys`. The lock's current holders cannot be
+ * used instead, because some of the asked holders may have released the lock, and other clients may
+ * have sent requests to other holders.
  */
 export function askedHolders(
   keys: readonly string[],
@@ -66,7 +67,7 @@ export function askedHolders(
   });
 }
 
-/** "asked cron@web1 (token 7, held for 12 s)" */
+/** Returns text such as "asked cron@web1 (token 7, held for 12 s)". */
 export function describeAsked(one: AskedOne): string {
   if (!("token" in one)) return `asked ${printable(one.key)}; it no longer holds the lock`;
   const asked = `asked ${holderName(one)} (token ${one.token}`;
@@ -171,7 +172,7 @@ function meant({ name, holders }: LockInfo, { token, key }: Which): Holder | nul
   throw ambiguous(`${printable(name)} has several holders; choose one with --token: ${each}`);
 }
 
-/** Prints what the command is waiting for, and the longest that the wait can take. */
+/** Prints what the command is waiting for, and the maximum duration of the wait. */
 async function announceWait({ client, say }: Context, holder: Holder): Promise<void> {
   const { lease } = holder;
   const { remainingMs } = lease === undefined ? {} : await client.leases.get(lease);
@@ -187,9 +188,9 @@ async function announceWait({ client, say }: Context, holder: Holder): Promise<v
 }
 
 interface Broken {
-  /** The grant as the user identified it: "token 7", or a key. */
+  /** The grant as the user identified it, either by token (such as "token 7") or by key. */
   readonly grant: string;
-  /** The holder when the command began. */
+  /** The holder of the lock at the time when the command started. */
   readonly holder: Holder | null;
   readonly past: Transition | undefined;
 }

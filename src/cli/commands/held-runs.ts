@@ -1,4 +1,7 @@
-/** The runs of a job in progress. `who` shows them if there is no lock of that name. */
+/**
+ * Lists the runs of a job that are in progress. `who NAME` shows these runs if there is no lock
+ * called NAME.
+ */
 
 import type { Client, LockInfo, LockSummary } from "holdfast-client";
 import { formatDuration } from "holdfast-protocol";
@@ -10,7 +13,7 @@ const SHOWN = 10;
 
 interface Run extends LockSummary {
   readonly slot: number;
-  /** The start of the run's tick, or null if the slot is not a time. */
+  /** The start time of the run's tick, or null if the run's slot is not a timestamp. */
   readonly tick: string | null;
 }
 

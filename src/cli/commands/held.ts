@@ -1,6 +1,6 @@
 /**
- * Shared by `lock`, `elect` and `once`: their options, acquiring the lock, and running CMD while it
- * is held.
+ * The code that `lock`, `elect` and `once` share. It defines their options, acquires the lock, and
+ * runs CMD while the lock is held.
  */
 import { constants } from "node:os";
 import { type Command, InvalidArgumentError, Option } from "commander";
@@ -38,7 +38,7 @@ import { Interruption } from "../signals.js";
 
 const DEFAULT_TTL_MS = 15_000;
 const LARGEST_EXIT_CODE = 255;
-/** Signals that cannot be handled. */
+/** The signals that a process cannot catch. */
 const NOT_TO_HANDLE: ReadonlySet<string> = new Set(["SIGKILL", "SIGSTOP"]);
 
 export interface HeldOptions extends CommonOptions {
@@ -77,7 +77,7 @@ export function signalName(text: string): NodeJS.Signals {
   throw new InvalidArgumentError("it must be a signal that CMD can handle, like SIGUSR1.");
 }
 
-/** Creates a command that runs CMD while it holds a lock. */
+/** Creates a command that runs CMD while holding a lock. */
 export function heldCommand(name: string, description: string): Command {
   return clusterCommand(name, description, true)
     .addOption(
@@ -98,7 +98,7 @@ export function heldCommand(name: string, description: string): Command {
     .addHelpText("after", EXIT_HELP);
 }
 
-/** Like `heldCommand`, with options for waiting in the lock's queue. */
+/** Like `heldCommand`, but adds the options for waiting in the lock's queue. */
 export function queueingCommand(name: string, description: string): Command {
   return heldCommand(name, description)
     .addOption(
@@ -115,7 +115,8 @@ export function queueingCommand(name: string, description: string): Command {
 }
 
 /**
- * Returns how long to wait for the cluster. By default, this is the `--wait` time, if there is one.
+ * Returns how long to wait for the cluster. If `--timeout` is not given, the result is based on the
+ * `--wait` time.
  */
 function timeoutOf(options: QueueingOptions): number {
   const { timeout, wait = PATIENCE_MS } = options;
@@ -124,16 +125,16 @@ function timeoutOf(options: QueueingOptions): number {
 }
 
 /**
- * Returns the time limit for releasing the lock. If `isRecorded`, the release also records the
- * outcome of a run, which is worth retrying for as long as the claim lives. A plain lock needs no
- * such effort, because it expires after its TTL.
+ * Returns the time limit for releasing the lock. If `isRecorded` is true, the release also records
+ * the outcome of a run, so it is worth retrying until the claim expires. A plain lock uses the
+ * normal timeout, because the lock expires after its TTL even if the release fails.
  */
 export function giveBackWithinMs({ timeout, ttl }: HeldOptions, isRecorded: boolean): number {
   const usualMs = timeout ?? PATIENCE_MS;
   return isRecorded ? Math.max(usualMs, ttl ?? DEFAULT_TTL_MS) : usualMs;
 }
 
-/** What a command needs to acquire the lock. */
+/** The context that a command needs in order to acquire the lock. */
 export interface Acquisition extends Context {
   readonly announce: Announce;
   /** Time limit for calls that are made before CMD starts. */
@@ -142,13 +143,19 @@ export interface Acquisition extends Context {
   readonly signal: AbortSignal;
 }
 
-/** The grant, the environment for CMD, and how to release the grant when CMD has ended. */
+/**
+ * The result of acquiring a lock. It contains the grant, the environment variables for CMD, and the
+ * way to release the grant after CMD exits.
+ */
 export type Taken = Pick<HeldRun, "held" | "environment" | "giveBack">;
 
 /** Acquires the lock. Resolves with an exit code if the lock was not acquired. */
 export type Take = (acquisition: Acquisition) => Promise<Taken | number>;
 
-/** Rewords a RULE_MISMATCH error to name the options that match the existing lock. */
+/**
+ * Rewords a RULE_MISMATCH error, so that it tells the user which options would match the existing
+ * lock.
+ */
 function explainMismatch(error: unknown, { names, having }: WaitTarget): unknown {
   if (!(error instanceof HoldfastError) || error.code !== "RULE_MISMATCH") return error;
   const { code, details } = error;

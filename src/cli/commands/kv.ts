@@ -1,4 +1,4 @@
-/** Commands on keys, except `watch`, which may run a command. */
+/** The key-value commands. `watch` is not included here, because it may run a child command. */
 import type { Command } from "commander";
 import { del } from "../kv/del.js";
 import { put } from "../kv/put.js";

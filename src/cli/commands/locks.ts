@@ -12,7 +12,10 @@ import { painted } from "../output/terminal.js";
 import { runOf, tickText } from "../output/ticks.js";
 import { action, clusterCommand } from "../program.js";
 
-/** Describes the holders of a semaphore, shared lock or lock-delay. Returns "" for other locks. */
+/**
+ * Describes the holders of a semaphore, a shared lock, or a lock that is in its lock-delay. Returns
+ * "" for other locks.
+ */
 function shares({ rule, holders, holderCount }: LockSummary): string {
   const [first] = holders;
   if (first !== undefined && holders.every(isInLockDelay))
@@ -22,14 +25,20 @@ function shares({ rule, holders, holderCount }: LockSummary): string {
   return `${holderCount} shared`;
 }
 
-/** Appends the tick as a readable time if the lock belongs to a run of a job. */
+/**
+ * Returns the lock's name for display. If the lock belongs to a run of a job, the run's tick is
+ * appended as a readable time.
+ */
 function nameShown(name: string): string {
   const run = runOf(name);
   const tick = run === null ? null : tickText(run.slot);
   return tick === null ? name : `${name} (${tick})`;
 }
 
-/** The column for the number of holders is left out if all locks are exclusive. */
+/**
+ * Formats the locks as a table. The column with the number of holders is omitted if all locks are
+ * exclusive.
+ */
 export function locksTable(locks: readonly LockSummary[], columns?: number): string {
   const isShared = locks.some(lock => shares(lock) !== "");
   const head = ["NAME", "TOKEN", "HELD FOR", ...(isShared ? ["HOLDERS"] : []), "WAITING", "OWNER"];

@@ -1,4 +1,6 @@
-/** `member list|add|promote|remove`, `move-leader`: the members of the cluster and its leader. */
+/**
+ * `member list|add|promote|remove` and `move-leader` manage the cluster's members and its leader.
+ */
 import { type Command, InvalidArgumentError, Option } from "commander";
 import {
   type Client,
@@ -21,7 +23,10 @@ const SAY_AGAIN_MS = 5_000;
 const START_WITHIN_MS = 600_000;
 const URL_FORM = /^https?:\/\/(?:\[[0-9a-f:.]+\]|[a-z0-9._-]+):[0-9]{1,5}$/;
 
-/** Error codes of temporary conditions, for which a request is retried. */
+/**
+ * The error codes that indicate a temporary condition. Requests that fail with these codes are
+ * retried.
+ */
 const PENDING: readonly string[] = ["CHANGE_PENDING"];
 const WHILE_WAITING: readonly string[] = [
   ...PENDING,
@@ -57,7 +62,10 @@ function urls(text: string): readonly string[] {
   throw new InvalidArgumentError("use a URL such as http://10.0.0.4:2380.");
 }
 
-/** The members' own flags decide whether they use TLS, so the scheme is normalized to http. */
+/**
+ * Parses peer URLs. The scheme is normalized to http, because each member's own flags decide
+ * whether it uses TLS.
+ */
 const peerUrls = (text: string): readonly string[] =>
   urls(text).map(url => url.replace(/^https:/, "http:"));
 
@@ -83,7 +91,10 @@ async function persist<T>(
   }
 }
 
-/** Describes how far a learner has caught up, which only the learner itself knows. */
+/**
+ * Describes how far a learner has caught up with the log. Only the learner itself has this
+ * information.
+ */
 async function progress(
   { client }: Context,
   name: string,
@@ -103,7 +114,10 @@ async function progress(
   return `${shown} has applied ${appliedIndex} of ${commitIndex} log entries`;
 }
 
-/** Returns a function that reports on stderr, at a limited rate, why the promotion has to wait. */
+/**
+ * Returns a function that prints to stderr why the promotion has to wait. The messages are
+ * rate-limited.
+ */
 function reporter(
   context: Context,
   name: string,
@@ -139,8 +153,9 @@ function promoted(
 }
 
 /**
- * Adds a member that the cluster promotes automatically, even if this command is interrupted. While
- * any member runs 0.2.0, it adds a plain learner, which this command has to promote.
+ * Adds a member that the cluster promotes automatically, even if this command is interrupted. If
+ * any member still runs 0.2.0, this function adds a plain learner instead, and this command has to
+ * promote the learner itself.
  */
 async function addAsVoter(
   { client }: Context,

@@ -1,6 +1,6 @@
 /**
  * `once` runs CMD for the current tick of a job, unless another host has claimed that tick. Every
- * host can have the same line in its crontab, and only one of them runs the job.
+ * host can have the same line in its crontab, and only one of the hosts runs the job.
  */
 
 import { setTimeout as pause } from "node:timers/promises";
@@ -79,7 +79,8 @@ function describe({ holders, recent }: LockInfo, slot: number, late: number | un
   const past: Transition | undefined = recent[0];
   if (past !== undefined)
     return `${holderName(past)} ran it and finished ${formatDuration(past.sinceMs)} ago`;
-  // The cluster's clock makes the decision. This host's clock is used only for the message.
+  // The cluster's clock decides whether a run is late. This host's clock is used only for the
+  // message.
   const agoMs = Date.now() - slot;
   if (late === undefined || agoMs <= late) return "the run has already finished";
   return `it is too late: the tick began ${formatDuration(agoMs)} ago`;
@@ -96,7 +97,10 @@ function whySkipped({ every, tz }: OnceOptions): string {
   );
 }
 
-/** Warns only in the days before a run would be missed, because cron mails every warning. */
+/**
+ * Warns if a daylight saving change will cause a run to be missed. The warning is printed only in
+ * the days before the change, because cron sends an email for every warning.
+ */
 function warnOfClocks(announce: Announce, { every, tz, at }: OnceOptions): void {
   const zone = zoneNamed("local");
   if (tz !== undefined || at !== undefined || zone === null) return;
@@ -108,12 +112,14 @@ function warnOfClocks(announce: Announce, { every, tz, at }: OnceOptions): void 
 }
 
 /**
- * Returns a warning if another host has run a tick that lies in the future, otherwise "". After
- * 1,024 such runs, all earlier ticks count as finished and the job would silently stop.
+ * Returns a warning if another host has run a tick that lies in the future, and "" otherwise. After
+ * 1,024 runs of future ticks, all earlier ticks would count as finished, and the job would silently
+ * stop running.
  */
 async function whyAhead(client: Client, job: string, { every }: OnceOptions): Promise<string> {
-  // This is only advice, so an error must not change the exit code. Version 0.1.0 lacks the
-  // operation, and a role may permit running the job but not listing its runs.
+  // The warning is only advice, so an error here must not change the exit code. The call can fail
+  // because version 0.1.0 lacks the operation, or because the user's role permits running the job
+  // but not listing its runs.
   const newest = await client.call("slot.list", { job, limit: 1 }).catch(() => null);
   const { slot = 0, owner = "another host" } = newest?.runs[0] ?? {};
   const tick = tickText(slot);
@@ -125,8 +131,8 @@ async function whyAhead(client: Client, job: string, { every }: OnceOptions): Pr
 }
 
 /**
- * Returns the exit code. A host that merely lost the race exits silently with 0, so that cron sends
- * no mail.
+ * Reports that the run could not be claimed, and returns the exit code. If this host merely lost
+ * the race to another host, it exits silently with 0, so that cron sends no email.
  */
 async function reportTaken(
   { client, announce, json }: Acquisition,
@@ -165,7 +171,10 @@ function scheduleOf(client: Client, job: string, { onAbandon, late, retry }: Onc
   });
 }
 
-/** The client retries until its timeout and then reports the last rejection as the cause. */
+/**
+ * Returns the remaining quiet time of a restored cluster, or null if the error has another reason.
+ * The client retries until its timeout, and then reports the last rejection as the error's cause.
+ */
 function quietTimeIn(error: unknown): number | null {
   const refusal = error instanceof HoldfastError ? error.cause : null;
   const { quietForMs } = refusal instanceof HoldfastError ? refusal.details : {};
@@ -173,9 +182,10 @@ function quietTimeIn(error: unknown): number | null {
 }
 
 /**
- * Returns null if another host has claimed or finished the run. A cluster that was restored from a
- * backup grants no locks for a while. The run then starts late, because no later invocation would
- * make up for it.
+ * Claims the run. Returns null if another host has already claimed or finished it.
+ *
+ * A cluster that was restored from a backup grants no locks for a while. In that case this function
+ * waits and the run starts late, because no later invocation would make up for a skipped run.
  */
 async function claimRun(
   { client, announce, signal, timeoutMs }: Acquisition,
@@ -234,8 +244,8 @@ export function onceCommand(command: readonly string[]): Command {
     .addHelpText("after", HELP);
   return action<OnceOptions>(once, ([job = ""], options) => {
     const usage = "holdfast once report --every 5m -- ./report.sh";
-    // Compute the tick before waiting for the cluster, because the next tick has its own
-    // invocation.
+    // Compute the tick before waiting for the cluster. A long wait could otherwise select the next
+    // tick, which belongs to the next invocation.
     const slot = tickAt(options.at ?? Date.now(), options.every, options.tz);
     return runWhileHeld(
       { names: [job], command, usage, isRecorded: true },

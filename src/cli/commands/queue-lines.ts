@@ -41,7 +41,10 @@ function kindOf(text: string): Kind {
   return isJsonStructure(text) ? "json" : "text";
 }
 
-/** Yields the lines that are not blank. A lone CR ends a line only in input without any LF. */
+/**
+ * Yields the lines that are not blank. A CR on its own counts as a line ending only if the input
+ * contains no LF.
+ */
 function* linesIn(input: Buffer): Generator<Line> {
   const separator = input.includes(LINE_FEED) ? LINE_FEED : CARRIAGE_RETURN;
   for (let at = 0, number = 1; at < input.length; number++) {
@@ -58,9 +61,9 @@ const described = (lines: readonly Line[]): string =>
   `line ${lines[0]?.number}${lines.length > 1 ? ` and ${lines.length - 1} more` : ""}`;
 
 /**
- * Comments are skipped only if all other lines are JSON objects or arrays. In plain text,
- * `#general` is an item like any other. Throws if the input begins like UTF-16 and cannot be
- * decoded.
+ * Splits the input into items. Comment lines are skipped only if all other lines are JSON objects
+ * or arrays, so in plain text `#general` is an ordinary item. Throws if the input appears to be
+ * UTF-16 but cannot be decoded.
  */
 export function itemsIn(input: Uint8Array): Lines {
   const bytes = withoutEncoding(input);

@@ -1,4 +1,4 @@
-/** `queue push`: one item, or one for each line of the input. */
+/** `queue push` adds one item to a queue, or one item for each line of the input. */
 import type { Command } from "commander";
 import { type CommonOptions, type Context, complain, withContext } from "../context.js";
 import { noteOnValue, readInput } from "../kv/input.js";
@@ -15,7 +15,7 @@ interface PushOptions extends CommonOptions {
   readonly dedupeFor?: number;
 }
 
-/** The limits of one request, which pushes either all of its items or none. */
+/** The limits of one push request. A request pushes either all of its items or none of them. */
 const MAX_ITEMS = 1_000;
 const MAX_BYTES = 1_048_576;
 

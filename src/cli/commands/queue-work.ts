@@ -31,7 +31,7 @@ interface WorkOptions extends CommonOptions {
   readonly untilEmpty?: boolean;
 }
 
-/** EX_DATAERR from sysexits.h, which means that a retry would fail too. */
+/** EX_DATAERR from sysexits.h. CMD exits with this code to indicate that a retry would fail too. */
 const BAD_DATA = 65;
 
 const UNCERTAIN = "CMD was stopped because its claim could not be renewed in time";
@@ -62,8 +62,8 @@ const BYTES: QueueCodec<Uint8Array> = { encode: value => value, decode: bytes =>
  * Warns if the queue is paused, because the worker would otherwise sit idle without explanation.
  */
 async function warnOfPause(client: Client, name: string, announce: Announce): Promise<void> {
-  // Ignore errors. A role may permit working on the queue but not inspecting it, and the queue may
-  // not exist yet.
+  // Ignore errors. The user's role may permit processing the queue but not inspecting it, and the
+  // queue may not exist yet.
   const found = await client.call("queue.inspect", { name }).catch(() => null);
   if (found?.settings.paused !== true) return;
   const shown = printable(name);
@@ -92,10 +92,10 @@ async function workOn(
     try {
       const { code, wasEnded } = await runForItem(command, item, guards);
       if (code === 0) return;
-      // The getter checks the clock and aborts the signal if the claim has expired. This process
-      // may have been suspended, so its timers may not have run yet.
+      // Read the getter for its side effect, which is to abort the signal if the claim has expired.
+      // This process may have been suspended, so its timers may not have detected the expiry yet.
       void item.remainingMs;
-      // CMD was stopped from outside, which does not count as a failure.
+      // CMD was stopped instead of exiting on its own, so its exit does not count as a failure.
       if (item.signal.aborted) throw item.signal.reason;
       const error = wasEnded ? UNCERTAIN : `CMD exited with ${code}`;
       const { id, attempt } = item;

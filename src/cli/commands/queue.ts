@@ -28,7 +28,7 @@ const rowOf = (queue: Shown): string[] => [
   queue.workerCount === undefined ? "" : String(queue.workerCount),
 ];
 
-/** "paused by ana for 3 h: deploy" */
+/** Returns text such as "paused by ana for 3 h: deploy". */
 function pauseText({ settings, pause }: Shown): string {
   if (!settings.paused) return "";
   if (pause === undefined) return "paused";
@@ -74,8 +74,8 @@ export function queuesTable(queues: readonly Shown[], columns = terminalColumns(
 const PAUSE_INDENT = "  ";
 
 /**
- * Sends a request with the `newer` parameters, and again without them if the node rejects them as
- * unknown, as 0.2.0 does.
+ * Sends a request with the `newer` parameters. If the node rejects those parameters as unknown, as
+ * version 0.2.0 does, the request is sent again without them.
  */
 async function withNewer<More extends object, Answer>(
   newer: More,
@@ -378,8 +378,8 @@ function seq(): Command {
     .option("--list", "list all sequences");
   return action<SeqOptions>(command, async ([name], options) => {
     const { count, peek, set, drop } = options;
-    // Listing requires --list, so that a script that omits the name fails instead of reading a
-    // table.
+    // Listing requires --list. A script that accidentally omits the name then fails, instead of
+    // receiving a table as its result.
     if ((name === undefined) !== (options.list === true))
       return complain("specify either a sequence name or --list", options);
     const asked = [count, peek, set, drop, options.list].filter(one => one !== undefined);

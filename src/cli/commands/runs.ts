@@ -29,7 +29,10 @@ const rowOf = (run: Run): readonly string[] => [
 const runsTable = (runs: readonly Run[]): string =>
   table(["TICK", "OUTCOME", "DURATION", "HOST", "NOTE"], runs.map(rowOf), { isWhole: true });
 
-/** Describes the last run for `who`. Returns "" if there is none or the request fails. */
+/**
+ * Describes a job's last run in the output of `who`. Returns "" if the job has no runs or the
+ * request fails.
+ */
 export async function describeLastRun(client: Client, job: string): Promise<string> {
   try {
     const { runs } = await client.call("slot.list", { job, limit: 2 });

@@ -1,4 +1,4 @@
-/** The command that starts an added member, as printed by `member add`. */
+/** Builds the command line that starts a newly added member. `member add` prints it. */
 import type { ClusterMembers } from "holdfast-client";
 import { CLIENT_PORT } from "holdfast-protocol";
 
@@ -9,9 +9,9 @@ const isLoopback = (url: string): boolean =>
   /^(?:localhost|127\.[0-9.]+|\[::1\])$/.test(hostOf(url));
 
 /**
- * Returns the command as an argument list. If `clientUrls` is empty, it uses the default port on
- * the member's peer host. The data directory and the cluster token are omitted, because only the
- * operator knows them.
+ * Returns the start command as an argument list. If `clientUrls` is empty, the command uses the
+ * default client port on the member's peer host. The data directory and the cluster token are
+ * omitted, because only the operator knows them.
  */
 export function startLine(
   members: readonly Member[],

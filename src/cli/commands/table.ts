@@ -73,13 +73,18 @@ export const COMMAND_MODULES: readonly CommandModule[] = [
     load: async () => (await import("./access.js")).accessCommands,
   },
   {
-    names: [], // Completion needs every command, and an unlisted name loads all modules.
+    // Completion needs every command. Its name is left out here, because a name that is not listed
+    // causes all modules to be loaded.
+    names: [],
     group: OTHERS,
     load: async () => [(await import("./completion.js")).completionCommand],
   },
 ];
 
-/** Loads the commands of the module that implements `name`, or of all modules if none does. */
+/**
+ * Loads the commands of the module that implements `name`. If no module lists that name, loads the
+ * commands of all modules.
+ */
 export async function commandsFor(name: string): Promise<readonly MakeCommand[]> {
   const own = COMMAND_MODULES.filter(({ names }) => names.includes(name));
   const modules = own.length > 0 ? own : COMMAND_MODULES;

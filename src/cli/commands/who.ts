@@ -1,5 +1,6 @@
 /**
- * `who`: shows the holders, the waiters and the last holders of a lock; --json shows everything.
+ * `who` shows a lock's holders, waiters and previous holders. With --json, the lists are not
+ * truncated.
  */
 import type { Command } from "commander";
 import {
@@ -32,7 +33,7 @@ const labels = (holder: Holder): string =>
     .map(([name, value]) => `${name}=${value}`)
     .join(" ");
 
-/** "jobs/42 is held, 2 waiting" */
+/** Returns text such as "jobs/42 is held, 2 waiting". */
 export function headline(info: LockInfo): string {
   const { name, rule, holders, holderCount, waiterCount, quietForMs } = info;
   const line = waiterCount === 0 ? "" : `, ${waiterCount} waiting`;
@@ -49,7 +50,7 @@ export function headline(info: LockInfo): string {
   return `${shown} is held${line}`;
 }
 
-/** Names the chosen successor, or returns its key if it is no longer waiting. */
+/** Returns the name of the chosen successor, or the successor's key if it is no longer waiting. */
 function successor(key: string, waiters: readonly Holder[]): string {
   const chosen = waiters.find(one => one.key === key);
   return chosen === undefined ? printable(key) : `${holderName(chosen)} (token ${chosen.token})`;
@@ -65,7 +66,7 @@ function remarks(
   const said = [];
   if (proclaims !== "") said.push(`value: ${printable(proclaims)}`);
   const life = describeLife(holder);
-  // For a waiter, the last keep-alive matters only if it is overdue.
+  // Show a waiter's last keep-alive only if its next keep-alive is overdue.
   if (life !== "" && (!isWaiting || isSilent(holder))) said.push(life);
   if (progress !== undefined && progress !== "")
     said.push(`progress: ${printable(progress)}${unchanged(holder)}`);
@@ -83,7 +84,10 @@ function remarks(
   return said;
 }
 
-/** Clients renew their leases every third of the TTL. */
+/**
+ * Returns whether a keep-alive is overdue. Clients send one every third of the TTL, so a gap of
+ * half the TTL is abnormal.
+ */
 const isSilent = ({ ttlMs = 0, aliveMs = 0 }: Pick<Holder, "ttlMs" | "aliveMs">): boolean =>
   ttlMs > 0 && aliveMs >= ttlMs / 2;
 
@@ -104,7 +108,9 @@ const REMARK_INDENT = " ".repeat(7);
 
 type Row = readonly [place: string, one: Holder, remarks: readonly string[]];
 
-/** The columns for labels and modes are left out if they are empty. */
+/**
+ * Formats the requests as a table. The columns for labels and modes are omitted if they are empty.
+ */
 function requestTable(rows: readonly Row[]): string {
   const isLabelled = rows.some(([, one]) => labels(one) !== "");
   const isMixed = rows.some(([, one]) => one.mode === "shared");
@@ -140,7 +146,10 @@ const more = (all: number, shown: number, what: string): string =>
 /** Explains why a request is waiting although the lock is free. */
 const WAITS_ELSEWHERE = "also waiting for other locks in the same request";
 
-/** Waiters come last, so that a truncated list ends the output. */
+/**
+ * Formats the holders and then the waiters. The waiters come last, so that a truncated list of
+ * waiters is at the end of the output.
+ */
 function describeQueue(info: LockInfo, proclaims: string): string {
   const holders = info.holders.slice(0, SHOWN);
   const waiters = info.waiters.slice(0, SHOWN);
@@ -162,7 +171,7 @@ function describeQueue(info: LockInfo, proclaims: string): string {
   return `\n\n${requestTable(rows)}${hidden}`;
 }
 
-/** "broken by ops (stuck)" */
+/** Returns text such as "broken by ops (stuck)". */
 export function describeEnd({ reason, by, why }: Pick<Transition, "reason" | "by" | "why">) {
   const who = by === undefined ? "" : ` by ${printable(by)}`;
   return `${reason}${who}${why === undefined ? "" : ` (${printable(why)})`}`;
@@ -192,7 +201,10 @@ function describeIgnored({ ignored }: LockInfo): string {
   return `\n\nOther keys below this name, without effect on the lock:\n${keys}${hidden}`;
 }
 
-/** `leader` provides the value that the first holder publishes, if any. */
+/**
+ * Formats the lock as text. `leader` contains the value that the first holder has published, if
+ * any.
+ */
 export function describeLock(info: LockInfo, leader: Leader | null): string {
   const [first] = info.holders;
   const proclaims = leader !== null && leader.key === first?.key ? leader.value : "";
@@ -248,7 +260,7 @@ async function showNow(context: Context, name: string): Promise<number> {
   return info.holders.some(one => !isInLockDelay(one)) ? EXIT.done : EXIT.negative;
 }
 
-/** Shows the lock as one node last knew it, without elections or runs. */
+/** Shows one node's last known state of the lock. Elections and job runs are not shown. */
 async function showLastKnown(context: Context, name: string): Promise<number> {
   const info = await inspectLock(context.client, name, false);
   if (context.json) context.printJson(info);
@@ -261,7 +273,10 @@ const isUnused = ({ holderCount, waiterCount, recent, ignored, quietForMs }: Loc
 
 type Explained = WireResultOf<"diagnosis.explain">;
 
-/** Looks up other objects with this name, and similar names. Returns null if the request fails. */
+/**
+ * Looks up other resources that have this name or a similar name. Returns null if the request
+ * fails.
+ */
 async function otherUses(client: Client, name: string): Promise<Explained | null> {
   try {
     return await client.call("diagnosis.explain", { name });
@@ -271,11 +286,11 @@ async function otherUses(client: Client, name: string): Promise<Explained | null
   }
 }
 
-/** Reports that the lock is free, followed by any other objects with the same name. */
+/** Reports that the lock is free, and then lists any other resources with the same name. */
 function describeUses(name: string, { answer, uses }: Explained): string {
   const shown = printable(name);
   if (uses.length === 0) return `${shown} is free\n\n${wrap(printable(answer), terminalColumns())}`;
-  // The last run of a job is shown anyway.
+  // Leave out jobs, because a job's last run is shown separately.
   const others = uses.filter(({ kind }) => kind !== "job");
   const states = others.map(({ kind, state }) => {
     const text = `${shown} is a ${kind}: ${printable(state)}`;

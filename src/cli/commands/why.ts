@@ -45,7 +45,7 @@ export function describeFindings(list: List, columns = terminalColumns()): strin
   const more =
     total > shown.length ? [`… and ${total - shown.length} more; use --json to see them`] : [];
   const none = total === 0 ? ["No problems found."] : [];
-  // A finding about the cluster already includes this summary.
+  // Do not repeat the cluster summary if a finding about the cluster already includes it.
   const isSaid = shown.length > 0 && findings[0]?.kind === "cluster";
   const parts = [isSaid ? "" : describeCluster(list), ...none, ...shown, ...more];
   return parts.filter(part => part !== "").join("\n\n");

@@ -20,7 +20,10 @@ import {
 import { type NodeEvents, NodeProcess } from "./processes.js";
 
 export interface DevOptions {
-  /** Uses a temporary folder that is removed at the end, instead of `directory`. */
+  /**
+   * If true, the data is stored in a temporary directory instead of `directory`, and is removed on
+   * exit.
+   */
   readonly memory: boolean;
   /**
    * The first client port. Null selects 2379, 22379 and 32379, and 0 selects any free ports. Each
@@ -70,7 +73,8 @@ async function isReady(endpoint: string): Promise<boolean> {
 }
 
 /**
- * Resolves with true when all members answer `/readyz`, with false when `stopped` or after 30 s.
+ * Resolves with true when all members report that they are ready at `/readyz`. Resolves with false
+ * if the cluster is stopped first, or after 30 s.
  */
 async function allReady(
   endpoints: () => readonly string[],
@@ -116,7 +120,7 @@ function greeting(all: readonly Layout[], directory: string, cluster: readonly N
   ].join("\n");
 }
 
-/** One running `holdfast dev`. */
+/** A running instance of `holdfast dev`. */
 class Dev {
   readonly #options: DevOptions;
   readonly #directory: string;
@@ -154,8 +158,9 @@ class Dev {
   /** Runs until the cluster is stopped. Returns false if it failed. */
   async run(): Promise<boolean> {
     const taken = await firstTaken(this.#layout);
-    // If a port is in use, start only the affected node, which fails and names the process that
-    // owns the port. Skip the readiness check, because that process might answer `/readyz`.
+    // If a port is in use, start only the node that needs the port. That node fails with an error
+    // that names the process using the port. Skip the readiness check, because the other process
+    // might respond to `/readyz`.
     const started = this.#nodes.filter(node => taken === null || node.name === taken.name);
     for (const node of started) node.start();
     if (taken === null) await this.#becomeReady();
@@ -208,7 +213,7 @@ async function runIn(directory: string, options: DevOptions): Promise<number> {
   return (await dev.run()) ? EXIT.done : EXIT.negative;
 }
 
-/** Resolves with the exit code after SIGINT, SIGTERM or SIGHUP. */
+/** Runs the cluster until SIGINT, SIGTERM or SIGHUP arrives, and resolves with the exit code. */
 export async function runDev(options: DevOptions): Promise<number> {
   const temporary = options.memory ? mkdtempSync(join(tmpdir(), "holdfast-dev-")) : null;
   try {

@@ -1,6 +1,6 @@
 /**
- * The ports of the nodes of `holdfast dev`. Members store each other's peer ports in their data, so
- * the ports are saved next to the data and reused at the next start.
+ * Assigns ports to the nodes of `holdfast dev`. Members store each other's peer ports in their
+ * data, so the ports are saved next to the data and reused at the next start.
  */
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -31,8 +31,8 @@ export const isUsual = (all: readonly Layout[]): boolean =>
   all.every(({ clientPort }, at) => clientPort === USUAL_CLIENT_PORTS[at]);
 
 /**
- * Null selects the default ports, 0 selects any free ports, and any other number is the first of
- * six consecutive ports. Throws BadLayout.
+ * Chooses the ports. A `port` of null selects the default ports, 0 selects any free ports, and any
+ * other number is the first of six consecutive ports. Throws BadLayout.
  */
 export async function planLayout(port: number | null): Promise<readonly Layout[]> {
   if (port === null) return layoutOf(USUAL_CLIENT_PORTS.flatMap(client => [client, client + 1]));
@@ -50,7 +50,7 @@ function layoutOf(ports: readonly number[]): readonly Layout[] {
   }));
 }
 
-/** Like {@link planLayout}, but existing data keeps its own ports. */
+/** Like {@link planLayout}, but reuses the saved ports if the directory already contains data. */
 export async function layoutFor(
   directory: string,
   port: number | null,
@@ -65,14 +65,15 @@ export async function layoutFor(
   }
   const planned = await planLayout(port);
   mkdirSync(directory, { recursive: true });
-  // A partly written file would lose the ports that the existing data depends on.
+  // Write the file atomically, because the existing data depends on these ports and a partial write
+  // would lose them.
   await writeDurably(file, into => pipeline([`${JSON.stringify(planned)}\n`], into));
   return planned;
 }
 
 /**
- * Returns null if no ports are stored. If the file is unreadable, throws BadLayout instead of
- * assigning new ports.
+ * Reads the saved ports, or returns null if none are saved. If the file is unreadable, throws
+ * BadLayout instead of assigning new ports.
  */
 function readLayout(file: string): readonly Layout[] | null {
   let text: string;

@@ -1,6 +1,6 @@
 /**
  * Finds free loopback ports for `holdfast dev --port 0`. The ports lie below the ephemeral range,
- * so that an outgoing connection cannot take one before the node binds it.
+ * so that an outgoing connection cannot take a port before the node binds it.
  */
 import { createServer } from "node:net";
 

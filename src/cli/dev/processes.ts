@@ -1,7 +1,7 @@
 /**
- * Supervises one node process of `holdfast dev` and restarts it if it dies. The node is stopped by
- * closing its IPC channel, so it also stops if this process is killed. Events are reported through
- * callbacks instead of being printed.
+ * Supervises one node process of `holdfast dev`, and restarts the process if it dies. A node stops
+ * when its IPC channel closes, so it also stops if `holdfast dev` is killed. Events are reported
+ * through callbacks instead of being printed.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { appendFile, closeSync, openSync } from "node:fs";
@@ -26,8 +26,8 @@ export interface NodeEvents {
 }
 
 /**
- * Extracts the reason for an exit from stderr: the error line of a stack trace, or else the last
- * line.
+ * Extracts from a node's stderr the reason why it exited. The reason is the error line of a stack
+ * trace if there is one, and otherwise the last line.
  */
 export function reasonIn(stderr: string): string {
   const lines = stderr.trim().split("\n");
@@ -67,7 +67,8 @@ export class NodeProcess {
     let last = "";
     child.stderr?.setEncoding("utf8").on("data", (text: string) => {
       last = (last + text).slice(-10_000);
-      appendFile(logFile, text, () => {}); // A full disk must not stop the cluster.
+      // Ignore write errors, because a full disk must not stop the cluster.
+      appendFile(logFile, text, () => {});
     });
     child.once("close", (code, signal) => {
       this.#child = null;
@@ -90,8 +91,8 @@ export class NodeProcess {
     this.#stopping = true;
     if (this.#restart !== null) clearTimeout(this.#restart);
     const child = this.#child;
-    // The process may have exited while another process keeps its stderr open. In that case no
-    // further "exit" event follows.
+    // The process may have exited already, while another process keeps its stderr open. In that
+    // case, no further "exit" event will be emitted.
     const isOver = child === null || child.exitCode !== null || child.signalCode !== null;
     if (isOver) return Promise.resolve();
     return new Promise(resolve => {

@@ -10,7 +10,7 @@ import { ProcessTree, type Target, trySignal } from "./process-tree.js";
 import { problemOfCommand } from "./script-check.js";
 import { SenderDetection } from "./sender.js";
 
-/** The reason why CMD was not started, with its exit code. */
+/** An error that explains why CMD could not be started, and carries the exit code to use. */
 export class CannotStart extends Error {
   override readonly name = "CannotStart";
   readonly exitCode: number;
@@ -21,7 +21,8 @@ export class CannotStart extends Error {
 }
 
 /**
- * Keys and groups may contain zero bytes, but environment variables cannot, so they become `%00`.
+ * Replaces zero bytes with `%00`. Keys and groups may contain zero bytes, but environment variables
+ * cannot.
  */
 export const inEnvironment = (name: string): string => name.replaceAll("\0", "%00");
 
@@ -36,23 +37,24 @@ export interface End {
 export interface Child {
   /** Null if CMD could not be started. */
   readonly target: Target | null;
-  /** Rejects with CannotStart. */
+  /** Resolves when CMD exits. Rejects with CannotStart if CMD could not be started. */
   readonly ended: Promise<End>;
 }
 
 const PASSED_ON = ["SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGINT", "SIGQUIT"] as const;
-/** A terminal sends these to the whole group, CMD included. */
+/** A terminal sends these signals to the whole process group, including CMD. */
 const FROM_TERMINAL: ReadonlySet<string> = new Set(["SIGINT", "SIGQUIT"]);
 /**
- * Ctrl-C reaches the processes of a group one at a time, so CMD may exit before this process
- * receives the signal. This process must survive the late signal, because it still has to release
- * the lock.
+ * How long signals are still caught after CMD exits. Ctrl-C reaches the processes of a group one at
+ * a time, so CMD may exit before this process receives the signal. This process must survive the
+ * late signal, because it still has to release the lock.
  */
 const LATE_SIGNAL_MS = 1_000;
 
 export function cannotStart(command: string, error: NodeJS.ErrnoException): CannotStart {
   if (error.code === "ENOENT") {
-    // The script may exist while its `#!` line, which ends in CR, names a missing interpreter.
+    // The script itself may exist. If its `#!` line ends in CR, it is the interpreter that cannot
+    // be found.
     if (problemOfCommand(command) !== null) {
       const message = `${command}: the interpreter in the script's #! line was not found`;
       return new CannotStart(message, HELD_EXIT.notExecutable);
@@ -67,12 +69,15 @@ export function cannotStart(command: string, error: NodeJS.ErrnoException): Cann
 
 /**
  * Catches signals and forwards them to CMD. The handlers are installed before CMD starts, because
- * other processes can see CMD and react before `spawn` returns. Signals arrive as events, so they
- * are handled only after CMD's process ID is known.
+ * another process can see CMD and send a signal before `spawn` returns. Node delivers signals as
+ * events, so the handlers run only after CMD's process ID is known.
  */
 class Passing {
   readonly #removals: readonly (() => void)[];
-  /** Used if CMD shares this process group, which a terminal signals as a whole. */
+  /**
+   * Detects signals from the terminal. It is needed if CMD is in this process group, because a
+   * terminal signals the whole group.
+   */
   readonly #senders: SenderDetection | null;
   readonly #refused: (signal: NodeJS.Signals) => void;
   #to: { readonly tree: ProcessTree; readonly pid: number } | null = null;
@@ -95,13 +100,14 @@ class Passing {
     if (this.#to === null || (signal === "SIGHUP" && isHangupIgnored())) return;
     const { tree, pid } = this.#to;
     if (this.#senders === null || !FROM_TERMINAL.has(signal)) tree.signal(signal);
-    // Signal only CMD and not its children, as the original sender would have.
+    // Signal only CMD and not its children, because the original sender also signalled a single
+    // process.
     else if (!(await this.#senders.isTerminal()) && this.#to !== null) trySignal(pid, signal);
     else return;
     if (trySignal(pid, 0) === "denied") this.#refused(signal);
   }
 
-  /** CMD could not be started. */
+  /** Stops catching signals. Called if CMD could not be started. */
   stop(): void {
     this.#finish();
     this.#stopCatching();
@@ -141,8 +147,8 @@ function endOf(child: ChildProcess, command: string, passing: Passing): Promise<
 }
 
 /**
- * Starts a process. Node throws some start failures, which become CannotStart, and emits others as
- * "error" events.
+ * Starts a process. Node reports some start failures by throwing and others by emitting an "error"
+ * event. The thrown errors are converted to CannotStart.
  */
 export function spawnCommand(
   command: string,
@@ -156,15 +162,18 @@ export function spawnCommand(
   }
 }
 
-/** Node resets all signals to their defaults in the programs that it starts. */
+/**
+ * Shell arguments that run a command with SIGHUP ignored. The shell is needed because Node resets
+ * all signals to their defaults in the programs that it starts.
+ */
 const HANGUP_IGNORED = ["-c", 'trap "" HUP; exec "$0" "$@"'] as const;
 
 export const hasTerminal = (): boolean => [0, 1, 2].some(fd => isatty(fd));
 
 /**
- * Starts CMD, or throws CannotStart. With a terminal, CMD stays in this process group so that it
- * can read from the terminal. Otherwise it leads its own group. `refused` is called if a signal
- * cannot be forwarded because CMD runs as another user.
+ * Starts CMD, or throws CannotStart. If there is a terminal, CMD stays in this process group so
+ * that it can read from the terminal. Otherwise CMD leads its own process group. `refused` is
+ * called if a signal cannot be forwarded because CMD runs as another user.
  */
 export function startChild(
   command: string,
@@ -175,7 +184,8 @@ export function startChild(
   const terminal = hasTerminal();
   const passing = new Passing(terminal, refused);
   const env = { ...process.env, ...environment };
-  // When the terminal closes, CMD gets SIGHUP directly.
+  // When the terminal closes, it sends SIGHUP directly to CMD. If this process ignores SIGHUP, CMD
+  // must therefore ignore it too.
   const isWrapped = terminal && isHangupIgnored();
   const [program, words] = isWrapped
     ? ["sh", [...HANGUP_IGNORED, command, ...args]]

@@ -1,7 +1,7 @@
 /**
- * The parent's side of the watchdog. It starts the watchdog before CMD, sends it deadlines, and
- * restarts it if it dies. The watchdog's standard input is a pipe, which closes if this process
- * exits for any reason.
+ * Manages the watchdog from the `holdfast` process. This module starts the watchdog before CMD,
+ * sends it deadlines, and restarts it if it dies. The watchdog's standard input is a pipe, which
+ * closes if this process exits for any reason.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
@@ -22,7 +22,7 @@ import {
   type WatchdogReport,
 } from "./watchdog-protocol.js";
 
-/** How often to check for a renewed lease, as a fraction of the TTL. */
+/** The interval between checks for a renewed lease, as a fraction of the TTL. */
 const LOOK_SHARE = 1 / 100;
 /** New deadlines are sent to the watchdog after this many checks. */
 const LOOKS_PER_ORDER = 5;
@@ -30,7 +30,10 @@ const LOOKS_PER_ORDER = 5;
 /** The pause between attempts to restart a watchdog if the machine lacks resources. */
 const RESTART_MS = 20;
 
-/** Node 20 reads these certificates at each start, which would delay CMD. */
+/**
+ * Clears NODE_EXTRA_CA_CERTS for the watchdog. Node 20 reads those certificates at each start,
+ * which would delay CMD.
+ */
 const NO_CERTIFICATES = { NODE_EXTRA_CA_CERTS: "" };
 
 const PROGRAM = fileURLToPath(new URL("./watchdog.js", import.meta.url));
@@ -40,7 +43,8 @@ function ready(watchdog: ChildProcess): Promise<void> {
   return new Promise((resolve, reject) => {
     const cannot = (why: string): void =>
       reject(new CannotStart(`the watchdog cannot be started: ${why}`, HELD_EXIT.ownFailure));
-    watchdog.stdout?.once("data", () => resolve()); // Its first message says that it is ready.
+    // The watchdog's first message says that it is ready.
+    watchdog.stdout?.once("data", () => resolve());
     watchdog.once("error", error => cannot(error.message));
     watchdog.once("exit", code => cannot(`it exited immediately (${code})`));
   });
@@ -50,7 +54,7 @@ function ready(watchdog: ChildProcess): Promise<void> {
 export const listed = (members: readonly Member[]): string =>
   members.map(({ pid, name }) => `${name} (process ${pid})`).join(", ");
 
-/** What the watchdog reports about CMD. */
+/** Callbacks for the watchdog's reports about CMD. */
 export interface GuardEvents {
   /** These processes run as another user, so they cannot be killed if the lock is lost. */
   onDenied(members: readonly Member[]): void;
@@ -82,8 +86,9 @@ export class Guard {
   }
 
   /**
-   * Announces that CMD is about to start, and returns variables for its environment. From now on,
-   * the watchdog stops CMD in time regardless of what happens to this process.
+   * Tells the watchdog that CMD is about to start, and returns variables to add to CMD's
+   * environment. From now on, the watchdog stops CMD by the deadline, regardless of what happens to
+   * this process.
    */
   expect(ownGroup: boolean): Readonly<Record<string, string>> {
     const mark = randomUUID();
@@ -108,9 +113,9 @@ export class Guard {
   }
 
   /**
-   * Sends new deadlines periodically until the returned function is called. After an outage, the
-   * lease may be renewed just before the old deadline, so close to that deadline every check sends
-   * an update.
+   * Sends new deadlines to the watchdog periodically, until the returned function is called. When
+   * the current deadline is close, an update is sent on every check. This is necessary because,
+   * after an outage, the lease may be renewed just before the deadline.
    */
   keepProving(held: Pick<Held, "remainingMs">, ttlMs: number): () => void {
     this.prove(held);
@@ -126,9 +131,9 @@ export class Guard {
   }
 
   /**
-   * Sends new deadlines, computed from the time for which the client can prove that it holds the
-   * lock. The clock is read first, so a pause between the two readings makes the deadlines early,
-   * never late. If no time is left, the old deadlines remain.
+   * Sends new deadlines, based on how much longer the client can prove that it holds the lock. The
+   * clock is read before the remaining time, so a pause between the two readings can only make the
+   * deadlines earlier. If no time is left, the old deadlines stay in effect.
    */
   prove(held: Pick<Held, "remainingMs">): void {
     const slept = { sleepClockMs: sleepClockMs() };
@@ -140,7 +145,8 @@ export class Guard {
 
   /**
    * Whether the last deadline sent to the watchdog has passed, in which case the watchdog has
-   * stopped CMD. The lock may still be held if the renewal was confirmed just too late.
+   * stopped CMD. The lock may nevertheless still be held, if a lease renewal was confirmed just
+   * after the deadline.
    */
   get isOverdue(): boolean {
     const { softNs } = this.#known;
@@ -163,7 +169,7 @@ export class Guard {
   }
 
   /**
-   * Called when CMD has exited after the lock was lost. Resolves when its descendants have exited
+   * Called when CMD has exited after the lock was lost. Resolves when CMD's descendants have exited
    * too.
    */
   async finishOff(): Promise<void> {
@@ -208,8 +214,8 @@ export class Guard {
 }
 
 /**
- * A pool of watchdogs. Each watches one CMD at a time and is then reused, so that items do not have
- * to wait for a watchdog process to start.
+ * A pool of watchdogs. Each watchdog supervises one CMD at a time and is then reused, so that a
+ * queue item does not have to wait for a watchdog process to start.
  */
 export class Guards {
   readonly ttlMs: number;
@@ -226,14 +232,17 @@ export class Guards {
     };
   }
 
-  /** Rejects with CannotStart. */
+  /** Takes a watchdog from the pool. Rejects with CannotStart if no watchdog can be started. */
   async take(): Promise<Guard> {
     for (let guard = this.#resting.pop(); guard !== undefined; guard = this.#resting.pop())
       if (guard.isAlive) return guard;
     return Guard.start(marginMsOf(this.ttlMs), this.#events);
   }
 
-  /** Returns a watchdog to the pool after its CMD exited while the item was still claimed. */
+  /**
+   * Returns a watchdog to the pool. Call this only if its CMD exited while the item was still
+   * claimed.
+   */
   giveBack(guard: Guard): void {
     if (this.#isClosed) {
       guard.finish();

@@ -21,7 +21,7 @@ export type Announce = (
   fields?: Readonly<Record<string, unknown>>,
 ) => void;
 
-/** `names` identifies the locks, election or job. */
+/** Creates the function that prints messages. `names` identifies the locks, election or job. */
 export function announcer(names: readonly string[], json: boolean): Announce {
   // Some messages contain text supplied by other clients, so control characters are removed.
   if (!json) return (_event, message) => say(printable(`${names.join(", ")}: ${message}`));
@@ -46,7 +46,7 @@ export function announceError(announce: Announce, error: HoldfastError): void {
 
 /** An outage is reported only after this long, so that a normal election causes no message. */
 const SILENT_FOR_MS = 5_000;
-/** How many holders are examined. */
+/** The maximum number of holders to examine. */
 const LOOKED_AT = 16;
 
 export interface WaitTarget {
@@ -56,15 +56,16 @@ export interface WaitTarget {
 
 export interface WaitReporter {
   onWaiting(waiting: Waiting): void;
-  /** Stops the messages. */
+  /** Stops printing progress messages. */
   end(): void;
 }
 
 type WaitStatus = Parameters<typeof describeWait>[0];
 
 /**
- * Whether the update names all holders. A lock without a holder is in its lock-delay, and a shared
- * lock may have more holders.
+ * Whether the update lists all holders of the lock. The list may be incomplete in two cases: an
+ * update without a holder means that the lock is in its lock-delay, and a shared lock may have
+ * additional holders.
  */
 const isComplete = ({ holders: [first] }: Waiting): boolean =>
   first !== undefined && first.mode === undefined;

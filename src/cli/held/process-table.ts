@@ -13,13 +13,15 @@ export interface ProcessEntry {
   readonly name: string;
 }
 
-/** Indexes of the fields in /proc/PID/stat after the name. */
+/**
+ * The indexes of the fields in /proc/PID/stat, counted from the first field after the process name.
+ */
 const PARENT = 1;
 const GROUP = 2;
 const STARTED_AT = 19;
 
 const PS_COLUMNS = ["pid=", "ppid=", "pgid=", "stat=", "lstart=", "comm="];
-/** "  12    1   12 Ss   Fri Dec 18 17:38:49 2026 /bin/sh" */
+/** Matches a line of `ps` output, such as "12 1 12 Ss Fri Dec 18 17:38:49 2026 /bin/sh". */
 const PS_LINE = /^\s*(\d+)\s+(\d+)\s+(\d+)\s+(\S+)\s+(\S+\s+\S+\s+\S+\s+\S+\s+\S+)\s+(.*)$/;
 const PS_WITHIN_MS = 1_000;
 
@@ -33,7 +35,8 @@ function fromProc(pid: string): ProcessEntry | null {
   } catch {
     return null;
   }
-  // The name, in parentheses, may contain anything: the fields begin after the last ")".
+  // The process name is in parentheses and may contain any character, so the other fields begin
+  // after the last ")".
   const nameEnd = stat.lastIndexOf(")");
   const fields = stat.slice(nameEnd + 2).split(" ");
   if (hasEnded(fields[0])) return null;
@@ -53,7 +56,7 @@ function fromPsLine(line: string): readonly ProcessEntry[] {
   return [{ ...ids, startedAt, name: name.slice(name.lastIndexOf("/") + 1) }];
 }
 
-/** Loaded lazily, because this module is on the startup path of every watchdog. */
+/** Loads node:child_process lazily, because every watchdog imports this file at startup. */
 const childProcess = (): typeof import("node:child_process") =>
   createRequire(import.meta.url)("node:child_process") as typeof import("node:child_process");
 
@@ -81,7 +84,7 @@ export function processTable(): readonly ProcessEntry[] | null {
   } catch {
     names = [];
   }
-  // A /proc that does not even contain this process is useless.
+  // If /proc does not even list this process, it is unusable, so fall back to `ps`.
   if (names.length === 0) return fromPs();
   return names.flatMap(pid => fromProc(pid) ?? []);
 }

@@ -1,8 +1,8 @@
 /**
- * Stops a process and all its descendants. If the process leads a process group, the group is
- * signalled. If it shares our group, as it does in a terminal, its descendants are looked up in the
- * process table and remembered, because an orphan is reparented to init but still belongs to the
- * tree.
+ * Stops a process and all its descendants. If the process leads a process group, the whole group is
+ * signalled. In a terminal, the process shares our own group instead, so its descendants are looked
+ * up in the process table. They are remembered, because an orphan is reparented to init and could
+ * not be found again.
  */
 import { readFileSync } from "node:fs";
 import { type ProcessEntry, processTable } from "./process-table.js";
@@ -13,7 +13,7 @@ export interface Target {
   readonly ownGroup: boolean;
 }
 
-/** A process of the tree, as shown in messages. */
+/** A process in the tree, with the fields that are shown in messages. */
 export type Member = Pick<ProcessEntry, "pid" | "name">;
 
 /**
@@ -23,7 +23,8 @@ export type Member = Pick<ProcessEntry, "pid" | "name">;
 export type Sent = "sent" | "gone" | "denied";
 
 /**
- * A negative `pid` signals a process group, which is `denied` only if no member could be signalled.
+ * Sends a signal. A negative `pid` signals a process group. For a group, the result is `denied`
+ * only if none of its processes could be signalled.
  */
 export function trySignal(pid: number, signal: NodeJS.Signals | 0): Sent {
   try {
@@ -38,7 +39,10 @@ const identity = ({ pid, startedAt }: ProcessEntry): [number, string] => [pid, s
 
 export class ProcessTree {
   readonly #target: Target;
-  /** The start times by pid; null until the process table was first read. */
+  /**
+   * The start time of each known process, by process ID. Null until the process table is first
+   * read.
+   */
   #remembered: Map<number, string> | null = null;
 
   constructor(target: Target) {
@@ -54,7 +58,7 @@ export class ProcessTree {
     return this.members().length > 0;
   }
 
-  /** Live processes that cannot be signalled. */
+  /** Returns the running processes that this process is not permitted to signal. */
   denied(): readonly Member[] {
     return this.members().filter(({ pid }) => trySignal(pid, 0) === "denied");
   }
@@ -69,7 +73,10 @@ export class ProcessTree {
     }
   }
 
-  /** Returns the live processes, parents first. Without a process table, only the root is known. */
+  /**
+   * Returns the running processes, with parents before their children. If the process table is
+   * unavailable, only the root process is known.
+   */
   members(): readonly Member[] {
     const { pid, ownGroup } = this.#target;
     const all = processTable();
@@ -85,7 +92,8 @@ export class ProcessTree {
       const parent = found[at]?.pid;
       found.push(...all.filter(one => one.parent === parent && !found.includes(one)));
     }
-    // Forget processes that have exited, because CMD may keep starting new ones for years.
+    // Forget processes that have exited, because CMD may run for years and keep starting new
+    // processes.
     this.#remembered = new Map(found.map(identity));
     return found;
   }
@@ -94,7 +102,10 @@ export class ProcessTree {
 /** The environment variable that marks CMD with a random ID for this run. */
 export const MARK_VARIABLE = "HOLDFAST_RUN_ID";
 
-/** A process that runs as another user hides its environment, and could not be signalled either. */
+/**
+ * Returns whether the process's environment contains `variable`. The environment of another user's
+ * process cannot be read, but such a process could not be signalled anyway.
+ */
 function has(pid: number, variable: string): boolean {
   try {
     return readFileSync(`/proc/${pid}/environ`, "latin1").split("\0").includes(variable);
@@ -110,7 +121,8 @@ function has(pid: number, variable: string): boolean {
 export function findMarked(mark: string, ownGroup: boolean): Target | null {
   const variable = `${MARK_VARIABLE}=${mark}`;
   const found = (processTable() ?? []).filter(({ pid }) => has(pid, variable));
-  // CMD's children have inherited the mark.
+  // CMD's children have inherited the mark, so CMD is the marked process whose parent is not
+  // marked.
   const isFirst = ({ parent }: ProcessEntry): boolean => !found.some(({ pid }) => pid === parent);
   const first = found.find(isFirst);
   if (first === undefined) return null;

@@ -1,4 +1,4 @@
-/** `queue work -- CMD`: one run of CMD for one item, with its value as input. */
+/** Runs CMD once for one item of `queue work -- CMD`, with the item's value on standard input. */
 import type { ChildProcess } from "node:child_process";
 import { constants } from "node:os";
 import type { Item } from "holdfast-client";
@@ -7,11 +7,11 @@ import type { Guards } from "./guard.js";
 
 /**
  * How long CMD has to exit after SIGTERM when the worker shuts down. The client returns its items
- * after 5 s, and other workers may then claim them.
+ * to the queue after 5 s, and other workers may then claim them.
  */
 const STOP_WITHIN_MS = 4_000;
 
-/** Exit codes from this value up indicate a signal. */
+/** Exit codes at or above this value mean that a signal killed the process. */
 const KILLED = 128;
 
 const environmentOf = (item: Item<unknown>): Readonly<Record<string, string>> => ({
@@ -22,7 +22,7 @@ const environmentOf = (item: Item<unknown>): Readonly<Record<string, string>> =>
 });
 
 export interface ItemRun {
-  /** CMD's exit code, 128 + signal if one killed it. */
+  /** CMD's exit code, or 128 + the signal number if a signal killed CMD. */
   readonly code: number;
   /** Whether the watchdog stopped CMD because the claim could not be confirmed in time. */
   readonly wasEnded: boolean;
@@ -30,8 +30,8 @@ export interface ItemRun {
 
 /**
  * Runs CMD until it exits, or rejects with CannotStart. CMD leads its own process group, so Ctrl-C
- * in a terminal does not interrupt it and its children can be stopped with it. If the item is lost,
- * a watchdog stops the group, even if this process has died.
+ * in a terminal does not interrupt it, and its children can be stopped together with it. If the
+ * claim on the item is lost, a watchdog stops the group, even if this process has died.
  */
 export async function runForItem(
   [program = "", ...args]: readonly string[],
@@ -56,7 +56,8 @@ export async function runForItem(
       detached: ownGroup,
     });
     if (child.pid !== undefined) guard.watch({ pid: child.pid, ownGroup });
-    child.stdin?.on("error", () => {}); // CMD does not have to read its input.
+    // Ignore write errors, because CMD does not have to read its input.
+    child.stdin?.on("error", () => {});
     child.stdin?.end(item.value);
     if (item.signal.aborted) onLost();
     else item.signal.addEventListener("abort", onLost, { once: true });

@@ -1,6 +1,6 @@
 /**
- * Runs CMD while a grant is held: sends the grant's deadlines to the watchdog, and computes the
- * exit code.
+ * Runs CMD while a grant is held. This module sends the grant's deadlines to the watchdog and
+ * computes the exit code.
  */
 import type { CallOptions, Held } from "holdfast-client";
 import { HELD_EXIT } from "../output/exit-codes.js";
@@ -15,21 +15,22 @@ import { marginMsOf } from "./watchdog-protocol.js";
 const messageOf = (error: unknown): string =>
   error instanceof Error ? error.message : String(error);
 
-/** How a grant is released after CMD has ended, or was not started. */
+/** Describes how to release a grant after CMD has exited, or if CMD was never started. */
 export interface GiveBack {
-  /** The name of the action in a failure message, such as "the release". */
+  /** What a failure message calls this action, such as "the release". */
   readonly called: string;
   /**
-   * The consequence in a failure message, such as "the lock is released when its lease expires".
+   * The consequence of a failure, as stated in the failure message. An example is "the lock is
+   * released when its lease expires".
    */
   readonly otherwise: string;
-  /** `end` is null if CMD did not run. `options` carries the timeout. */
+  /** Releases the grant. `end` is null if CMD did not run. `options` contains the timeout. */
   by(end: End | null, options: CallOptions): Promise<{ readonly heldToTheEnd: boolean }>;
 }
 
 /**
- * The time allowed for releasing the lock or recording the outcome. CMD has already done its work,
- * so a cluster restart at that moment must not cause another host to repeat it.
+ * The time allowed for releasing the lock or recording the outcome. By then CMD has already done
+ * its work, so a cluster restart must not cause another host to repeat that work.
  */
 export interface Patience {
   readonly timeoutMs: number;
@@ -122,7 +123,7 @@ async function runGuarded(run: HeldRun, guard: Guard): Promise<Outcome> {
   return without(HELD_EXIT.lost);
 }
 
-/** CMD with its grant and settings. */
+/** The command to run, together with its grant and settings. */
 export interface HeldRun {
   readonly held: Held;
   readonly command: readonly string[];
@@ -130,17 +131,17 @@ export interface HeldRun {
   readonly announce: Announce;
   readonly interruption: Interruption;
   readonly patience: Patience;
-  /** Variables for CMD in addition to those of the grant. */
+  /** Additional environment variables for CMD, besides the variables that describe the grant. */
   readonly environment?: Readonly<Record<string, string>>;
   /** The signal to send to CMD when another client asks for the lock, if any. */
   readonly yieldSignal?: NodeJS.Signals;
-  /** Replaces the plain release. */
+  /** If given, this is used instead of a plain release of the lock. */
   readonly giveBack?: GiveBack;
 }
 
 /**
- * Reports processes that cannot be killed. A report before the lock is lost lets users fix the
- * setup, and a report afterwards lets them clean up.
+ * Reports processes that cannot be killed. They are reported before the lock is lost so that users
+ * can fix their setup, and again afterwards so that users can clean up.
  */
 const guardEvents = ({ announce, held }: HeldRun): GuardEvents => ({
   onDenied(members) {
@@ -155,7 +156,7 @@ const guardEvents = ({ announce, held }: HeldRun): GuardEvents => ({
   },
 });
 
-/** Runs CMD from start to end, with the watchdog. Rejects with CannotStart. */
+/** Runs CMD to completion under the watchdog. Rejects with CannotStart. */
 async function runWatched(run: HeldRun): Promise<Outcome> {
   const { held, ttlMs, announce, interruption } = run;
   const guard = await Guard.start(marginMsOf(ttlMs), guardEvents(run));
@@ -165,7 +166,7 @@ async function runWatched(run: HeldRun): Promise<Outcome> {
       announce("lost", `${messageOf(held.signal.reason)} (before CMD was started)`);
       return without(HELD_EXIT.lost);
     }
-    // A signal that arrived while the watchdog started was not for CMD.
+    // A signal that arrived while the watchdog was starting prevents CMD from being started.
     if (interruption.exitCode !== null) return without(interruption.exitCode);
     return await runGuarded(run, guard);
   } finally {
@@ -175,8 +176,8 @@ async function runWatched(run: HeldRun): Promise<Outcome> {
 }
 
 /**
- * Resolves with the exit code of the whole command. CMD runs only while it is proven that the lock
- * is held, and is not started after a signal.
+ * Runs CMD, and resolves with the exit code for `holdfast`. CMD runs only while the client can
+ * prove that it holds the lock. CMD is not started if a signal has already arrived.
  */
 export async function runHeld(run: HeldRun): Promise<number> {
   const { held, announce } = run;

@@ -1,15 +1,17 @@
 /**
- * Detects scripts that were saved on Windows, to explain failures that are otherwise confusing. The
- * kernel reports a missing command for `#!/bin/sh` followed by CR. After a byte order mark it does
- * not see the `#!` line at all, and /bin/sh runs the script whatever its language.
+ * Detects scripts that were saved on Windows, in order to explain failures that are otherwise
+ * confusing. If `#!/bin/sh` is followed by CR, the kernel reports that the command is missing. If
+ * the script starts with a byte order mark, the kernel does not recognize the `#!` line, and
+ * /bin/sh runs the script regardless of its language.
  *
- * Some of these scripts work nevertheless, so a problem never prevents a script from being started.
+ * Some of these scripts work anyway, so a detected problem never prevents a script from being
+ * started.
  */
 import { accessSync, closeSync, constants, openSync, readSync, statSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { encodingOf, markedEncoding } from "holdfast-protocol";
 
-/** Linux reads no more of a `#!` line. */
+/** Linux reads at most this many bytes of a `#!` line. */
 const HEAD_BYTES = 256;
 const SHELL = /[/ ](ba|da|k|z|a)?sh\s/;
 
@@ -27,7 +29,8 @@ export function scriptProblem(head: Buffer): string | null {
   const at = line.indexOf("\r");
   if (at < 0) return null;
   if (at < line.length - 1) return "has CR line endings; convert them to LF (mac2unix)";
-  // The CR ends an argument here, which interpreters such as Perl accept.
+  // If the `#!` line has an argument, the CR becomes part of that argument. Interpreters such as
+  // Perl accept this.
   const hasArgument = /^#!\s*(\S*\/env\s+\S+|(?!\S*\/env\s)\S+)[ \t]+\S/.test(line);
   if (hasArgument && !SHELL.test(line)) return null;
   return "has Windows (CRLF) line endings; convert them to LF (dos2unix)";

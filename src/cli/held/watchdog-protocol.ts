@@ -1,11 +1,11 @@
 /**
- * The protocol between `holdfast` and its watchdog: one JSON object per line, on the watchdog's
- * standard input and output.
+ * The protocol between `holdfast` and its watchdog. Each message is one line of JSON on the
+ * watchdog's standard input or output.
  *
- * A client can prove that it holds a lock until `newest echoed stamp + ttl × 0.99 − margin`, and no
- * other client can acquire the lock until the margin has passed as well. CMD must therefore stop
- * within the margin. The first half lets CMD exit after SIGTERM, and the second half leaves the
- * kernel time to carry out SIGKILL.
+ * A client can prove that it holds a lock until `newest echoed stamp + ttl × 0.99 − margin`. No
+ * other client can acquire the lock until the margin has passed as well, so CMD must stop within
+ * the margin. The first half of the margin gives CMD time to exit after SIGTERM, and the second
+ * half gives the kernel time to carry out SIGKILL.
  */
 import { existsSync } from "node:fs";
 import { uptime } from "node:os";
@@ -13,8 +13,8 @@ import type { Member } from "./process-tree.js";
 
 export interface WatchdogOrder {
   /**
-   * The value of MARK_VARIABLE in the environment of CMD, which is about to start. The watchdog
-   * uses it to find CMD if `holdfast` is killed or suspended before it sends `pid`.
+   * The value of MARK_VARIABLE in the environment of the CMD that is about to start. The watchdog
+   * uses this value to find CMD if `holdfast` is killed or suspended before sending `pid`.
    */
   readonly mark?: string;
   /** The process to stop. Absent until CMD has started. */
@@ -28,8 +28,8 @@ export interface WatchdogOrder {
   /** When the remaining processes of CMD get SIGKILL. */
   readonly hardNs?: string;
   /**
-   * `sleepClockMs()` when the deadlines were computed, to detect that the machine was suspended
-   * since.
+   * The value of `sleepClockMs()` when the deadlines were computed. It is used to detect whether
+   * the machine has been suspended since then.
    */
   readonly sleepClockMs?: number;
   /** CMD exited while the grant was held, and another CMD may follow. */
@@ -43,14 +43,17 @@ export interface WatchdogReport {
   readonly ready?: true;
   /** Processes that run as another user and cannot be killed. Each is reported once. */
   readonly denied?: readonly Member[];
-  /** The last message, which lists processes that survived all attempts to kill them. */
+  /** The last message. It lists the processes that survived all attempts to kill them. */
   readonly left?: readonly Member[];
 }
 
-/** The watchdog's exit code if processes survived. It is not restarted in that case. */
+/**
+ * The watchdog's exit code if it could not kill all processes. The watchdog is not restarted in
+ * that case.
+ */
 export const GAVE_UP = 3;
 
-/** The client's margin, which the watchdog must use as well. */
+/** Returns the client's safety margin. The watchdog must use the same margin. */
 export const marginMsOf = (ttlMs: number): number => ttlMs / 5;
 
 const graceNs = (marginMs: number): bigint => BigInt(Math.floor(marginMs * 1e6)) / 2n;
@@ -71,19 +74,23 @@ export function lostDeadlines(nowNs: bigint, hardNs: string | undefined, marginM
   return { softNs: String(nowNs), hardNs: String(last < hard ? last : hard) };
 }
 
-/** /proc/uptime has a resolution of 10 ms; shorter suspensions do not matter. */
+/** Suspensions shorter than this are ignored. /proc/uptime has a resolution of only 10 ms. */
 const GRAIN_MS = 100;
 
 /**
- * Suspended time is measured only on Linux with /proc. Without /proc, Linux reports whole seconds
- * only. Other systems either include that time in the monotonic clock or have no suitable clock.
+ * Suspended time is measured only on Linux, and only if /proc is available. Without /proc, Linux
+ * reports the uptime in whole seconds. Other systems either include suspended time in the monotonic
+ * clock or have no suitable clock.
  */
 const isKnown = process.platform === "linux" && existsSync("/proc/uptime");
 
 /**
- * The total time for which the machine has been suspended. Only differences are meaningful. On
- * Linux, the monotonic clock that deadlines use stops during a suspension, while leases keep
- * expiring. The uptime includes the suspension and, unlike the wall clock, cannot be adjusted.
+ * Returns the total time for which the machine has been suspended. Only the difference between two
+ * results is meaningful.
+ *
+ * On Linux, the monotonic clock stops while the machine is suspended, so deadlines would be late
+ * although leases keep expiring. The uptime includes suspended time and, unlike the wall clock,
+ * cannot be adjusted.
  */
 export const sleepClockMs = (): number =>
   isKnown ? uptime() * 1_000 - Number(process.hrtime.bigint() / 1_000_000n) : 0;

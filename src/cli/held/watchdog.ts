@@ -1,9 +1,10 @@
 /**
- * The watchdog is a separate process that stops CMD when the lock can no longer be proven to be
- * held, even if `holdfast` itself was killed or suspended. It reads messages (see
- * watchdog-protocol.ts) from standard input. If the input closes without `finished`, then
- * `holdfast` has died or the lock is lost, and the remaining processes of CMD get SIGTERM
- * immediately and SIGKILL at the hard deadline.
+ * The watchdog is a separate process that stops CMD when the client can no longer prove that it
+ * holds the lock. This works even if `holdfast` itself was killed or suspended.
+ *
+ * The watchdog reads messages (see watchdog-protocol.ts) from standard input. If the input closes
+ * without a `finished` message, either `holdfast` has died or the lock is lost. The remaining
+ * processes of CMD then get SIGTERM immediately, and SIGKILL at the hard deadline.
  */
 import { createInterface } from "node:readline";
 import { findMarked, type Member, ProcessTree } from "./process-tree.js";
@@ -20,11 +21,15 @@ const LONGEST_MS = 1_000;
  * A process in a system call may survive SIGKILL briefly. The watchdog gives up after this long.
  */
 const GIVE_UP_NS = 2_000_000_000n;
-/** A process that was just forked gets its environment within this time. */
+/**
+ * How long to search for CMD by its mark. A newly forked process gets its environment within this
+ * time.
+ */
 const SEEK_NS = 1_000_000_000n;
 /**
- * CMD may change its user at any time, as `sudo` does after prompting for a password. The interval
- * between checks doubles from the first value up to the second.
+ * The interval between checks for processes that cannot be killed. It starts at `FIRST_CENSUS_MS`
+ * and doubles up to `LAST_CENSUS_MS`. The check is repeated because CMD may change its user at any
+ * time, as `sudo` does after prompting for a password.
  */
 const FIRST_CENSUS_MS = 250;
 const LAST_CENSUS_MS = 60_000;
@@ -44,8 +49,8 @@ const report = (what: WatchdogReport): void =>
 const named = ({ pid, name }: Member): Member => ({ pid, name });
 
 /**
- * Periodically reports processes that could not be killed, so that the user can act before the lock
- * is lost.
+ * Periodically reports processes that the watchdog would be unable to kill, so that the user can
+ * act before the lock is lost.
  */
 function census(of: ProcessTree, afterMs: number): void {
   setTimeout(() => {
@@ -73,7 +78,8 @@ function carryOut(next: WatchdogOrder): void {
   const { pid, ownGroup } = order;
   if (tree === null && pid !== undefined) {
     tree = new ProcessTree({ pid, ownGroup: ownGroup === true });
-    if (ownGroup !== true) tree.members(); // Remember the descendants now, in case the root exits.
+    // Remember the descendants now, in case the root process exits before them.
+    if (ownGroup !== true) tree.members();
     census(tree, FIRST_CENSUS_MS);
   }
   check();
@@ -117,7 +123,8 @@ function seek(now: bigint): ProcessTree | null {
 function end(target: ProcessTree, now: bigint, hardNs: bigint): void {
   if (now >= hardNs) {
     target.signal("SIGKILL");
-    firstKillNs ??= now; // This can be long after `hardNs` if the machine was suspended.
+    // The first SIGKILL can be sent long after `hardNs` if the machine was suspended.
+    firstKillNs ??= now;
     giveUpOn(target, now >= firstKillNs + GIVE_UP_NS);
   } else if (askedNs === null) target.signal("SIGTERM");
   askedNs ??= now;
@@ -137,7 +144,7 @@ function giveUpOn(target: ProcessTree, isLate: boolean): void {
 }
 
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const) {
-  process.on(signal, () => {}); // The watchdog must outlive CMD.
+  process.on(signal, () => {}); // Ignore the signal, because the watchdog must outlive CMD.
 }
 const lines = createInterface({ input: process.stdin });
 lines.on("line", line => carryOut(JSON.parse(line) as WatchdogOrder));
@@ -145,5 +152,7 @@ lines.on("close", () => {
   orphaned = true;
   check();
 });
-process.stdout.on("error", () => {}); // The parent is gone, which closes stdin too.
+// A write error means that the parent has exited. That also closes stdin, so the error can be
+// ignored.
+process.stdout.on("error", () => {});
 report({ ready: true });

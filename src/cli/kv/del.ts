@@ -1,4 +1,7 @@
-/** `del` deletes a key, or all keys with a prefix. It deletes locks only with --locks. */
+/**
+ * `del` deletes a key, or all keys with a prefix. It deletes the keys of locks only if --locks is
+ * given.
+ */
 import { type CommonOptions, type Context, complain, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable } from "../output/table.js";
@@ -18,7 +21,7 @@ interface DelOptions extends GuardOptions {
   readonly locks?: boolean;
 }
 
-/** How many names are shown. */
+/** The maximum number of names to show. */
 const SHOWN = 3;
 
 const HELP = `

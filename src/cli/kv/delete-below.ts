@@ -1,7 +1,8 @@
 /**
- * Deletes all keys with a prefix, except locks. This takes one request if none of the keys has a
- * lease and there are not too many. Otherwise the keys are deleted individually, in batched
- * transactions. A lock that is requested in the meantime gets a new key and is not affected.
+ * Deletes all keys with a prefix, except the keys of locks. One request is enough if none of the
+ * keys has a lease and there are not too many keys. Otherwise the keys are deleted individually, in
+ * batched transactions. A lock that is requested in the meantime gets a new key and is not
+ * affected.
  */
 import { type Client, HoldfastError } from "holdfast-client";
 import type { WireParamsOf } from "holdfast-protocol";
@@ -10,7 +11,7 @@ import { lockOf } from "./lock-requests.js";
 
 type Key = WireParamsOf<"kv.put">["key"];
 
-/** The protocol's limit for one transaction. */
+/** The maximum number of operations that the protocol allows in one transaction. */
 const STEPS = 128;
 /** How many transactions run at the same time. */
 const AT_ONCE = 8;
@@ -20,7 +21,7 @@ export interface DeleteBelow {
   /** Whether to delete locks too. */
   readonly locks: boolean;
   readonly heldBy?: Conditions["heldBy"];
-  /** Called if it takes several transactions. */
+  /** Called if the deletion needs several transactions. */
   onSteps(): void;
 }
 
@@ -31,8 +32,8 @@ export interface Deleted {
 }
 
 /**
- * Deletes the keys in one request. Returns null if there are too many, or if some have a lease and
- * may be locks.
+ * Deletes the keys in one request. Returns null if there are too many keys, or if some keys have a
+ * lease and might therefore belong to locks.
  */
 async function atOnce(client: Client, what: DeleteBelow): Promise<number | null> {
   const { prefix, locks, heldBy } = what;
@@ -64,7 +65,9 @@ async function deleteKeys(
   return results.reduce((sum, one) => sum + ("delete" in one ? one.delete.deleted : 0), 0);
 }
 
-/** Runs the transactions concurrently, because a million keys would otherwise take minutes. */
+/**
+ * Runs the transactions concurrently, because deleting a million keys would otherwise take minutes.
+ */
 async function deleteAll(
   client: Client,
   keys: readonly Key[],
@@ -77,7 +80,7 @@ async function deleteAll(
   return counts.reduce((sum, count) => sum + count, 0);
 }
 
-/** Adds the number of keys that were already deleted to the error message. */
+/** Extends the error message with the number of keys that have already been deleted. */
 function withCount(error: unknown, deleted: number): unknown {
   if (!(error instanceof HoldfastError) || deleted === 0) return error;
   const { code, details, retryable, outcome } = error;

@@ -1,4 +1,7 @@
-/** The conditions of a write: their options, their protocol form, and the message if one fails. */
+/**
+ * Handles the conditions of a write. This module defines their options, converts them to request
+ * parameters, and explains a condition that failed.
+ */
 import { type Command, Option } from "commander";
 import { HoldfastError } from "holdfast-client";
 import type { WireParamsOf } from "holdfast-protocol";
@@ -16,7 +19,7 @@ export interface GuardOptions extends CommonOptions {
 
 export type Conditions = Pick<WireParamsOf<"kv.put">, "prevExist" | "prevRevision" | "heldBy">;
 
-/** How much of a value is shown in an explanation. */
+/** The maximum length of a value in the explanation of a failed condition. */
 const VALUE_SHOWN = 60;
 
 export function withGuards(command: Command): Command {
@@ -62,7 +65,7 @@ interface Current {
   readonly modRevision?: unknown;
 }
 
-/** Explains a failed condition with the record that caused it. */
+/** Rewords a CONDITION_FAILED error to show the current state of the key. */
 export function explainFailedCondition(error: unknown, key: string): unknown {
   if (!(error instanceof HoldfastError) || error.code !== "CONDITION_FAILED") return error;
   const { code, details } = error;

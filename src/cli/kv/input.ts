@@ -10,7 +10,10 @@ export async function readInput(file: string | undefined): Promise<Uint8Array> {
   return Buffer.concat(pieces);
 }
 
-/** A value is stored byte for byte, so a byte order mark is reported and not removed. */
+/**
+ * Returns a note for the user if the value starts with a byte order mark. The mark is not removed,
+ * because values are stored byte for byte.
+ */
 export function noteOnValue(value: string | Uint8Array): string | null {
   const encoding = typeof value === "string" ? null : markedEncoding(value);
   if (encoding === null) return null;

@@ -1,7 +1,8 @@
 /**
- * Recognizes the keys of granted or waiting lock requests, which are cancelled if the key is
- * deleted. Such a key was created with a lease, and its last segment is either its create revision
- * in 20 digits or, in etcd's recipe, the lease ID. See `lockNameOfNewKey` in `src/state`.
+ * Recognizes the keys of granted or waiting lock requests. Deleting such a key cancels the request.
+ *
+ * A lock request's key was created with a lease. The last segment of the key is its create revision
+ * as 20 digits or, in etcd's lock recipe, the lease ID. See `lockNameOfNewKey` in `src/state`.
  */
 import type { WireResultOf } from "holdfast-protocol";
 

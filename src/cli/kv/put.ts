@@ -1,4 +1,4 @@
-/** `put`: writes a key, from an argument, a file or standard input. */
+/** `put` writes a key. The value comes from an argument, a file or standard input. */
 import { existsSync } from "node:fs";
 import { Option } from "commander";
 import { complain, say, withContext } from "../context.js";
@@ -21,7 +21,10 @@ function misuse(text: string | undefined, { file, lease, ttl }: PutOptions): str
   return null;
 }
 
-/** In curl, `@FILE` reads a file. It is a valid value here, so the command only prints a hint. */
+/**
+ * Prints a hint if the value looks like `@FILE`, which reads a file in curl. Here `@FILE` is a
+ * valid literal value, so it is not rejected.
+ */
 function hintAtFile(key: string, text: string): void {
   const file = text.slice(1);
   if (!text.startsWith("@") || !existsSync(file)) return;

@@ -1,4 +1,4 @@
-/** `get` and `range`: read one key, or list many. */
+/** `get` reads one key, and `range` lists many keys. */
 import type { Entry } from "holdfast-client";
 import { type CommonOptions, type Context, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";

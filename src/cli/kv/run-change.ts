@@ -1,4 +1,4 @@
-/** `watch KEY -- CMD`: one run of CMD for one change, with the value as its input. */
+/** Runs CMD once for one change of `watch KEY -- CMD`, with the value on standard input. */
 import { constants } from "node:os";
 import type { Change } from "holdfast-client";
 import { cannotStart, inEnvironment, spawnCommand } from "../held/child.js";
@@ -9,7 +9,10 @@ const environmentOf = ({ kind, key, revision }: Change): Readonly<Record<string,
   HOLDFAST_WATCH_REVISION: String(revision),
 });
 
-/** Resolves with CMD's exit code, 128 + signal if a signal killed it. Rejects with CannotStart. */
+/**
+ * Resolves with CMD's exit code, or with 128 + the signal number if a signal killed CMD. Rejects
+ * with CannotStart.
+ */
 export function runForChange(
   [program = "", ...args]: readonly string[],
   change: Change,
@@ -31,7 +34,8 @@ export function runForChange(
       detach();
       resolve(killedBy === null ? (code ?? 0) : 128 + constants.signals[killedBy]);
     });
-    child.stdin?.on("error", () => {}); // CMD does not have to read its input.
+    // Ignore write errors, because CMD does not have to read its input.
+    child.stdin?.on("error", () => {});
     child.stdin?.end(change.kind === "put" ? change.bytes : undefined);
   });
 }

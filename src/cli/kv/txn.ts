@@ -1,4 +1,4 @@
-/** `txn`: a transaction from a file, as JSON. */
+/** `txn` runs a transaction that is read from a JSON file. */
 import type { Txn } from "holdfast-client";
 import { decodeText } from "holdfast-protocol";
 import { type CommonOptions, complain, withContext } from "../context.js";
@@ -14,7 +14,10 @@ const HELP = `
 
 Exit codes: 0 the success branch was taken, 1 the failure branch.`;
 
-/** Throws errors whose messages are for the user. */
+/**
+ * Reads and parses the transaction. The messages of thrown errors are meant to be shown to the
+ * user.
+ */
 async function txnFrom(file: string | undefined): Promise<Txn> {
   const text = decodeText(await readInput(file));
   if (text.trim() === "") throw new Error(`${file ?? "standard input"} is empty`);

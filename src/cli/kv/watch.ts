@@ -1,4 +1,4 @@
-/** `watch`: follows the changes of a key or a prefix, and may run a command for each. */
+/** `watch` follows the changes to a key or a prefix, and can run a command for each change. */
 
 import { setImmediate } from "node:timers/promises";
 import { type CommonOptions, type Context, withContext } from "../context.js";
@@ -34,7 +34,8 @@ async function follow(
     if (what.signal.aborted) break;
     if (command.length > 0) {
       const code = await runForChange(command, change, what.signal);
-      // A signal that was sent before CMD exited may be delivered to us afterwards.
+      // A signal that was sent before CMD exited may reach this process slightly later, so give its
+      // handler a chance to run.
       await setImmediate();
       if (code !== 0 && !what.signal.aborted)
         say(`CMD exited with ${code} for ${printable(change.key)} at revision ${change.revision}`);
@@ -55,7 +56,7 @@ export function watch(command: readonly string[]) {
   return action<WatchOptions>(watching, ([key = ""], options) =>
     withContext(options, async context => {
       const interrupted = new AbortController();
-      // Without a running command, SIGTERM and SIGHUP end this process as usual.
+      // If there is no command to run, SIGTERM and SIGHUP terminate this process as usual.
       const signals = command.length > 0 ? endingSignals() : (["SIGINT"] as const);
       for (const signal of signals) process.once(signal, () => interrupted.abort());
       const what = {

@@ -1,6 +1,6 @@
 /**
- * The exit codes. Commands that run CMD have their own set, so that CMD's exit code stays
- * recognizable.
+ * The exit codes of `holdfast`. Commands that run CMD use a separate set of codes, which can be
+ * told apart from CMD's own exit codes.
  */
 import type { HoldfastError } from "holdfast-client";
 
@@ -9,7 +9,7 @@ export const EXIT = {
   /** The key does not exist, a condition is false, or the result is empty. */
   negative: 1,
   usage: 2,
-  /** Unreachable or no quorum; nothing was applied. */
+  /** The cluster is unreachable or has no quorum. Nothing was applied. */
   unreachable: 3,
   /** The request was rejected because it is invalid, conflicts or exceeds a limit. */
   refused: 4,
@@ -21,7 +21,7 @@ export const EXIT = {
   notWritten: 6,
 } as const;
 
-/** For `lock`, `elect` and `once`, which run a command. */
+/** The exit codes of `lock`, `elect` and `once`, which run CMD. */
 export const HELD_EXIT = {
   notAcquired: 120,
   /** The lock was lost while CMD ran, and CMD was killed. */

@@ -1,10 +1,13 @@
-/** Describes holders, waiters and requests to release, in the same words for all commands. */
+/** Formats holders, waiters and release requests, so that all commands use the same wording. */
 
 import type { Holder, YieldAsked } from "holdfast-client";
 import { formatDuration } from "holdfast-protocol";
 import { printable } from "./table.js";
 
-/** Names a holder by its owner or lease. A grant whose lease has expired may have neither. */
+/**
+ * Identifies a holder by its owner or, failing that, its lease. A grant whose lease has expired may
+ * have neither an owner nor a lease.
+ */
 export const holderName = (holder: { readonly owner?: string; readonly lease?: string }): string =>
   holder.owner
     ? printable(holder.owner)
@@ -22,13 +25,16 @@ export function ordinal(n: number): string {
   return `${n}${suffix}`;
 }
 
-/** The data of a holder that is shown to waiters. */
+/** The fields of a holder that are shown to waiters. */
 type Shown = Pick<Holder, "sinceMs" | "shutForMs"> & Partial<Pick<Holder, "owner" | "lease">>;
 
-/** Elections have leaders instead of holders. */
+/** The verb to use in messages. A lock is "held", and an election is "led". */
 export type Having = "held" | "led";
 
-/** "held by cron@web2 and 1 more for 12 s", or how long the lock-delay lasts. */
+/**
+ * Returns text such as "held by cron@web2 and 1 more for 12 s". For a lock in its lock-delay, the
+ * text says how long the delay lasts.
+ */
 function describeHolders(holders: readonly Shown[], holderCount: number, having: Having): string {
   const [first] = holders;
   if (first === undefined) return "";
@@ -51,7 +57,10 @@ export interface WaitShown {
   readonly holderCount?: number;
 }
 
-/** Clients of the lost cluster may still hold locks that the backup does not contain. */
+/**
+ * Explains why a restored cluster grants no locks yet. Clients of the old cluster may still hold
+ * locks that the backup does not contain.
+ */
 export const describeQuiet = (quietForMs: number): string =>
   "the cluster was restored from a backup and grants no locks for another " +
   `${formatDuration(quietForMs)}`;
@@ -62,7 +71,7 @@ interface WaitStatus {
   readonly quietForMs?: number;
 }
 
-/** "held by cron@web2 for 12 s; you are 3rd in the queue" */
+/** Returns text such as "held by cron@web2 for 12 s; you are 3rd in the queue". */
 export function describeWait(
   { position, holders, quietForMs }: WaitStatus,
   shown: WaitShown = {},
@@ -74,7 +83,7 @@ export function describeWait(
   return [by, quiet, you].filter(part => part !== "").join("; ");
 }
 
-/** "ops asks you to release it within 5 s (deploy)" */
+/** Returns text such as "ops asks you to release it within 5 s (deploy)". */
 export function describeAsk({ by, why, graceMs }: Pick<YieldAsked, "by" | "why" | "graceMs">) {
   const who = by === undefined ? "another client" : printable(by);
   const reason = why === undefined ? "" : ` (${printable(why)})`;

@@ -1,6 +1,6 @@
 /**
- * Converts JSON with bytes as in the HTTP API: a field with UTF-8 text keeps its name, one with
- * other bytes has the suffix `Base64`.
+ * Converts bytes to and from JSON in the same way as the HTTP API. A field that contains UTF-8 text
+ * keeps its name. A field that contains other bytes gets the suffix `Base64`.
  */
 
 const SUFFIX = "Base64";
@@ -18,7 +18,7 @@ function textOf(bytes: Uint8Array): string | null {
   }
 }
 
-/** `{[name]: text}`, or `{[name + "Base64"]: …}` if the bytes are not UTF-8. */
+/** Returns `{[name]: text}`, or `{[name + "Base64"]: …}` if the bytes are not UTF-8. */
 export function bytesField(name: string, bytes: Uint8Array): Readonly<Record<string, string>> {
   const text = textOf(bytes);
   if (text !== null) return { [name]: text };
@@ -38,7 +38,10 @@ export function printableJson(value: unknown): unknown {
   return Object.fromEntries(entries);
 }
 
-/** Decodes input by converting each `…Base64` field to bytes under the name without the suffix. */
+/**
+ * Decodes JSON input. Each `…Base64` field is converted to bytes, and the suffix is removed from
+ * its name.
+ */
 export function withBytes(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withBytes);
   if (!isRecord(value)) return value;

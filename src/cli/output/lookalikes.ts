@@ -1,7 +1,7 @@
 /**
- * Names are compared as bytes, but some letters have two encodings. macOS writes é in file names as
- * an e and a combining accent, while keyboards produce a single character. Two such names look the
- * same but identify different locks.
+ * Detects lock names that look the same but identify different locks. Names are compared as bytes,
+ * and some letters have two encodings. For example, macOS writes é in file names as an e followed
+ * by a combining accent, while keyboards produce a single character.
  */
 import type { Client } from "holdfast-client";
 import { printable } from "./table.js";
@@ -11,7 +11,7 @@ const FORMS = [
   ["NFD", "decomposed"],
 ] as const;
 
-/** Names a lock in use that looks like `name`; "" if there is none. */
+/** Describes an active lock whose name looks the same as `name`. Returns "" if there is none. */
 export async function describeLookalike(client: Client, name: string): Promise<string> {
   for (const [form, called] of FORMS) {
     const twin = name.normalize(form);

@@ -15,5 +15,6 @@ export function endWithOutput(error: NodeJS.ErrnoException): void {
 /** Removes the default handler, for commands that must treat any incomplete output as an error. */
 export function wantsWholeOutput(): void {
   process.stdout.off("error", endWithOutput);
-  process.stdout.on("error", () => {}); // The failed write reports the error too.
+  // Ignore the event, because the failed write call reports the same error.
+  process.stdout.on("error", () => {});
 }

@@ -3,14 +3,14 @@
 import { columnsOf } from "./terminal.js";
 
 const GAP = 2;
-/** However narrow the terminal, this much of the last column is shown. */
+/** The minimum width of the last column, even in a very narrow terminal. */
 const NARROWEST = 8;
 /** Other columns shrink until the last column is this wide. */
 const SHARE_OF_LAST = 24;
 
 /**
- * Replaces control characters and bidirectional overrides with `?`. In a key or owner name, they
- * could manipulate the terminal or disguise the text.
+ * Replaces control characters and bidirectional overrides with `?`. If a key or an owner name
+ * contained such characters, they could manipulate the terminal or disguise the text.
  */
 export function printable(text: string): string {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
@@ -32,8 +32,8 @@ export interface TableOptions {
   /** The width of the terminal. */
   readonly columns?: number;
   /**
-   * Wrap cells that do not fit. By default the last column is truncated instead, which suits values
-   * of arbitrary length.
+   * If true, cells that do not fit are wrapped. By default the last column is truncated instead,
+   * which suits values of arbitrary length.
    */
   readonly isWhole?: boolean;
   /** Colours the text of a cell. `row` counts from 0 and excludes the header. */
@@ -43,7 +43,10 @@ export interface TableOptions {
 export const table = (...parts: Parameters<typeof tableRows>): string =>
   tableRows(...parts).join("\n");
 
-/** The header and each row as text, which has several lines if cells continue on the next line. */
+/**
+ * Formats the header and each row as a string. A row's string has several lines if its cells are
+ * wrapped.
+ */
 export function tableRows(
   head: readonly string[],
   rows: readonly (readonly string[])[],
@@ -71,8 +74,8 @@ export function tableRows(
 }
 
 /**
- * Gives the last column the remaining width. If `mayShrink`, the widest other columns shrink to
- * make room.
+ * Computes the column widths, giving all remaining space to the last column. If `mayShrink` is
+ * true, the widest of the other columns shrink to make room.
  */
 function widthsWithin(wanted: readonly number[], columns: number, mayShrink: boolean): number[] {
   const others = wanted.slice(0, -1);
@@ -92,7 +95,7 @@ const BREAK = /[ ,/@-](?!.*[ ,/@-])/;
 /** Splits `text` into lines of at most `width` characters. */
 function pieces(text: string, width: number): string[] {
   if (text.length <= width) return [text];
-  // A space at the edge needs no room.
+  // A space at the end of a line is trimmed, so it does not count towards the width.
   const fits = text[width] === " " ? width + 1 : width;
   const behind = text.slice(0, fits).search(BREAK) + 1;
   const at = behind > width / 2 ? behind : width;

@@ -3,9 +3,12 @@ import { styleText } from "node:util";
 
 type Output = Pick<NodeJS.WriteStream, "isTTY" | "columns">;
 
-/** Some terminals report 0 if they do not know their width. */
+/** The width to assume for a terminal that reports 0 because it does not know its width. */
 const UNKNOWN_COLUMNS = 80;
-/** Text is not wrapped in a narrower terminal, where that would not make it easier to read. */
+/**
+ * Text is not wrapped in a terminal narrower than this, because wrapping would not make it easier
+ * to read.
+ */
 const MIN_COLUMNS = 40;
 const WIDEST = 100;
 
@@ -44,7 +47,10 @@ function wrapLine(text: string, columns: number, indent: string): string {
 
 export type Colour = "red" | "yellow" | "green";
 
-/** Whether `output` shows colours, and the user wants them: see https://no-color.org. */
+/**
+ * Returns whether `output` supports colours and the user has not disabled them (see
+ * https://no-color.org).
+ */
 export function hasColours(output: Output, variables: NodeJS.ProcessEnv = process.env): boolean {
   return output.isTTY && !variables.NO_COLOR && variables.TERM !== "dumb";
 }

@@ -6,15 +6,18 @@
 import { isSkippedByClocks } from "holdfast-client";
 
 const RUN = /^(.+)\/(\d{20})$/s;
-/** Smaller numbers are some other kind of slot, not times. */
+/** Slots below this value are assumed not to be timestamps. */
 const EARLIEST_MS = Date.UTC(2000, 0);
 const LATEST_MS = Date.UTC(9999, 11, 31);
 
-/** The lock name for claims of a run. */
+/** Returns the name of the lock that a host acquires to claim a run. */
 export const runName = (job: string, slot: number): string =>
   `${job}/${String(slot).padStart(20, "0")}`;
 
-/** The common prefix of all run names: no slot has more than sixteen digits. */
+/**
+ * Returns the prefix that all run names of a job share. It ends in four zeros, because a slot is
+ * padded to twenty digits and never has more than sixteen.
+ */
 export const runPrefix = (job: string): string => `${job}/0000`;
 
 /** Parses the lock name of a run. Returns null for any other name. */
@@ -24,7 +27,7 @@ export function runOf(name: string): { readonly job: string; readonly slot: numb
   return job !== undefined && Number.isSafeInteger(slot) ? { job, slot } : null;
 }
 
-/** "2026-03-01T12:05:00Z"; null if the slot is not a time. */
+/** Returns text such as "2026-03-01T12:05:00Z", or null if the slot is not a timestamp. */
 export function tickText(slot: number): string | null {
   if (slot < EARLIEST_MS || slot > LATEST_MS) return null;
   return new Date(slot).toISOString().replace(".000Z", "Z");
@@ -32,14 +35,14 @@ export function tickText(slot: number): string | null {
 
 const DAY_MS = 86_400_000;
 const MINUTE_MS = 60_000;
-/** How many days in advance to warn, which leaves time to change the crontab. */
+/** The warning starts this many days in advance, which leaves time to change the crontab. */
 const WARNED_DAYS = 14;
 /** The amounts by which daylight saving time can shift the clocks. */
 const SHIFTS_MS = [0, -60, -30, 30, 60].map(minutes => minutes * MINUTE_MS);
 
 /**
- * Whether a clock change in the next two weeks will cause a run at this local time to be skipped,
- * which can happen because ticks are counted in UTC.
+ * Returns whether a daylight saving change in the next two weeks will cause the run at this local
+ * time to be skipped. Runs can be skipped because ticks are counted in UTC.
  */
 export function willBeMissed(nowMs: number, everyMs: number, zone: string): boolean {
   const clock = new Intl.DateTimeFormat("en-US", {

@@ -1,7 +1,7 @@
 /**
- * Discovery of a new cluster's members: replaces the `--discovery…` flags by `--initial-cluster`.
- * The result is stored in the data directory, since a node may be restarted before its log contains
- * the members.
+ * Discovers the members of a new cluster, and replaces the `--discovery…` flags with
+ * `--initial-cluster`. The result is stored in the data directory, because a node may be restarted
+ * before its log lists the members.
  */
 import dns from "node:dns/promises";
 import { mkdirSync, readFileSync } from "node:fs";
@@ -41,7 +41,8 @@ export async function discovered(flags: Flags, options: DiscoveryOptions = {}): 
   if (source === null) return flags;
   const others = withoutDiscovery(flags);
   const configuration = configurationFrom(others);
-  rejectEtcdData(configuration); // Fail before this node takes a place in the registry.
+  // Run this check first, so that a node that cannot start does not take a place in the registry.
+  rejectEtcdData(configuration);
   const { dataDirectory } = configuration;
   const file = pathOf(dataDirectory, FILE);
   const kept = foundBefore(file);
@@ -67,8 +68,9 @@ export function withoutDiscovery({
 }
 
 /**
- * Returns the stored result, or null. A damaged file also counts as missing, because 0.2.0 wrote it
- * without a sync. Discovery then finds the same members again, or the log already lists them.
+ * Returns the stored discovery result, or null if there is none. A damaged file also counts as
+ * missing, because 0.2.0 wrote the file without syncing it. This is safe, because either discovery
+ * finds the same members again or the log already lists them.
  */
 function foundBefore(file: string): Found | null {
   let text: string;
@@ -86,7 +88,10 @@ function foundBefore(file: string): Found | null {
   }
 }
 
-/** An explicit flag takes precedence, because the member may have moved since discovery. */
+/**
+ * Merges the discovery result into the flags. An explicit flag takes precedence, because the member
+ * may have moved since discovery.
+ */
 function withFound(flags: Flags, { initialCluster, ownUrl }: Found): Flags {
   const advertised = flags.initialAdvertisePeerUrls ?? ownUrl;
   const own = advertised === undefined ? {} : { initialAdvertisePeerUrls: advertised };

@@ -1,4 +1,6 @@
-/** Registers this node as a member of a new cluster, and waits for the others. */
+/**
+ * Registers this node as a member of a new cluster, and waits for the other members to register.
+ */
 import { createHash } from "node:crypto";
 import { ConfigurationError } from "../configuration-error.js";
 import type { Registration, Registry } from "./registry.js";
@@ -6,7 +8,7 @@ import type { Registration, Registry } from "./registry.js";
 export interface Joining {
   /** Resolves after `ms` milliseconds. */
   readonly wait: (ms: number) => Promise<void>;
-  /** Writes to the log. */
+  /** Logs a message. */
   readonly note: (level: "info" | "warn", message: string) => void;
 }
 
@@ -15,7 +17,8 @@ const FIRST_PAUSE_MS = 1_000;
 const LONGEST_PAUSE_MS = 30_000;
 
 /**
- * The registration is the same at every start, so that a restart does not register a node twice.
+ * Builds this node's registration. It is the same at every start, so that a restart does not
+ * register the node twice.
  */
 export function registrationOf(name: string, peerUrls: readonly string[]): Registration {
   const text = peerUrls.map(url => `${name}=${url}`).join(",");

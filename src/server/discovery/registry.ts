@@ -1,22 +1,23 @@
 /** The interface of a discovery service. */
 
 export interface Registration {
-  /** Unique among the members of the cluster. */
+  /** An ID that is unique among the members of the cluster. */
   readonly id: string;
-  /** `name=url`, or several of them with the same name. */
+  /** One or more `name=url` pairs, all with the same name. */
   readonly text: string;
 }
 
 /**
- * Methods reject with a ConfigurationError if a retry would not help, and else with another error.
+ * A discovery service. Its methods reject with a ConfigurationError if a retry would not help, and
+ * with another error if the failure may be temporary.
  */
 export interface Registry {
   /** The name of the service in messages. */
   readonly name: string;
-  /** The number of members that the cluster will have. */
+  /** Returns the number of members that the new cluster will have. */
   size(): Promise<number>;
   /** Lists the members in the order in which they registered. */
   registrations(): Promise<readonly Registration[]>;
-  /** Has no effect if the id is registered already. */
+  /** Registers a member. Has no effect if the ID is already registered. */
   register(registration: Registration): Promise<void>;
 }

@@ -16,7 +16,10 @@ function reasonOf(error: unknown): string {
   return cause instanceof Error ? code + cause.message : error.message;
 }
 
-/** Moves user and password from the URL to a header, since `fetch` refuses them in URLs. */
+/**
+ * Moves the user name and password from the URL to a header, because `fetch` rejects URLs that
+ * contain credentials.
+ */
 function withUser(url: URL): { readonly href: string; readonly headers: Record<string, string> } {
   if (url.username === "") return { href: url.href, headers: {} };
   const bare = new URL(url);
@@ -27,7 +30,7 @@ function withUser(url: URL): { readonly href: string; readonly headers: Record<s
   return { href: bare.href, headers: { authorization } };
 }
 
-/** The URL for messages, without a password. */
+/** Formats the URL for messages, with any password removed. */
 export function shownUrl(url: URL): string {
   const shown = new URL(url);
   shown.username = "";
@@ -35,7 +38,10 @@ export function shownUrl(url: URL): string {
   return shown.href;
 }
 
-/** Rejects if there is no response, or one with a status that may be temporary. */
+/**
+ * Sends a request. Rejects if there is no response, or if the status code indicates an error that
+ * may be temporary.
+ */
 export async function ask(
   url: URL,
   method: "GET" | "PUT" | "POST",

@@ -4,7 +4,7 @@ import type { Flags } from "../flag-values.js";
 
 /** How the members of a new cluster find each other. */
 export type DiscoverySource =
-  /** A directory of etcd's v2 API, which ends in the token. */
+  /** The URL of a directory in etcd's v2 API. The URL ends in the discovery token. */
   | { readonly kind: "url"; readonly url: URL }
   /** Endpoints of a cluster with etcd's v3 API. */
   | { readonly kind: "endpoints"; readonly token: string; readonly endpoints: readonly URL[] }
@@ -12,7 +12,7 @@ export type DiscoverySource =
 
 const FLAGS = ["discovery", "discovery-endpoints", "discovery-srv"] as const;
 
-/** Null if none of the flags is given. */
+/** Returns the configured discovery method, or null if no discovery flag is set. */
 export function discoverySource(flags: Flags): DiscoverySource | null {
   const { discovery, discoveryEndpoints, discoverySrv, discoveryToken, discoverySrvName } = flags;
   const values = [discovery, discoveryEndpoints, discoverySrv];

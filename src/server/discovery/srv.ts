@@ -1,12 +1,12 @@
 /**
  * Reads the members from the SRV records `_etcd-server._tcp.DOMAIN` and, for members with TLS,
- * `_etcd-server-ssl._tcp.DOMAIN`. All nodes must agree on a member's name, so the name is the first
- * label of its host name.
+ * `_etcd-server-ssl._tcp.DOMAIN`. All nodes must derive the same name for a member, so a member's
+ * name is the first label of its host name.
  */
 import type { SrvRecord } from "node:dns";
 import { ConfigurationError } from "../configuration-error.js";
 
-/** `dns.promises`, or a Resolver with other servers. */
+/** Either `dns.promises` or a Resolver that uses other name servers. */
 export interface SrvResolver {
   resolveSrv(name: string): Promise<SrvRecord[]>;
 }
@@ -19,8 +19,8 @@ export interface SrvMember {
 const ABSENT: readonly unknown[] = ["ENOTFOUND", "ENODATA"];
 
 /**
- * Returns no records if the name does not exist. Other errors are temporary, as when the network is
- * still starting.
+ * Returns an empty list if the name does not exist. Other errors are treated as temporary, because
+ * the network may still be starting.
  */
 async function recordsOf(resolver: SrvResolver, name: string): Promise<readonly SrvRecord[]> {
   try {

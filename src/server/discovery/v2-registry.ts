@@ -1,6 +1,6 @@
 /**
- * Discovery over etcd's v2 API (`--discovery`): members are keys in the token's directory. Nodes of
- * another Holdfast cluster can serve it.
+ * Discovery over etcd's v2 API (`--discovery`). Each member is a key in the token's directory.
+ * Another Holdfast cluster can act as the discovery service.
  */
 import { ConfigurationError } from "../configuration-error.js";
 import type { Registration, Registry } from "./registry.js";

@@ -1,6 +1,6 @@
 /**
- * Syncs directories. A locked directory stays open, so that a node that has run out of file
- * descriptors can still sync it. This module is private to its folder.
+ * Syncs directories. A locked directory is kept open, so that a node that has run out of file
+ * descriptors can still sync the directory. This module is private to its folder.
  */
 import * as fs from "node:fs";
 import type { DiskDone } from "../../base/disk.js";
@@ -8,7 +8,10 @@ import { diskError } from "./disk-error.js";
 
 const kept = new Map<string, number>();
 
-/** From now on, until `letGo`, this directory is synced through one open descriptor. */
+/**
+ * Opens the directory and keeps it open. Until `letGo` is called, all syncs of the directory use
+ * this descriptor.
+ */
 export function keepOpen(directory: string, done: DiskDone): void {
   fs.open(directory, fs.constants.O_RDONLY, (error, descriptor) => {
     if (error === null) kept.set(directory, descriptor);
@@ -24,7 +27,7 @@ export function letGo(directory: string, done: () => void): void {
   else fs.close(descriptor, () => done());
 }
 
-/** Makes the names in the directory durable. */
+/** Syncs the directory, which makes its entries durable. */
 export function syncDirectory(directory: string, done: DiskDone): void {
   const descriptor = kept.get(directory);
   if (descriptor === undefined) openAndSync(directory, done);

@@ -1,6 +1,6 @@
 /**
  * Implements the Disk port with node:fs, including the lock on the data directory. Operations run
- * in Node's pool of four threads, of which storage uses at most three at a time.
+ * in Node's pool of four threads. Storage uses at most three of those threads at a time.
  */
 import * as fs from "node:fs";
 import { dirname } from "node:path";
@@ -21,8 +21,8 @@ const { O_CREAT, O_DSYNC, O_RDONLY, O_RDWR, O_TRUNC } = fs.constants;
 
 /**
  * The file systems (ext4 and XFS) on which a write with `O_DSYNC` is as durable as `fdatasync`. The
- * flag is not used elsewhere, because some user-space file systems ignore it and macOS does not
- * flush the drive's cache for it.
+ * flag is not used elsewhere, because some user-space file systems ignore it, and on macOS it does
+ * not flush the drive's cache.
  */
 const SYNCED_BY_FLAG: ReadonlySet<number> = new Set([0xef53, 0x5846_5342]);
 
@@ -72,9 +72,9 @@ function canSyncByFlag(directory: string, done: (can: boolean) => void): void {
 }
 
 /**
- * Creates the directory and its parents, and makes each entry durable. Node's recursive mkdir is
- * not used, because it reports a read-only file system as "no such file or directory" and never
- * returns for a path under /proc.
+ * Creates the directory and its parents, and makes each new entry durable. Node's recursive mkdir
+ * is not used, for two reasons. It reports a read-only file system as "no such file or directory",
+ * and it never returns for a path under /proc.
  */
 function makeDirectory(path: string, done: DiskDone): void {
   const parent = dirname(path);
@@ -91,7 +91,8 @@ function makeDirectory(path: string, done: DiskDone): void {
 function makeOne(path: string, done: DiskDone): void {
   fs.mkdir(path, { mode: 0o700 }, error => {
     if (error === null) {
-      // The process may be allowed to add names to a directory but not to open it.
+      // The process may have permission to create entries in the parent directory but not to open
+      // that directory for syncing.
       syncDirectory(dirname(path), failed => {
         done(failed?.code === DISK_ERROR_CODE.denied ? null : failed);
       });

@@ -1,12 +1,13 @@
 /**
- * Locks a data directory with a Unix socket inside it. Unlike an abstract socket, it is visible to
- * every process that sees the directory, even in another container, and it works on macOS. The lock
- * persists while its owner is suspended, and the socket refuses connections once its owner dies.
+ * Locks a data directory by creating a Unix socket inside it. Unlike an abstract socket, this
+ * socket works on macOS and is visible to every process that sees the directory, even in another
+ * container. The lock persists while its owner is suspended. Once the owner dies, the socket
+ * refuses connections.
  *
- * Each process binds a unique name before it checks for other sockets, so if two processes start
- * together, at least one finds the other. Names are never reused, so a dead owner's socket can be
- * removed without a race. A dead owner looks the same as an owner on another host, so two hosts
- * that share a network file system do not detect each other.
+ * Each process binds a unique name before it checks for other sockets. If two processes start
+ * together, at least one of them therefore finds the other. Names are never reused, so a dead
+ * owner's socket can be removed without a race. An owner on another host looks the same as a dead
+ * owner, so two hosts that share a network file system do not detect each other.
  */
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
@@ -15,13 +16,18 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 const NAME_FORM = /^lock-[0-9a-f]{16}$/;
-/** The limit is 104 bytes on macOS and 108 on Linux. Longer paths are silently truncated. */
+/**
+ * A socket path is limited to 104 bytes on macOS and 108 on Linux. Longer paths are silently
+ * truncated.
+ */
 const MAX_SOCKET_PATH_BYTES = 103;
 
-/** The errors of a connection to a socket whose owner is dead. */
+/** The error codes that result from connecting to a socket whose owner has died. */
 const DEAD: ReadonlySet<string | undefined> = new Set(["ECONNREFUSED", "ENOENT", "ENOTSOCK"]);
 
-/** The errors of a file system that does not support sockets, such as some container mounts. */
+/**
+ * The error codes from a file system that does not support sockets, such as some container mounts.
+ */
 const UNSUPPORTED: ReadonlySet<string | undefined> = new Set([
   "EPERM",
   "EINVAL",
@@ -36,7 +42,7 @@ export type SocketLock =
   | { readonly kind: "unsupported" }
   | { readonly kind: "failed"; readonly error: NodeJS.ErrnoException };
 
-/** `done` is called once, in a later event-loop iteration. */
+/** Tries to lock the directory. `done` is called once, in a later event-loop iteration. */
 export function lockBySocket(directory: string, done: (lock: SocketLock) => void): void {
   const name = `lock-${randomBytes(8).toString("hex")}`;
   withShortPath(directory, (error, short, forget) => {
@@ -96,8 +102,8 @@ function findOwner(
 }
 
 /**
- * The owner counts as alive unless it is proven dead. A full backlog or a permission error is no
- * proof.
+ * Checks whether a socket's owner is alive. The owner is assumed to be alive unless it is proven
+ * dead. A full backlog or a permission error does not prove that the owner is dead.
  */
 function answers(path: string, done: (isAlive: boolean) => void): void {
   const socket = net.connect(path);

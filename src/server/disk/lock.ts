@@ -2,10 +2,11 @@
  * Locks a data directory with two sockets. Both locks persist while the process is suspended and
  * are released when it dies.
  *
- * - An abstract socket is named after the directory's device and inode. It exists only on Linux and
- *   works within one network namespace, but it also excludes earlier releases.
- * - A socket inside the directory (lock-socket.ts) also works between containers, but not on every
- *   file system.
+ * - The first is an abstract socket that is named after the directory's device and inode. It exists
+ *   only on Linux and works only within one network namespace, but it also keeps earlier Holdfast
+ *   releases out.
+ * - The second is a socket inside the directory (lock-socket.ts). It also works between containers,
+ *   but some file systems do not support it.
  *
  * The directory stays open while it is locked, so that syncing it needs no additional descriptor.
  */
@@ -63,7 +64,7 @@ function refuse(directory: string, lock: SocketLock, done: DiskResult<DirectoryL
   }
 }
 
-/** Abstract names exist only on Linux. */
+/** Locks the directory with an abstract socket. Abstract sockets exist only on Linux. */
 function lockByName(name: string, done: (lock: SocketLock) => void): void {
   const server = net.createServer(socket => socket.destroy());
   const refused = (error: NodeJS.ErrnoException): void => {

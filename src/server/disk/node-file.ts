@@ -1,17 +1,23 @@
-/** An open file over a descriptor. Continues after short writes, which POSIX allows. */
+/**
+ * An open file, backed by a file descriptor. POSIX allows short writes, so a write is continued
+ * until all bytes are written.
+ */
 import * as fs from "node:fs";
 import type { DiskDone, DiskError, DiskFile, DiskResult } from "../../base/disk.js";
 import { DISK_ERROR_CODE } from "../../base/disk.js";
 import { diskError } from "./disk-error.js";
 
-/** Linux accepts no more parts than this in one call. */
+/** The maximum number of buffers that Linux accepts in one vectored write. */
 const MAX_PARTS = 1024;
 const MAX_READ_BYTES = 1024 * 1024 * 1024;
 
 export class NodeFile implements DiskFile {
   readonly path: string;
   readonly #descriptor: number;
-  /** Each write is durable when it returns (`O_DSYNC`), and fails if its sync does. */
+  /**
+   * Whether the file was opened with `O_DSYNC`. If so, each write is durable when it returns, and a
+   * failed sync makes the write fail.
+   */
   readonly #isSynced: boolean;
 
   constructor(path: string, descriptor: number, isSynced: boolean) {
@@ -111,7 +117,7 @@ export class NodeFile implements DiskFile {
   }
 }
 
-/** The rest of `parts` after their first `written` bytes, without empty parts. */
+/** Returns what remains of `parts` after the first `written` bytes. Empty parts are omitted. */
 function unwritten(parts: readonly Uint8Array[], written: number): readonly Uint8Array[] {
   let skip = written;
   let n = 0;

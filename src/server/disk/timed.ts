@@ -1,6 +1,6 @@
 /**
- * Measures how long log writes take to become durable, which is the first thing to check in a slow
- * cluster. Log files are recognized by the `createSynced` mode.
+ * Measures how long log writes take to become durable. This latency is the first thing to check in
+ * a slow cluster. Log files are recognized by their `createSynced` mode.
  */
 import type { Disk, DiskDone, DiskError, DiskFile, DiskResult } from "../../base/disk.js";
 import type { Clock } from "../../base/ports.js";

@@ -1,6 +1,6 @@
 /**
- * The client listeners of a node. Connects the transports to the native API, etcd's APIs and the
- * metrics. Tests call it with their own coordinator.
+ * The client listeners of a node. This module connects the transports to the native API, etcd's
+ * APIs and the metrics. Tests can use it with their own coordinator.
  */
 import type { Socket } from "node:net";
 import type { FastifyBaseLogger, FastifyInstance } from "fastify";
@@ -40,7 +40,7 @@ export type { ApiTls, FastifyBaseLogger as ApiLogger };
 
 export interface ListenOptions {
   readonly host: string;
-  /** 0 selects a free port, reported in `addresses`. */
+  /** Port 0 selects a free port, which is reported in `addresses`. */
   readonly port: number;
   /** Whether requests without TLS are rejected. */
   readonly requiresTls?: boolean;
@@ -51,18 +51,18 @@ export interface ListenOptions {
 }
 
 export interface ApiOptions extends ApiContextOptions {
-  /** Must not be empty. */
+  /** The addresses to listen on. There must be at least one. */
   readonly listen: readonly ListenOptions[];
   /** If absent, no listener supports TLS. */
   readonly tls?: ApiTls | undefined;
-  /** This and the next two options are reported in `/metrics`. See `MetricsSources`. */
+  /** This option and the next two provide values for `/metrics`. See `MetricsSources`. */
   readonly certificateExpiries?: CertificateExpiries;
   readonly freeDiskBytes?: () => number | null;
   readonly diskSyncs?: Durations;
   readonly allowedOrigins: readonly string[];
   /**
-   * Host names that requests may use for this node, in addition to IP literals, `localhost` and
-   * `listen`.
+   * Additional host names that requests may use for this node. IP literals, `localhost` and the
+   * hosts in `listen` are always allowed.
    */
   readonly allowedHosts: readonly string[];
   readonly times?: Partial<ServerTimes>;
@@ -85,20 +85,23 @@ export interface Api {
   drain(): Promise<void>;
   /**
    * Replaces the certificates for future handshakes. If `endConnections` is true, existing
-   * connections are closed over ten seconds. If the certificates are invalid, throws Node's error
-   * and changes nothing.
+   * connections are closed gradually over ten seconds. If the certificates are invalid, throws
+   * Node's error and changes nothing.
    */
   setCertificates(certificates: ApiTls["certificates"], endConnections: boolean): void;
   /** Drains if necessary, responds to all remaining requests and closes all connections. */
   stop(): Promise<void>;
 }
 
-/** Rate-limits the warning, because thousands of connections may be rejected. */
+/**
+ * The minimum interval between warnings about rejected connections, because thousands of
+ * connections may be rejected.
+ */
 const WARN_EVERY_MS = 60_000;
 
 /**
- * If a listener cannot start, closes everything and rejects with Node's error, such as
- * `EADDRINUSE`.
+ * Starts the listeners. If one of them cannot start, closes everything and rejects with Node's
+ * error, such as `EADDRINUSE`.
  */
 export async function startApi(options: ApiOptions): Promise<Api> {
   const latencies = new Latencies();
@@ -231,7 +234,10 @@ const certificateSetter =
     if (endConnections) for (const acceptor of acceptors) acceptor.endConnections();
   };
 
-/** Tracks all open sockets, including upgraded ones, which Node no longer counts. */
+/**
+ * Tracks all open sockets. Node's own count is not enough, because it omits sockets that were
+ * upgraded to another protocol.
+ */
 function openSockets(
   apps: readonly FastifyInstance[],
   shares: ClientShares,
@@ -262,7 +268,10 @@ function openSockets(
   return open;
 }
 
-/** Starts the listeners in order. If one fails, stops everything and rethrows the error. */
+/**
+ * Starts the listeners in order. If a listener fails to start, stops everything and rethrows the
+ * error.
+ */
 async function listenAll(
   apps: readonly FastifyInstance[],
   wanted: readonly ListenOptions[],
@@ -289,7 +298,8 @@ async function listen(
   const listenTextResolver = (address: string): string =>
     `Server listening at ${requiresTls ? address.replace(/^http:/, "https:") : address}`;
   await app.listen({ host, port: wantedPort, listenTextResolver });
-  // An accept fails when file descriptors run out. Without a listener, that would crash the node.
+  // Accepting a connection fails when file descriptors run out. Without an error handler, that
+  // failure would crash the node.
   app.server.on("error", err => logger.error({ err }, "cannot accept a connection"));
   const address = app.server.address();
   const port = typeof address === "object" && address !== null ? address.port : wanted.port;

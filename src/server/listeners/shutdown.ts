@@ -15,7 +15,7 @@ import type { Metrics } from "../../metrics/metrics.js";
 import type { Http2Server } from "../../transport/http2/server.js";
 import type { SocketThreads } from "../../transport/sockets/index.js";
 
-/** How long to wait for calls to finish, and then again for connections to close. */
+/** How long to wait for calls to finish. The same limit then applies to closing the connections. */
 const CLOSE_WITHIN_MS = 500;
 /** Requests that were in transit when the shutdown began still get a response during this time. */
 const LINGER_MS = 100;

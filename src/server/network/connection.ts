@@ -1,4 +1,4 @@
-/** Adapts a TCP socket, dialled or accepted, to the Connection interface. */
+/** Adapts an outgoing or incoming TCP socket to the Connection interface. */
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { assert } from "../../base/assert.js";
@@ -16,7 +16,8 @@ export class SocketConnection implements Connection {
     this.#socket = socket;
     this.remote = { host: socket.remoteAddress ?? "unknown", port: socket.remotePort ?? 0 };
     socket.setNoDelay(true);
-    // Without a listener an error would stop the process; `reason` reports it.
+    // Without a handler, a socket error would crash the process. The error is reported as the close
+    // reason instead.
     socket.on("error", () => this.#ending("reset"));
   }
 
@@ -68,8 +69,9 @@ export class SocketConnection implements Connection {
   }
 
   /**
-   * With TLS there may be unread input. Closing the socket then would reset the connection and lose
-   * written data, so the other side closes it.
+   * Ends a TLS connection and waits for the other side to close it. With TLS there may be unread
+   * input, and closing the socket from this side would then reset the connection and lose written
+   * data.
    */
   #endTls(): void {
     const timer = setTimeout(() => this.#socket.destroy(), END_WITHIN_MS);
@@ -81,7 +83,9 @@ export class SocketConnection implements Connection {
     if (this.#reason === null) this.#events?.received(chunk);
   }
 
-  /** The other side has closed or is closing, and reads nothing more. */
+  /**
+   * Called when the other side has closed or is closing the connection, and will read no more data.
+   */
   #ended(): void {
     this.#ending("ended");
     this.#socket.destroy();

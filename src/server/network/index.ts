@@ -61,7 +61,8 @@ class SocketListener implements Listener {
 
   close(done: () => void): void {
     this.#server.close();
-    setImmediate(done); // The server's own callback would wait for all connections to close.
+    // Do not use the callback of `server.close`, because it waits for all connections to close.
+    setImmediate(done);
   }
 }
 
@@ -81,7 +82,8 @@ function listen(
   server.once("error", failed);
   server.listen({ host: address.host, port: address.port }, () => {
     server.off("error", failed);
-    // An accept can fail, for example for lack of descriptors, and the next one may succeed.
+    // Ignore the error. An accept can fail, for example for lack of file descriptors, and the next
+    // accept may succeed.
     server.on("error", () => undefined);
     done(null, new SocketListener(server, address));
   });
@@ -99,7 +101,10 @@ class Dialling {
     this.#tls = tls;
   }
 
-  /** The time limit is for connecting: a slow name lookup does not mean that the peer is dead. */
+  /**
+   * The timeout applies only to connecting and not to the name lookup, because a slow lookup does
+   * not mean that the peer is dead.
+   */
   connect(to: Address, timeoutMs: number, done: Dialled): Cancel {
     if (isIP(to.host) !== 0) return this.#dialAt(to, null, timeoutMs, done);
     let cancel = this.#names.find(to.host, timeoutMs, (error, addresses) => {
@@ -114,8 +119,8 @@ class Dialling {
   }
 
   /**
-   * `addresses` are the resolved addresses of `to`, which are tried in order, or null if `to` is an
-   * IP address.
+   * Connects to `to`. `addresses` lists its resolved addresses, which are tried in order. It is
+   * null if `to` is already an IP address.
    */
   #dialAt(to: Address, addresses: Addresses | null, timeoutMs: number, done: Dialled): Cancel {
     const found = addresses === null ? {} : { lookup: answerWith(addresses) };
@@ -159,7 +164,10 @@ class Dialling {
   }
 }
 
-/** The peer must have a certificate for the dialled host, and the name of a member. */
+/**
+ * Returns TLS options that verify the peer. Its certificate must be valid for the dialled host, and
+ * its common name must be allowed for members.
+ */
 const identified = (tls: PeerTls) => ({
   ...tls.certificates,
   rejectUnauthorized: !tls.acceptsAnyone,
@@ -169,7 +177,10 @@ const identified = (tls: PeerTls) => ({
 
 type Dialled = (error: NetworkError | null, connection: Connection | null) => void;
 
-/** A member without TLS reads the handshake as an invalid frame, and closes the connection. */
+/**
+ * The error codes that suggest that the peer does not use TLS. Such a member reads the TLS
+ * handshake as an invalid frame and closes the connection.
+ */
 const NO_TLS: ReadonlySet<string> = new Set(["ECONNRESET", "EPIPE", "EPROTO"]);
 
 const answerWith =

@@ -1,7 +1,7 @@
 /**
  * Resolves host names. DNS may be slow or unavailable while the cluster is healthy, so the last
- * result is cached and used if a lookup takes too long. Only one lookup per name runs at a time,
- * because each occupies one of Node's four pool threads, which log writes also need.
+ * result is cached and used if a lookup takes too long. Only one lookup per name runs at a time.
+ * Each lookup occupies one of Node's four pool threads, and log writes need those threads too.
  */
 import { type LookupAddress, lookup } from "node:dns";
 import type { Cancel } from "../../base/ports.js";
@@ -10,9 +10,14 @@ export type Addresses = readonly LookupAddress[];
 type Found = (error: Error | null, addresses: Addresses) => void;
 export type Lookup = (host: string, found: Found) => void;
 
-/** With one or two name servers, the system resolver times out sooner than this. */
+/**
+ * The time limit for one lookup. With one or two name servers, the system resolver times out before
+ * this limit.
+ */
 const LOOKUP_LIMIT_MS = 15_000;
-/** More names than a cluster has members and URLs. */
+/**
+ * The maximum number of cached names. It exceeds the number of peer URLs that a cluster can have.
+ */
 const MAX_KEPT = 1_024;
 
 const systemLookup: Lookup = (host, found) => {
@@ -29,8 +34,8 @@ export class HostNames {
   }
 
   /**
-   * Calls `found` once, unless cancelled: with at least one address, or with an error. After
-   * `patienceMs` it uses the cached addresses.
+   * Resolves `host` and, unless cancelled, calls `found` once with either an error or at least one
+   * address. If the lookup takes longer than `patienceMs`, the cached addresses are used.
    */
   find(host: string, patienceMs: number, found: Found): Cancel {
     const end: Found = (error, addresses) => {
@@ -55,7 +60,10 @@ export class HostNames {
     };
   }
 
-  /** Starts a lookup unless one is in progress, and returns the set of callers that wait for it. */
+  /**
+   * Starts a lookup unless one is already in progress. Returns the set of callers that are waiting
+   * for the result.
+   */
   #ask(host: string): Set<Found> {
     const present = this.#waiting.get(host);
     if (present !== undefined) return present;

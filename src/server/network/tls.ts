@@ -1,6 +1,6 @@
 /**
- * TLS between members. Both sides present a certificate that the members' CA has signed; that of
- * the dialled side must also be valid for the dialled host.
+ * TLS between members. Both sides present a certificate that is signed by the members' CA. The
+ * certificate of the accepting side must also be valid for the host that was dialled.
  */
 import { constants } from "node:crypto";
 import type { Socket } from "node:net";
@@ -15,7 +15,10 @@ import {
 export interface PeerTls {
   /** The current certificates, which change when they are renewed. */
   readonly certificates: SecureContextOptions;
-  /** For the migration of a cluster to TLS: members without it are accepted and dialled as well. */
+  /**
+   * Whether to also allow connections to and from members without TLS, while a cluster migrates to
+   * TLS.
+   */
   readonly allowsPlain: boolean;
   /** The common names that members may have, or null to allow any. */
   readonly allowedNames: readonly string[] | null;
@@ -25,13 +28,19 @@ export interface PeerTls {
   refused(remote: string, why: string): void;
 }
 
-/** The first bytes of a TLS handshake. As a frame it would exceed the maximum length. */
+/**
+ * The first bytes of a TLS handshake. They cannot be confused with a plain frame, because such a
+ * frame would exceed the maximum length.
+ */
 const HANDSHAKE = Buffer.of(0x16, 0x03, 0x01);
 const WITHIN_MS = 3_000;
-/** The maximum number of connections without a certificate so far. */
+/** The maximum number of connections that have not presented a certificate yet. */
 const MAX_UNKNOWN = 64;
 
-/** A resumed session would continue with a certificate that has been revoked meanwhile. */
+/**
+ * Disables session tickets, because a resumed session could keep using a certificate that has since
+ * been revoked.
+ */
 const withoutTickets = (certificates: SecureContextOptions): SecureContextOptions => ({
   ...certificates,
   secureOptions: constants.SSL_OP_NO_TICKET,
@@ -40,13 +49,17 @@ const withoutTickets = (certificates: SecureContextOptions): SecureContextOption
 const nameOf = ({ remoteAddress, remotePort }: Socket): string => `${remoteAddress} ${remotePort}`;
 
 const PURPOSE = "INVALID_PURPOSE";
-/** Each member dials the others and is dialled by them. */
+/**
+ * A member's certificate must be valid for both client and server use, because each member opens
+ * and accepts connections.
+ */
 const BOTH_PURPOSES =
   "cannot be used between members, because its extendedKeyUsage must include both serverAuth " +
   "and clientAuth";
 
 /**
- * Describes a TLS error from dialling a member. Node's message omits the hosts in the certificate.
+ * Describes a TLS error that occurred while connecting to a member. Node's own message does not
+ * list the hosts in the certificate.
  */
 export function tlsProblem(
   error: Error & { readonly cert?: PeerCertificate },
@@ -87,13 +100,13 @@ export class PeerHandshakes {
       ...withoutTickets(this.#certificates),
       handshakeTimeout: WITHIN_MS,
       requestCert: true,
-      // `#check` verifies the certificate instead, so that the log can name the peer and the
-      // reason.
+      // `#check` verifies the certificate instead of Node, so that the log can name the rejected
+      // peer and the reason.
       rejectUnauthorized: false,
     });
     this.#server.on("secureConnection", socket => this.#check(socket));
     this.#server.on("tlsClientError", (error: NodeJS.ErrnoException, socket) => {
-      // A member that stops during its handshake is not worth a message.
+      // Do not log a reset, which only means that the other member stopped during the handshake.
       if (error.code !== "ECONNRESET") this.#refuse(socket, error.message);
       socket.destroy();
     });

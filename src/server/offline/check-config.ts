@@ -24,7 +24,10 @@ function flagsOfVariables(): Flags {
   return found;
 }
 
-/** Errors also list the variables that are set, because they can invalidate a correct file. */
+/**
+ * Validates the settings. An error also lists the environment variables that are set, because a
+ * variable can make the configuration invalid even if the file is correct.
+ */
 function checked(flags: Flags, fields: readonly string[], sources: Sources): Configuration {
   try {
     return configurationFrom(flags, () => true);

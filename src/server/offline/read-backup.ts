@@ -12,7 +12,7 @@ export interface Backup {
   readonly machine: StateMachine;
   /** The checksum of the whole file. */
   readonly crc32: number;
-  /** The size of the state in it. */
+  /** The size of the state in the backup. */
   readonly sizeBytes: number;
   readonly fileBytes: number;
 }
@@ -24,7 +24,10 @@ export class BackupError extends Error {
 
 const READ_BYTES = 1024 * 1024;
 
-/** PowerShell's `>` and `|` treat a program's output as text, which destroys a binary file. */
+/**
+ * Rejects a backup that was converted to text. PowerShell's `>` and `|` treat a program's output as
+ * text, which destroys a binary file.
+ */
 function rejectText(file: string, start: Uint8Array): void {
   const encoding = markedEncoding(start);
   if (encoding === null) return;
@@ -35,8 +38,8 @@ function rejectText(file: string, start: Uint8Array): void {
 }
 
 /**
- * `-` is standard input. Rejects with {@link BackupError}, or ConfigurationError if it cannot be
- * read.
+ * Reads a backup from `file`, or from standard input if `file` is `-`. Rejects with {@link
+ * BackupError} if the backup is invalid, and with ConfigurationError if the file cannot be read.
  */
 export async function readBackup(file: string): Promise<Backup> {
   const loader = new SnapshotLoader(nodeBytes);
@@ -48,7 +51,8 @@ export async function readBackup(file: string): Promise<Backup> {
     file === "-" ? process.stdin : createReadStream(file, { highWaterMark: READ_BYTES });
   let fileBytes = 0;
   try {
-    // Pass a plain Uint8Array, because its `slice` copies while a Buffer's returns a view.
+    // Pass a plain Uint8Array, because `Uint8Array.slice` makes a copy while `Buffer.slice` returns
+    // a view.
     for await (const part of parts as AsyncIterable<Buffer>) {
       if (fileBytes === 0) rejectText(file, part);
       decoder.add(new Uint8Array(part.buffer, part.byteOffset, part.length));

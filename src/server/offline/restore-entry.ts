@@ -1,16 +1,22 @@
 /**
- * Builds the log entry that follows a restored copy of the state, which may lack the old cluster's
- * latest changes. See `src/state/system/restore.ts`.
+ * Builds the first log entry after a restore. The restored state may lack the old cluster's latest
+ * changes. See `src/state/system/restore.ts`.
  */
 import { Writer } from "../../base/codec.js";
 import { type CommandOf, EntryBuilder, encodeCommand } from "../../state/index.js";
 import { nodeBytes } from "../ports/index.js";
 
-/** Comfortably longer than most leases. The defaults are 15 s for clients and 30 s for workers. */
+/**
+ * By default, a restored cluster grants no locks for at least this long. This is comfortably longer
+ * than most leases, whose default TTL is 15 s for clients and 30 s for workers.
+ */
 const QUIET_MS = 60_000;
 
 export interface RestoreEntryOptions {
-  /** Null means the longest lease that holds a lock or an item, but at least a minute. */
+  /**
+   * How long the cluster grants no locks. Null means the longest TTL of any lease that holds a lock
+   * or a queue item, but at least a minute.
+   */
   readonly quietMs: number | null;
   readonly keepsSequences?: boolean;
   /** The time to record in the entry. All members must use the same value. */
@@ -23,7 +29,7 @@ export function restoreEntry({
   wallMs = Date.now(),
 }: RestoreEntryOptions): Uint8Array {
   const builder = new EntryBuilder(nodeBytes);
-  // Cluster time does not advance from its value in the copy.
+  // The entry does not advance the cluster time, which keeps its value from the restored state.
   builder.begin(0, wallMs);
   const command: CommandOf<"system.restore"> = {
     kind: "system.restore",

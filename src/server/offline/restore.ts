@@ -18,8 +18,8 @@ import { type Backup, readBackup } from "./read-backup.js";
 import { restoreEntry } from "./restore-entry.js";
 
 /**
- * The flags of `serve` that identify a member. Their variables work too, so a container needs no
- * flags.
+ * The flags of `serve` that identify a member. Their environment variables work too, so a restore
+ * in a container needs no flags.
  */
 export const MEMBER_FLAGS = [
   "data-dir",
@@ -39,10 +39,13 @@ export const DISCOVERY_FLAGS = [
 ] as const;
 
 export interface RestoreOptions {
-  /** Null means the longest lease of any lock or item in the backup, but at least a minute. */
+  /**
+   * How long the restored cluster grants no locks. Null means the longest TTL of any lease that
+   * holds a lock or a queue item in the backup, but at least a minute.
+   */
   readonly quietMs: number | null;
   readonly keepsSequences: boolean;
-  /** Restore as a cluster of one, even if the backup comes from a larger cluster. */
+  /** If true, restores a single-member cluster, even if the backup comes from a larger cluster. */
   readonly isAlone?: boolean;
   /** The resolver for `--discovery-srv`. Defaults to the system's resolver. */
   readonly resolver?: SrvResolver;
@@ -114,8 +117,8 @@ export async function restore(
 }
 
 /**
- * Members with different states must never form a cluster, so everything that determines the state
- * goes into the cluster ID.
+ * Adds everything that determines the restored state to the cluster token, and thus to the cluster
+ * ID. This prevents members with different states from forming a cluster.
  */
 function tokenWith(token: string, { crc32, sizeBytes }: Backup, options: RestoreOptions): string {
   return JSON.stringify([token, crc32, sizeBytes, options.quietMs, options.keepsSequences]);
@@ -153,8 +156,8 @@ async function withMembers(flags: Flags, options: RestoreOptions): Promise<Flags
 const AN_EXAMPLE = "--initial-cluster n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,…";
 
 /**
- * Without `--initial-cluster` each member would become a cluster of its own, and all of them would
- * grant the same locks.
+ * Guards against a forgotten `--initial-cluster`. Without that flag, each member would become a
+ * separate cluster, and all of those clusters would grant the same locks.
  */
 function checkAlone({ header }: Backup): void {
   if (header.members.length <= 1) return;

@@ -47,7 +47,7 @@ export const nodeBytes: Bytes = {
   },
 };
 
-/** CRC-32 in native code: 0.9 µs for 4 KiB. */
+/** Computes CRC-32 in native code, which takes 0.9 µs for 4 KiB. */
 export const nodeChecksum: Checksum = {
   crc32(bytes: Uint8Array, seed = 0): number {
     return crc32(bytes, seed);
@@ -55,11 +55,12 @@ export const nodeChecksum: Checksum = {
 };
 
 /**
- * Node counts whole milliseconds from the start of the event-loop iteration, so a timer may fire
- * early, which the port forbids. Adding one millisecond usually avoids a second timer.
+ * Node measures a timer in whole milliseconds from the start of the event-loop iteration, so the
+ * timer may fire early. The Clock port forbids early timers. Adding one millisecond usually avoids
+ * having to set a second timer.
  */
 const EARLY_MS = 1;
-/** Node fires a timer with a longer delay immediately. */
+/** The longest delay that Node supports. A timer with a longer delay fires immediately. */
 const LONGEST_MS = 2 ** 31 - 1;
 
 export const nodeClock: Clock = {
@@ -96,9 +97,10 @@ function endTurn(): void {
 }
 
 /**
- * Node's check phase runs after all sockets and files that were ready in this event-loop iteration
- * have been handled, so all resulting data is sent in one write. A single immediate runs all
- * callbacks, because immediates are expensive and there is one callback per connection.
+ * Runs callbacks in Node's check phase. That phase follows the handling of all sockets and files
+ * that were ready in this event-loop iteration, so all resulting data is sent in one write. A
+ * single `setImmediate` call runs all callbacks, because each call is expensive and there is one
+ * callback per connection.
  */
 export const nodeEndOfTurn: EndOfTurn = {
   schedule(callback: () => void, stage: TurnStage = STAGE.requests): void {
@@ -111,8 +113,8 @@ export const nodeEndOfTurn: EndOfTurn = {
 const HALF = 2 ** 24;
 
 /**
- * The system's secure generator. It generates IDs and incarnations, so it must be unpredictable and
- * must not repeat after a restart.
+ * The system's secure random number generator. It generates IDs and incarnation numbers, so its
+ * output must be unpredictable and must not repeat after a restart.
  */
 export const nodeRandom: Random = {
   below(bound: number): number {

@@ -1,12 +1,15 @@
 /**
  * Implements the Secrets port with node:crypto. Passwords are hashed with scrypt, which
- * deliberately takes 32 MiB and a fraction of a second of CPU time. It runs in libuv's thread pool,
- * which also syncs files, so only one hash is computed at a time.
+ * deliberately takes 32 MiB of memory and a fraction of a second of CPU time. Hashing runs in
+ * libuv's thread pool. The same pool also syncs files, so only one hash is computed at a time.
  */
 import { createHash, randomBytes, scrypt, timingSafeEqual } from "node:crypto";
 import type { Secrets } from "../../base/ports.js";
 
-/** 2^15 blocks of 1 KiB with three passes, the minimum that OWASP recommends. */
+/**
+ * The scrypt cost is 2^15 blocks of 1 KiB with three passes, which is the minimum that OWASP
+ * recommends.
+ */
 const COST = { N: 2 ** 15, r: 8, p: 3 };
 const KEY_BYTES = 32;
 const FORM = /^scrypt\$(\d+)\$(\d+)\$(\d+)\$([\w+/=]+)\$([\w+/=]+)$/;
@@ -15,7 +18,7 @@ type Cost = typeof COST;
 
 const waiting: (() => void)[] = [];
 
-/** Runs the tasks one after the other. Each calls `over` once. */
+/** Runs tasks one at a time. Each task must call `over` once when it finishes. */
 function inTurn(task: (over: () => void) => void): void {
   const run = (): void =>
     task(() => {

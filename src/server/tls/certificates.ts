@@ -1,6 +1,6 @@
 /**
- * Reads the files in the TLS flags, and reads them again when they change: certificates are renewed
- * while the node runs.
+ * Reads the files that the TLS flags name, and reloads them when they change, so that certificates
+ * can be renewed while the node runs.
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync, unwatchFile, watchFile } from "node:fs";
@@ -16,13 +16,14 @@ export interface CertificateFiles extends TlsSettings {
 }
 
 /**
- * Files are polled instead of watched, because Kubernetes replaces a link in a parent directory.
+ * Files are polled instead of watched, because Kubernetes updates them by replacing a symbolic link
+ * in a parent directory.
  */
 const LOOK_EVERY_MS = 10_000;
 const DAY_MS = 86_400_000;
 const WARN_DAYS = 30;
 
-/** The first byte of every certificate and list in DER. */
+/** The first byte of every DER-encoded certificate and revocation list. */
 const DER_SEQUENCE = 0x30;
 const PEM = /-----BEGIN ([A-Z0-9 ]+)-----[\s\S]+?-----END \1-----/g;
 
@@ -85,7 +86,7 @@ export function readCertificates(files: CertificateFiles): SecureContextOptions 
     minVersion,
     ...(ciphers === null ? {} : { ciphers }),
     ...(trustedCaFile === null ? {} : { ca: [...blocks(trustedCaFile, "CERTIFICATE")] }),
-    // If one text contained several lists, Node would read only the first.
+    // Pass each revocation list separately, because Node reads only the first list in a string.
     ...(crlFile === null ? {} : { crl: [...revocationLists(crlFile)] }),
   };
   for (const ca of trustedCaFile === null ? [] : blocks(trustedCaFile, "CERTIFICATE"))
@@ -98,7 +99,7 @@ export function readCertificates(files: CertificateFiles): SecureContextOptions 
 const endOfOne = (certificate: string): number =>
   Date.parse(new X509Certificate(certificate).validTo);
 
-/** When the last trusted CA expires, after which every connection is rejected. */
+/** Returns when the last trusted CA expires. After that time, every connection is rejected. */
 const endOfTrust = ({ ca }: SecureContextOptions): number =>
   ca === undefined ? Number.POSITIVE_INFINITY : Math.max(...[ca].flat().map(String).map(endOfOne));
 
@@ -121,8 +122,8 @@ function warnOfExpiry(
 }
 
 /**
- * When the node's certificate or the last trusted CA expires, whichever is first, in Unix
- * milliseconds.
+ * Returns the expiry time of the node's certificate or of the last trusted CA, whichever is
+ * earlier. The result is in Unix milliseconds.
  */
 export const endOf = (certificates: SecureContextOptions): number =>
   Math.min(endOfOne(String(certificates.cert)), endOfTrust(certificates));
@@ -165,7 +166,8 @@ export function openCertificates(
       logger.info({ files: paths }, "reloaded the TLS certificates");
       warnOfExpiry(files, next, logger);
     } catch (error) {
-      // While a pair is being replaced, one of its files is newer for a moment.
+      // The error may be temporary. While a certificate and its key are being replaced, the two
+      // files briefly do not match.
       const { message } = error as Error;
       logger.warn(
         { files: paths },

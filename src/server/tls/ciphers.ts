@@ -1,6 +1,7 @@
 /**
- * Translates the cipher suites' names in Go and etcd to OpenSSL's. Node accepts unknown names
- * without an error, and then every handshake fails.
+ * Translates the cipher suite names that Go and etcd use to OpenSSL's names. The names are
+ * validated here, because Node accepts unknown names without an error and every handshake then
+ * fails.
  */
 
 /** The TLS 1.3 suites, which are always enabled, as in Go. */

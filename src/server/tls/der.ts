@@ -1,4 +1,7 @@
-/** Creates X.509 certificates for `--auto-tls`, implementing only the needed part of RFC 5280. */
+/**
+ * Creates X.509 certificates for `--auto-tls`. Only the necessary parts of RFC 5280 are
+ * implemented.
+ */
 import { createHash, createPublicKey, type KeyObject, randomBytes, sign } from "node:crypto";
 import { isIP } from "node:net";
 
@@ -30,7 +33,7 @@ function identifier(text: string): Buffer {
   return element(0x06, Buffer.from(bytes));
 }
 
-/** Two digits of a year are enough until 2049. */
+/** Encodes a time. Years up to 2049 are written with two digits. */
 function time(date: Date): Buffer {
   const digits = date
     .toISOString()
@@ -64,7 +67,7 @@ const host = (text: string): Buffer =>
 export interface CertificateFields {
   readonly subject: string;
   readonly issuer: string;
-  /** Empty for a CA. */
+  /** The hosts that the certificate covers. The list is empty for a CA. */
   readonly hosts: readonly string[];
   readonly from: Date;
   readonly until: Date;
@@ -84,7 +87,7 @@ function extensions({ hosts, publicKey, signingKey }: CertificateFields): Buffer
     extension("2.5.29.14", false, octets(keyId(publicKey))),
     extension("2.5.29.35", false, sequence(element(0x80, keyId(createPublicKey(signingKey))))),
     extension("2.5.29.19", true, isCa ? sequence(TRUE) : sequence()),
-    // keyCertSign and cRLSign, or digitalSignature.
+    // The key usage is keyCertSign and cRLSign for a CA, and digitalSignature otherwise.
     extension("2.5.29.15", true, isCa ? bits(1, Buffer.of(0x06)) : bits(7, Buffer.of(0x80))),
     ...(isCa
       ? []

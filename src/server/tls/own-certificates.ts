@@ -1,6 +1,6 @@
 /**
- * `--auto-tls` and `--peer-auto-tls`: creates a CA for the node, and a certificate signed by it.
- * Clients trust the CA's file, so they need no change when the certificate is renewed.
+ * Implements `--auto-tls` and `--peer-auto-tls`. It creates a CA for the node, and a certificate
+ * signed by that CA. Clients trust the CA, so they need no change when the certificate is renewed.
  */
 import { createHash, createPrivateKey, generateKeyPairSync, X509Certificate } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
@@ -14,14 +14,16 @@ import type { TlsSettings } from "./settings.js";
 
 const DAY_MS = 86_400_000;
 /**
- * Clients keep a copy of the CA, so it must never need replacing, whether because of its age or a
- * wrong clock at the first start. RFC 5280, section 4.1.2.5, defines this date as "no expiry".
+ * The CA is valid at all times. Clients keep a copy of the CA, so it must never have to be
+ * replaced, even if the clock was wrong at the first start. RFC 5280, section 4.1.2.5, defines this
+ * end date as "no expiry".
  */
 const ALWAYS = { from: new Date(0), until: new Date("9999-12-31T23:59:59Z") };
 const CERTIFICATE_DAYS = 365;
 const RENEW_DAYS = 120;
 /**
- * Check often, because a machine without a hardware clock learns the time only after it has booted.
+ * How often to check whether the certificate needs renewal. The interval is short, because a
+ * machine without a hardware clock learns the time only after it has booted.
  */
 const RENEW_EVERY_MS = 60_000;
 /** Certificates are backdated, because the clocks of clients may be behind. */
@@ -30,9 +32,9 @@ const BEFORE_MS = 3_600_000;
 export interface OwnCertificates {
   readonly certFile: string;
   readonly keyFile: string;
-  /** The file that clients need. */
+  /** The path of the CA certificate, which clients need. */
   readonly caFile: string;
-  /** SHA-256 of the CA's certificate, as openssl shows it. */
+  /** The SHA-256 fingerprint of the CA's certificate, in the format that openssl prints. */
   readonly caFingerprint: string;
 }
 
@@ -71,7 +73,8 @@ function readPair(certFile: string, keyFile: string): X509Certificate | null {
       ? certificate
       : null;
   } catch {
-    // The caller generates a new pair, which reports the error if the directory is unusable.
+    // The caller then generates a new pair. If the directory is unusable, that step reports the
+    // error.
     return null;
   }
 }
@@ -88,7 +91,10 @@ function isGood(certificate: X509Certificate, ca: X509Certificate, hosts: readon
   return isInTime && certificate.verify(ca.publicKey) && hosts.every(has);
 }
 
-/** A damaged CA is not replaced automatically, because clients trust their copy of it. */
+/**
+ * Reads a file of the CA. A damaged CA is not replaced automatically, because clients trust only
+ * their existing copy of it.
+ */
 function readCa<T>(file: string, parse: (content: Buffer) => T): T {
   const content = readFileSync(file);
   try {

@@ -8,7 +8,10 @@ import { HostNames } from "../network/names.js";
 import { type Certificates, openCertificates } from "./certificates.js";
 import { openOwnCertificates } from "./own-certificates.js";
 
-/** A rejected member keeps redialling, so the same message is logged at most this often. */
+/**
+ * A rejected member keeps reconnecting, so identical messages are logged at most once in this
+ * interval.
+ */
 const SAY_AGAIN_MS = 60_000;
 const MAX_REMEMBERED = 100;
 

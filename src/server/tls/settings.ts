@@ -63,7 +63,10 @@ export function clientTls(flags: Flags): TlsSettings | null {
   return null;
 }
 
-/** A member that generates its own certificate (`pair` is null) accepts any peer certificate. */
+/**
+ * The TLS settings of the peer port. A member that generates its own certificate (`pair` is null)
+ * accepts any peer certificate.
+ */
 export interface PeerTlsSettings extends TlsSettings {
   /** Members without TLS are accepted as well. */
   readonly allowsPlain: boolean;

@@ -27,8 +27,8 @@ export interface Action {
   /** The label of the confirm button. */
   readonly verb: string;
   /**
-   * Asks for a reason. It is optional with `asked`, and required with `wanted`, which is used for
-   * disruptive actions.
+   * If set, the dialog asks for a reason. The reason is optional with `asked` and required with
+   * `wanted`. Disruptive actions use `wanted`.
    */
   readonly reason?: "asked" | "wanted";
   readonly fields?: readonly Field[];
@@ -40,7 +40,10 @@ export interface Action {
 /** The action whose dialog is open. */
 export const proposed = signal<Action | null>(null);
 
-/** Guards against accidental changes. Unlocking takes a click and expires automatically. */
+/**
+ * Whether the user has unlocked the actions. This guards against accidental changes. The user
+ * unlocks the actions with a click, and they lock again automatically.
+ */
 export const isUnlocked = signal(false);
 const UNLOCKED_MS = 15 * 60_000;
 let ending: ReturnType<typeof setTimeout> | undefined;

@@ -18,7 +18,7 @@ export interface Grant {
   readonly next?: string | undefined;
 }
 
-/** If a break takes longer, the dialog does not wait for it. */
+/** How long the dialog waits for a break to complete. */
 const SOON_MS = 1_500;
 
 export const mayBreak = (name: Text): boolean => may(["break", "write"], name);

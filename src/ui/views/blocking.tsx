@@ -1,6 +1,6 @@
 /**
- * Shows the chain of blocked locks. The holder of this lock may be waiting for a second lock, whose
- * holder is waiting for a third.
+ * Shows a chain of blocked locks. For example, the holder of this lock may be waiting for a second
+ * lock, and the holder of the second lock may be waiting for a third.
  */
 import type { WireResultOf } from "holdfast-protocol";
 import { useRead } from "../live.js";

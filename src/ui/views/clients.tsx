@@ -1,4 +1,4 @@
-/** The clients, with what each holds and waits for. */
+/** Lists the clients, and shows what each client holds and what it is waiting for. */
 import type { WireResultOf } from "holdfast-protocol";
 import { useRead } from "../live.js";
 import { Age, Empty, Named, Owner, Shown } from "../parts.js";

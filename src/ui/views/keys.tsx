@@ -11,7 +11,10 @@ type Range = WireResultOf<"kv.range">;
 
 const SHOWN = 100;
 const SHOWN_LETTERS = 4_000;
-/** The minimum interval between reads, because any write in the cluster changes the revision. */
+/**
+ * The minimum interval between reads. Reads must be rate-limited, because any write in the cluster
+ * changes the revision and triggers a new read.
+ */
 const AGAIN_MS = 2_000;
 
 /** Reads the keys, and reads them again when the revision changes, at most every `AGAIN_MS`. */
@@ -23,7 +26,8 @@ function useKeys(prefix: string): { readonly range: Range | null; readonly failu
   });
   const readMs = useRef(0);
   const login = logins.value;
-  // A new revision must not discard a response in flight, or a busy cluster would never show keys.
+  // Do not discard a response in flight when the revision changes. Otherwise, the keys of a busy
+  // cluster would never be shown.
   const wanted = useRef("");
   wanted.current = `${login} ${prefix}`;
   useEffect(() => {

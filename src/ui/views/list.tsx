@@ -57,6 +57,6 @@ export const Pager = ({ view, search, skip, size, shown, more, total }: PagerPro
     </div>
   );
 
-/** The note for a truncated list that has no pagination. */
+/** Shows a note if a list without pagination has been truncated. */
 export const More = ({ more }: { readonly more: boolean }) =>
   more ? <p class="soft">The list is truncated. Use the filter to narrow it.</p> : null;

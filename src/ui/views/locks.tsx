@@ -1,4 +1,4 @@
-/** The locks, the longest wait first. */
+/** Lists the locks, starting with the lock that has the longest wait. */
 import type { Holder, WireForm, WireResultOf } from "holdfast-protocol";
 import { useRead } from "../live.js";
 import { Age, Empty, Named, Owner, Shown } from "../parts.js";

@@ -1,4 +1,4 @@
-/** The cluster's members, and what is wrong with them. */
+/** Lists the cluster's members and their problems. */
 import { useRead } from "../live.js";
 import { Card, Command, Shown, UserText } from "../parts.js";
 import { Findings } from "./findings.js";

@@ -8,7 +8,7 @@ type Lock = WireResultOf<"lock.inspect">;
 type Past = Lock["recent"][number];
 
 const MAX_SHOWN = 8;
-/** The minimum width that keeps a bar visible. */
+/** The minimum width of a bar, so that short grants remain visible. */
 const MIN_PERCENT = 0.8;
 
 export const ENDS: Readonly<Record<Past["reason"], readonly [text: string, color: string]>> = {
