@@ -10,7 +10,10 @@ export class ApplyBudget {
   readonly #limitMs: number;
   /** The work done by the entries applied in this iteration. See `src/state/work.ts`. */
   #work = 0;
-  /** When the first entry of this iteration was applied, or null if none was. */
+  /**
+   * The time at which the first entry of this iteration was applied, or null if no entry has been
+   * applied yet.
+   */
   #sinceMs: number | null = null;
 
   constructor(time: NodeTime, limitMs: number) {
@@ -18,7 +21,7 @@ export class ApplyBudget {
     this.#limitMs = limitMs;
   }
 
-  /** An entry is about to be applied. */
+  /** Called before an entry is applied. */
   begin(): void {
     this.#sinceMs ??= this.#time.nowMs();
   }
@@ -32,7 +35,7 @@ export class ApplyBudget {
     return this.#sinceMs !== null && this.#time.nowMs() - this.#sinceMs >= this.#limitMs;
   }
 
-  /** The iteration has ended. */
+  /** Resets the budget at the end of an event-loop iteration. */
   renew(): void {
     this.#work = 0;
     this.#sinceMs = null;

@@ -1,6 +1,7 @@
 /**
  * Creates the parts of a replica in dependency order and connects them. If two parts need each
- * other, the first receives a function that it calls only after the log has started.
+ * other, the part that is created first receives a getter for the other part, and calls the getter
+ * only after the log has started.
  */
 import { Writer } from "../base/codec.js";
 import type { NodeId, Term } from "../base/ids.js";
@@ -36,7 +37,7 @@ import { ItemWaits } from "./waits/item-waits.js";
 import { PendingWaits } from "./waits/pending-waits.js";
 import { WatchHub } from "./watch/hub.js";
 
-/** Operations and calls get the core; the other parts are for replica.ts only. */
+/** The parts of a replica. Operations and calls use only the core; replica.ts uses the rest. */
 export interface Assembly {
   readonly core: ReplicaCore;
   readonly scheduler: FlushScheduler;
@@ -123,7 +124,7 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
   return { core, scheduler, rpc, batcher, forwardingServer, leader };
 }
 
-/** The log knows this node's id only once it has started. */
+/** Returns a getter, because the log knows this node's id only after the log has started. */
 function ownIdOf(log: ReplicatedLog): () => NodeId {
   let known: NodeId | null = null;
   return () => {

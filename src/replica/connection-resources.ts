@@ -1,7 +1,7 @@
 /**
- * The resources that a connection owns and ends when it closes, in order of creation. This is an
- * intrusive linked list instead of a Set, for the reason given in base/number-map.ts. Only
- * connection.ts uses it.
+ * The resources that a connection owns, in order of creation. The connection closes them when it
+ * closes. This is an intrusive linked list instead of a Set, for the reason given in
+ * base/number-map.ts. Only connection.ts uses the list.
  */
 
 /** A resource that lives no longer than its connection. */
@@ -9,13 +9,18 @@ export interface ConnectionResource {
   /** The links of the connection's resource list. Only the list sets them. */
   before: ConnectionResource | null;
   after: ConnectionResource | null;
-  /** The connection is closed; see Connection.close. */
+  /** Called when the connection closes. See `Connection.close`. */
   connectionClosed(abandon: boolean): void;
-  /** The connection can take events again. */
+  /** Called when the connection can accept events again. */
   resumed?(): void;
-  /** For a watch: whether it has sent, or will send, all changes up to this revision at once. */
+  /**
+   * Watches only: whether all changes up to this revision have been sent or are about to be sent.
+   */
   isUpTo?(revision: number): boolean;
-  /** Returns the revision up to which this stream has all its changes, given the live revision. */
+  /**
+   * Returns the revision up to which this stream has delivered all its changes. `liveRevision` is
+   * the revision that live streams have reached.
+   */
   deliveredRevision?(liveRevision: number): number;
 }
 
@@ -32,7 +37,7 @@ export class ConnectionResources {
     this.#last = resource;
   }
 
-  /** Does nothing if it is not in the list. */
+  /** Does nothing if the resource is not in the list. */
   remove(resource: ConnectionResource): void {
     if (!this.#has(resource)) return;
     const { before, after } = resource;
@@ -44,7 +49,7 @@ export class ConnectionResources {
     resource.after = null;
   }
 
-  /** A copy of the list, so that resources may be removed during an iteration. */
+  /** Returns a copy of the list, so that the caller can remove resources while iterating. */
   all(): ConnectionResource[] {
     const all: ConnectionResource[] = [];
     for (let one = this.#first; one !== null; one = one.after) all.push(one);

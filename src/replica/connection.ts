@@ -1,6 +1,6 @@
 /**
- * One client connection: counts its calls in progress, ends its streams and waits when it closes,
- * and passes events on. Does not know what the operations mean.
+ * One client connection. It counts its calls in progress, forwards events to the client, and
+ * terminates its streams and waits when it closes. It does not interpret the operations.
  */
 import {
   OPERATION_TABLE,
@@ -25,7 +25,7 @@ import type { Listener } from "./leases/lease-subscriptions.js";
 import type { OutboxItem } from "./outbox.js";
 import type { RequestNumbers } from "./request-numbers.js";
 
-/** One call, as received. */
+/** A call as it was received from the client. */
 export interface CallRequest<Name extends OperationName> {
   readonly operation: Name;
   readonly params: ParamsOf<Name>;
@@ -48,7 +48,7 @@ export interface Dispatcher {
   ): void;
 }
 
-/** Returned for a call on a closed connection, which does nothing and gets no response. */
+/** Returned for a call on a closed connection. Such a call does nothing and gets no response. */
 const IGNORED: Call = { cancel() {} };
 
 class EventParcel implements OutboxItem {
@@ -78,7 +78,7 @@ export class ClientConnection implements Connection, Listener {
   #paused = false;
   closed = false;
   caller: Caller | null = null;
-  /** Open streams; counted against the limit of watches. */
+  /** The number of open streams, which counts against the limit on watches. */
   watches = 0;
   /** The number of the last command that this connection proposed, or 0 if there is none. */
   lastProposal = 0;
@@ -97,17 +97,20 @@ export class ClientConnection implements Connection, Listener {
     this.#numbers = numbers;
   }
 
-  /** The lease that keeps this client's responses: the first attached one that is still live. */
+  /**
+   * The lease that determines how long this client's responses are stored. It is the first attached
+   * lease that is still live.
+   */
   get sessionLease(): string | null {
     return this.#session;
   }
 
-  /** A connection without events belongs to no single client: see Coordinator.connect. */
+  /** False for a connection that does not belong to a single client. See `Coordinator.connect`. */
   get takesEvents(): boolean {
     return this.#onEvent !== null;
   }
 
-  /** True while it accepts no stream events. */
+  /** True while the connection accepts no stream events. */
   get paused(): boolean {
     return this.#paused;
   }
@@ -131,7 +134,8 @@ export class ClientConnection implements Connection, Listener {
     return this.#serve(operation, params, numbered, outcome => {
       numbers.answered(identity);
       const isFull = !outcome.ok && outcome.failure.code === "REQUESTS_FULL";
-      // The client did not ask for an identity and nothing was done yet, so continue without one.
+      // The client did not ask for a request identity and the call had no effect, so retry the call
+      // without an identity.
       if (isFull) this.#serve(operation, params, context, done);
       else done(outcome);
     });
@@ -162,9 +166,9 @@ export class ClientConnection implements Connection, Listener {
   }
 
   /**
-   * Returns a failure if using this lease, or creating a lease, would exceed the connection's
-   * limit. The leases of calls in progress are attached anyway, since the number of calls is
-   * limited.
+   * Returns a failure if using this lease, or creating a lease, would exceed the connection's limit
+   * on leases. Calls that are already in progress attach their leases even beyond the limit. The
+   * excess is bounded, because the number of calls is limited too.
    */
   leaseLimitFailure(lease?: string): Failure | null {
     if (!this.takesEvents) return null;
@@ -195,7 +199,7 @@ export class ClientConnection implements Connection, Listener {
     }
   }
 
-  /** Uses this node's view. The state treats any other lease as absent. */
+  /** Whether the lease exists in this node's state. The state treats an unknown lease as absent. */
   #lives(lease: string): boolean {
     return this.#core.machine.state.leases.get(lease) !== undefined;
   }
@@ -210,14 +214,17 @@ export class ClientConnection implements Connection, Listener {
     const { outbox } = this.#core;
     this.#dispatcher.leaseStatuses(leases, statuses => {
       for (const { lease, ended } of statuses ?? []) if (ended !== undefined) this.#drop(lease);
-      // A lease that this node learns of only with this read was ignored until now.
+      // A lease that this node did not know before this read can now become the session lease.
       if (this.#session === null) this.#bind();
       const shown = statuses?.map(one => (this.#isForeign(one.lease) ? { lease: one.lease } : one));
       outbox.post({ deliver: () => deliver(shown ?? null) });
     });
   }
 
-  /** Drops a lease that had ended before it was attached, since no event would ever remove it. */
+  /**
+   * Detaches a lease that had already ended when it was attached. No event would ever remove such a
+   * lease.
+   */
   #drop(lease: string): void {
     this.#core.subscriptions.detach(lease, this);
     this.forget(lease);
@@ -235,7 +242,7 @@ export class ClientConnection implements Connection, Listener {
 
   watchProgress(done: (revision: number | null, delivered: number) => void): void {
     const { machine, watches, outbox } = this.#core;
-    // Events produced so far are in the outbox already, and are sent before this.
+    // Earlier events are already in the outbox, so they are sent before this progress report.
     const resources = this.#resources.all();
     const isTold = resources.every(one => one.isUpTo?.(machine.revision) ?? true);
     const revision = isTold ? watches.sentRevision : null;
@@ -258,7 +265,7 @@ export class ClientConnection implements Connection, Listener {
     this.#onClose();
   }
 
-  /** Until `leave`, the resource is notified when this connection closes. */
+  /** Registers a resource to be notified when this connection closes. `leave` unregisters it. */
   join(resource: ConnectionResource): void {
     this.#resources.add(resource);
   }
@@ -268,9 +275,9 @@ export class ClientConnection implements Connection, Listener {
   }
 
   /**
-   * Runs `read` once all earlier writes of this connection are applied or have failed: for calls
-   * that see those writes without waiting for their responses. A connection shared by many callers
-   * gives no such order.
+   * Runs `read` once all earlier writes of this connection have been applied or have failed. This
+   * lets a call see those writes without waiting for their responses. A connection that is shared
+   * by many callers does not guarantee this order.
    */
   afterWrites(read: () => void): void {
     if (this.takesEvents) this.#core.proposals.afterSettled(this.lastProposal, read);

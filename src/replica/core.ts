@@ -1,10 +1,11 @@
 /**
- * The core is what the parts of this module share: the state machine, the log, proposals, reads and
- * the clocks. assembly.ts creates it. Installing a snapshot replaces the state machine, so always
- * read the machine from the core.
+ * The core holds what the parts of this module share: the state machine, the log, proposals, reads
+ * and the clocks. assembly.ts creates the core. Installing a snapshot replaces the state machine,
+ * so always read the machine from the core.
  *
- * No file that this one imports may import it: test/tidy checks that `src/replica` has no import
- * cycle. A part that needs the core declares the few fields that it uses (`WaitsCore`).
+ * Files that core.ts imports must not import core.ts, because test/tidy checks that `src/replica`
+ * has no import cycle. A part that needs the core instead declares an interface with the few fields
+ * that it uses, such as `WaitsCore`.
  */
 import { AssertionError } from "../base/assert.js";
 import type { Writer } from "../base/codec.js";
@@ -82,7 +83,7 @@ class IndependentParts {
   }
 }
 
-/** Creates the parts that need the core themselves, and so cannot be imported here. */
+/** Factories for the parts that depend on the core and therefore cannot be imported here. */
 interface DependentParts {
   waits(core: ReplicaCore): PendingWaits;
   itemWaits(core: ReplicaCore): ItemWaits;
@@ -107,9 +108,9 @@ export class ReplicaCore extends IndependentParts {
   readonly longPolls = new LongPolls();
   machine: StateMachine;
   /**
-   * The lease that the command being applied has granted, or has granted a lock to; "" between
-   * commands. Not set for a stored response from the deduplication table: its lease has been
-   * running since then.
+   * The lease that was just created, or that just received a lock, in the command being applied. It
+   * is "" between commands. It is not set for a stored response from the deduplication table,
+   * because that lease's TTL has been running since the original request.
    */
   justGranted = "";
 
@@ -125,12 +126,18 @@ export class ReplicaCore extends IndependentParts {
     this.diagnosis = create.diagnosis(this);
   }
 
-  /** True until the log has started, which may take hours. Reads and proposals are not possible. */
+  /**
+   * True until the log has started, which may take hours. Reads and proposals are not possible
+   * during that time.
+   */
   get starting(): boolean {
     return this.life.phase === "starting";
   }
 
-  /** The remaining time after a restore during which nothing is granted, or 0. */
+  /**
+   * Returns the remaining time of the quiet period after a restore, or 0 if there is none. Nothing
+   * is granted during the quiet period.
+   */
   quietForMs(): number {
     const { quietForMs, clusterTimeMs } = this.machine;
     if (quietForMs === 0) return 0;
@@ -143,9 +150,9 @@ export class ReplicaCore extends IndependentParts {
   }
 
   /**
-   * Proposes a command on behalf of `proposer`. If the command is rejected immediately, this
-   * returns the failure and never calls the proposer. A `repeatable` command can safely be executed
-   * twice, so it needs no identity.
+   * Proposes a command on behalf of `proposer`. If the command is rejected immediately, returns the
+   * failure and never calls the proposer. A `repeatable` command can safely be executed twice, so
+   * it needs no request identity.
    */
   propose(
     command: Command,
@@ -166,9 +173,9 @@ export class ReplicaCore extends IndependentParts {
       const work = estimateWork(this.machine.state, command);
       encoded = encodeCommand(scratch, command, origin, identity, work);
     } catch (error) {
-      // Nothing has changed yet, so fail the call instead of crashing. The client would retry on
-      // the other nodes, and one request would crash them all. A command without a caller is
-      // different, because the node itself needs it.
+      // Nothing has changed yet, so fail the call instead of crashing. After a crash, the client
+      // would retry on the other nodes, and one request would crash them all. A command without a
+      // caller does crash the node, because the node itself needs that command.
       if (proposer.caller === undefined || !(error instanceof AssertionError)) throw error;
       return invalidCommand(command.kind, error.message);
     }
@@ -179,8 +186,8 @@ export class ReplicaCore extends IndependentParts {
   }
 
   /**
-   * Until a leader is known, this node may simply not have learned which format all members
-   * support.
+   * Returns the failure for a command that needs a newer entry format. Until a leader is known, the
+   * cause may be that this node has not yet learned which format all members support.
    */
   #notYet(command: Command, newer: string): Failure {
     if (this.log.leadership().leader === null) return unavailable(newer, null);
@@ -197,8 +204,8 @@ export class ReplicaCore extends IndependentParts {
 
   /**
    * Generates a lease id of 53 random bits. etcd clients receive the id as a number, and most JSON
-   * parsers read larger numbers inexactly. Very rarely, the id collides with a new lease that this
-   * node does not know yet. The caller then gets `LEASE_EXISTS` and must send a new request,
+   * parsers lose precision on larger numbers. Very rarely, the id collides with a new lease that
+   * this node does not know yet. The caller then gets `LEASE_EXISTS` and must send a new request,
    * because a retry would receive the stored result.
    */
   drawLease(): string {

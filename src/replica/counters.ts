@@ -1,4 +1,4 @@
-/** The replica's numbers for `/metrics`, by name without the prefix. */
+/** The replica's counters for `/metrics`, keyed by metric name without the prefix. */
 import type { ReplicaCore } from "./core.js";
 import type { LeaderDuties } from "./leader-duties.js";
 import type { EntryBatcher } from "./proposals/entry-batcher.js";

@@ -17,7 +17,7 @@ export class Deadlines<One extends Timed> {
     this.#ring.push(one);
   }
 
-  /** Removes and returns the unanswered calls that are due, oldest first. */
+  /** Removes and returns the unanswered calls whose deadline has passed, oldest first. */
   takeDue(nowMs: number): One[] {
     const due: One[] = [];
     for (let one = this.#ring.peek(); one !== undefined; one = this.#ring.peek()) {

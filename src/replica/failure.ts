@@ -1,7 +1,7 @@
-/** The failures that this module creates. Others come from the state machine. */
+/** The failures that this module creates. All other failures come from the state machine. */
 import type { Failure } from "./coordinator/index.js";
 
-/** No successful result has both `code` and `message`. */
+/** Recognizes a failure by its fields. No successful result has both `code` and `message`. */
 export function isFailure(value: object): value is Failure {
   return "code" in value && "message" in value;
 }
@@ -52,7 +52,10 @@ export const tooManyLeases = (limit: number): Failure => ({
   details: { limit },
 });
 
-/** For a parameter that the log can hold only once every member reads its newest format. */
+/**
+ * The failure for a parameter that cannot be stored in the log until every member supports the
+ * newest entry format.
+ */
 export const notUpgraded = (parameter: string): Failure => ({
   code: "INVALID_PARAMETER",
   message:
@@ -62,8 +65,8 @@ export const notUpgraded = (parameter: string): Failure => ({
 });
 
 /**
- * Like `notUpgraded`, for a whole operation. It is retryable, because a new cluster agrees on its
- * format within moments.
+ * Like `notUpgraded`, but for a whole operation. This failure is retryable, because a new cluster
+ * agrees on its entry format within moments.
  */
 export const notUpgradedFor = (operation: string): Failure => ({
   code: "UNAVAILABLE",

@@ -1,10 +1,13 @@
-/** Derives the identity under which the state stores a request from the call's context. */
+/**
+ * Derives a request's identity from the call's context. The state stores the response under that
+ * identity.
+ */
 import type { RequestIdentity } from "../state/index.js";
 import type { CallContext } from "./coordinator/index.js";
 
 /**
  * With an Idempotency-Key, `params` (except `pollMs`) are part of the identity. The client's
- * responses are kept as long as `sessionLease` lives.
+ * responses are stored until `sessionLease` ends.
  */
 export function identityOf(
   context: CallContext,
@@ -23,7 +26,7 @@ export function identityOf(
   return { key: idempotencyKey, fingerprint: fingerprint(operation + canonical(params)) };
 }
 
-/** Equal text for equal values, whatever the order of their fields. */
+/** Serializes a value so that equal values produce equal text, regardless of field order. */
 function canonical(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(canonical).join(",")}]`;
   if (typeof value !== "object" || value === null) return JSON.stringify(value) ?? "";
@@ -34,8 +37,8 @@ function canonical(value: unknown): string {
 }
 
 /**
- * Returns 64 bits in hex. It guards against mistakes only; a forged collision harms only its
- * sender.
+ * Returns a 64-bit hash in hex. The hash only guards against mistakes, since a deliberate collision
+ * harms only the client that sends it.
  */
 function fingerprint(text: string): string {
   let a = 0x811c9dc5;

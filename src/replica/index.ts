@@ -1,4 +1,4 @@
-/** The public interface of the replica. The coordinator's interface describes what it does. */
+/** The public interface of the replica. See `coordinator/index.ts` for what the replica does. */
 export type { NodeHealth } from "./diagnosis/node-report.js";
 export { HEAP_FOR_ALL_BYTES, type LiveHeap, stateWithin } from "./fitting-state.js";
 export type { ReplicaLimits } from "./limits.js";

@@ -5,7 +5,7 @@ import type { ReplicaCore } from "./core.js";
 import { starting } from "./failure.js";
 import { failureOf } from "./refusals.js";
 
-/** A slice takes about a millisecond. */
+/** Reading a slice of this size takes about a millisecond. */
 const SLICE_BYTES = 128 * 1024;
 
 export function copyKeyspace(
@@ -31,7 +31,7 @@ function copyOf(core: ReplicaCore, revision: number | null): KeyspaceCopy | Fail
 
 const isRefusal = (view: KeyspaceView | Refusal): view is Refusal => "kind" in view;
 
-/** Reads when this node has time for it, and delivers what `read` returns. */
+/** Runs `read` when this node has time for it, and delivers the result. */
 function readOwn<T>(
   { outbox, reads }: ReplicaCore,
   isLong: boolean,

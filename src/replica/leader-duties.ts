@@ -1,6 +1,6 @@
 /**
- * The duties of the serving leader: it times leases, advances cluster time, answers keep-alives,
- * expires leases and switches to the newest log entry format. replica.ts calls it.
+ * The duties of the serving leader, which times leases, advances cluster time, answers keep-alives,
+ * expires leases and switches to the newest log entry format. replica.ts drives these duties.
  */
 
 import type { Term } from "../base/ids.js";
@@ -19,7 +19,7 @@ import type { EntryFormat } from "./proposals/entry-format.js";
 import type { PeerRpc } from "./rpc/peer-rpc.js";
 import type { ClusterTime, NodeTime } from "./time.js";
 
-/** The most cluster time that can be lost when the leader changes. */
+/** The maximum amount of cluster time that can be lost when the leader changes. */
 const TIME_EVERY_MS = 5_000;
 
 export interface LeaderDutiesParts {
@@ -32,7 +32,7 @@ export interface LeaderDutiesParts {
   readonly batcher: EntryBatcher;
   readonly entryFormat: EntryFormat;
   readonly rpc: PeerRpc;
-  /** Evaluated only once the replica is complete. */
+  /** Returns the core. Called only after the replica has been fully constructed. */
   readonly core: () => ReplicaCore;
 }
 
@@ -60,7 +60,7 @@ export class LeaderDuties {
     return this.#servingTerm;
   }
 
-  /** True if this node serves from now on. */
+  /** Returns true if this node has just become the serving leader. */
   leadershipChanged({ serving, term }: Leadership): boolean {
     const { clusterTime, core } = this.#parts;
     if (this.#servingTerm !== null && (!serving || term !== this.#servingTerm)) {
@@ -87,7 +87,9 @@ export class LeaderDuties {
     this.#parts.entryFormat.tick(this.#servingTerm);
   }
 
-  /** Runs at the end of an event-loop iteration, after its keep-alives have been read. */
+  /**
+   * Runs at the end of an event-loop iteration, after the iteration's keep-alives have been read.
+   */
   expire(): void {
     if (!this.#leaseDue) return;
     this.#leaseDue = false;
@@ -100,9 +102,9 @@ export class LeaderDuties {
   }
 
   /**
-   * Appends an empty entry that carries the time if a deadline in cluster time is due and no other
-   * entry is coming. While a deadline is pending, the leader also does this periodically, because
-   * the next leader continues from the newest time in the log.
+   * Appends an empty entry to advance cluster time when a deadline is due and no other entry is
+   * about to be appended. While a deadline is pending, the leader also appends such entries
+   * periodically, because the next leader continues from the newest time in the log.
    *
    * For example, a reminder is set at 20:00 for 8:00, nothing else is written, and the leader
    * changes at 6:00. Without these entries the new leader's clock would read 20:00, and the

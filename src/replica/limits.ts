@@ -1,6 +1,6 @@
 /**
- * Limits and timeouts of the replica, in addition to those that other modules share. Tests and the
- * simulator can change all of them; none is part of the replicated state.
+ * Limits and timeouts of the replica, in addition to the limits shared with other modules. Tests
+ * and the simulator can change all of these values. They are not part of the replicated state.
  */
 import { LIMITS } from "holdfast-protocol";
 import { SHARED_LIMITS } from "../base/limits.js";
@@ -15,28 +15,32 @@ export const REPLICA_LIMITS = {
   /** The time between two ticks. */
   tickMs: 20,
   /**
-   * How much of a long gap between two ticks counts for leases, beyond the part that
-   * `leases/paces.ts` allows. It is small so that a paused leader expires nothing.
+   * The most that a long gap between two ticks adds to lease time, on top of the part that
+   * `leases/paces.ts` counts in full. The value is small so that a paused leader does not expire
+   * leases.
    */
   maxLeaseGapMs: 60,
-  /** How long to wait before a failed request is retried once. */
+  /** How long to wait before retrying a failed request. */
   askRetryMs: 60,
 
   maxPendingProposals: 100_000,
   maxPendingProposalBytes: 64 * 1024 * 1024,
-  /** An entry is applied without interruption, and the slowest common commands take 25 µs. */
+  /**
+   * Limited because an entry is applied without interruption. The slowest common commands take 25
+   * µs each.
+   */
   maxCommandsPerEntry: 512,
   maxEntryBytes: SHARED_LIMITS.maxEntryBytes as number,
   maxAskBytes: SHARED_LIMITS.maxAskBytes as number,
   maxPendingReads: 100_000,
   maxPendingKeepAlives: 1_000_000,
-  /** Leases in one request or one expiry command. */
+  /** The maximum number of leases in one request or one expiry command. */
   maxLeasesPerBatch: 10_000,
   maxCallsPerConnection: LIMITS.outstandingRequests as number,
   maxLeasesPerConnection: LIMITS.leasesPerMessage as number,
   /**
-   * Waiting lock requests of this node's callers. The same limit holds for calls that wait for the
-   * end of a grant.
+   * The maximum number of waiting lock requests from this node's callers. The same limit applies to
+   * calls that wait for a grant to end.
    */
   maxPlaces: 200_000,
   positionEventMs: 1_000,
@@ -48,37 +52,49 @@ export const REPLICA_LIMITS = {
   watchSliceEvents: 1_000,
   watchSliceBytes: 256 * 1024,
   /**
-   * Live changes sent in one event-loop iteration, after which the next streams wait their turn.
+   * The number of live changes sent per event-loop iteration. Once the limit is reached, the
+   * remaining streams wait for a later iteration.
    */
   watchTurnEvents: 40_000,
   /**
-   * The byte limit per iteration, as the history counts bytes. Lagging streams get the same amount.
+   * The number of bytes sent to live streams per iteration, measured as in the history. Lagging
+   * streams have a separate budget of the same size.
    */
   watchTurnBytes: 4 * 1024 * 1024,
-  /** Unsent changes of all live streams together, beyond which streams fall behind. */
+  /**
+   * The limit on the total size of the unsent changes of all live streams. Beyond this limit,
+   * streams fall behind.
+   */
   watchPendingBytes: 32 * 1024 * 1024,
   /** After this long without a change, a watch reports the current revision. */
   watchProgressMs: 15_000,
 
   /**
-   * The heap that the process may use, which limits the state. Infinity leaves that limit
-   * unchanged.
+   * The heap size that the process may use, from which the limit on the state size is derived.
+   * Infinity leaves the limit on the state size unchanged.
    */
   heapBytes: Number.POSITIVE_INFINITY as number,
-  /** How much history the cluster keeps, as configured by an operator. Null leaves it unchanged. */
+  /**
+   * How much history the cluster keeps, as configured by an operator. Null keeps the cluster's
+   * current setting.
+   */
   historyBytes: null as number | null,
   historyRevisions: null as number | null,
 
-  /** A snapshot is started when this much log was written since the last one. */
+  /**
+   * A snapshot is started when this many bytes have been written to the log since the last
+   * snapshot.
+   */
   snapshotAfterBytes: 64 * 1024 * 1024,
   snapshotSliceBytes: 128 * 1024,
   /**
-   * After a snapshot fails for lack of space, the minimum time from its start to the next attempt.
+   * The minimum time between the start of a snapshot that failed for lack of space and the next
+   * attempt.
    */
   snapshotRetryMs: 60_000,
   /** The retry interval if another member needs the snapshot to catch up. */
   wantedSnapshotRetryMs: 5_000,
-  /** How long an orderly stop waits for a last snapshot. */
+  /** How long a graceful shutdown waits for a final snapshot. */
   lastSnapshotMs: 3_000,
 };
 

@@ -1,14 +1,17 @@
 /**
- * Lock metrics: how long requests waited, how long grants were held, and how they ended, grouped by
- * the first segment of the lock's name. Only the leader counts, when it applies an entry, so sums
- * over all nodes are correct. The counts are lost when the process exits. The number of groups is
- * limited.
+ * Lock metrics: how long requests waited, how long grants were held, and how grants ended, grouped
+ * by the first segment of the lock's name. Only the leader updates the metrics when it applies an
+ * entry, so sums over all nodes are correct. The counts are lost when the process exits. The number
+ * of groups is limited.
  */
 import type { EndReason, Grant, RequestEnd } from "../state/index.js";
 import type { Histogram, LockGroupMetrics } from "./coordinator/index.js";
 import { endReason } from "./views.js";
 
-/** Names can have any first segment, so groups beyond this limit are counted together. */
+/**
+ * The maximum number of groups. Names can have any first segment, so all further segments share one
+ * overflow group.
+ */
 const MAX_GROUPS = 100;
 
 const SECOND = 1000;
@@ -63,7 +66,7 @@ export class LockMetrics {
   readonly #others = new Group(null);
   readonly #counts: () => boolean;
 
-  /** `counts` reports whether this node should count at the moment. */
+  /** `counts` returns true while this node should collect metrics. */
   constructor(counts: () => boolean) {
     this.#counts = counts;
   }

@@ -12,25 +12,28 @@ import type { SkipRecords } from "./skipping/records.js";
 export interface ReplicaOptions {
   readonly log: ReplicatedLog;
   readonly clock: Clock;
-  /** For the boot id and lease ids. Must differ from process to process. */
+  /** Generates the boot id and lease ids. Must produce different values in each process. */
   readonly random: Random;
   readonly bytes: Bytes;
   readonly endOfTurn: EndOfTurn;
   readonly secrets: Secrets;
-  /** A client with this token may do everything on this node. Default: there is none. */
+  /** A client with this token may do everything on this node. By default there is no such token. */
   readonly localAdminToken?: string;
   /** Receives the events of the audit log. */
   readonly onAudit?: AuditSink;
   /** The program's version, for `cluster.status`; default "unknown". */
   readonly version?: string;
   /**
-   * The replica or its log cannot continue: the process must log why and stop. Called at most once.
+   * Called at most once, when the replica or its log cannot continue. The process must then log the
+   * reason and exit.
    */
   readonly onFatal: (failure: LogFailure) => void;
   readonly limits?: Partial<ReplicaLimits>;
   /** Commands to skip if the cluster agrees (`skipping/`). Default: none. */
   readonly skipCommands?: readonly string[];
-  /** Default: the records are lost with the process. */
+  /**
+   * Stores the records about skipped commands. By default, they are lost when the process exits.
+   */
   readonly skipRecords?: SkipRecords;
   /** Receives warnings for the operator. */
   readonly onWarning?: (message: string) => void;
@@ -38,7 +41,7 @@ export interface ReplicaOptions {
   readonly health?: () => NodeHealth;
   /** Measures the heap for `limits.heapBytes`. By default the heap is never measured. */
   readonly liveHeap?: () => LiveHeap;
-  /** The initial state if there is no snapshot; default an empty `Machine`. */
+  /** The initial state if there is no snapshot. Defaults to an empty `Machine`. */
   readonly machine?: StateMachine;
 }
 
@@ -47,15 +50,15 @@ export interface Replica {
   /** Starts the log. Calls `done` with null when this node is an active member. */
   start(done: (failure: LogFailure | null) => void): void;
   /**
-   * Before an orderly stop, while everything is still served: writes a snapshot if that makes the
-   * next start quicker. Calls `done` once, after some seconds at the latest.
+   * Call this before a graceful shutdown, while the node is still serving. Writes a snapshot if a
+   * snapshot would make the next start faster. Calls `done` once, within a few seconds.
    */
   prepareStop(done: () => void): void;
   /** Rejects new work, transfers leadership and closes the log. */
   stop(done: () => void): void;
   /**
-   * The state's hash and its index, to compare nodes. Takes time proportional to the size of the
-   * state.
+   * Returns the state's hash and applied index, which are used to compare nodes. Takes time
+   * proportional to the size of the state.
    */
   hash(): { readonly index: number; readonly hash: string };
 }

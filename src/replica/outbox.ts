@@ -1,11 +1,11 @@
 /**
- * Results and events that wait for delivery, in the order in which they occurred. Nothing is
- * delivered within the call that caused it: the outbox is emptied at the end of an event-loop
- * iteration, so a caller may call again from its callback.
+ * Queues results and events for delivery, in the order in which they occurred. The outbox is
+ * emptied at the end of an event-loop iteration, so nothing is delivered inside the call that
+ * caused it. A caller can therefore safely make another call from its callback.
  */
 import type { FlushScheduler } from "./flush-scheduler.js";
 
-/** One delivery; called once. */
+/** A queued result or event. `deliver` is called once. */
 export interface OutboxItem {
   deliver(): void;
 }

@@ -1,7 +1,4 @@
-/**
- * A read without content that shows whether this node can serve linearizable reads: for health
- * checks.
- */
+/** An empty read that health checks use to test whether this node can serve linearizable reads. */
 import type { Failure } from "./coordinator/index.js";
 import type { Outbox } from "./outbox.js";
 import type { ReadTask } from "./reads.js";

@@ -1,15 +1,15 @@
 /**
  * Reads of the state. All linearizable reads that arrive in one event-loop iteration share one read
- * barrier of the log and run after it; those that no leader has confirmed are retried. Reads of
- * this node's current state need no barrier. A read that has not run within its time limit fails,
- * even if the log might still answer.
+ * barrier of the log and run after the barrier. Reads that no leader has confirmed are retried.
+ * Reads of this node's current state need no barrier. A read that has not run within its time limit
+ * fails, even if the log might still answer.
  *
- * All run on the node's only thread, so the reads of one client can delay everybody. Hence there
- * are two queues. Quick reads (one key, a short page) run in order of arrival, for some
- * milliseconds an iteration. Long ones (a sort of 100,000 records takes 25 ms) run after all quick
- * ones, and after each there is time for others:
+ * All reads run on the node's only thread, so the reads of one client can delay all other clients.
+ * To limit the delay, there are two queues. Quick reads (one key, a short page) run in order of
+ * arrival, for a few milliseconds per iteration. Long reads (sorting 100,000 records takes 25 ms)
+ * run after all quick reads, and each long read is followed by a pause for other calls:
  *
- *     client A sends 1,000 sorted ranges, then client B one keep-alive and one `kv.get`
+ *     client A sends 1,000 sorted ranges, then client B sends one keep-alive and one `kv.get`
  *     iteration 1: range 1                        25 ms
  *     iteration 2: B's keep-alive and get        0.1 ms
  *     iterations 3 to 5: nothing else arrives    0.1 ms
@@ -26,22 +26,24 @@ import type { ReplicaLimits } from "./limits.js";
 import type { NodeTime } from "./time.js";
 
 /**
- * The time budget for reads of one kind in an event-loop iteration. At least one read always runs.
+ * The time budget for each kind of read (quick or long) in an event-loop iteration. At least one
+ * read always runs.
  */
 const SLICE_MS = 10;
-/** After a long read other calls get this many times its duration, if there are any. */
+/** After a long read, any other calls get priority for this multiple of the read's duration. */
 const OTHERS_SHARE = 3;
 /**
- * After this many iterations without a call, nobody else needs the thread. More than one, since
- * Node accepts one connection an iteration, and reads its request in a later one.
+ * After this many iterations without a call, assume that no other client needs the thread. The
+ * value is greater than 1 because Node accepts one connection per iteration and reads the
+ * connection's request in a later iteration.
  */
 const QUIET_ITERATIONS = 3;
 
-/** Exactly one of the two methods is called, once. */
+/** A pending read. Exactly one of the two methods is called, exactly once. */
 export interface ReadTask {
   /** True if the read may take a millisecond or more. */
   readonly isLong?: boolean;
-  /** This node has applied everything that was committed before the request. */
+  /** Called once this node has applied every entry that was committed before the request. */
   run(): void;
   fail(failure: Failure): void;
 }
@@ -63,7 +65,9 @@ class PendingRead implements Timed {
     return this.#task === null;
   }
 
-  /** Returns the task, or null if it was already answered. Drops the reference to the task. */
+  /**
+   * Returns the task and drops the reference to it. Returns null if the read was already answered.
+   */
   take(): ReadTask | null {
     const task = this.#task;
     this.#task = null;
@@ -77,16 +81,18 @@ export class Reads {
   readonly #time: NodeTime;
   readonly #scheduler: FlushScheduler;
   readonly #deadlines = new Deadlines<PendingRead>();
-  /** Not confirmed yet. */
+  /** The reads that no leader has confirmed yet. */
   #waiting: PendingRead[] = [];
   readonly #quick = new Ring<PendingRead>();
   readonly #long = new Ring<PendingRead>();
-  /** Long reads without a response, and the recent average duration of one. */
+  /** The number of unanswered long reads, and the average duration of recent long reads. */
   #longPending = 0;
   #longMs = 0;
-  /** When this iteration's budget for quick reads runs out, or null if none has run yet. */
+  /**
+   * When this iteration's budget for quick reads runs out, or null if no quick read has run yet.
+   */
   #sliceEndMs: number | null = null;
-  /** Until then long reads give way to other calls, if there are any. */
+  /** Until this time, any other calls take priority over long reads. */
   #restUntilMs = 0;
   #quietIterations = 0;
   #pending = 0;
@@ -107,7 +113,7 @@ export class Reads {
     this.#scheduler = scheduler;
   }
 
-  /** A rejected task fails later, never within this call. */
+  /** Queues a linearizable read. A rejected task fails later, never inside this call. */
   read(task: ReadTask): void {
     if (!this.#admit(task)) return;
     this.#waiting.push(this.#timed(task));
@@ -166,7 +172,7 @@ export class Reads {
     if (this.#waiting.length > 0) this.#scheduler.schedule();
   }
 
-  /** Fails all reads that did not run, and all later ones. */
+  /** Fails all pending and future reads. */
   stop(): void {
     this.#stopping = true;
     this.#quick.clear();
@@ -175,7 +181,7 @@ export class Reads {
     for (const read of this.#deadlines.takeAll()) this.#take(read)?.fail(shuttingDown());
   }
 
-  /** A moving average, since a single slow read may be an exception. */
+  /** Keeps a moving average, since a single slow read may be an outlier. */
   #measure(tookMs: number): void {
     this.#longMs += (tookMs - this.#longMs) / 8;
   }
@@ -197,7 +203,7 @@ export class Reads {
     if (isFirst) this.#runQuick();
   }
 
-  /** Runs quick reads until the time slice ends; the rest run in the next iteration. */
+  /** Runs quick reads until the time slice ends. The remaining reads run in the next iteration. */
   #runQuick(): void {
     if (this.#quick.length === 0) return;
     if (this.#sliceEndMs === null) {
@@ -207,7 +213,7 @@ export class Reads {
     if (this.#time.nowMs() < this.#sliceEndMs) this.#run(this.#quick, this.#sliceEndMs);
   }
 
-  /** Runs one read, and more while there is time. */
+  /** Runs at least one read, and continues with further reads until `endMs`. */
   #run(queue: Ring<PendingRead>, endMs: number): void {
     for (let read = queue.shift(); read !== undefined; read = queue.shift()) {
       const task = this.#take(read);

@@ -109,7 +109,7 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
     const who = d.user === undefined ? "an unauthenticated caller" : `user ${shown(d, "user")}`;
     if (d.role !== undefined) return `${who} does not have the role ${shown(d, "role")}`;
     if (d.lease !== undefined) return `lease ${shown(d, "lease")} belongs to another user`;
-    // A permission for just the key with this name would not be enough.
+    // Mention the prefix, because a permission for the single key with this name is not enough.
     const range = d.name === undefined ? "" : ` for the prefix ${shown(d, "name")}/`;
     return `${who} does not have the "${shown(d, "verb")}" permission for ${whereOf(d)}; an administrator can grant it${range}`;
   },
@@ -134,12 +134,15 @@ function whereOf(details: Details): string {
   return `the keys from ${shown(details, "key")} to ${shown(details, "rangeEnd")}`;
 }
 
-/** Holders that the restored backup does not know about may still be working. */
+/**
+ * Describes the quiet period after a restore, when holders that are missing from the backup may
+ * still be working.
+ */
 export const restoredText = (quietForMs: number): string =>
   "the cluster was restored from a backup and will not grant locks for another " +
   `${Math.ceil(quietForMs / 1000)} s`;
 
-/** The settings of a lock in words, as far as they decide which requests it accepts. */
+/** Describes the settings that determine which requests a lock accepts. */
 function ruleText(rule: unknown): string {
   const { kind, permits } = rule as Partial<RuleView>;
   return kind === "semaphore" ? `a semaphore with ${permits} permits` : "a lock, not a semaphore";
@@ -151,7 +154,7 @@ export function failureOf(refusal: Refusal, clusterMs: number): Failure {
   return { code: refusal.code, message: MESSAGES[refusal.code](details), details };
 }
 
-/** Converts the holders' times, as the state has them, into durations. */
+/** Converts the holders' timestamps from the state into durations. */
 function shownDetails(details: Details, clusterMs: number): Details {
   const holders = details.holders;
   if (!Array.isArray(holders)) return details;
@@ -159,7 +162,10 @@ function shownDetails(details: Details, clusterMs: number): Details {
   return { ...details, holders: views.map(view => holderOf(view, clusterMs)) };
 }
 
-/** While one reader is in lock-delay, other readers may still hold the lock. */
+/**
+ * Returns the first holder, preferring holders that are not in their lock delay. While one reader
+ * is in its lock delay, other readers may still hold the lock.
+ */
 function firstHolder({ holders }: Details): Holder | undefined {
   if (!Array.isArray(holders)) return undefined;
   const all = holders as readonly Holder[];

@@ -51,13 +51,16 @@ import { CopyState } from "./state-copy.js";
 import { StateLimits } from "./state-limits.js";
 import { statusOf } from "./status.js";
 
-/** The share of the time between two ticks after which the next one may come. */
+/** A tick may run once this fraction of the tick interval has passed since the previous tick. */
 const EARLIEST_TICK = 0.8;
 /** After this many missed ticks from the log, the replica uses its own timer. */
 const TICKS_OF_SILENCE = 10;
-/** How often, in ticks, the log is asked whether a snapshot is due. */
+/** The interval, in ticks, between checks for whether a snapshot is due. */
 const SNAPSHOT_TICKS = 10;
-/** How many users and tokens with open streams or waits have their session checked per tick. */
+/**
+ * The number of callers whose session is checked per tick. Only users and tokens with open streams
+ * or waits are checked.
+ */
 const USERS_PER_TICK = 100;
 
 class Running implements Replica, Coordinator, LogHost {
@@ -80,7 +83,7 @@ class Running implements Replica, Coordinator, LogHost {
   #ticks = 0;
   #connections = 0;
   #failed = false;
-  /** Infinity until the replica has started. */
+  /** The time of the last tick, or Infinity until the replica has started. */
   #tickedMs = Number.POSITIVE_INFINITY;
   #entries = 0;
 
@@ -257,8 +260,8 @@ class Running implements Replica, Coordinator, LogHost {
         this.#core.machine = machine;
         this.#stateLimits.loaded();
         this.#core.clusterTime.applied(machine.clusterTimeMs);
-        // A node that installs a snapshot is not the leader, so fail the batch being built before
-        // its commands are taken back.
+        // A node that installs a snapshot is not the leader, so fail the current batch before its
+        // commands are requeued.
         this.#batcher.appendNow();
         this.#core.proposals.restored();
         // Recheck before anything is sent, because the skipped entries may have revoked
@@ -314,7 +317,7 @@ class Running implements Replica, Coordinator, LogHost {
     const isDue = sinceMs >= this.#core.limits.tickMs * EARLIEST_TICK;
     if (isDue && !this.#failed) this.#tick();
     this.#applyBudget.renew();
-    // A batch that waited for these commits is appended before their callers are answered.
+    // Append any batch that was waiting for these commits before answering the callers.
     this.#batcher.flushHeld();
     this.#core.watches.flush();
     this.#core.outbox.flush();
@@ -350,7 +353,7 @@ class Running implements Replica, Coordinator, LogHost {
     this.#onFatal(failure);
   }
 
-  /** Fails all calls. The log has stopped, and so have the ticks that would time them out. */
+  /** Fails all calls. The log has stopped, so there are no more ticks to time the calls out. */
   #endCalls(): void {
     this.#skipped.stop();
     this.#core.proposals.stopped();
@@ -361,7 +364,7 @@ class Running implements Replica, Coordinator, LogHost {
 
   #defineTurn(): void {
     this.#scheduler.define([
-      // Keep-alives first: a lease that was renewed in this iteration must not expire in it.
+      // Process keep-alives first, so that a lease renewed in this iteration does not expire.
       () => this.#core.keepAlives.flush(),
       () => this.#core.remaining.flush(),
       () => this.#leader.expire(),
@@ -378,7 +381,10 @@ class Running implements Replica, Coordinator, LogHost {
     ]);
   }
 
-  /** The fallback for when the log does not tick. The log's ticks lead to {@link turnEnded}. */
+  /**
+   * Schedules a fallback tick in case the log does not tick. Normally, the log's ticks drive the
+   * replica through {@link turnEnded}.
+   */
   #tickLater(delayMs: number): void {
     this.#clock.after(delayMs, () => {
       if (this.#failed) return;

@@ -1,18 +1,21 @@
 /**
- * Request identities that the node adds for clients that have none, such as etcd clients. With an
- * identity, a write that was in progress when the leader changed can be proposed again and takes
- * effect once. Without, its outcome would be unknown.
+ * Generates request identities for clients that send none, such as etcd clients. A write with an
+ * identity can be proposed again after a leader change and still takes effect only once. Without an
+ * identity, the outcome of a write that was interrupted by a leader change would be unknown.
  */
 import type { Random } from "../base/ports.js";
 import { STATE_LIMITS } from "../state/index.js";
 import type { RequestIdentity } from "./coordinator/index.js";
 
-/** The state would not keep the responses of more concurrent requests. */
+/**
+ * The limit on concurrent requests. The state would not store the responses of any further
+ * requests.
+ */
 const MAX_OPEN = STATE_LIMITS.requestWindowPerClient / 2;
 
 export class RequestNumbers {
   readonly #client: string;
-  /** Numbers without a response, the lowest first. */
+  /** The numbers of the requests that have no response yet, lowest first. */
   readonly #open = new Set<number>();
   #last = 0;
 

@@ -1,4 +1,4 @@
-/** Loads a snapshot: passes slices from the log to a new machine, one after the other. */
+/** Loads a snapshot by passing its slices from the log to a new state machine, one at a time. */
 import { DecodeError } from "../base/codec.js";
 import type { Bytes } from "../base/ports.js";
 import type { LogFailure, SnapshotSource } from "../log/port/index.js";
@@ -11,7 +11,7 @@ const noRoom = (index: number): LogFailure => ({
     "Restart the node, which will then load the snapshot",
 });
 
-/** `hasRoom` is called before each slice. Exactly one of `done` and `failed` is called, once. */
+/** `hasRoom` is called before each slice. Either `done` or `failed` is called, exactly once. */
 export function readSnapshot(
   source: SnapshotSource,
   bytes: Bytes,

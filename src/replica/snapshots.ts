@@ -1,15 +1,15 @@
 /**
  * Writes a snapshot when enough log has accumulated since the last snapshot, or when a lagging
- * follower needs it. Taking a view of the state takes constant time, and the view is streamed slice
- * by slice as the log accepts the data. Only one snapshot is written at a time. This file also
- * loads a snapshot into a new machine.
+ * follower needs a snapshot. Taking a view of the state takes constant time, and the view is
+ * streamed slice by slice as the log accepts the data. Only one snapshot is written at a time. This
+ * file also loads a snapshot into a new state machine.
  */
 import { logIndex } from "../base/ids.js";
 import type { ReplicatedLog, SnapshotSink } from "../log/port/index.js";
 import type { StateMachine, StateView } from "../state/index.js";
 import type { ReplicaLimits } from "./limits.js";
 
-/** A shorter log replays quickly, so it does not justify a snapshot. */
+/** A log smaller than this replays quickly, so it does not justify a snapshot. */
 const MIN_LOG_BYTES = 16 * 1024 * 1024;
 /** Loading a state takes about half as long as replaying a log of the same size. */
 const LOG_SHARE = 2;
@@ -21,7 +21,7 @@ export class Snapshots {
   readonly #isCrowded: () => boolean;
   #sink: SnapshotSink | null = null;
   #wanted = false;
-  /** The start time of the last snapshot if it failed, which delays the next attempt. */
+  /** If the last snapshot failed, the time at which it started. Used to delay the next attempt. */
   #failedMs = Number.NEGATIVE_INFINITY;
   /** Called once no snapshot is in progress. */
   #whenIdle: (() => void) | null = null;
@@ -30,8 +30,8 @@ export class Snapshots {
   bytes = 0;
 
   /**
-   * `isCrowded` reports that the heap is nearly full. Data that changes during a snapshot is held
-   * in memory twice, so the snapshot is then abandoned and retried later.
+   * `isCrowded` returns true if the heap is nearly full. The snapshot is then abandoned and retried
+   * later, because data that changes during a snapshot is held in memory twice.
    */
   constructor(
     log: ReplicatedLog,
@@ -45,12 +45,12 @@ export class Snapshots {
     this.#isCrowded = isCrowded;
   }
 
-  /** The log needs a snapshot soon. */
+  /** Called when the log needs a snapshot soon. */
   want(): void {
     this.#wanted = true;
   }
 
-  /** Called between entries: begins a snapshot if it is due. */
+  /** Called between entries. Starts a snapshot if a snapshot is due. */
   look(nowMs: number): void {
     if (this.#sink !== null && this.#isCrowded()) {
       this.failed++;
@@ -65,9 +65,9 @@ export class Snapshots {
   }
 
   /**
-   * Called before an orderly stop. Writes a snapshot if that makes the next start faster, and calls
-   * `done` when no snapshot is in progress. Loading the state after 450,000 lock cycles takes an
-   * eighth of the time needed to replay them.
+   * Called before a graceful shutdown. Writes a snapshot if a snapshot would make the next start
+   * faster, and calls `done` when no snapshot is in progress. For example, after 450,000 lock
+   * cycles, loading a snapshot is eight times faster than replaying the log.
    */
   beforeStop(nowMs: number, done: () => void): void {
     const { bytesSinceSnapshot } = this.#log.status();
@@ -89,7 +89,7 @@ export class Snapshots {
     this.#step(sink, machine.snapshot());
   }
 
-  /** The state was replaced, or the node stops: the snapshot in progress is dropped. */
+  /** Abandons the snapshot in progress, because the state was replaced or the node is stopping. */
   abort(): void {
     const sink = this.#sink;
     this.#sink = null;

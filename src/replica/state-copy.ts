@@ -1,6 +1,6 @@
 /**
- * A point-in-time copy of the state for a backup. It is taken in constant time after a read
- * barrier, and read slice by slice while the cluster keeps running.
+ * A point-in-time copy of the state for a backup. The copy is taken in constant time after a read
+ * barrier, and is read slice by slice while the cluster keeps running.
  */
 
 import type { Failure, StateCopy } from "./coordinator/index.js";

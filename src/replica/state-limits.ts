@@ -2,11 +2,11 @@
  * Replicated limits that the leader sets through the log.
  *
  * The state must fit in the heap of every member, so that writes fail with `STATE_FULL` before a
- * process runs out of memory. The leader asks each member how much it can hold, and uses the
- * minimum. It raises the limit only when all members have replied, because an absent member must be
- * able to load the state when it returns.
+ * process runs out of memory. The leader asks each member how much state the member can hold, and
+ * uses the minimum. The leader raises the limit only when all members have replied, because an
+ * absent member must be able to load the state when it returns.
  *
- * The leader's configuration decides how much history is kept.
+ * The leader's configuration determines how much history is kept.
  */
 import type { NodeId, Term } from "../base/ids.js";
 import { type CommandOf, STATE_LIMITS } from "../state/index.js";
@@ -16,18 +16,18 @@ import { fittingState, isCrowded, type LiveHeap, NEVER_MEASURED } from "./fittin
 import type { Method } from "./rpc/method.js";
 import { RPC } from "./rpc/wire.js";
 
-/** The history may use the limit on the state divided by this number. */
+/** The history size is limited to the state size limit divided by this number. */
 const HISTORY_SHARE = 16;
-/** The divisor that applies instead if an operator has configured more history. */
+/** Replaces `HISTORY_SHARE` if an operator has configured a larger history. */
 const WANTED_HISTORY_SHARE = 4;
 /** The time between two rounds of requests. */
 const ASK_EVERY_TICKS = 50;
 /**
- * The leader's timer of a lease (`leases/lease-clock.ts`). The other members count it as well: each
- * must have room for the timers of all leases when it becomes the leader.
+ * The heap usage of one lease timer on the leader (`leases/lease-clock.ts`). Followers count the
+ * timers too, because a follower needs room for all timers if it becomes the leader.
  */
 const TIMER_BYTES = 210;
-/** Smaller differences do not change the limit, unless the state has no space left. */
+/** The limit is not changed by less than this fraction, unless the state is full. */
 const NOTABLE = 1 / 32;
 
 /** The reply of a member that has not loaded the state yet. */
@@ -50,7 +50,7 @@ const usualHistory = (maxStateBytes: number): number =>
 export class StateLimits {
   readonly #core: ReplicaCore;
   readonly #liveHeap: () => LiveHeap;
-  /** The number of collections when `#fitting` was determined. */
+  /** The garbage collection count at the time when `#fitting` was computed. */
   #collections = -1;
   #fitting = 0;
   #leads = false;
@@ -75,13 +75,14 @@ export class StateLimits {
   }
 
   /**
-   * A snapshot is being loaded, so the heap holds more than the current state, which may be empty.
+   * Called while a snapshot is being loaded. The heap then holds more data than the current state,
+   * which may be empty.
    */
   loading(): void {
     this.#isLoading = true;
   }
 
-  /** The snapshot's state is now in use, so earlier measurements no longer apply. */
+  /** Called when the snapshot's state is in use. Earlier measurements no longer apply. */
   loaded(): void {
     const { machine, limits } = this.#core;
     this.#isLoading = false;
@@ -89,7 +90,10 @@ export class StateLimits {
     this.#fitting = fittingState(limits.heapBytes, NEVER_MEASURED, machine.counters());
   }
 
-  /** Call this when the node begins to serve. If it fails, the next leader tries again. */
+  /**
+   * Proposes the limits. Call this when the node begins to serve. If the proposal fails, the next
+   * leader tries again.
+   */
   begin(term: Term): void {
     this.#replies.clear();
     this.#ticks = 0;

@@ -1,4 +1,7 @@
-/** The replica's status: that of the log and of the state, and counters for /metrics. */
+/**
+ * The replica's status, which combines the log's status, the state's status and the counters for
+ * /metrics.
+ */
 
 import type { CoordinatorStatus } from "./coordinator/index.js";
 import type { ReplicaCore } from "./core.js";

@@ -11,7 +11,7 @@ export class NodeTime {
     this.#clock = clock;
   }
 
-  /** Monotonic, whole milliseconds. */
+  /** Returns the monotonic time in whole milliseconds. */
   nowMs(): number {
     return Math.floor(this.#clock.monotonicMs());
   }
@@ -22,8 +22,8 @@ export class NodeTime {
 }
 
 /**
- * Cluster time is the last applied value, plus, on a serving leader, the monotonic time since it
- * began to serve. It never goes backwards.
+ * Cluster time is the last applied timestamp. A serving leader adds the monotonic time that has
+ * passed since it began to serve. Cluster time never goes backwards.
  */
 export class ClusterTime {
   readonly #time: NodeTime;
@@ -44,7 +44,7 @@ export class ClusterTime {
     this.#seenAtMs = this.#time.nowMs();
   }
 
-  /** This node serves from now on; it has applied everything before its term. */
+  /** Called when this node begins to serve, after it has applied all entries from earlier terms. */
   begin(): void {
     this.#base = this.#appliedMs;
     this.#baseAtMs = this.#time.nowMs();
@@ -55,7 +55,9 @@ export class ClusterTime {
     this.#base = null;
   }
 
-  /** The time for an entry's header. Only between `begin` and `end`. */
+  /**
+   * Returns the timestamp for an entry's header. Call this method only between `begin` and `end`.
+   */
   stampMs(): number {
     const ms = this.#base === null ? 0 : this.#base + this.#time.nowMs() - this.#baseAtMs;
     this.#stampedMs = Math.max(this.#stampedMs, this.#appliedMs, ms);
@@ -63,8 +65,8 @@ export class ClusterTime {
   }
 
   /**
-   * The last applied time, advanced by this node's clock. Use it for display only, because it can
-   * be far ahead of the real cluster time after a period without a leader.
+   * Returns the last applied time, advanced by this node's clock. Use the estimate for display
+   * only, because it can be far ahead of the real cluster time after a period without a leader.
    */
   estimateMs(): number {
     if (this.#base !== null) return this.stampMs();

@@ -1,6 +1,6 @@
 /**
- * Converts what the state returns to the protocol's form: durations instead of times, fewer
- * reasons.
+ * Converts results from the state's form to the protocol's form. The protocol uses durations
+ * instead of timestamps and distinguishes fewer end reasons.
  */
 import type { EndReason, Holder, KeyRecord, Leader, ResultOf } from "holdfast-protocol";
 import type {
@@ -12,7 +12,7 @@ import type {
 } from "../state/index.js";
 import type { LastKeepAlive } from "./leases/lease-clock.js";
 
-/** Clients see a cancelled wait as released by its owner. */
+/** A cancelled wait is reported to clients as released by its owner. */
 export const endReason = (reason: StateEndReason): EndReason =>
   reason === "cancelled" ? "released" : reason;
 
@@ -45,7 +45,7 @@ export function holderOf(
   };
 }
 
-/** `aliveMs` is absent while the leader has not heard of the client. */
+/** `aliveMs` is absent until the leader has heard from the client. */
 export const lifeOf = ({ ttlMs, remainingMs, silentMs, isKnown }: LastKeepAlive) =>
   isKnown ? { ttlMs, remainingMs, aliveMs: silentMs } : { ttlMs, remainingMs };
 
@@ -85,7 +85,7 @@ export function leaderOf(name: string, entry: LockRequestView, clusterMs: number
   };
 }
 
-/** A whole record, for reads that include the values. */
+/** Converts a complete record, for reads that include values. */
 export function recordOf(record: RecordView): KeyRecord {
   const { key, value = "", createRevision, modRevision, version, lease } = record;
   if (lease === undefined) return { key, value, createRevision, modRevision, version };
@@ -101,7 +101,7 @@ export function grantedOf(grant: Grant, remainingMs: number): ResultOf<"lock.acq
 
 const SECOND = 1000;
 
-/** `is held by worker@web2 for 12 s`, for messages. */
+/** Returns message text such as `is held by worker@web2 for 12 s`. */
 export function heldText(holder: Holder | undefined): string {
   if (holder === undefined) return "is held by another client";
   if (holder.shutForMs === undefined) return `is held by ${holderText(holder)}`;
@@ -111,14 +111,14 @@ export function heldText(holder: Holder | undefined): string {
   return `is in lock-delay for another ${left} s because ${whose} lease expired`;
 }
 
-/** `worker@web2 for 12 s`, for messages. */
+/** Returns message text such as `worker@web2 for 12 s`. */
 export function holderText(holder: Holder): string {
   const { owner, lease = "an expired lease" } = holder;
   const who = owner === undefined || owner === "" ? lease : owner;
   return `${who} for ${Math.floor(holder.sinceMs / SECOND)} s`;
 }
 
-/** 1st, 2nd, 3rd, 4th, … */
+/** Formats a position as 1st, 2nd, 3rd, 4th and so on. */
 export function ordinal(position: number): string {
   const tens = position % 100;
   const ones = position % 10;

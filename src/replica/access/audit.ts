@@ -33,8 +33,9 @@ const SHOWN_TEXTS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Numbers and booleans are settings and are always logged. Strings are logged only if they are
- * known to be names. The names in a command are nested in its grant or range.
+ * Selects the parameters to log. Numbers and booleans are settings and are always logged. Strings
+ * are logged only if they are known to be names. The names in a command are nested in its grant or
+ * range.
  */
 function subjectOf(params: object): AuditEvent["subject"] {
   const { grant, span, change } = params as Readonly<Record<string, object | undefined>>;
@@ -50,7 +51,10 @@ interface Quiet {
   untold: number;
 }
 
-/** For this long, further denials of the same kind for the same caller are only counted. */
+/**
+ * After a denial is logged, further denials of the same kind for the same caller are counted but
+ * not logged for this long.
+ */
 const QUIET_MS = 60_000;
 const MAX_REMEMBERED = 1_000;
 
@@ -61,7 +65,7 @@ export class Audit {
   readonly #nowMs: () => number;
   /** Keyed by user, address and operation. */
   readonly #quiet = new Map<string, Quiet>();
-  /** For /metrics. */
+  /** A counter for /metrics. */
   refused = 0;
   wouldBeDenied = 0;
 

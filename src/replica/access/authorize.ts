@@ -1,7 +1,7 @@
 /**
- * Decides whether a call may be served. Reads and streams are checked against the state that they
- * read, in the same step. Before this node denies a call, it applies everything that is committed
- * and checks again, because the permission may just have been granted through another node.
+ * Decides whether a call may be served. Reads and streams are authorized against the state that
+ * they read, in the same step as the read. Before this node denies a call, it applies all committed
+ * entries and checks again, because the permission may just have been granted through another node.
  */
 import { OPERATION_TABLE, type OperationName } from "holdfast-protocol";
 import {
@@ -27,7 +27,8 @@ export interface CheckedCall {
 }
 
 /**
- * Returns the denial, or null if the call is allowed. In report mode it logs the denial instead.
+ * Returns the denial, or null if the call is allowed. In report mode, the denial is logged instead
+ * of returned.
  */
 export function denialOfCall(call: CheckedCall): Failure | null {
   const { core, caller, operation, params } = call;
@@ -42,7 +43,8 @@ export function denialOfCall(call: CheckedCall): Failure | null {
 
 /**
  * Clients that were connected before access control was enabled get a minute to log in or to finish
- * their work. Otherwise, enabling it too early would expire all their leases.
+ * their work. Without this grace period, enabling access control too early would make all their
+ * leases expire.
  */
 function keepsFromBefore({ core, caller, operation, params }: CheckedCall): boolean {
   const { machine } = core;
@@ -59,7 +61,7 @@ export function denialOfCommand(call: CheckedCall, command: Command): Failure | 
   return judged(call, checkPermission(machine.state, call.caller, command));
 }
 
-/** Checks a request that is not an operation and that any authenticated user may make. */
+/** Authorizes a request that is not a protocol operation and is open to any authenticated user. */
 export function denialOfCaller(
   core: ReplicaCore,
   caller: Caller,
@@ -81,7 +83,7 @@ function judged(call: CheckedCall, refused: Refusal | null): Failure | null {
   return null;
 }
 
-/** A caller whose credentials were rejected is told why. */
+/** If the caller's credentials were rejected, the failure explains why they were rejected. */
 const failureFor = (core: ReplicaCore, caller: Caller, refused: Refusal): Failure =>
   refused.code === "NOT_AUTHENTICATED" && caller.failure !== undefined
     ? caller.failure

@@ -17,7 +17,7 @@ export const localAdminAt = (address: string): Caller => ({
   revision: 0,
 });
 
-/** The cluster itself. Its housekeeping commands need no permission. */
+/** The caller for the cluster's own housekeeping commands, which need no permission. */
 export const OF_CLUSTER: Caller = { ...CLUSTER, name: "(cluster)", address: "", revision: 0 };
 
 export const UNKNOWN: Caller = nobodyAt("");

@@ -1,7 +1,8 @@
 /**
  * Identifies the caller by an API token, a session token, a password or a certificate. A client
- * without valid credentials is anonymous, and authorize.ts decides for each call whether that is
- * enough. Clients with missing or wrong credentials therefore work until access control is enabled.
+ * without valid credentials is anonymous, and authorize.ts decides whether an anonymous client may
+ * make each call. Clients with missing or wrong credentials therefore keep working until access
+ * control is enabled.
  */
 import { ERRORS } from "holdfast-protocol";
 import type { Secrets } from "../../base/ports.js";
@@ -54,7 +55,10 @@ export class Identification {
   readonly #core: IdentificationCore;
   /** The hash of the token in this node's data directory, or "" if there is no token. */
   readonly #localAdmin: string;
-  /** True once this node has caught up. Until then, a mode of "off" may be stale. */
+  /**
+   * True once this node has caught up with the log. Until then, an access control mode of "off" may
+   * be stale.
+   */
   #hasCaughtUp = false;
   /** Sessions whose renewal is in progress. */
   readonly #renewing = new Set<number>();
@@ -99,7 +103,7 @@ export class Identification {
     return access.userOf(caller) === undefined;
   }
 
-  /** Records a call, because a session stays valid as long as it is used. */
+  /** Records that the caller made a call. A session stays valid as long as it is used. */
   uses({ credential }: Caller): void {
     const { access } = this.#core.machine;
     const token = access.token(credential);
@@ -131,7 +135,10 @@ export class Identification {
     this.#find(find, nobodyAt(address, noSuchName(name)), done);
   }
 
-  /** A credential that this node does not know may just have been created through another node. */
+  /**
+   * Looks up a credential. A credential that this node does not know may just have been created
+   * through another node.
+   */
   #find(find: () => Caller | null, nobody: Caller, done: Done): void {
     const core = this.#core;
     const found = find();
@@ -147,8 +154,9 @@ export class Identification {
   }
 
   /**
-   * Fails immediately if there is no leader. Otherwise the client could wait forever, and could not
-   * even read the node's status to learn why. The client is identified again on its next call.
+   * Calls `run` once this node has caught up, or fails immediately if there is no leader. Waiting
+   * for a leader could block the client forever, and the client could not even read the node's
+   * status to learn why. After a failure, the client is identified again on its next call.
    */
   #whenCaughtUp(run: () => void, fail: (failure: Failure) => void): void {
     const { log, reads } = this.#core;

@@ -24,7 +24,7 @@ export const anyUser = (): null => null;
 export const admin = (_params: unknown, permissions: Permissions): Refusal | null =>
   permissions.admin();
 
-/** If the parameters name no valid range, the operation itself rejects them. */
+/** Checks permission to read a range. An invalid range is left for the operation to reject. */
 export const readingRange = (fields: SpanFields, permissions: Permissions): Refusal | null => {
   const span = spanOf(fields);
   return isFailure(span) ? null : permissions.read(span);
@@ -35,7 +35,7 @@ export const seeing = (
   permissions: Permissions,
 ): Refusal | null => permissions.name(NEED.see, name);
 
-/** The caller must be allowed to see the whole list. */
+/** Requires permission to see every entry of the list. */
 export const seeingAll = (
   { prefix = "" }: { readonly prefix?: string },
   permissions: Permissions,
@@ -47,14 +47,14 @@ interface Listing {
   readonly orderBy?: string;
 }
 
-/** Every user may request a list that omits the entries hidden from that user. */
+/** Any user may request a filtered list, which omits the entries that the user may not see. */
 export const seeingList = (list: Listing, permissions: Permissions): Refusal | null =>
   list.onlyVisible === true || list.orderBy === "wait" ? null : seeingAll(list, permissions);
 
 export const seeingGrant = (grant: GrantRef, permissions: Permissions): Refusal | null =>
   permissions.grant(NEED.see, grant);
 
-/** Checks every lease of a keep-alive. */
+/** Checks the caller's permission for every lease in a keep-alive. */
 export const eachLease = (params: object, permissions: Permissions): Refusal | null => {
   for (const lease of leasesOf(params)) {
     const refused = permissions.lease(lease);
@@ -64,8 +64,9 @@ export const eachLease = (params: object, permissions: Permissions): Refusal | n
 };
 
 /**
- * True for calls that are never checked again, so the node must first apply everything that is
- * committed: membership changes, and keep-alives for leases that this node does not know yet.
+ * True for calls whose permission is checked only once: membership changes, and keep-alives for
+ * leases that this node does not know yet. The node must apply all committed entries before it
+ * checks such a call.
  */
 export function isCheckedOnlyOnce(
   operation: OperationName,

@@ -4,8 +4,8 @@
  * fleet logs in at once after a node restarts. A correct password is cached for a few minutes, in
  * memory only, so that later logins are cheap.
  *
- * After a wrong password, that user must wait one second before trying again from that address, and
- * the delay doubles with each failure. Nobody is locked out by another client's mistakes.
+ * After a wrong password, the user must wait one second before trying again from the same address.
+ * The delay doubles with each failure. No user is locked out by another client's mistakes.
  */
 import type { Secrets } from "../../base/ports.js";
 import type { Access, User } from "../../state/index.js";
@@ -26,7 +26,7 @@ export interface PasswordPorts {
   readonly secrets: Secrets;
   readonly nowMs: () => number;
   readonly access: () => Access;
-  /** Runs `next` once everything that was committed before is known here. */
+  /** Runs `next` once this node has applied every entry that was committed before the call. */
   readonly barrier: (next: () => void, fail: (failure: Failure) => void) => void;
 }
 
@@ -74,14 +74,14 @@ export class Passwords {
   /** The expiry time of each cached login, keyed by the digest of user, password and salt. */
   readonly #known = new Map<string, number>();
   readonly #pauses = new Map<string, Pause>();
-  /** Pending checks by address. The first address is served next. */
+  /** Pending checks by client address. The first address in the map is served next. */
   readonly #waiting = new Map<string, Check[]>();
   #count = 0;
   /** The checks that identical logins can still join, by id. */
   readonly #open = new Map<string, Check>();
   #sharing = 0;
   #isBusy = false;
-  /** For /metrics. */
+  /** A counter for /metrics. */
   accepted = 0;
   wrong = 0;
 
@@ -165,7 +165,8 @@ export class Passwords {
         this.#failed(check);
       } else {
         const tried = user?.passwordId;
-        // A later login may use a password that was set after the barrier, so it must not join.
+        // A later login may use a password that was set after the barrier, so later logins must not
+        // join this check.
         this.#close(check);
         barrier(
           () => {

@@ -1,21 +1,22 @@
 /**
- * Streams and waits can last for hours, and their callers may lose permissions in that time. When
- * that happens, the open calls of the affected user or token are checked again. The checks run in
- * batches at the end of each event-loop iteration, since one user may have 100,000 watches. A
- * stream calls `isDue` before it sends anything, so it never sends data after the permission is
- * revoked.
+ * Streams and waits can last for hours, and their callers may lose permissions in that time. When a
+ * user or token loses a permission, its open calls are checked again. The checks run in batches at
+ * the end of each event-loop iteration, since one user may have 100,000 watches. A stream calls
+ * `isDue` before it sends anything, so it never sends data after the permission is revoked.
  */
 import type { Caller } from "../coordinator/index.js";
 
-/** A long-lived call for which the caller needs permission the whole time. */
+/**
+ * A long-lived call whose caller must keep the required permission for as long as the call runs.
+ */
 export interface Rechecked {
-  /** Never changes. */
+  /** The caller, which stays the same for the lifetime of the call. */
   readonly caller: Caller;
   /** Terminates the call if its caller no longer has permission. */
   recheck(): void;
 }
 
-/** This many checks take about half a millisecond. */
+/** The number of checks per event-loop iteration. They take about half a millisecond in total. */
 const CHECKS_PER_TURN = 1_000;
 
 /** One pass over the open calls of a user or token. */
@@ -24,7 +25,7 @@ interface Round {
   left: number;
 }
 
-/** Users and tokens never have the same number. */
+/** Returns the caller's user number and token number. A user and a token never share a number. */
 const numbersOf = ({ user, credential }: Caller): readonly number[] =>
   credential === 0 ? [user] : [user, credential];
 
@@ -44,7 +45,7 @@ export class Rechecks {
       const open = this.#open.get(number);
       if (open === undefined) this.#open.set(number, new Set([one]));
       else open.add(one);
-      // The current round will also visit the new call, so it needs one more step.
+      // The current round will also visit the new call, so the round needs one more step.
       const round = this.#rounds.get(number);
       if (round !== undefined) round.left++;
     }
@@ -57,7 +58,10 @@ export class Rechecks {
     }
   }
 
-  /** These users and tokens have lost permissions. Null means that any of them may have. */
+  /**
+   * Called when the users and tokens in `from` have lost permissions. If `from` is null, any user
+   * or token may be affected.
+   */
   permissionsRevoked(from: readonly number[] | null): void {
     for (const number of from ?? this.#open.keys()) {
       const open = this.#open.get(number);
@@ -76,8 +80,8 @@ export class Rechecks {
   }
 
   /**
-   * Visits the callers that have open calls, round-robin. This keeps a session alive even if its
-   * client only listens.
+   * Visits the callers that have open calls, round-robin. The visits keep a session alive even if
+   * its client only receives events.
    */
   eachUsed(most: number, visit: (caller: Caller) => void): void {
     for (let i = 0; i < most; i++) {

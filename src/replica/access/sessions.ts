@@ -1,7 +1,7 @@
 /**
  * Caches the sessions that this node has opened. Some clients log in for every connection and
- * stream, and receive the same token as long as it has enough time left. The tokens are kept in
- * memory only.
+ * stream. Such clients receive the same token each time, until the token is about to expire. The
+ * tokens are kept in memory only.
  */
 import type { Access, User } from "../../state/index.js";
 import type { Failure } from "../coordinator/index.js";

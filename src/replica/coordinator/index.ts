@@ -1,10 +1,12 @@
 /**
- * The coordinator: the interface of the replica. Operations go in as the protocol declares them,
- * already validated; results and events come out. It knows no HTTP, WebSocket or frame.
+ * The coordinator is the interface of the replica. It accepts validated operations in the form that
+ * the protocol declares, and produces results and events. It knows nothing about HTTP, WebSocket or
+ * frames.
  *
  * Strings here are *byte strings* (code units 0–255, see base/ports): keys, values, names, owners,
- * labels, actors. The API converts text to its UTF-8 form and back, in every string of a result, an
- * event, a failure's message or details. Callbacks never run inside the call that registered them.
+ * labels, actors. The API converts between text and its UTF-8 form, including every string in a
+ * result, an event, or a failure's message or details. Callbacks never run inside the call that
+ * registered them.
  */
 import type {
   EndReason,
@@ -23,9 +25,12 @@ import type { LogStatus } from "../../log/port/index.js";
 export interface RequestIdentity {
   /** The client process's id: 64 random bits as 16 hex digits. */
   readonly client: string;
-  /** The request's number in that process, from 1. */
+  /** The request's sequence number within the client process, starting at 1. */
   readonly number: number;
-  /** The lowest number that has no response yet. Responses below it may be discarded. */
+  /**
+   * The lowest request number for which the client has no response yet. Stored responses with lower
+   * numbers may be discarded.
+   */
   readonly low: number;
 }
 
@@ -58,11 +63,14 @@ export interface CallContext {
   /** Defaults to the connection's caller. */
   readonly caller?: Caller;
   /**
-   * The number by which pushed events (`position`, `watch`, `observe`, `end`) refer to this call;
-   * unique among the connection's calls in progress. Absent is 0.
+   * The number by which pushed events (`position`, `watch`, `observe`, `end`) refer to this call.
+   * It is unique among the connection's calls in progress, and defaults to 0.
    */
   readonly id?: number;
-  /** The caller splits large `watch` events, so an event may contain more previous records. */
+  /**
+   * True if the caller splits large `watch` events into several messages. An event may then contain
+   * more previous records.
+   */
   readonly splitsEvents?: boolean;
   /** If absent, the write is never retried, and a lost response is `OUTCOME_UNKNOWN`. */
   readonly request?: RequestIdentity;
@@ -73,7 +81,7 @@ export interface CallContext {
 /** An operation's failure, as the error table of the protocol declares it. */
 export interface Failure {
   readonly code: ErrorCode;
-  /** Says what was wrong, where, and what to do. */
+  /** Describes what was wrong, where, and what to do about it. */
   readonly message: string;
   readonly details?: Readonly<Record<string, unknown>>;
 }
@@ -85,9 +93,9 @@ export type Outcome<Name extends OperationName = OperationName> =
 /** A call in progress. */
 export interface Call {
   /**
-   * Cancels the call. A queued lock request is cancelled through the log, and `done` still gets the
-   * final outcome: granted if the grant came first. An open stream gets one last event, `end`.
-   * Without effect if it is too late to cancel.
+   * Cancels the call. A queued lock request is cancelled through the log, and `done` still receives
+   * the final outcome, which is a grant if the lock was granted first. An open stream receives a
+   * final `end` event. Has no effect if it is too late to cancel.
    */
   cancel(): void;
 }
@@ -104,9 +112,12 @@ export interface LeaseStatus {
  * Events (`lost`, `position`, `watch`, …) go to `onEvent`.
  */
 export interface Connection {
-  /** The caller, if the connection belongs to one client. Unauthenticated until it is set. */
+  /**
+   * The caller, if the connection belongs to one client. The connection is unauthenticated until
+   * this field is set.
+   */
   caller: Caller | null;
-  /** Starts an operation. `done` is called exactly once, unless the connection is closed before. */
+  /** Starts an operation. `done` is called exactly once, unless the connection is closed first. */
   call<Name extends OperationName>(
     operation: Name,
     params: ParamsOf<Name>,
@@ -114,13 +125,13 @@ export interface Connection {
     done: (outcome: Outcome<Name>) => void,
   ): Call;
   /**
-   * Subscribes this connection to the loss of grants on these leases. Has no effect on a connection
-   * that takes no events.
+   * Subscribes this connection to notifications about lost grants on these leases. Has no effect on
+   * a connection that does not receive events.
    */
   attachLeases(leases: readonly string[]): void;
   /**
-   * Reports the status of these leases from a single read, in the given order, or null if no leader
-   * answered in time. It does not count as a call and cannot be cancelled.
+   * Reports the status of these leases in the given order, using a single read. Reports null if no
+   * leader answered in time. The request does not count as a call and cannot be cancelled.
    */
   leaseStatuses(
     leases: readonly string[],
@@ -134,19 +145,20 @@ export interface Connection {
   holdStreams(): void;
   resumeStreams(): void;
   /**
-   * Reports the revision up to which all watches of this connection have delivered their events, in
-   * order with those events. The revision is null while a watch is behind or starts later.
-   * `delivered` is the revision that the slowest watch has reached, even if it is behind.
+   * Reports the revision up to which all watches of this connection have delivered their events.
+   * The report is delivered in order with those events. `revision` is null while any watch is
+   * lagging or starts at a later revision. `delivered` is the revision that the slowest watch has
+   * reached, even if that watch is lagging.
    */
   watchProgress(done: (revision: number | null, delivered: number) => void): void;
   /**
-   * Closes the connection. No callback follows.
+   * Closes the connection. No callbacks run afterwards.
    *
-   * `abandon` means that the caller left before the response, as with an aborted HTTP request. Its
-   * queued lock requests are then cancelled, regardless of their lease, and a grant whose response
-   * was not delivered is released. On a connection without events, only `close(false)` marks a
-   * response as delivered. The lease remains, and so does anything that an Idempotency-Key
-   * protects.
+   * `abandon` means that the caller disconnected before the response, as with an aborted HTTP
+   * request. The caller's queued lock requests are then cancelled, regardless of their lease. A
+   * grant is released if its response was not delivered. On a connection without events, only
+   * `close(false)` marks a response as delivered. The lease is not revoked, and anything that was
+   * requested with an Idempotency-Key is kept.
    *
    * Without `abandon`, lock requests stay queued until their lease expires.
    */
@@ -154,24 +166,24 @@ export interface Connection {
 }
 
 export interface CoordinatorStatus extends LogStatus {
-  /** Client URLs of the leader; absent while no leader or none of its URLs is known. */
+  /** The leader's client URLs. Absent if the leader or its URLs are unknown. */
   readonly leaderUrls?: readonly string[];
   /** Client URLs of all members, as far as they are known. */
   readonly memberUrls?: readonly string[];
   readonly revision: number;
   readonly clusterTimeMs: number;
   /**
-   * "ready" means that the node expects to serve linearizable requests, and "no-quorum" that it
-   * knows no leader.
+   * "ready" means that the node expects to serve linearizable requests. "no-quorum" means that the
+   * node knows of no leader.
    */
   readonly state: "starting" | "ready" | "no-quorum" | "stopping";
-  /** The leader is known, but has not accepted this node's commands for seconds. */
+  /** True if the leader is known but has not accepted this node's commands for several seconds. */
   readonly isBlocked?: boolean;
   /** Counters for /metrics. The names are stable and include the unit. */
   readonly counters: Readonly<Record<string, number>>;
 }
 
-/** The part of the status that is added to each response, at no cost. */
+/** The part of the status that is included in every response and is free to compute. */
 export interface Position {
   /** The keyspace's revision on this node. */
   readonly revision: number;
@@ -189,28 +201,35 @@ export interface Histogram {
   readonly sumMs: number;
 }
 
-/** Metrics of all locks whose names have the same first segment, counted while this node leads. */
+/**
+ * Metrics for all locks whose names have the same first segment. They are collected only while this
+ * node is the leader.
+ */
 export interface LockGroupMetrics {
-  /** The segment, or null for the overflow group beyond the limit on segments. */
+  /**
+   * The first segment of the names. Null for the overflow group, which collects all segments beyond
+   * the limit on groups.
+   */
   readonly group: string | null;
   /** How long granted requests had waited. */
   readonly waited: Histogram;
   readonly held: Histogram;
-  /** How often a grant ended, by its reason. */
+  /** The number of grants that ended, by reason. */
   readonly ends: ReadonlyMap<EndReason, number>;
 }
 
 export interface ConnectOptions {
   /**
-   * The node adds an identity to writes that have none, so that it can propose them again after a
-   * leader change. Use this only for a connection that belongs to a single client.
+   * If true, the node adds a request identity to each write that lacks one, so that the write can
+   * be proposed again after a leader change. Use this option only for a connection that belongs to
+   * a single client.
    */
   readonly numbersRequests?: boolean;
 }
 
 /** An event for the audit log. It contains no secrets and no values. */
 export interface AuditEvent {
-  /** The operation, or the command that it would have become. */
+  /** The name of the operation, or of the command that the operation would have proposed. */
   readonly operation: string;
   readonly caller: Caller;
   /** The names, keys and numbers from the call's parameters. */
@@ -231,13 +250,22 @@ export interface FindingCount extends Pick<Finding, "code" | "severity"> {
 }
 type Finding = ResultOf<"diagnosis.list">["findings"][number];
 
-/** A point-in-time copy of the state for a backup. It keeps that state in memory until dropped. */
+/**
+ * A point-in-time copy of the state for a backup. The copied state stays in memory until the copy
+ * is dropped.
+ */
 export interface StateCopy extends BackupHeader {
-  /** Returns up to `maxBytes` (at least 1) further bytes, or null at the end. */
+  /**
+   * Returns the next chunk of at most `maxBytes` bytes, or null at the end. `maxBytes` must be at
+   * least 1.
+   */
   next(maxBytes: number): Uint8Array | null;
 }
 
-/** The records at one revision, for comparing nodes. They stay in memory until this is dropped. */
+/**
+ * A copy of the records at one revision, used to compare nodes. The records stay in memory until
+ * the copy is dropped.
+ */
 export interface KeyspaceCopy {
   readonly revision: number;
   /** The compaction revision when the copy was taken, or 0 if nothing was compacted. */
@@ -245,18 +273,19 @@ export interface KeyspaceCopy {
   /** The keyspace's revision when the copy was taken. */
   readonly presentRevision: number;
   /**
-   * Delivers the next bytes, which may be empty, or null at the end. Each step runs as a long read,
-   * so it does not delay other calls. The bytes are identical on all nodes.
+   * Delivers the next chunk of bytes, which may be empty, or null at the end. Each step runs as a
+   * long read, so it does not delay other calls. The bytes are identical on all nodes.
    */
   next(done: (part: Uint8Array | Failure | null) => void): void;
 }
 
 export interface Coordinator {
   /**
-   * If `onEvent` is null, the connection takes no events and belongs to no single client. Either
-   * many callers share it for short calls, or it serves one HTTP call and is then closed. No lease
-   * can be attached to it, and it does not limit calls and leases itself. The caller limits each of
-   * its clients, and node-wide limits apply to commands, reads, lease requests and waits.
+   * Opens a connection. If `onEvent` is null, the connection receives no events and does not belong
+   * to a single client. Such a connection is either shared by many callers for short calls, or
+   * closed after one HTTP call. No lease can be attached to it, and it has no limits of its own on
+   * calls and leases. The caller must limit each of its clients. Node-wide limits still apply to
+   * commands, reads, lease requests and waits.
    */
   connect(onEvent: ((event: PushedEvent) => void) | null, options?: ConnectOptions): Connection;
   /**
@@ -269,25 +298,26 @@ export interface Coordinator {
   /** False while every caller is allowed to do everything. */
   readonly enforcesPermissions: boolean;
   /**
-   * Checks a request that any user may make or, with `isForAdmins`, any administrator. Returns the
-   * denial, or null if the request is allowed.
+   * Authorizes a request that is open to any user, or to any administrator if `isForAdmins` is set.
+   * Returns the denial, or null if the request is allowed.
    */
   refusalOf(caller: Caller | null, isForAdmins?: boolean): Failure | null;
   status(): CoordinatorStatus;
   position(): Position;
-  /** The number of keys in a range on this node, which indicates the cost of scanning it. */
+  /** Returns the number of keys in a range on this node, as an estimate of the cost of a scan. */
   keysIn(range: KeyRange): number;
-  /** For /metrics. */
+  /** Returns the lock metrics for /metrics. */
   lockMetrics(): readonly LockGroupMetrics[];
   queueMetrics(): readonly ResultOf<"queue.inspect">[];
   /**
-   * The number of findings of every kind in the last diagnosis, or an empty list before the first
-   * diagnosis. A call starts a new diagnosis unless the last is still fresh.
+   * Returns the number of findings of each kind in the last diagnosis, or an empty list before the
+   * first diagnosis. Also starts a new diagnosis if the last diagnosis is stale.
    */
   findings(): readonly FindingCount[];
   /**
-   * The copy contains every write that was acknowledged before the call. With `isLocal`, it is this
-   * node's own state instead, which needs no leader but may lack the newest writes.
+   * Copies the state, including every write that was acknowledged before the call. With `isLocal`,
+   * copies this node's current state instead. A local copy needs no leader but may lack the newest
+   * writes.
    */
   copyState(isLocal: boolean, done: (copy: StateCopy | Failure) => void): void;
   /**
@@ -295,6 +325,9 @@ export interface Coordinator {
    * revision. Fails with `HISTORY_GONE` or `REVISION_IN_FUTURE`.
    */
   copyKeyspace(revision: number | null, done: (copy: KeyspaceCopy | Failure) => void): void;
-  /** Calls `done(true)` once the leader has confirmed a read and this node has caught up to it. */
+  /**
+   * Calls `done(true)` once the leader has confirmed a read and this node has applied the log up to
+   * the read index.
+   */
   probe(done: (confirmed: boolean) => void): void;
 }

@@ -1,6 +1,6 @@
 /**
- * This node's diagnosis. It takes a survey on demand if the last survey is more than a second old,
- * and adds the members' reports. It costs nothing while nobody requests it.
+ * Produces this node's diagnosis on demand. It takes a new survey if the last survey is more than a
+ * second old, and adds the members' reports. No work is done unless a diagnosis is requested.
  */
 import type { NodeId } from "../../base/ids.js";
 import type { Bytes } from "../../base/ports.js";
@@ -23,11 +23,16 @@ import { MAX_WORKERS, NODE_REPORT, type NodeHealth, type NodeReport } from "./no
 import { type Survey, takeSurvey } from "./survey.js";
 
 const FRESH_MS = 1_000;
-/** The pause between surveys as a multiple of a survey's duration, which bounds the CPU share. */
+/**
+ * The pause between surveys, as a multiple of a survey's duration. The pause limits the share of
+ * CPU time that surveys use.
+ */
 const REST = 20;
 /** How long the other members have to respond. */
 const ANSWERS_WITHIN_MS = 300;
-/** The maximum number of survey steps, and their time budget, per event-loop iteration. */
+/**
+ * The maximum number of survey steps per event-loop iteration, and the time budget for the steps.
+ */
 const MAX_STEPS = 20;
 const SLICE_MS = 3;
 
@@ -73,7 +78,7 @@ export class Diagnosis {
   readonly #health: () => NodeHealth;
   readonly #members: MemberWatch;
   #last: Diagnosed | null = null;
-  /** How long the last survey counts as current, and the time spent on the next survey. */
+  /** How long the last survey stays fresh, and the time spent so far on the next survey. */
   #freshMs = FRESH_MS;
   #spentMs = 0;
   #waiting: Done[] = [];
@@ -88,8 +93,8 @@ export class Diagnosis {
   }
 
   /**
-   * Returns the last survey, however old, or null if there is none. Starts a new one if it is
-   * stale.
+   * Returns the last survey regardless of its age, or null if there is none. Also starts a new
+   * survey if the last survey is stale.
    */
   get last(): Diagnosed | null {
     this.latest(() => {});
@@ -146,7 +151,7 @@ export class Diagnosis {
     return clusterFindings(this.moment(), this.cluster()).sort(byUrgency);
   }
 
-  /** Returns how long this node has been without a leader, if it has none. */
+  /** If this node has no leader, returns how long it has been without a leader. */
   lastKnown(): { readonly lastKnown?: { readonly sinceMs: number } } {
     const sinceMs = this.#members.leaderlessMs(this.#core.time.nowMs());
     return sinceMs === 0 ? {} : { lastKnown: { sinceMs } };
@@ -207,7 +212,7 @@ export class Diagnosis {
     this.#continue(steps, answers, moment);
   }
 
-  /** Runs as a long read, so that all other work takes priority. */
+  /** Continues the survey as a long read, so that all other work takes priority. */
   #continue(steps: ReturnType<typeof takeSurvey>, answers: Answers, moment: Moment): void {
     const { reads, time } = this.#core;
     const run = (): void => {

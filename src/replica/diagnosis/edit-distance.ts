@@ -1,9 +1,9 @@
 /**
- * The Levenshtein distance: how many characters must be replaced, inserted or deleted. Returns
- * `bound + 1` for any greater distance, and stops as soon as that is certain.
+ * Computes the Levenshtein distance, which is the number of characters that must be replaced,
+ * inserted or deleted. If the distance exceeds `bound`, stops early and returns `bound + 1`.
  */
 export function editDistance(left: string, right: string, bound: number): number {
-  // Names often differ only in an id, so their common beginning and end are skipped.
+  // Names often differ only in an id, so skip their common prefix and suffix.
   let start = 0;
   let [rows, columns] = [left.length, right.length];
   while (start < rows && start < columns && left[start] === right[start]) start++;

@@ -57,7 +57,7 @@ export function explain(core: ExplainSources, question: Question): Explained {
       ? ""
       : `The cluster was restored from a backup and will not grant locks for another ${formatDuration(quietForMs)}.`,
     worst === undefined ? usesText(uses) : `${worst.cause} ${worst.advice}`,
-    // The last known state follows the problem with the cluster.
+    // After describing a problem with the cluster, also describe the last known state.
     lost === undefined ? "" : usesText(uses),
     chain?.cause ?? "",
     uses.length === 0 ? unusedText(moment, similar) : "",
@@ -91,7 +91,10 @@ function usesOf(
   return uses.filter(use => use !== null);
 }
 
-/** Detects a job whose claims all ended without an outcome. Only its locks are remembered. */
+/**
+ * Detects a job whose claims all ended without an outcome. The locks of its runs are the only trace
+ * of such a job.
+ */
 function returnedRun(machine: StateMachine, name: string): Use | null {
   let isJob = false;
   scanLocks(machine.state, `${name}/`, 1, facts => {
@@ -102,7 +105,10 @@ function returnedRun(machine: StateMachine, name: string): Use | null {
     : null;
 }
 
-/** Uses the current state, except for silent workers, which only the survey knows about. */
+/**
+ * Computes the findings from the current state. Findings about silent workers come from the survey
+ * instead, because only the survey has that information.
+ */
 function ownFindings(
   machine: StateMachine,
   moment: Moment,
@@ -125,7 +131,7 @@ function ownFindings(
   ];
 }
 
-/** The holder waits for another lock, so the cause is there. */
+/** Detects a holder that is itself waiting for another lock. The other lock is then the cause. */
 function waitsItself(
   machine: StateMachine,
   moment: Moment,

@@ -7,7 +7,7 @@ export type Finding = ResultOf<"diagnosis.list">["findings"][number];
 export type FindingCode = Finding["code"];
 export type Severity = Finding["severity"];
 
-/** All codes. Each code has a metric, even while there are no findings. */
+/** All finding codes. Each code has a metric, even while there are no findings with that code. */
 export const FINDING_CODES: readonly FindingCode[] = [
   "no-majority",
   "disk-full",
@@ -33,7 +33,10 @@ export interface Moment {
   /** The current cluster time. */
   readonly nowMs: number;
   readonly wallMs: number;
-  /** Nothing is granted yet after a restore, which already explains why no work starts. */
+  /**
+   * True during the quiet period after a restore. Nothing is granted in that period, which already
+   * explains why no work starts.
+   */
   readonly isQuiet: boolean;
 }
 

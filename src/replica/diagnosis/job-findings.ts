@@ -1,6 +1,6 @@
 /**
- * Findings about scheduled runs. The cluster does not know a job's schedule, and infers it from the
- * intervals between recent runs.
+ * Findings about scheduled runs. The cluster is not given a job's schedule, so it infers the
+ * schedule from the intervals between recent runs.
  */
 import { formatDuration } from "holdfast-protocol";
 import type { SlotRun } from "../../state/index.js";
@@ -12,7 +12,10 @@ import { plural, shownText } from "./words.js";
 const FEWEST_RUNS = 4;
 /** The number of recent runs that are examined. */
 export const RUNS_LOOKED_AT = 9;
-/** A run may start late by this fraction of the usual interval, and by at least `MIN_LATE_MS`. */
+/**
+ * A run may start late by this fraction of the usual interval or by `MIN_LATE_MS`, whichever is
+ * greater.
+ */
 const LATE_PART = 0.25;
 const MIN_LATE_MS = 60_000;
 /** After this many missed runs, the job has probably been retired. */
@@ -47,7 +50,10 @@ function failedRun(moment: Moment, name: string, [last]: readonly SlotRun[]): Fi
   };
 }
 
-/** Uses the longest interval between recent runs, so that weekends do not count as missed runs. */
+/**
+ * Returns the longest interval between recent runs. Using the longest interval keeps weekends from
+ * counting as missed runs.
+ */
 export function usualGapMs(runs: readonly SlotRun[]): number | null {
   if (runs.length < FEWEST_RUNS || !runs.every(({ slot }) => isTime(slot))) return null;
   const gaps = runs.slice(1).map((run, at) => (runs[at]?.slot ?? 0) - run.slot);

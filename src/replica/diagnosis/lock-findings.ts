@@ -6,19 +6,21 @@ import { command, type Finding, type Moment } from "./finding.js";
 import { ownerText, shownText, waitersText } from "./words.js";
 
 const MINUTE = 60_000;
-/** A shorter wait is never reported, regardless of the lock's history. */
+/** A wait shorter than this is never reported, regardless of the lock's history. */
 const SHORTEST_LONG_WAIT_MS = MINUTE;
 /** A wait is unusual if it exceeds the longest recent grant by this factor. */
 const USUAL_FACTOR = 3;
-/** How long progress may stay unchanged, with and without waiting requests. */
+/** How long a holder's progress may stay unchanged, with and without waiting requests. */
 const STUCK_MS = 10 * MINUTE;
 const STUCK_ALONE_MS = 60 * MINUTE;
 
-/** A candidate publishes a value; a lock request has none. */
+/**
+ * Elections differ from locks in that a candidate publishes a value and a lock request does not.
+ */
 export const isElection = ({ holder, waiter }: Pick<LockFacts, "holder" | "waiter">): boolean =>
   ((holder ?? waiter)?.value ?? "") !== "";
 
-/** Each run of a job has its own lock, but users know the job's name, so report that. */
+/** Each run of a job has its own lock, but users know the job by name, so report the job's name. */
 function named(facts: LockFacts) {
   const claim = facts.holder?.request?.extra.claim ?? null;
   if (claim !== null) return { kind: "job", name: claim.job } as const;
@@ -44,7 +46,10 @@ function subject({ bytes, nowMs }: Moment, facts: Held) {
   } as const;
 }
 
-/** Identifies the grant, so that another holder is not broken. Readers may share a token. */
+/**
+ * Identifies the grant, so that the suggested command cannot break another holder's grant. The
+ * token is not always enough, because readers may share a token.
+ */
 const grantOf = ({ holder }: Held): readonly [option: string, value: string] =>
   holder.request?.mode === "shared"
     ? ["--key", holder.key]
@@ -98,7 +103,7 @@ export function stuckProgress(moment: Moment, facts: LockFacts): Finding | null 
 /** `usualMs` is the duration of the longest recent grant, or null if it is unknown. */
 export function longWait(moment: Moment, facts: LockFacts, usualMs: number | null): Finding | null {
   const waitedMs = waitOf(moment, facts);
-  // Candidates of an election wait as long as its leader lives.
+  // In an election, it is normal for candidates to wait as long as the elected leader is alive.
   if (facts.holder === undefined || usualMs === null || isElection(facts)) return null;
   if (waitedMs < Math.max(SHORTEST_LONG_WAIT_MS, USUAL_FACTOR * usualMs)) return null;
   const { waits, who, ...about } = subject(moment, facts as Held);

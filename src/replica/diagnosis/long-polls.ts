@@ -10,7 +10,10 @@ const MAX_LONG_POLLS = 2_000;
 /** The interval grows with the number of polls, so that their total cost stays constant. */
 const FASTEST_MS = 300;
 const PER_POLL_MS = 10;
-/** A poll always responds after this time, because a client abandons a silent node after 4 s. */
+/**
+ * A poll responds after this time at the latest, because a client abandons a node that is silent
+ * for 4 s.
+ */
 const REFRESH_MS = 2_500;
 
 export class LongPolls {

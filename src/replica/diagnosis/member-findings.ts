@@ -8,9 +8,12 @@ import { plural, shownText } from "./words.js";
 
 const DAY = 86_400_000;
 const GIB = 1024 ** 3;
-/** A shorter absence is a restart or a brief interruption. */
+/**
+ * A member that is unreachable for less than this is assumed to be restarting or briefly
+ * disconnected.
+ */
 const AWAY_MS = 5_000;
-/** A longer lag cannot be explained by a brief load spike. */
+/** A member that lags for longer than this is not just experiencing a brief load spike. */
 const BEHIND_MS = 5_000;
 const CERTIFICATE_SOON_MS = 14 * DAY;
 const CERTIFICATE_NOW_MS = 2 * DAY;
@@ -23,7 +26,7 @@ export interface MemberView extends LogMember {
   readonly isSelf: boolean;
   /** How long the member has been disconnected, or 0 if it is connected. */
   readonly awayMs: number;
-  /** How long the member has lacked an entry that this node has applied. */
+  /** How long the member has been missing an entry that this node has applied. */
   readonly behindMs: number;
   /** Null if the member has not responded. */
   readonly report: NodeReport | null;
@@ -34,7 +37,7 @@ export interface ClusterView {
   readonly self: NodeId;
   readonly members: readonly MemberView[];
   readonly leader: NodeId | null;
-  /** How long no leader has been known, or 0 if there is a leader. */
+  /** How long this node has been without a known leader, or 0 if there is a leader. */
   readonly leaderlessMs: number;
   /** What this node is waiting for before it may vote, or "" if it is not waiting. */
   readonly waitingFor: string;
@@ -105,7 +108,7 @@ function withoutMajority(moment: Moment, cluster: ClusterView): Finding | null {
   };
 }
 
-/** The fields of a finding about a member. */
+/** Returns the fields that all findings about a member share. */
 const about = (moment: Moment, member: MemberView, code: FindingCode, severity: Severity) =>
   ({
     code,

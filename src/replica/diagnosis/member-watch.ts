@@ -12,7 +12,7 @@ const SAMPLE_EVERY_MS = 1_000;
 /** The number of samples kept, which caps the lag that can be reported. */
 const MAX_SAMPLES = 300;
 
-/** How much of the log this node had applied at a time. */
+/** This node's applied index at a point in time. */
 interface Sample {
   readonly atMs: number;
   readonly appliedIndex: number;
@@ -20,9 +20,12 @@ interface Sample {
 
 export class MemberWatch {
   readonly #log: Pick<ReplicatedLog, "status" | "members">;
-  /** When each member was last connected or, if it never was, first found missing. */
+  /**
+   * When each member was last connected. For a member that has never connected, the time at which
+   * it was first found to be missing.
+   */
   readonly #lastSeenMs = new Map<NodeId, number>();
-  /** One sample for each change, oldest first. */
+  /** One sample for each change of the applied index, oldest first. */
   #samples: Sample[] = [];
   #leaderSeenMs = 0;
   #nextLookMs = 0;
@@ -50,7 +53,10 @@ export class MemberWatch {
     if (this.#samples.length > 2 * MAX_SAMPLES) this.#samples = this.#samples.slice(-MAX_SAMPLES);
   }
 
-  /** How long a member has lacked an entry that this node has applied, or 0 if it is up to date. */
+  /**
+   * Returns how long a member has been missing an entry that this node has applied, or 0 if the
+   * member is up to date.
+   */
   #behindMs(nowMs: number, report: NodeReport | null): number {
     if (report === null) return 0;
     const first = this.#samples.find(({ appliedIndex }) => appliedIndex > report.appliedIndex);
@@ -62,7 +68,7 @@ export class MemberWatch {
       if (!members.includes(id)) this.#lastSeenMs.delete(id);
   }
 
-  /** How long no leader has been known, or 0 if there is a leader. */
+  /** Returns how long this node has been without a known leader, or 0 if there is a leader. */
   leaderlessMs(nowMs: number): number {
     return this.#log.status().leader === null ? Math.max(1, nowMs - this.#leaderSeenMs) : 0;
   }

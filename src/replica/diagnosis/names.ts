@@ -7,7 +7,7 @@ import type { Survey } from "./survey.js";
 type Match = ResultOf<"diagnosis.find">["matches"][number];
 type Sees = (subject: Match) => boolean;
 
-/** The maximum number of names whose edit distance to an unknown name is computed. */
+/** The maximum number of names that are compared with an unknown name by edit distance. */
 const MAX_COMPARED = 2_000;
 const LONGEST_COMPARED = 64;
 const MAX_SIMILAR = 5;
@@ -19,7 +19,7 @@ function* names({ others, locks, free }: Survey): Generator<Match> {
   for (const name of free) if (runOfLock(name) === null) yield { kind: "lock", name };
 }
 
-/** Names that begin with the text come first. */
+/** Returns the names that match `text`. Names that begin with `text` come first. */
 export function findNames(survey: Survey, text: string, limit: number, sees: Sees): Match[] {
   const wanted = text.toLowerCase();
   const first: Match[] = [];
@@ -33,7 +33,7 @@ export function findNames(survey: Survey, text: string, limit: number, sees: See
   return [...first, ...later].slice(0, limit);
 }
 
-/** Suggestions for a name that nobody uses, closest first. */
+/** Suggests existing names that are similar to an unknown name, closest first. */
 export function similarNames(survey: Survey, wrong: string, sees: Sees): Match[] {
   const wanted = wrong.toLowerCase().slice(0, LONGEST_COMPARED);
   const best: { readonly match: Match; readonly far: number }[] = [];
@@ -43,7 +43,8 @@ export function similarNames(survey: Survey, wrong: string, sees: Sees): Match[]
     const name = match.name.slice(0, LONGEST_COMPARED).toLowerCase();
     const isPart = wanted.length > 2 && (name.includes(wanted) || wanted.includes(name));
     const isAlike = compared < MAX_COMPARED && Math.abs(name.length - wanted.length) <= bound;
-    // Hidden names must not use up the comparisons: the result would depend on them.
+    // Hidden names must not count towards the limit on comparisons, or the result would depend on
+    // names that the caller may not see.
     if (!(isPart || isAlike) || !sees(match)) continue;
     if (!isPart) compared++;
     const far = isPart ? 0 : editDistance(wanted, name, bound);

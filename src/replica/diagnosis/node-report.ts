@@ -1,6 +1,7 @@
 /**
- * What a node reports to the other members for the diagnosis: its progress in the log, resources
- * that are about to run out, and the workers that are waiting on it for items.
+ * The report that a node sends to the other members for the diagnosis. It contains the node's
+ * progress in the log, resources that are about to run out, and the workers that are waiting for
+ * items on that node.
  */
 import type { Reader, Writer } from "../../base/codec.js";
 import type { Method } from "../rpc/method.js";
@@ -10,7 +11,7 @@ import { RPC } from "../rpc/wire.js";
 export interface NodeHealth {
   /** The free space on the disk that holds the data directory. */
   readonly freeDiskBytes?: number;
-  /** Expiry times in milliseconds since the Unix epoch, keyed by `client` or `peer`. */
+  /** Certificate expiry times in milliseconds since the Unix epoch, keyed by `client` or `peer`. */
   readonly certificateEnds?: Readonly<Record<string, number>>;
   readonly heapUsedBytes?: number;
   readonly heapLimitBytes?: number;
@@ -27,7 +28,10 @@ export interface WaitingWorker {
 export interface NodeReport extends NodeHealth {
   /** The index of the last entry that the node has applied. */
   readonly appliedIndex: number;
-  /** For how long the leader has not accepted its commands; 0 if it does, or if that is unknown. */
+  /**
+   * How long the leader has not been accepting the node's commands. It is 0 if the leader accepts
+   * them or if the duration is unknown.
+   */
   readonly blockedMs: number;
   /** The first `MAX_WORKERS` waiting workers. */
   readonly workers: readonly WaitingWorker[];
@@ -74,7 +78,7 @@ function readReport(from: Reader): NodeReport {
       lease: from.string("lease", TEXT),
       owner: from.string("owner", TEXT),
     });
-  // The report of a 0.3.0 member ends here.
+  // A report from a member that runs 0.3.0 has no further fields.
   const blockedMs = from.remaining > 0 ? from.count("blockedMs") : 0;
   return { appliedIndex, blockedMs, ...health, certificateEnds, workers };
 }

@@ -1,9 +1,9 @@
 /**
- * Determines whether a result has changed in a way that matters to a viewer. Durations grow and
- * leases are renewed all the time, and neither counts as a change.
+ * Determines whether a result has changed in a way that matters to a viewer. Growing durations and
+ * lease renewals happen all the time, so they do not count as changes.
  */
 
-/** Durations that are measured from an event, so that their values change constantly. */
+/** Fields that hold a duration relative to an event. Their values change constantly. */
 const PASSING = new Set([
   "sinceMs",
   "waitingMs",
@@ -25,7 +25,7 @@ const PASSING = new Set([
   "commitIndex",
   "appliedIndex",
 ]);
-/** Sentences of the diagnosis contain durations. */
+/** Fields that hold sentences from the diagnosis. The sentences contain durations. */
 const SENTENCES = new Set(["cause", "state", "answer"]);
 const DURATION = /\d+ (?:ms|s|min|h|d)\b/g;
 

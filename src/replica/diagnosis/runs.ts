@@ -2,7 +2,7 @@
 
 const RUN = /^(.+)\/\d{20}$/s;
 const DAY_MS = 86_400_000;
-/** The year 2000: smaller numbers are some other kind of slot. */
+/** The start of the year 2000. A slot with a smaller number is not treated as a timestamp. */
 const EARLIEST_MS = 10_957 * DAY_MS;
 /** The end of the year 9999. */
 const LATEST_MS = 2_932_896 * DAY_MS;
@@ -15,7 +15,7 @@ export const isTime = (slot: number): boolean => slot >= EARLIEST_MS && slot <= 
 
 const two = (number: number): string => String(number).padStart(2, "0");
 
-/** `2026-03-01T12:05:00Z` */
+/** Formats a time like `2026-03-01T12:05:00Z`. */
 export function timeText(ms: number): string {
   const seconds = Math.floor((ms % DAY_MS) / 1_000);
   const time = [Math.floor(seconds / 3_600), Math.floor(seconds / 60) % 60, seconds % 60];
@@ -28,8 +28,8 @@ export function timeText(ms: number): string {
  * 153 days.
  */
 function dateText(days: number): string {
-  const shifted = days + 719_468; // from the 1st of March of the year 0
-  const era = Math.floor(shifted / 146_097); // 400 years
+  const shifted = days + 719_468; // days since 1 March of the year 0
+  const era = Math.floor(shifted / 146_097); // an era is 400 years
   const day = shifted % 146_097;
   const year = Math.floor(
     (day - Math.floor(day / 1_460) + Math.floor(day / 36_524) - Math.floor(day / 146_096)) / 365,

@@ -1,7 +1,7 @@
 /**
- * Examines all locks, work queues and jobs in small steps. 10,000 locks take a few milliseconds,
- * spread over many event-loop iterations. Lists, findings and searches use the result, and all
- * requests within a second share it.
+ * Examines all locks, work queues and jobs in small steps. Examining 10,000 locks takes a few
+ * milliseconds, spread over many event-loop iterations. Lists, findings and searches use the
+ * resulting survey, and all requests within one second share the same survey.
  */
 import {
   holdingsOf,
@@ -24,16 +24,16 @@ import type { WaitingWorker } from "./node-report.js";
 import { queueFindings } from "./queue-findings.js";
 import { silentWorker } from "./silent-worker.js";
 
-/** How much one step examines. */
+/** Limits on how much is examined in one step. */
 const LOCKS_A_STEP = 100;
 const OTHERS_A_STEP = 20;
-/** How much a whole survey examines at most. */
+/** Limits on how much is examined in a whole survey. */
 const MAX_LOCKS = 100_000;
 const MAX_OTHERS = 20_000;
 const MAX_FINDINGS = 5_000;
-/** The maximum number of locks without waiters in the list. */
+/** The maximum number of locks without waiters that the survey lists. */
 const MAX_IDLE = 20_000;
-/** The maximum number of recently released locks, which only searches return. */
+/** The maximum number of recently released locks. These locks appear only in search results. */
 const MAX_FREE = 20_000;
 const MAX_DEAD = 100;
 const MAX_HELD = 100;
@@ -60,7 +60,7 @@ export interface Survey {
   readonly findings: readonly Finding[];
   /** Locks with the longest wait come first, followed by held locks, oldest grant first. */
   readonly locks: readonly LockRow[];
-  /** The names of free locks that were held not long ago. */
+  /** The names of locks that were held recently and are now free. */
   readonly free: readonly string[];
   readonly others: readonly NamedRow[];
   readonly workers: ReadonlyMap<string, Workers>;
@@ -69,7 +69,7 @@ export interface Survey {
 }
 
 export interface SurveyInput {
-  /** A function, because a snapshot may replace the machine during the survey. */
+  /** A getter, because a snapshot may replace the state machine during the survey. */
   readonly machine: () => StateMachine;
   readonly moment: Moment;
   readonly silent: readonly SilentLease[];
@@ -100,7 +100,7 @@ class Collected {
   }
 }
 
-/** Each `next` is one step. */
+/** Each call of the generator's `next` performs one step of the survey. */
 export function* takeSurvey(input: SurveyInput): Generator<void, Survey, undefined> {
   const all = new Collected();
   yield* silentLeases(input, all);

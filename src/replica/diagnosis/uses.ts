@@ -45,7 +45,10 @@ export function lockUse(
   return { kind, state: `It is free${before}.${waits}` };
 }
 
-/** Returns a clause about the holder's last keep-alive and its lease, or "" if unknown. */
+/**
+ * Returns a phrase that describes the holder's last keep-alive and lease, or "" if the last
+ * keep-alive is unknown.
+ */
 function keepAliveText(lastKeepAlive: LastKeepAlive | undefined): string {
   if (lastKeepAlive === undefined) return "";
   const ends = `the lease has ${formatDuration(lastKeepAlive.remainingMs)} left`;

@@ -34,7 +34,7 @@ const PLAIN_WORD = /^[A-Za-z0-9_./:@%+=,][A-Za-z0-9_./:@%+=,-]*$/;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
 const CONTROL = /[\u0000-\u001f\u007f]/;
 
-/** Returns a shell command line, or null if one of the words cannot be typed. */
+/** Returns a shell command line, or null if one of the arguments cannot be typed in a shell. */
 export function commandText(bytes: Bytes, words: readonly string[]): string | null {
   if (words.some(word => CONTROL.test(word) || bytes.utf8Decode(word) === null)) return null;
   const quoted = words.map(word =>

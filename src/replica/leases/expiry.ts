@@ -1,4 +1,7 @@
-/** The expiry of leases as a command. Valid only in the term of the leader whose timers ran out. */
+/**
+ * Proposes the command that expires leases. The command is valid only in the term of the leader
+ * whose timers fired.
+ */
 
 import { OF_CLUSTER } from "../access/caller.js";
 import type { Failure } from "../coordinator/index.js";
@@ -23,7 +26,7 @@ class Expiry implements Proposer {
   }
 }
 
-/** `core` is evaluated only when a lease is due. */
+/** `core` is called only when a lease is due to expire. */
 export const proposeExpiry =
   (core: () => ReplicaCore): ProposeExpiry =>
   (leases, term, done) => {

@@ -1,12 +1,13 @@
 /**
- * The leader's side of keep-alives. All that arrive in one event-loop iteration, at this node or
- * forwarded by others, wait for one heartbeat round that begins afterwards. Only if that confirms
- * the leadership in the current term are the leases extended and the keep-alives answered. A round
- * that the log never answers delays no expiry for long.
+ * The leader's side of keep-alives. All keep-alives that arrive in one event-loop iteration,
+ * whether local or forwarded, wait for one heartbeat round that begins after their arrival. The
+ * leases are extended and the keep-alives are answered only if that round confirms the leadership
+ * in the current term. If the log never completes a round, expiries are delayed only briefly.
  *
- * A lease whose expiry is proposed is never extended. It is reported as expired at once, so that
- * the other leases of the request do not wait for the log. That reply is provisional: the node that
- * asked verifies every end against its own state (lease-rpc.ts), as nodes of 0.3.0 do too.
+ * A lease is never extended once its expiry has been proposed. The lease is reported as expired
+ * immediately, so that the other leases in the request do not wait for the log. That reply is
+ * provisional, because the requesting node verifies every reported lease end against its own state
+ * (lease-rpc.ts). Nodes that run 0.3.0 perform the same check.
  */
 import type { ReplicatedLog } from "../../log/port/index.js";
 import type { EndReason } from "../../state/index.js";
@@ -26,7 +27,7 @@ interface Round {
 /** One request to the log to confirm leadership, with the keep-alives that are waiting for it. */
 interface Confirmation {
   readonly rounds: readonly Round[];
-  /** In the lease clock's time, which hardly advances while this node is paused. */
+  /** Measured on the lease clock, which hardly advances while this node is paused. */
   readonly deadlineMs: number;
 }
 
@@ -38,7 +39,9 @@ export class KeepAliveService {
   readonly #endOf: (lease: string) => EndReason;
   /** The keep-alives that arrived in this event-loop iteration. */
   #arrived: Round[] = [];
-  /** The confirmations requested from the log, in order. All others have finished. */
+  /**
+   * The confirmations that are still pending in the log, in the order in which they were requested.
+   */
   readonly #underWay = new Set<Confirmation>();
   confirmations = 0;
   extended = 0;
@@ -74,7 +77,10 @@ export class KeepAliveService {
     done(leases.map(lease => this.#clock.remainingMs(lease) ?? this.#endOf(lease)));
   }
 
-  /** Requests one confirmation for all keep-alives of this event-loop iteration, at its end. */
+  /**
+   * Runs at the end of an event-loop iteration. Requests one leadership confirmation for all
+   * keep-alives of that iteration.
+   */
   flush(): void {
     if (this.#arrived.length === 0) return;
     const rounds = this.#arrived;
@@ -108,7 +114,7 @@ export class KeepAliveService {
     if (isConfirmed) for (const round of confirmation.rounds) this.#answer(round);
   }
 
-  /** Leadership is lost: this node cannot know what happens to the leases. */
+  /** Called when this node loses leadership and can no longer know what happens to the leases. */
   end(): void {
     const rounds = this.#arrived;
     this.#arrived = [];

@@ -1,7 +1,7 @@
 /**
  * Reports when each lease was last renewed. Only the leader has the timers, so other nodes ask the
- * leader. The result is for display only, so a request is not retried, and a late reply counts as
- * unknown.
+ * leader. The result is for display only. Requests are therefore not retried, and the time is
+ * reported as unknown if the reply is late.
  */
 import type { Reader, Writer } from "../../base/codec.js";
 import type { Clock } from "../../base/ports.js";
@@ -14,7 +14,7 @@ import type { LastKeepAlive, LeaseClock } from "./lease-clock.js";
 
 /** The maximum number of leases in one request. */
 const MAX_LEASES = 1_000;
-/** This many leases are visited in one event-loop iteration. */
+/** The number of leases that are visited in one event-loop iteration. */
 const SLICE = 20_000;
 const LEASE_BYTES = 16;
 
@@ -104,11 +104,13 @@ export interface LastKeepAlivesParts {
   readonly log: Pick<ReplicatedLog, "leadership">;
   readonly clock: Clock;
   readonly leases: LeaseClock;
-  /** Evaluated only once the replica is complete. */
+  /** Returns the core. Called only after the replica has been fully constructed. */
   readonly core: () => { readonly machine: Pick<StateMachine, "entryFormat"> };
 }
 
-/** From this entry format on, all members support these requests. Older members never reply. */
+/**
+ * The first entry format in which all members support these requests. Older members never reply.
+ */
 export const ASKS_SINCE_FORMAT = 4;
 
 export class LastKeepAlives {
@@ -134,7 +136,10 @@ export class LastKeepAlives {
     return this.#parts.core().machine.entryFormat >= ASKS_SINCE_FORMAT;
   }
 
-  /** Calls `done` once, possibly synchronously, with the known last keep-alives by lease. */
+  /**
+   * Passes the known last keep-alive of each lease to `done`. Calls `done` once, possibly
+   * synchronously.
+   */
   of(
     leases: readonly string[],
     done: (lastKeepAlives: ReadonlyMap<string, LastKeepAlive>) => void,

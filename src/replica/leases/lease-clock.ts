@@ -1,7 +1,7 @@
 /**
- * The timers of all leases. Only the serving leader has them, in memory. They use clocks of their
- * own (paces.ts), so that a leader that was paused does not expire all leases when it resumes.
- * Proposes expiries; the log decides them.
+ * The timers of all leases. The timers exist only in the memory of the serving leader. They use
+ * special clocks (paces.ts), so that a leader that was paused does not expire all leases when it
+ * resumes. This file only proposes expiries. An expiry takes effect through the log.
  */
 import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
@@ -12,8 +12,8 @@ import type { NodeTime } from "../time.js";
 import { FASTEST, type Pace, PacedClocks, paceOf } from "./paces.js";
 
 /**
- * How many lease timers a new leader creates in one tick; it takes some milliseconds. Creating half
- * a million at once would take longer than an election timeout.
+ * The number of lease timers that a new leader creates per tick, which takes a few milliseconds.
+ * Creating half a million timers at once would take longer than an election timeout.
  */
 const BEGUN_PER_TICK = 4_000;
 /** How often a postponed expiry is checked again. */
@@ -24,14 +24,17 @@ class LeaseTimer implements Heard {
   readonly pace: Pace;
   /** Measured on the lease's own clock (`paces.ts`). */
   deadlineMs: number;
-  /** Its expiry was proposed in this term, and the outcome is not known yet. */
+  /** True if the lease's expiry was proposed in this term and the outcome is not known yet. */
   expiring = false;
-  /** Keep-alives that arrived in time and wait for the confirmation of the leadership. */
+  /**
+   * The number of keep-alives that arrived in time and are waiting for leadership to be confirmed.
+   */
   heard = 0;
   /** When the lease was last granted or renewed, on the fastest clock. */
   aliveAtMs: number;
   /**
-   * False until this leader hears from the client. `aliveAtMs` is then the start of its service.
+   * False until this leader hears from the client. While it is false, `aliveAtMs` is the time at
+   * which this leader began to serve.
    */
   isAliveKnown: boolean;
 
@@ -44,26 +47,27 @@ class LeaseTimer implements Heard {
   }
 }
 
-/** What the leader knows of a lease's client. */
+/** What the leader knows about the last keep-alive of a lease. */
 export interface LastKeepAlive {
   readonly ttlMs: number;
   readonly remainingMs: number;
-  /** How long the client has been silent. It is a lower bound if `isKnown` is false. */
+  /** How long the client has been silent. The value is a lower bound if `isKnown` is false. */
   readonly silentMs: number;
   /** False if the leader is new and the client has not renewed the lease since the election. */
   readonly isKnown: boolean;
 }
 
 /**
- * Identifies one lifetime of a lease for which keep-alives have arrived. If the same id is granted
- * again, the new lease has its own counter.
+ * Counts the pending keep-alives of one lease. If the lease ends and the same id is granted again,
+ * the new lease gets a separate counter.
  */
 export interface Heard {
   heard: number;
 }
 
 /**
- * Proposes the expiry of these leases, in that term only; `done` is called once with the outcome.
+ * Proposes the expiry of these leases, valid only in the given term. Calls `done` once with the
+ * outcome.
  */
 export type ProposeExpiry = (
   leases: readonly string[],
@@ -80,11 +84,11 @@ export class LeaseClock {
   readonly #isPostponed: (lease: string) => boolean;
   readonly #timers = new Map<string, LeaseTimer>();
   /**
-   * Ordered by the fastest clock, so a lease never comes up after its deadline. A lease that has a
-   * slower clock, or was extended in the meantime, is reinserted when it comes up.
+   * Ordered by the fastest clock, so a lease is never checked later than its deadline. A lease can
+   * be checked too early if it uses a slower clock or has been extended, and is then reinserted.
    */
   readonly #heap = new DeadlineHeap<string>();
-  /** Not null while this node serves. */
+  /** The term in which this node is the serving leader, or null if it is not serving. */
   #term: Term | null = null;
   /** Leases from this id on may not have a timer yet. Null once all leases have a timer. */
   #unbegun: { readonly leases: Leases; from: string } | null = null;
@@ -95,7 +99,7 @@ export class LeaseClock {
   #hasGivenWay = false;
   expiriesProposed = 0;
 
-  /** `isPostponed` reports whether a lease must not expire yet. */
+  /** `isPostponed` returns true for a lease that must not expire yet. */
   constructor(
     time: NodeTime,
     limits: ReplicaLimits,
@@ -108,7 +112,10 @@ export class LeaseClock {
     this.#isPostponed = isPostponed;
   }
 
-  /** The time at the last tick. A pause of this node advances it by little more than a second. */
+  /**
+   * The lease clock's time at the last tick. Even a long pause of this node advances the time by
+   * little more than a second.
+   */
   get nowMs(): number {
     return this.#clocks.nowMs(FASTEST);
   }
@@ -117,7 +124,7 @@ export class LeaseClock {
     return this.#timers.size;
   }
 
-  /** This node serves from now on: every lease gets its full TTL. */
+  /** Called when this node begins to serve as leader. Every lease restarts with its full TTL. */
   begin(term: Term, leases: Leases): void {
     this.end();
     this.#term = term;
@@ -143,7 +150,10 @@ export class LeaseClock {
     });
   }
 
-  /** Creates the timer if the initial pass over the leases has not reached it yet. */
+  /**
+   * Returns the lease's timer, and creates the timer if the initial pass over the leases has not
+   * reached this lease yet.
+   */
   #timerOf(id: string): LeaseTimer | undefined {
     const timer = this.#timers.get(id);
     if (timer !== undefined || this.#unbegun === null) return timer;
@@ -166,7 +176,10 @@ export class LeaseClock {
     this.#begin(lease, this.nowMs, true);
   }
 
-  /** Restarts the TTL after a waiting request was granted. This does not count as a keep-alive. */
+  /**
+   * Restarts the TTL after a waiting request was granted. The restart does not count as a
+   * keep-alive.
+   */
   restarted(lease: LeaseView): void {
     if (this.#term === null) return;
     this.#look();
@@ -185,7 +198,8 @@ export class LeaseClock {
   }
 
   /**
-   * Renews the lease. Returns its TTL, or undefined if it does not exist or its expiry is proposed.
+   * Renews the lease and returns its TTL. Returns undefined if the lease does not exist or its
+   * expiry has been proposed.
    */
   extend(id: string): number | undefined {
     const timer = this.#timerOf(id);
@@ -201,7 +215,7 @@ export class LeaseClock {
     return this.#timers.get(id)?.expiring === true;
   }
 
-  /** The remaining time; undefined if there is no such lease. */
+  /** Returns the remaining time of the lease, or undefined if there is no such lease. */
   remainingMs(id: string): number | undefined {
     const timer = this.#timerOf(id);
     if (timer === undefined) return undefined;
@@ -218,8 +232,8 @@ export class LeaseClock {
   }
 
   /**
-   * Visits all leases that have a timer. They may change meanwhile, so the walk can be done in
-   * several steps.
+   * Visits all leases that have a timer. Leases may change during the iteration, so the caller can
+   * spread it over several steps.
    */
   *lastKeepAlives(): Generator<readonly [id: string, sign: LastKeepAlive], void, undefined> {
     for (const [id, timer] of this.#timers) yield [id, this.#lastKeepAliveOf(timer)];
@@ -234,14 +248,14 @@ export class LeaseClock {
     };
   }
 
-  /** As of the last tick. */
+  /** Returns the remaining time of the lease as of the last tick. */
   #leftMs(timer: LeaseTimer): number {
     return timer.deadlineMs - this.#clocks.nowMs(timer.pace);
   }
 
   /**
-   * Keep-alives have arrived: these leases do not expire until `releaseExpiry` is called with the
-   * result.
+   * Called when keep-alives arrive. Prevents these leases from expiring until the return value is
+   * passed to `releaseExpiry`.
    */
   holdExpiry(ids: readonly string[]): readonly Heard[] {
     const heard: Heard[] = [];
@@ -258,7 +272,10 @@ export class LeaseClock {
     for (const one of heard) one.heard--;
   }
 
-  /** Advances the time. True if a lease may be due: then call `expireDue` after handling input. */
+  /**
+   * Advances the time. Returns true if a lease may be due, in which case the caller must handle
+   * pending input and then call `expireDue`.
+   */
   tick(): boolean {
     if (this.#term === null) return false;
     this.#look();
@@ -267,9 +284,9 @@ export class LeaseClock {
   }
 
   /**
-   * Proposes the expiry of all due leases, many in one command. After a late tick it returns false
-   * and does nothing: call it again in the next event-loop iteration, which first reads the
-   * keep-alives that are waiting in the sockets.
+   * Proposes the expiry of all due leases, with many leases per command. After a late tick, does
+   * nothing and returns false. The caller must then call again in the next event-loop iteration,
+   * after the keep-alives that are waiting in the sockets have been read.
    */
   expireDue(): boolean {
     if (this.#term === null) return true;
@@ -312,10 +329,11 @@ export class LeaseClock {
   }
 
   /**
-   * A lease that expired has already been removed. If the lease still exists, for example because
-   * the command had no room for it, the expiry is retried. The exception is an expiry that may
-   * still be in the log, which takes effect while this term lasts. A lease whose TTL was restarted
-   * in the meantime has a new deadline in the heap.
+   * Handles the outcome of a proposed expiry. If the lease expired, its timer has already been
+   * removed. If the lease still exists, for example because it did not fit in the command, the
+   * expiry is retried. There are two exceptions. An expiry that may still be in the log is not
+   * retried, because it will take effect if this term continues. A lease whose TTL has restarted
+   * already has a new deadline in the heap.
    */
   #decided(id: string, fate: "applied" | "not-applied" | "unknown"): void {
     const timer = this.#timers.get(id);

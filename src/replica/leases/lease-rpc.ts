@@ -1,8 +1,8 @@
 /**
  * Sends the lease requests that only the leader can serve: renewals and queries for the remaining
- * time. All requests of one event-loop iteration are sent in one call. They are idempotent, so a
- * request without a reply is retried. A request fails at its time limit, even if the leader or the
- * log may still answer.
+ * time. All requests of one event-loop iteration are sent in one call. The requests are idempotent,
+ * so a request that gets no reply is retried. A request fails at its time limit, even if the leader
+ * or the log may still answer.
  */
 import { Deadlines, type Timed } from "../deadlines.js";
 import type { FlushScheduler } from "../flush-scheduler.js";
@@ -30,8 +30,9 @@ export interface LeaseRpcOptions {
 
 /**
  * One reply for each lease, in order, or null if no leader answered in time. A reply is undefined
- * if the lease was not renewed and its expiry is undecided. That happens only if another lease in
- * the request was renewed. Otherwise the request waits for the outcome.
+ * if the lease was not renewed and its expiry is still undecided. Undefined replies occur only if
+ * another lease in the request was renewed. If no lease was renewed, the request waits until the
+ * expiry is decided.
  */
 export type LeaseOutcomes = readonly (LeaseReply | undefined)[] | null;
 
@@ -40,7 +41,7 @@ export interface LeaseWaiter {
   replied(replies: LeaseOutcomes): void;
 }
 
-/** A reply that reports the end of a lease, until it is verified. */
+/** A reply that reports the end of a lease and has not been verified yet. */
 interface Unconfirmed {
   readonly group: Group;
   readonly replies: readonly LeaseReply[];
@@ -53,7 +54,7 @@ class Group implements Timed {
   readonly deadlineMs: number;
   /** Null once the group has been answered. */
   waiter: LeaseWaiter | null;
-  /** The group is not retried before this time. Other groups do not wait for it. */
+  /** The earliest time at which this group is retried. The delay does not affect other groups. */
   retryAtMs = 0;
 
   constructor(leases: readonly string[], waiter: LeaseWaiter, deadlineMs: number) {
@@ -89,7 +90,7 @@ export class LeaseRpc {
     this.#local = options.local;
   }
 
-  /** Returns false and does nothing if too many requests are open already. */
+  /** Returns false and does nothing if too many requests are already pending. */
   request(leases: readonly string[], waiter: LeaseWaiter): boolean {
     if (this.#leases + leases.length > this.#limits.maxPendingKeepAlives) return false;
     if (this.#stopped) {
@@ -126,7 +127,7 @@ export class LeaseRpc {
     if (this.#waiting.length > 0) this.#scheduler.schedule();
   }
 
-  /** Fails all open and later requests. */
+  /** Fails all pending and future requests. */
   stop(): void {
     this.#stopped = true;
     this.#waiting = [];
@@ -180,8 +181,9 @@ export class LeaseRpc {
   }
 
   /**
-   * The outcomes of a group in which some leases were renewed and the expiry of all others is still
-   * in the log, as far as this node knows. Returns null for any other group.
+   * Handles a group in which some leases were renewed and all other leases have an expiry that is
+   * still pending in the log, as far as this node knows. Returns the outcomes of such a group, and
+   * null for any other group.
    */
   #besideUndecided(group: Group, replies: readonly LeaseReply[]): LeaseOutcomes {
     const outcomes = this.#withUndecided(group, replies);
@@ -196,10 +198,10 @@ export class LeaseRpc {
   }
 
   /**
-   * A busy leader applies entries later than its followers, so it may not know a new lease that the
-   * client already has. It also reports expiries that are only proposed. The end of a lease is
-   * therefore reported only if this node does not have the lease either, after applying everything
-   * that is committed.
+   * Verifies the leader's reports that leases have ended. A busy leader applies entries later than
+   * its followers, so it may not know a new lease that the client already has. The leader also
+   * reports expiries that are proposed but not committed. This node therefore applies all committed
+   * entries, and reports a lease as ended only if the lease is missing here too.
    */
   #verify(unconfirmed: readonly Unconfirmed[]): void {
     this.#local.barrier(confirmed => {

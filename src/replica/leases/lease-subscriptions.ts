@@ -1,7 +1,7 @@
 /**
- * Which connections are notified about which leases, and when each lease was last renewed as far as
- * this node knows. Pushes losses: ends of grants and leases that the connection did not cause
- * itself.
+ * Tracks which connections are notified about which leases, and when each lease was last renewed as
+ * far as this node knows. A connection is notified when a grant or lease ends, unless the
+ * connection ended it.
  */
 import type { PushedEvent } from "holdfast-protocol";
 import {
@@ -22,10 +22,10 @@ const saidOf = ({ by, why }: Blame) => ({
   ...(why === "" ? {} : { why }),
 });
 
-/** Receives notifications; one of this node's connections. */
+/** A connection on this node that receives notifications. */
 export interface Listener {
   push(event: PushedEvent): void;
-  /** The lease has ended and no longer counts as attached. */
+  /** Called when the lease has ended and no longer counts as attached. */
   forget(lease: string): void;
 }
 
@@ -62,7 +62,9 @@ export class LeaseSubscriptions {
     if (attachment.listeners.length === 0) this.#byLease.delete(lease);
   }
 
-  /** The leader has renewed the lease, for a request that arrived here at `atMs`. */
+  /**
+   * Records that the leader has renewed the lease. `atMs` is when the request arrived at this node.
+   */
   extended(lease: string, atMs: number): void {
     const attachment = this.#byLease.get(lease);
     if (attachment !== undefined) attachment.extendedAtMs = atMs;
@@ -75,8 +77,9 @@ export class LeaseSubscriptions {
   }
 
   /**
-   * A released grant is reported before the grants that ended with its lease. Those are held back
-   * until the command is answered, because only then is the releasing connection known.
+   * Reports the end of a grant. The report of a released grant is held back until the command is
+   * answered, because only then is the releasing connection known. The released grant is still
+   * reported before the grants that ended with its lease.
    */
   grantEnded(end: RequestEnd): void {
     const attachment = this.#byLease.get(end.lease);
@@ -101,10 +104,7 @@ export class LeaseSubscriptions {
     return this.#released !== null;
   }
 
-  /**
-   * Reports the release in the command that is being answered, but not to the connection that
-   * released.
-   */
+  /** Reports the grant that the current command released to every listener except `releaser`. */
   releasedBy(releaser: Listener | null): void {
     const released = this.#released;
     this.#released = null;
@@ -117,10 +117,11 @@ export class LeaseSubscriptions {
 
   /**
    * Reports what happened to grants, claims, leases and yield requests after a snapshot replaced
-   * the state. Their events were skipped, so nothing else would report them. A lease that is in
-   * neither state may have been granted since the snapshot. A client that comes from another node
-   * can name such a lease before this node knows it, and the response to its hello waits until
-   * then.
+   * the state. The snapshot skipped their events, so nothing else would report these changes.
+   *
+   * A lease that is in neither the old nor the new state may have been granted after the snapshot
+   * was taken. A client that reconnects from another node can name such a lease before this node
+   * knows it. The response to the client's hello waits until this node has caught up.
    */
   restored(before: StateMachine, machine: StateMachine): void {
     for (const lease of [...this.#byLease.keys()].sort()) {

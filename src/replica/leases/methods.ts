@@ -1,14 +1,17 @@
-/** Requests to the leader about leases: each takes a list, and each kind has its own method. */
+/**
+ * Requests to the leader about leases. Each kind of request has its own method and takes a list of
+ * leases.
+ */
 import type { Reader, Writer } from "../../base/codec.js";
 import { isLeaseId } from "../../base/ids.js";
 import type { EndReason } from "../../state/index.js";
 import type { Method } from "../rpc/method.js";
 import { RPC } from "../rpc/wire.js";
 
-/** The remaining milliseconds, or why it ended. */
+/** The remaining time of a lease in milliseconds, or the reason why the lease ended. */
 export type LeaseReply = number | EndReason;
 
-/** Each reason needs a code: an unknown one would crash the node that replies. */
+/** Every reason needs a code, because a reason without a code would crash the node that replies. */
 const CODES: Readonly<Record<EndReason, number>> = {
   released: 0,
   cancelled: 1,

@@ -1,19 +1,22 @@
 /**
- * How fast lease time advances when the leader reads its clock late. There are two causes, which it
- * cannot distinguish:
+ * Determines how far lease time advances after a long gap between two clock readings on the leader.
+ * A gap has two possible causes, which the leader cannot distinguish:
  *
- * - The node was busy: sorting many records blocks its thread for 0.5 s, again and again. All of
- *   that time must count, or a dead holder's lease of 5 s lasts for minutes on a busy leader.
- * - The node was paused (a suspended machine). Nearly none of it may count, or the leader expires
- *   all leases when it resumes, although their keep-alives are waiting in its sockets.
+ * - The node was busy. For example, sorting many records repeatedly blocks its thread for 0.5 s.
+ *   All of that time must count, or a dead holder's 5 s lease would last for minutes on a busy
+ *   leader.
+ * - The node was paused, for example on a suspended machine. Almost none of that time may count, or
+ *   the leader would expire all leases when it resumes, although their keep-alives are waiting in
+ *   its sockets.
  *
- * So a gap counts in full up to a fifth of the lease's TTL, at most 1 s; of the rest at most
- * `maxLeaseGapMs` count. If a client sends a keep-alive every third of the TTL, one is answered
- * before its lease expires, however long the leader was paused.
+ * A gap therefore counts in full up to a fifth of the lease's TTL or 1 s, whichever is less. The
+ * rest of the gap counts as at most `maxLeaseGapMs`. If a client sends a keep-alive every third of
+ * the TTL, a keep-alive is answered before the lease expires, however long the leader was paused.
  */
 
 /**
- * For leases with a TTL of at least `fromTtlMs`, this much of a gap counts in full. Longest first.
+ * Each row gives the part of a gap that counts in full for leases with a TTL of at least
+ * `fromTtlMs`. The longest TTL comes first.
  */
 const PACES = [
   { fromTtlMs: 5_000, fullMs: 1_000 },

@@ -1,7 +1,7 @@
 /**
  * Determines what happened to the locks and items of one lease while this node was behind, by
- * comparing the states before and after a snapshot was installed. The events of the skipped entries
- * were never reported here, and the affected clients are still connected.
+ * comparing the states before and after a snapshot was installed. This node never reported the
+ * events of the skipped entries, and the affected clients are still connected.
  */
 import {
   type ClaimEnd,
@@ -20,7 +20,10 @@ import {
 
 export type Loss = Omit<RequestEnd, "revision" | "heldMs">;
 
-/** For a grant that was held, the state may have forgotten the grant or how it ended. */
+/**
+ * Returns why a held grant ended, or "forgotten" if the state no longer records the grant or how it
+ * ended.
+ */
 const reasonOf = (reason: EndReason | "waiting" | "never" | "ambiguous"): EndReason =>
   reason === "waiting" || reason === "never" || reason === "ambiguous" ? "forgotten" : reason;
 
@@ -32,7 +35,7 @@ export function* lostGrants(
   for (const key of leaseKeysOf(before.state, lease, STATE_LIMITS.maxKeysPerLease)) {
     const was = requestStatus(before.state, key);
     if (was.kind !== "granted") continue;
-    // A key that ends in its lease's id may later belong to another grant, with another token.
+    // A key whose suffix is the lease id may be reused by a later grant with a different token.
     const { token } = was.grant;
     const standing = checkGrant(now.state, { key });
     if (standing.held) {
@@ -65,7 +68,10 @@ export function* newYields(
 const isAsked = (was: LockRequestView, { token, asked }: LockRequestView): boolean =>
   was.token === token && was.asked?.untilMs === asked?.untilMs && was.asked?.by === asked?.by;
 
-/** A missing item may have been finished by its worker. That worker then ignores the event. */
+/**
+ * Yields the claims that the lease has lost. An item may also be missing because its worker
+ * finished it, in which case the worker ignores the event.
+ */
 export function* lostClaims(
   lease: string,
   before: StateMachine,

@@ -1,6 +1,6 @@
 /**
- * Encodes a change of the members or a leadership transfer, which a follower forwards to the
- * leader, and the reply. Strings are byte strings. The decoders throw only `DecodeError`.
+ * Encodes the membership changes and leadership transfers that a follower forwards to the leader,
+ * and the leader's replies. Strings are byte strings. The decoders throw only `DecodeError`.
  */
 import { isErrorCode } from "holdfast-protocol";
 import type { Reader, Writer } from "../../base/codec.js";
@@ -17,7 +17,10 @@ const MAX_URLS = 64;
 const MAX_MESSAGE_BYTES = 64 * 1024;
 const MAX_DETAILS = 16;
 
-/** The index of a kind is its number in the format. 0.2.0 reads those before `add-as`. */
+/**
+ * A kind is encoded as its index in this list. Version 0.2.0 can read only the kinds before
+ * `add-as`.
+ */
 const KINDS = ["add", "promote", "remove", "transfer", "update", "add-as"] as const;
 const ROLES = ["voter", "learner", "leaving"] as const;
 
@@ -53,7 +56,7 @@ function readRequest(from: Reader): MemberRequest {
   return request;
 }
 
-/** True if members of 0.2.0 can read neither the request nor the configuration after it. */
+/** True if members that run 0.2.0 can read neither the request nor the resulting configuration. */
 export const needsNewestMembers = ({ name, becomesVoter }: Addition): boolean =>
   name === "" || becomesVoter === true;
 
@@ -132,7 +135,7 @@ export function readMembers(from: Reader): MemberView[] {
   return members;
 }
 
-/** Details of these failures are texts and numbers only. */
+/** The details of these failures contain only strings and numbers. */
 function writeFailure(to: Writer, { code, message, details = {} }: Failure): void {
   to.string(code);
   to.string(message);

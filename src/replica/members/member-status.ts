@@ -18,7 +18,7 @@ export type StatusView = ResultOf<"cluster.status">;
 const STATES = ["starting", "ready", "no-quorum", "stopping"] as const;
 const MAX_TEXT_BYTES = 1024;
 
-/** A request has no content, and must not be null. */
+/** The request has no content. It is an empty object because a request must not be null. */
 type Nothing = Readonly<Record<string, never>>;
 
 export const STATUS: Method<Nothing, StatusView> = {
@@ -83,7 +83,7 @@ export function askMember(
   });
 }
 
-/** Members of 0.2.0 do not answer. */
+/** The failure for a member that did not answer. Members that run 0.2.0 never answer. */
 function silent({ id, name }: Pick<LogMember, "id" | "name">, bytes: Bytes, what: string): Failure {
   const message = `${what} ${bytes.utf8Encode(name)}`;
   return { code: "UNAVAILABLE", message, details: { member: formatNodeId(id) } };

@@ -1,7 +1,7 @@
 /**
- * Runs changes of members and leadership transfers: on the leader through the log, elsewhere by one
- * request to the leader. Their responses are not stored, so a lost one is OUTCOME_UNKNOWN and the
- * request is never repeated. The log carries out the change.
+ * Runs membership changes and leadership transfers. The leader passes them to the log, which
+ * carries them out. Any other node sends a single request to the leader. The responses are not
+ * stored, so a request is never retried and a lost response is reported as OUTCOME_UNKNOWN.
  */
 import { formatNodeId, type NodeId } from "../../base/ids.js";
 import { SHARED_LIMITS } from "../../base/limits.js";
@@ -31,8 +31,8 @@ const WHAT: Readonly<Record<MemberRequest["kind"], string>> = {
 };
 
 /**
- * Limits the requests of this node's callers. All but one are rejected immediately or wait for the
- * same transfer.
+ * The maximum number of concurrent requests from this node's callers. Only one request runs at a
+ * time. The others are rejected immediately or wait for the same transfer.
  */
 const MAX_UNDER_WAY = 1_000;
 
@@ -93,7 +93,7 @@ export class MembershipService {
     const isDone = (): boolean => {
       const members = this.#log.members();
       if (goes !== leader || members.some(({ id }) => id === leader)) return false;
-      // Another change may have removed the leader.
+      // The leader may have been removed by a different change, so check that this change happened.
       const { kind, member } = change;
       return kind === "remove" || members.some(({ id, role }) => id === member && role === "voter");
     };

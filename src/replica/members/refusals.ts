@@ -1,4 +1,7 @@
-/** Explains why the members were not changed: what was wrong, with which member, and what to do. */
+/**
+ * Explains why a membership change was rejected: what was wrong, which member is affected, and what
+ * to do.
+ */
 import { formatNodeId } from "../../base/ids.js";
 import type { Bytes } from "../../base/ports.js";
 import type {
@@ -12,7 +15,7 @@ import type { Failure } from "../coordinator/index.js";
 import { noQuorum, outcomeUnknown } from "../failure.js";
 import { shownName } from "./request.js";
 
-/** The members when the change was requested, and which of them are reachable now. */
+/** The members at the time of the request, and which of those members are reachable now. */
 interface Circumstances {
   readonly before: readonly LogMember[];
   readonly peers: LogStatus["peers"];

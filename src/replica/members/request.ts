@@ -4,7 +4,7 @@ import type { Bytes } from "../../base/ports.js";
 import type { LogMember } from "../../log/port/index.js";
 import type { Failure } from "../coordinator/index.js";
 
-/** Members are given by id or name; the leader resolves them. */
+/** A request identifies a member by id or name, which the leader resolves. */
 export type MemberRequest =
   | Addition
   | { readonly kind: "promote"; readonly member: string; readonly replacing: string | null }
@@ -12,7 +12,9 @@ export type MemberRequest =
   | { readonly kind: "transfer"; readonly to: string | null }
   | { readonly kind: "update"; readonly member: string; readonly peerUrls: readonly string[] };
 
-/** Members of 0.2.0 read neither an empty name nor `becomesVoter`. */
+/**
+ * A request to add a member. Members that run 0.2.0 cannot read an empty name or `becomesVoter`.
+ */
 export interface Addition {
   readonly kind: "add";
   /** If empty, the member is identified by its URLs and takes the name that it is started with. */
@@ -22,7 +24,7 @@ export interface Addition {
   readonly becomesVoter?: true;
 }
 
-/** A member as the protocol shows it. */
+/** A member in the form that the protocol uses. */
 export interface MemberView {
   readonly id: string;
   readonly name: string;

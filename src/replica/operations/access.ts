@@ -155,7 +155,7 @@ export const createToken: Handler<"token.create"> = (call, params) => {
   change(call, wanted, true, ({ id }) => call.succeed({ id, user, token, endsInMs: ttlMs }));
 };
 
-/** Exchanges a password for a session. Repeated logins get the same session for a while. */
+/** Exchanges a password for a session. For a while, repeated logins receive the same session. */
 export const login: Handler<"auth.login"> = (call, { user, password }) => {
   const { core, caller } = call;
   const { passwords, sessions } = core.identification;

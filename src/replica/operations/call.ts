@@ -1,6 +1,6 @@
 /**
- * One call from its start to its result, which is delivered through the outbox, at most once. Calls
- * that can be cancelled (waits, streams) set `onCancel`.
+ * Represents one call from its start to its result. The result is delivered through the outbox at
+ * most once. Calls that can be cancelled (waits, streams) set `onCancel`.
  */
 import {
   OPERATION_KINDS,
@@ -99,7 +99,10 @@ export type Handler<Name extends OperationName> = (
   params: ParamsOf<Name>,
 ) => void;
 
-/** Converts a result; null if this operation cannot have such a result. */
+/**
+ * Converts a command's result to the operation's result. Returns null if the operation cannot have
+ * such a result.
+ */
 type Answer<Name extends OperationName> = (
   result: CommandResult,
   call: PendingCall<Name>,
@@ -143,7 +146,7 @@ class Write<Name extends OperationName> implements Proposer {
 
 export { isFailure };
 
-/** The response stored under this request's id belongs to another kind of operation. */
+/** The failure for a request whose id has a stored response from a different kind of operation. */
 export const unexpectedResult = (operation: string, kind: string): Failure => ({
   code: "INTERNAL",
   message: `${operation} produced an unexpected result of kind ${kind}; this is a bug in Holdfast, please report it`,
@@ -190,8 +193,8 @@ class Read implements ReadTask {
 }
 
 /**
- * Runs `read` once this node has applied everything that was committed before. `isLong`: see {@link
- * ReadTask}.
+ * Runs `read` once this node has applied every entry that was committed before the call. For
+ * `isLong`, see {@link ReadTask}.
  */
 export function linearizable(call: Fallible, read: () => void, isLong = false): void {
   call.core.reads.read(new Read(call, read, isLong));
@@ -206,7 +209,8 @@ export function withState(call: Fallible, params: object, read: () => void, isLo
 }
 
 /**
- * An operation that only reads the state. `isLong` tells whether it may take over a millisecond.
+ * An operation that only reads the state. `isLong` returns true if the read may take more than a
+ * millisecond.
  */
 export function reading<Name extends OperationName>(
   answer: (call: PendingCall<Name>, params: ParamsOf<Name>) => ResultOf<Name> | Failure | Refusal,
@@ -223,10 +227,10 @@ export function reading<Name extends OperationName>(
   };
 }
 
-/** A page of at most this many items is quick to make. */
+/** A page with at most this many items counts as a quick read. */
 export const SHORT_PAGE = 100;
 
-/** With an `owner` all entries must be examined. */
+/** Whether a list is a long read. Filtering by `owner` requires examining all entries. */
 export const isLongList = (params: { readonly limit?: number; readonly owner?: string }): boolean =>
   params.owner !== undefined || params.limit === undefined || params.limit > SHORT_PAGE;
 

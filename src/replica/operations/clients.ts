@@ -24,7 +24,10 @@ type Tie = Client["holds"][number];
 
 const DEFAULT_SHOWN = 100;
 const MAX_TIES = 100;
-/** The maximum number of leases and keys examined for one page, which takes a few milliseconds. */
+/**
+ * The maximum number of leases and keys examined for one page. Examining this many takes a few
+ * milliseconds.
+ */
 const MAX_LOOKED_AT = 10_000;
 const MAX_KEYS = 100_000;
 const STEP = 500;
@@ -50,7 +53,7 @@ const GONE = invalid(
 class Ties {
   readonly #call: PendingCall<"client.list">;
   readonly #sees: Sees;
-  /** Queues in which a lease's client waits for an item. */
+  /** The queues in which each lease's client is waiting for an item, keyed by lease. */
   readonly #waitsFor = new Map<string, string[]>();
 
   constructor(
@@ -132,7 +135,7 @@ function clientOf(
 
 type Params = ParamsOf<"client.list">;
 
-/** Omits leases that have nothing visible to the caller. */
+/** Lists all clients, except for leases that have no locks or items visible to the caller. */
 function pageOfAll(call: PendingCall<"client.list">, params: Params, ties: Ties): Page {
   const { machine } = call.core;
   const { after = "", limit = DEFAULT_SHOWN, search = "" } = params;
@@ -156,9 +159,9 @@ function pageOfAll(call: PendingCall<"client.list">, params: Params, ties: Ties)
 }
 
 /**
- * Lists clients in the order of the lock's queue. `next` is a position in that queue, because the
- * lease at that position may leave before the next page is read. Returns null if `after` is a lease
- * that is not in the queue.
+ * Lists clients in the order of the lock's queue. `next` is a position in the queue instead of a
+ * lease id, because the lease may leave the queue before the next page is read. Returns null if
+ * `after` is a lease that is not in the queue.
  */
 function pageOfLock(call: PendingCall<"client.list">, params: Params, ties: Ties): Page | null {
   const { name = "", after = "", limit = DEFAULT_SHOWN } = params;
@@ -243,7 +246,7 @@ function electionOf(
   };
 }
 
-/** The list omits what the caller may not see. */
+/** The list omits entries that the caller may not see. */
 export const CLIENT_OPERATIONS: Operations<"client"> = {
   "client.list": needing(anyUser, list),
 };

@@ -19,7 +19,7 @@ import { needing, type Operations } from "./operation.js";
 const membersOf = ({ log, bytes }: ReplicaCore) =>
   log.members().map(member => viewOf(member, bytes));
 
-/** The coordinator's `status`. */
+/** Serves the status that the coordinator's `status` returns. */
 export const statusHandler =
   (status: (core: ReplicaCore) => CoordinatorStatus): Handler<"cluster.status"> =>
   (call, { member: wanted }) => {
@@ -59,7 +59,10 @@ export const members: Handler<"cluster.members"> = call =>
 
 type ChangeName = "cluster.add" | "cluster.promote" | "cluster.remove" | "cluster.update";
 
-/** Responses to membership changes are not stored, so an idempotency key is rejected as useless. */
+/**
+ * Responses to membership changes are not stored, so an idempotency key would have no effect and is
+ * rejected.
+ */
 function changeFailure({ core, context, operation }: Refusable): Failure | null {
   if (core.life.phase === "stopping") return shuttingDown();
   if (context.idempotencyKey === undefined) return null;
@@ -127,7 +130,7 @@ const changeUrls = changing<"cluster.update">(({ member, peerUrls }) => ({
   peerUrls,
 }));
 
-/** A leader of the first release does not know this request, and would never answer. */
+/** A leader that runs the first release does not know this request and would never answer. */
 export const update: Handler<"cluster.update"> = (call, params) => {
   if (call.core.machine.entryFormat < 3) call.fail(notUpgraded("cluster.update"));
   else changeUrls(call, params);

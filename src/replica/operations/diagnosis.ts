@@ -23,10 +23,13 @@ const DEFAULT_MATCHES = 20;
 
 type AnyCall = Pick<PendingCall<"diagnosis.list">, "core" | "caller" | "fail">;
 
-/** Whether the caller may see something of this kind and name. */
+/** Returns whether the caller may see the object with this kind and name. */
 export type Sees = (subject: { readonly kind: string; readonly name: string }) => boolean;
 
-/** Returns the permissions that limit what the caller sees, or null if it sees everything. */
+/**
+ * Returns the permissions that limit what the caller may see, or null if the caller may see
+ * everything.
+ */
 function limitsOf({
   core,
   caller,
@@ -37,7 +40,7 @@ function limitsOf({
   return isRefusal(permissions) || !permissions.hasAll ? permissions : null;
 }
 
-/** Members are shown to every user, as `cluster.members` does. */
+/** Members are visible to every user, as they are in `cluster.members`. */
 export function seenBy(call: Pick<AnyCall, "core" | "caller">): Sees {
   const permissions = limitsOf(call);
   if (permissions === null) return () => true;
@@ -46,7 +49,10 @@ export function seenBy(call: Pick<AnyCall, "core" | "caller">): Sees {
     kind === "cluster" || kind === "member" || permissions.name(NEED.see, name) === null;
 }
 
-/** Reads a page of a list by name. With `onlyVisible` it omits what the caller may not see. */
+/**
+ * Reads one page of a list that is sorted by name. With `onlyVisible`, omits entries that the
+ * caller may not see.
+ */
 export function pageFor<Item extends { readonly name: string }>(
   call: Pick<AnyCall, "core" | "caller">,
   { onlyVisible, ...place }: Place & { readonly onlyVisible: boolean | undefined },
@@ -58,13 +64,13 @@ export function pageFor<Item extends { readonly name: string }>(
   return visiblePage(place, permissions, read);
 }
 
-/** Runs `read` on this node's state, once quick calls have had their turn. */
+/** Runs `read` on this node's state, after the pending quick calls. */
 const asLongRead = (call: AnyCall, read: () => void): void =>
   withState(call, { consistency: "serializable" }, read, true);
 
 /**
- * `use` runs as a long read: it may search all names of the survey, and any number of calls may
- * have waited for the same survey.
+ * Passes a survey to `use`. The callback runs as a long read, because it may search all names in
+ * the survey and any number of calls may have been waiting for the same survey.
  */
 export function withSurvey(call: AnyCall, use: (diagnosed: Diagnosed) => void): void {
   call.core.diagnosis.latest(diagnosed => {
@@ -90,7 +96,8 @@ export const list: Handler<"diagnosis.list"> = (call, { limit = DEFAULT_SHOWN })
 export const explainName: Handler<"diagnosis.explain"> = (call, { name }) =>
   withSurvey(call, diagnosed => {
     const { core } = call;
-    // The leader's replies for many calls may arrive together, so the search waits its turn again.
+    // The leader's replies for many calls may arrive together, so queue the search as a long read
+    // again.
     core.lastKeepAlives.of(leasesOf(call, name), lastKeepAlives =>
       asLongRead(call, () => {
         const found = explain(core, { name, diagnosed, lastKeepAlives, sees: seenBy(call) });

@@ -11,8 +11,8 @@ import { linearizable, PendingCall } from "./call.js";
 import { OPERATIONS } from "./table.js";
 
 /**
- * Runs a call if this node's state allows it. A call is denied only after this node has applied
- * everything that was committed before the call.
+ * Runs a call if the permissions in this node's state allow it. A call is denied only after this
+ * node has applied every entry that was committed before the call.
  */
 function admit<Name extends OperationName>(call: PendingCall<Name>, run: () => void): void {
   const { machine } = call.core;

@@ -1,4 +1,7 @@
-/** Elections: locks whose holder publishes a value. Campaigns wait as in waits/acquire.ts. */
+/**
+ * Operations on elections. An election is a lock whose holder publishes a value. Campaigns wait
+ * like lock requests (waits/acquire.ts).
+ */
 import { firstHolder } from "../../state/index.js";
 import { anyUser, seeing } from "../access/operation-permissions.js";
 import { leaderOf } from "../views.js";
@@ -31,6 +34,6 @@ export const ELECTION_OPERATIONS: Operations<"election"> = {
   "election.resign": inLog(resign),
   "election.leader": needing(seeing, leader),
   "election.observe": needing(seeing, startObserving),
-  // The list omits what the caller may not see.
+  // The list omits entries that the caller may not see.
   "election.list": needing(anyUser, listElections),
 };

@@ -58,7 +58,7 @@ function putCommand(params: ParamsOf<"kv.put">): PutCommand {
   return command;
 }
 
-/** Sets which fields a put leaves unchanged. Puts in transactions use this too. */
+/** Sets the fields that a put leaves unchanged. Also used for puts in transactions. */
 export function keep(put: Mutable<Keeping>, { keepValue, keepLease }: Keeping): void {
   if (keepValue === true) put.keepValue = true;
   if (keepLease === true) put.keepLease = true;
@@ -107,7 +107,7 @@ export const range = reading<"kv.range">(({ core }, params) => {
   return isRefusal(found) ? found : rangeResult(found);
 }, isLongRange);
 
-/** How many keys a range has now; 0 if the range is invalid. */
+/** Returns the current number of keys in a range, or 0 if the range is invalid. */
 export function keysIn(machine: StateMachine, range: SpanFields): number {
   const span = spanOf(range);
   if (isFailure(span)) return 0;
@@ -115,12 +115,12 @@ export function keysIn(machine: StateMachine, range: SpanFields): number {
   return isRefusal(found) ? 0 : found.count;
 }
 
-/** Reading a past state means undoing all changes since. */
+/** Whether the read is at a past revision, which requires undoing all later changes. */
 function isOfPast({ revision }: { readonly revision?: number }): boolean {
   return revision !== undefined;
 }
 
-/** Whether it examines every record of its range, or returns many. */
+/** Whether the read examines every record in its range or returns many records. */
 export function isLongRange(params: Omit<ParamsOf<"kv.range">, "consistency">): boolean {
   const { key, rangeEnd, toEnd, limit, sortBy, countOnly } = params;
   const { minCreateRevision, maxCreateRevision, minModRevision, maxModRevision } = params;

@@ -1,5 +1,6 @@
 /**
- * Operations on leases. Grants and ends go through the log; remaining times come from the leader.
+ * Operations on leases. Granting and ending a lease go through the log. The remaining time of a
+ * lease comes from the leader.
  */
 
 import type { ParamsOf, ResultOf } from "holdfast-protocol";
@@ -78,7 +79,8 @@ class LeaseGrant implements Proposer {
       return;
     }
     const { lease, ttlMs } = result;
-    // This is a retry and the lease has ended since, which no event would report.
+    // On a retry, the lease may already have ended. Do not attach an ended lease, because no event
+    // would report its end.
     if (call.core.machine.state.leases.get(lease) !== undefined) call.connection.attach(lease);
     if (call.core.justGranted === lease) {
       call.core.subscriptions.extended(lease, this.#arrivedMs);
@@ -189,7 +191,10 @@ export const revoke = writing<"lease.revoke">(
   },
 );
 
-/** Gets the remaining time of leases from the leader, in order, 0 for ended ones. */
+/**
+ * Gets the remaining time of each lease from the leader, in order. The time is 0 for a lease that
+ * has ended.
+ */
 class Remaining implements LeaseWaiter {
   readonly #fail: (failure: Failure) => void;
   readonly #use: (remainingMs: readonly number[]) => void;
@@ -217,7 +222,7 @@ export function withRemaining(
   }
 }
 
-/** The remaining time of one lease; 0 if the leader cannot be asked. */
+/** Gets the remaining time of one lease, or 0 if the leader cannot be reached. */
 export function askTimeLeft(
   core: ReplicaCore,
   lease: string,
@@ -227,8 +232,9 @@ export function askTimeLeft(
 }
 
 /**
- * Gets the remaining time of a new claim's lease. A lease created for the claim has its full TTL,
- * counted from the request at `sinceMs`. Null means that the claim uses an existing lease.
+ * Gets the remaining time of a new claim's lease. If the lease was created for the claim, its TTL
+ * is counted from `sinceMs`, the time of the request. `sinceMs` is null if the claim uses an
+ * existing lease.
  */
 export function withTimeLeft(
   core: ReplicaCore,

@@ -1,8 +1,8 @@
 /**
- * `live.next` combines several reads in one long poll, which keeps the web UI up to date. It
- * responds when a result differs from the caller's version, or after a few seconds, because
- * remaining times shrink without any change. The web UI therefore always has one call in progress,
- * on any node, and has no state to resume.
+ * `live.next` combines several reads in one long poll, which keeps the web UI up to date. The poll
+ * responds when a result differs from the caller's version. It also responds after a few seconds
+ * without a change, because remaining times keep decreasing. The web UI therefore always has one
+ * call in progress, can use any node, and has no state to resume.
  *
  * The first call has no versions and returns all results immediately. A call with versions returns
  * after a third of a second at the earliest.
@@ -78,7 +78,8 @@ class Live implements ConnectionResource {
   }
 
   /**
-   * Reads this node's own state, so that the web UI shows the last known state without a leader.
+   * Reads this node's own state, so that the web UI can show the last known state when there is no
+   * leader.
    */
   #read({ operation, params }: Read, done: (outcome: Outcome) => void): void {
     const { connection, caller } = this.#call;

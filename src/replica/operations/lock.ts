@@ -1,4 +1,6 @@
-/** The lock operations, except `acquire` and `break`, which wait (`waits/`). */
+/**
+ * The lock operations, except for `acquire` and `break`. Those two can wait and are in `waits/`.
+ */
 
 import type { Holder, ParamsOf, ResultOf } from "holdfast-protocol";
 import {
@@ -40,7 +42,7 @@ export const release = writing<"lock.release">(releaseCommand, result =>
   result.kind === "released" ? releasedResult(result) : null,
 );
 
-/** A release with or without a chosen successor. */
+/** Builds the command for a release, with or without a chosen successor. */
 export function releaseCommand({ toKey, ...grant }: ParamsOf<"lock.release">): Command {
   if (toKey === undefined) return { kind: "lock.release", grant };
   return { kind: "lock.handOver", grant, to: toKey };
@@ -112,7 +114,7 @@ export const askToYield = writing<"lock.yield">(
 
 type Whom = { readonly key: string } | { readonly name: string; readonly token?: number };
 
-/** One grant, or all holders of a name. */
+/** Returns the target of the operation, which is either one grant or all holders of a name. */
 function whomOf(whom: Whom): GrantRef | { readonly name: string } {
   if ("key" in whom) return whom;
   const { name, token } = whom;
@@ -226,7 +228,8 @@ function listByWait(call: PendingCall<"lock.list">, params: ParamsOf<"lock.list"
         name.startsWith(prefix) && name.toLowerCase().includes(wanted) && sees({ kind, name }),
     );
     const shown = found.slice(skip, skip + Math.min(limit, DEFAULT_SHOWN));
-    // If the lock still exists, it is the first lock with its own name as the prefix.
+    // Look up each lock by using its name as a prefix. If the lock still exists, it is the first
+    // match.
     const queues = shown.flatMap(({ name }) =>
       listLocks(machine.state, name, "", 1).queues.filter(queue => queue.name === name),
     );

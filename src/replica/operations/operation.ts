@@ -1,4 +1,7 @@
-/** How this node serves an operation. Each group of operations exports a table of these. */
+/**
+ * Describes how this node serves an operation. Each group of operations exports a table of these
+ * descriptions.
+ */
 import type { OperationName } from "holdfast-protocol";
 import type { PermissionCheck } from "../access/operation-permissions.js";
 import type { Handler } from "./call.js";
@@ -8,14 +11,15 @@ export interface Operation<Name extends OperationName> {
   readonly permission: PermissionCheck<Name>;
 }
 
-/** The operations of some groups. A missing operation is a compile error. */
+/** The table of all operations in the given groups. A missing operation is a compile error. */
 export type Operations<Group extends string> = {
   readonly [Name in Extract<OperationName, `${Group}.${string}`>]: Operation<Name>;
 };
 
 /**
- * An operation that is a log command. Its declaration in src/state/command names the required
- * permission, which is checked when the command is applied. Here the caller only has to be a user.
+ * Declares an operation that is a log command. The command's declaration in src/state/command names
+ * the required permission, which is checked when the command is applied. Before proposing the
+ * command, this node only checks that the caller is an authenticated user.
  */
 export const inLog = <Name extends OperationName>(run: Handler<Name>): Operation<Name> => ({
   run,

@@ -70,7 +70,10 @@ export const ack = writing<"queue.ack">(
   result => (result.kind === "itemAcked" ? {} : null),
 );
 
-/** Extends a claim: the log decides whether it is still valid, the leader renews its lease. */
+/**
+ * Extends a claim. The log decides whether the claim is still valid, and the leader renews the
+ * claim's lease.
+ */
 class Extension implements Proposer, LeaseWaiter {
   readonly #call: PendingCall<"queue.extend">;
   readonly #arrivedMs: number;
@@ -187,7 +190,8 @@ export const dropSequence = writing<"sequence.drop">(
 type AnyCall = Pick<PendingCall<"queue.list">, "core" | "caller" | "fail">;
 
 /**
- * Runs `answer` with the workers of each queue, which are empty unless the caller asked for them.
+ * Calls `answer` with the workers of each queue, or with null if the caller did not ask for
+ * workers.
  */
 function withWorkers(
   call: AnyCall,
@@ -262,7 +266,7 @@ function workersView(workers: Workers = new Map()) {
   return { workerCount: workers.size, workers: owners.sort().slice(0, MAX_OWNERS) };
 }
 
-/** Only this many queues, the first by name, get their own metrics. */
+/** The number of queues that get their own metrics. The first queues in name order are chosen. */
 const MEASURED_QUEUES = 100;
 
 export const queueMetrics = (core: ReplicaCore): readonly ResultOf<"queue.inspect">[] =>

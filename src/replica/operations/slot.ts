@@ -1,4 +1,7 @@
-/** Runs of jobs. A claim is a grant like any other; it never waits. */
+/**
+ * Operations on the runs of jobs. Claiming a run creates an ordinary grant, but a claim never
+ * waits.
+ */
 
 import type { ParamsOf, ResultOf } from "holdfast-protocol";
 import {

@@ -11,7 +11,7 @@ export interface SpanFields {
   readonly prefix?: string;
 }
 
-/** Without `key` and `prefix` it is the whole keyspace. */
+/** If neither `key` nor `prefix` is given, the span is the whole keyspace. */
 export function spanOf(fields: SpanFields): KeySpan | Failure {
   const { key, rangeEnd, prefix } = fields;
   const toEnd = fields.toEnd === true;
@@ -34,7 +34,9 @@ export function spanOf(fields: SpanFields): KeySpan | Failure {
   return { from: "", to: null };
 }
 
-/** The span as bounds: one key is the range up to the next possible key. */
+/**
+ * Converts a span to bounds. A single key becomes the range from that key to the next possible key.
+ */
 export function boundsOf(span: KeySpan): { readonly from: string; readonly to: string | null } {
   return "key" in span ? { from: span.key, to: `${span.key}\0` } : span;
 }

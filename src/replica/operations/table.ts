@@ -1,4 +1,4 @@
-/** Every operation of the protocol, as this node serves it. */
+/** Maps every operation of the protocol to its handler on this node. */
 import type { OperationName } from "holdfast-protocol";
 import { ACCESS_OPERATIONS } from "./access.js";
 import { CLIENT_OPERATIONS } from "./clients.js";

@@ -1,4 +1,7 @@
-/** Converts transactions from the protocol's parameters to the state's, and the results back. */
+/**
+ * Converts transactions from the protocol's form to the state's form, and converts their results
+ * back.
+ */
 import type {
   ParamsOf,
   Compare as ProtocolCompare,
@@ -30,7 +33,7 @@ import { deleteResult, isLongRange, keep, putResult, queryOf, rangeResult } from
 import { drawOf, pushOf, pushResult } from "./queue.js";
 import { type SpanFields, spanOf } from "./spans.js";
 
-/** Thrown and caught within this file: the first invalid part of a transaction. */
+/** Reports the first invalid part of a transaction. Thrown and caught only within this file. */
 class Misstated extends Error {
   readonly failure: Failure;
 
@@ -52,8 +55,8 @@ const throughLog = writing<"kv.txn">(
 
 /**
  * A transaction that may write is a command in the log. A read-only transaction is served like
- * `kv.range`, because in the log it would take time on every node. With an Idempotency-Key it goes
- * through the log anyway, so that its response is stored.
+ * `kv.range`, because a command in the log would take time on every node. A read-only transaction
+ * with an Idempotency-Key still goes through the log, so that its response is stored.
  */
 export const txn: Handler<"kv.txn"> = (call, params) => {
   const { idempotencyKey } = call.context;
@@ -76,7 +79,7 @@ const read = reading<"kv.txn">((call, params) => {
   return isRefusal(result) ? result : txnResult(result, params);
 }, isLongTxn);
 
-/** Comparisons may examine whole ranges, too. */
+/** Whether the transaction is a long read. Like reads, comparisons can examine whole ranges. */
 function isLongTxn({ compare = [], success = [], failure = [] }: TxnBranches): boolean {
   const steps = [...success, ...failure];
   return (
@@ -92,7 +95,8 @@ const isOneKey = ({ prefix, rangeEnd, toEnd }: SpanFields): boolean =>
 type LeaseSource = Pick<ReplicaCore, "drawLease">;
 
 function commandOf(params: ParamsOf<"kv.txn">, core: LeaseSource): TxnCommand | Failure {
-  // Otherwise every member would decode hundreds of thousands of steps only to reject them.
+  // Reject the transaction here, or every member would decode hundreds of thousands of steps only
+  // to reject them.
   if (stepsIn(params) > MAX_TXN_STEPS)
     return invalid(
       "success",
@@ -138,7 +142,7 @@ function compareOf(compare: ProtocolCompare): Compare {
   }
 }
 
-/** A span that must be given; for the whole keyspace use an empty prefix. */
+/** Returns a span that the request must specify. An empty prefix selects the whole keyspace. */
 function named(fields: SpanFields, part: string): KeySpan {
   if (fields.key === undefined && fields.prefix === undefined) {
     throw new Misstated(invalid(part, `${part}: specify key or prefix`));
@@ -146,7 +150,9 @@ function named(fields: SpanFields, part: string): KeySpan {
   return sound(spanOf(fields));
 }
 
-/** Returns the lease that a step names, or the lease to create for its key. */
+/**
+ * Returns the lease that a step refers to, or the lease that must be created for the step's key.
+ */
 function leaseOfStep(
   { lease, ttlMs }: { readonly lease?: string; readonly ttlMs?: number },
   core: LeaseSource,

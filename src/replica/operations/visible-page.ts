@@ -1,7 +1,8 @@
 /**
- * Pages of a list by name that leave out what the caller may not see. The scan jumps over hidden
- * names to the caller's next permission. So a page never ends among hidden names: its cursor is a
- * visible name, `more` is true only if another one follows, and hidden names cost little.
+ * Builds pages of a list that is sorted by name, omitting names that the caller may not see. The
+ * scan skips hidden names by jumping to the next range that the caller has permission for, so
+ * hidden names cost little. A page's cursor is always a visible name, and `more` is true only if
+ * another visible name follows.
  */
 import { NEED, type Permissions } from "../../state/index.js";
 
@@ -12,7 +13,7 @@ export interface Place {
 export interface Page<Item> {
   readonly items: readonly Item[];
   readonly more: boolean;
-  /** The name of the last item, if there are more. */
+  /** The name of the last item on the page, if more items follow. */
   readonly next?: string;
 }
 
@@ -49,9 +50,9 @@ export function visiblePage<Item extends { readonly name: string }>(
 }
 
 /**
- * Returns the names at which a key range that starts at `from` may become visible. A name is
- * checked against the keys under `name/`, so a permission for `team/` also covers `team`, which
- * sorts before it.
+ * Returns the first names that a permission for a key range starting at `from` may make visible. A
+ * name is checked against the keys under `name/`. A permission for `team/` therefore also covers
+ * the name `team`, which sorts before `team/`.
  */
 function firstNames(from: string): string[] {
   const names = [from];

@@ -1,13 +1,15 @@
 /**
- * Group commit on the leader. All commands that arrive in one event-loop iteration, local or
- * forwarded, become one log entry in order of arrival, or several entries if one would exceed the
- * limits. Forwarded commands are not decoded. After an append is rejected, no more commands are
- * accepted in that iteration, so that no command overtakes an earlier command.
+ * Group commit on the leader. All local and forwarded commands that arrive in one event-loop
+ * iteration become one log entry, in order of arrival. They are split into several entries if a
+ * single entry would exceed the limits. Forwarded commands are not decoded. After an append is
+ * rejected, no more commands are accepted in that iteration, so that no command overtakes an
+ * earlier command.
  *
  * Each entry costs every node a write, a sync and several system calls, however many commands it
- * contains. Under load an entry therefore keeps collecting commands. It is appended once it
- * contains at least as many commands as are still uncommitted, or at the latest when those commit.
- * A single command never waits. See docs/internals/adr/0002-group-commit.md.
+ * contains. Under load, an entry is therefore held back to collect more commands. The entry is
+ * appended once it contains at least as many commands as the uncommitted entries do, or at the
+ * latest when those entries commit. A single command never waits. See
+ * docs/internals/adr/0002-group-commit.md.
  */
 import { assert } from "../../base/assert.js";
 import type { LogIndex, Term } from "../../base/ids.js";
@@ -16,13 +18,16 @@ import type { AppendRefusal, ReplicatedLog } from "../../log/port/index.js";
 import type { EntryBuilder } from "../../state/index.js";
 import type { ReplicaLimits } from "../limits.js";
 
-/** A source of commands; called once for each entry, in order. */
+/** A source of commands. It is notified once for each entry, in order. */
 export interface BatchSource {
-  /** The source's next `count` commands were appended in that term, in order, or were rejected. */
+  /**
+   * Called when the source's next `count` commands have been appended in order in the requested
+   * term, or have been rejected.
+   */
   appended(count: number, refusal: AppendRefusal | null): void;
 }
 
-/** Provides the times of an entry when it is begun. */
+/** Provides the timestamps for a new entry. */
 export interface EntryClock {
   clusterTimeMs(): number;
   wallMs(): number;
@@ -37,13 +42,13 @@ interface UnderWay {
 }
 
 /**
- * An entry with this many bytes takes no more commands: all commands of an entry are committed
- * together.
+ * An entry of this size accepts no more commands. The size is limited because all commands in an
+ * entry are committed together.
  */
 const FULL_BYTES = 512 * 1024;
 /**
- * If commands are larger than this on average, entries do not wait: another entry costs little
- * compared with them.
+ * Entries are not held back if their commands are larger than this on average. The overhead of
+ * another entry is small compared with such commands.
  */
 const SMALL_COMMAND_BYTES = 4 * 1024;
 
@@ -57,7 +62,7 @@ export class EntryBatcher {
   #term: Term | null = null;
   #commands = 0;
   #refusal: AppendRefusal | null = null;
-  /** The event-loop iteration in which the current entry was started has finished. */
+  /** True if the current entry was started in an earlier event-loop iteration and is held back. */
   #held = false;
   readonly #underWay = new Ring<UnderWay>();
   #commandsUnderWay = 0;
@@ -79,7 +84,7 @@ export class EntryBatcher {
   /**
    * Adds a command to an entry of `term`, in which this node must be the serving leader. Returns
    * false if the command is rejected immediately. Otherwise the source is notified no later than
-   * the flush at the end of this event-loop iteration, which the caller must schedule.
+   * the flush at the end of this event-loop iteration. The caller must schedule that flush.
    */
   add(term: Term, command: Uint8Array, contributor: BatchSource): boolean {
     if (this.#term !== term) this.#open(term);
@@ -98,8 +103,8 @@ export class EntryBatcher {
   }
 
   /**
-   * Runs at the end of the iteration. Appends the entry unless it should wait, and accepts commands
-   * again.
+   * Runs at the end of an event-loop iteration. Appends the current entry unless it should be held
+   * back, and starts accepting commands again.
    */
   flush(): void {
     this.#held = this.#waitsForCompany();
@@ -107,12 +112,17 @@ export class EntryBatcher {
     this.#refusal = null;
   }
 
-  /** Entries may have been committed: appends an entry that waited for that. */
+  /**
+   * Called after entries may have been committed. Appends the entry that was held back until then.
+   */
   flushHeld(): void {
     if (this.#held) this.flush();
   }
 
-  /** The entry with this index is committed. The next `flushHeld` appends any entry that waited. */
+  /**
+   * Records that the entry with this index is committed. The next `flushHeld` appends any entry
+   * that was held back.
+   */
   committed(index: LogIndex): void {
     for (let first = this.#underWay.peek(); first !== undefined; first = this.#underWay.peek()) {
       if (first.index > index) return;
@@ -122,22 +132,22 @@ export class EntryBatcher {
   }
 
   /**
-   * An entry of this term is about to be applied, so an unfinished one for an earlier term is too
-   * late. Its sources are notified now, before their commands are submitted again.
+   * Called before an entry of this term is applied. An unfinished entry for an earlier term can no
+   * longer be appended, so its sources are notified now, before their commands are submitted again.
    */
   entryOf(term: number): void {
     if (this.#term !== null && term > this.#term) this.#append();
   }
 
-  /** Uncommitted entries may now never commit, so stop waiting for them. */
+  /** After a leadership change, uncommitted entries may never commit, so stop waiting for them. */
   leadershipChanged(): void {
     this.#underWay.clear();
     this.#commandsUnderWay = 0;
   }
 
   /**
-   * Appends an entry that only carries the time, for deadlines in cluster time. Does nothing if
-   * other entries are on their way, which carry it too.
+   * Appends an entry that contains only the time, so that deadlines in cluster time can pass. Does
+   * nothing if other entries are in flight, because those entries also contain the time.
    */
   appendTime(term: Term): void {
     if (this.#term !== null || this.#underWay.length > 0) return;

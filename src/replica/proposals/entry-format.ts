@@ -1,7 +1,7 @@
 /**
- * Chooses the format in which the leader writes log entries. A node that encounters a format newer
- * than its own must stop, so the leader writes a new format only after every member has reported
- * that it can read it.
+ * Chooses the format in which the leader writes log entries. A node must exit if it encounters a
+ * format that it cannot read, so the leader writes a new format only after every member has
+ * reported support for that format.
  *
  * For example, n1 and n2 are upgraded while n3 still runs the previous release. n3 reports an older
  * format, so the leader keeps using that format and asks again until n3 is upgraded. Once an entry
@@ -25,8 +25,9 @@ const READS_FORMAT: Method<"newest", number> = {
 };
 
 /**
- * The time between two rounds of requests while not all members read the newest format. It is
- * shorter at the beginning of a term: the last member of a new cluster may start a moment later.
+ * The interval at which the leader asks the members, until all of them support the newest format.
+ * The interval is shorter at the beginning of a term, because the last member of a new cluster may
+ * start a moment later.
  */
 const ASK_EVERY_TICKS = 100;
 const ASK_SOON_TICKS = 10;
@@ -73,8 +74,8 @@ export class EntryFormat {
   }
 
   /**
-   * Asks all members at once. Replies of earlier rounds do not count: a member may run another
-   * program by now.
+   * Asks all members at once. Replies from earlier rounds are ignored, because a member may have
+   * restarted with a different version since then.
    */
   #request(term: Term): void {
     const { log, rpc, self } = this.#ports;

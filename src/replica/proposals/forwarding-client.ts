@@ -1,13 +1,15 @@
 /**
- * Forwards commands to the leader, in numbered streams of requests. A request may be lost, so each
- * names its position in the stream, and the leader accepts it only if nothing before it is missing.
- * After a fault a stream is never used again: this node opens the next one, and the response to
- * that says how much of the old one is in the leader's log. So a broken connection causes neither
- * reordering nor unknown outcomes while the leader lives. If it is deposed, the terms of the log
- * decide (see proposals.ts).
+ * Forwards commands to the leader in numbered streams of requests. A request may be lost, so each
+ * request carries its position in the stream, and the leader accepts a request only if no earlier
+ * request is missing.
  *
- * No rejection is final while this node knows the same leader: a leader of 0.3.0 answers "not the
- * leader" while it replays its log at a start, and serves later in the same term.
+ * After a fault, a stream is never used again. This node opens the next stream, and the leader's
+ * response says how much of the old stream is in the leader's log. As long as the leader stays the
+ * same, a broken connection therefore causes neither reordering nor unknown outcomes. If the leader
+ * is deposed, the terms in the log determine the outcomes (see proposals.ts).
+ *
+ * No rejection is treated as final while the leader stays the same. A leader that runs 0.3.0
+ * answers "not the leader" while it replays its log at startup, and then serves in the same term.
  */
 import { Reader, Writer } from "../../base/codec.js";
 import type { NodeId } from "../../base/ids.js";
@@ -18,13 +20,13 @@ import { decodeOrNull, RPC, writeRpc } from "../rpc/wire.js";
 import type { Proposal } from "./proposal.js";
 import { TAKEN, writeStreamHead } from "./streams.js";
 
-/** How this node's proposals learn the outcome of forwarding. */
+/** The callbacks through which this node's proposals learn the outcome of forwarding. */
 export interface ForwardingOutcome {
-  /** Everything in the stream from `offset` on is not in the leader's log and never will be. */
+  /** The commands in the stream from `offset` on are not in the leader's log and never will be. */
   notTaken(stream: number, offset: number): void;
   /** The other node is not the serving leader of that term, and did not accept these proposals. */
   refused(proposals: readonly Proposal[]): void;
-  /** Commands may be submitted again. */
+  /** Called when commands can be submitted again. */
   ready(): void;
 }
 
@@ -57,7 +59,7 @@ export class ForwardingClient {
   /** The last request with commands was rejected or lost. */
   #isRejected = false;
   #blockedSinceMs: number | null = null;
-  /** For how long the known leader has not accepted this node's commands, as of the last tick. */
+  /** How long the known leader has not been accepting this node's commands, as of the last tick. */
   blockedMs = 0;
   asks = 0;
 
@@ -70,10 +72,12 @@ export class ForwardingClient {
     this.#writer = new Writer(bytes, 4096);
   }
 
-  /** Switches to a new leader. The first stream to a leader needs no request to open it. */
+  /**
+   * Switches to a new leader. The first stream to a leader does not have to be opened explicitly.
+   */
   follow(now: Leadership): void {
     if (now.term === this.#term && now.leader === this.#leader) return;
-    // The same leader in the same term continues with the same stream.
+    // If the leader and the term are unchanged, continue with the same stream.
     const returned = now.term === this.#term && now.leader !== null && this.#leader === null;
     if (now.term !== this.#term) {
       this.#stream = 1;
@@ -90,7 +94,10 @@ export class ForwardingClient {
     return this.#leader !== null && this.#channel === "open";
   }
 
-  /** Sends proposals in order, in as few requests as the limit allows. Only when `ready`. */
+  /**
+   * Sends proposals in order, in as few requests as the size limit allows. Call this method only
+   * when `ready` is true.
+   */
   send(proposals: readonly Proposal[]): void {
     let from = 0;
     while (from < proposals.length) {
@@ -107,7 +114,8 @@ export class ForwardingClient {
 
   /** Opens the next stream if the current one is broken and it is time to retry. */
   tick(nowMs: number, hasPending: boolean): void {
-    // A load balancer sends nothing to a blocked node, so the block must end without a command.
+    // A load balancer sends no requests to a blocked node, so the blocked state must clear even if
+    // no new command arrives.
     if (!hasPending) this.#isRejected = false;
     const isBlocked = this.#leader !== null && (this.#channel !== "open" || this.#isRejected);
     this.#blockedSinceMs = isBlocked ? (this.#blockedSinceMs ?? nowMs) : null;

@@ -1,8 +1,10 @@
 /**
- * The leader's side of forwarding-client.ts. Adds other nodes' commands to its entries without
- * decoding them, only while it leads and serves in exactly the term that they name, and each stream
- * without a gap. Requests that arrive before it serves wait, including while it replays its log
- * at a start. Requests that arrive after it has ceased to lead are rejected.
+ * The leader's side of forwarding-client.ts. Adds commands from other nodes to the leader's entries
+ * without decoding them. Commands are accepted only if this node is the serving leader in exactly
+ * the term that the request specifies, and only if the stream has no gap.
+ *
+ * Requests that arrive before this node serves are queued, even while it replays its log at
+ * startup. Requests that arrive after it has lost leadership are rejected.
  */
 import { assert } from "../../base/assert.js";
 import { Reader, Writer } from "../../base/codec.js";
@@ -20,7 +22,7 @@ type Answer = (bytes: Uint8Array) => void;
 /** The current stream of one origin process within one term. */
 interface Session {
   stream: number;
-  /** The next expected offset; the first `taken` commands are in the log. */
+  /** The next expected offset. The first `taken` commands of the stream are in the log. */
   next: number;
   taken: number;
   broken: boolean;
@@ -30,12 +32,12 @@ interface Session {
 
 interface Held {
   readonly kind: number;
-  /** A copy of the request after its code. */
+  /** A copy of the request's bytes that follow the request code. */
   readonly rest: Uint8Array;
   readonly answer: Answer;
 }
 
-/** One request whose commands are in entries that are not appended yet. */
+/** One request whose commands are in entries that have not been appended yet. */
 class Batch implements BatchSource {
   readonly #session: Session;
   readonly #answer: Answer;
@@ -65,7 +67,7 @@ class Batch implements BatchSource {
     this.#session.broken = true;
   }
 
-  /** The whole request has been read. */
+  /** Called when the whole request has been read. */
   complete(): void {
     this.#close(1);
   }
@@ -116,7 +118,9 @@ export class ForwardingServer {
     this.#writer = new Writer(options.bytes, 16);
   }
 
-  /** A request of kind `propose` or `openStream`, whose code was read already. */
+  /**
+   * Handles a request of kind `propose` or `openStream`. The request code has already been read.
+   */
   received(kind: number, from: Reader, answer: Answer): void {
     const now = this.#log.leadership();
     if (this.#mayServeSoon(now)) {
@@ -164,8 +168,8 @@ export class ForwardingServer {
     }
     let session = this.#sessions.get(boot);
     if (session === undefined) {
-      // Evicting a session could make the reply to its next `openStream` wrong, so new origins are
-      // rejected at the limit instead.
+      // Evicting a session could cause a wrong reply to that origin's next `openStream`. At the
+      // limit, reject new origins instead.
       if (this.#sessions.size >= MAX_SESSIONS) return null;
       session = { stream: 1, next: 0, taken: 0, broken: false, takenBefore: 0 };
       this.#sessions.set(boot, session);
@@ -175,7 +179,7 @@ export class ForwardingServer {
 
   #openStream(session: Session, stream: number, answer: Answer): void {
     if (stream === session.stream + 1) {
-      this.#batcher.appendNow(); // so that `taken` is final
+      this.#batcher.appendNow(); // Append now, so that `taken` is final.
       session.takenBefore = session.taken;
       session.stream = stream;
       session.next = 0;

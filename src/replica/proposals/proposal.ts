@@ -1,6 +1,6 @@
 /**
- * One command from the call at this node, its origin, until this node has applied it; and the table
- * of all such commands, in the order in which they were proposed.
+ * A proposal tracks one command from the call at this node (its origin) until this node has applied
+ * it. The proposal table holds all proposals in the order in which they were made.
  */
 import { assert } from "../../base/assert.js";
 import { Ring } from "../../base/ring.js";
@@ -9,41 +9,50 @@ import type { Caller, Failure } from "../coordinator/index.js";
 import type { Listener } from "../leases/lease-subscriptions.js";
 
 export const STAGE = {
-  /** Not submitted to a log or leader, or taken back: see `mayBeApplied`. */
+  /** Not yet submitted to a log or leader, or requeued after a submission. See `mayBeApplied`. */
   waiting: 0,
-  /** In a leader's log, or on its way there: it may take effect. */
+  /** In a leader's log or on its way there, so the command may take effect. */
   handed: 1,
   settled: 2,
 } as const;
 type Stage = (typeof STAGE)[keyof typeof STAGE];
 
 /**
- * The caller of a proposal. Exactly one of the two methods is called, once, while entries are
- * applied or in a tick.
+ * Receives the outcome of a proposal. Exactly one of the two methods is called, exactly once. The
+ * call happens while entries are applied or during a tick.
  */
 export interface Proposer {
   /** The caller on whose behalf the command runs. If absent, access control denies the command. */
   readonly caller?: Caller;
-  /** The connection that sent the command. It is not notified of losses that the command causes. */
+  /**
+   * The connection that sent the command. The connection is not notified of grants or leases that
+   * its own command ends.
+   */
   readonly connection?: Listener | null;
   applied(result: CommandResult): void;
-  /** The failure's code says whether it is certain that the command had no effect. */
+  /** The failure's code indicates whether the command is certain to have had no effect. */
   failed(failure: Failure): void;
 }
 
 export class Proposal {
   readonly number: number;
   proposer: Proposer;
-  /** May be proposed again although it may have taken effect: it has a request identity. */
+  /**
+   * True if the command has a request identity, so it can be proposed again even if it may already
+   * have taken effect.
+   */
   readonly repeatable: boolean;
   /** If set, only this node may append the command, as the leader of this term. */
   readonly onlyInTerm: number | null;
   readonly deadlineMs: number;
   bytes: Uint8Array;
   stage: Stage = STAGE.waiting;
-  /** A snapshot skipped the entry, so the log will never show whether the command took effect. */
+  /**
+   * True if a snapshot skipped entries that may contain the command. The log will then never show
+   * whether the command took effect.
+   */
   mayBeApplied = false;
-  /** Its position in the stream in which it was forwarded; see forwarding-client.ts. */
+  /** The command's position in its forwarding stream. See forwarding-client.ts. */
   stream = 0;
   offset = 0;
   /** Callbacks to run when the proposal is settled. Nearly always null. */
@@ -67,8 +76,8 @@ export class Proposal {
 }
 
 /**
- * Proposals by number. Numbers have no gaps, so a ring buffer finds each in constant time.
- * Invariant: the oldest proposal is not settled.
+ * Proposals by number. The numbers are consecutive, so a ring buffer finds any proposal in constant
+ * time. Invariant: the oldest proposal is not settled.
  */
 export class ProposalTable {
   readonly #ring = new Ring<Proposal>();
@@ -93,7 +102,7 @@ export class ProposalTable {
     return this.#ring.at(number - this.#first);
   }
 
-  /** Removes the oldest proposals while they are settled. */
+  /** Removes settled proposals from the front of the table. */
   trim(): void {
     for (let oldest = this.#ring.peek(); oldest?.stage === STAGE.settled; ) {
       this.#ring.shift();

@@ -1,15 +1,17 @@
 /**
- * The commands that clients of this node have sent, from the call to the response. Each is encoded
- * once and submitted once: to this node's own log if it leads and serves, else to the leader. It is
- * settled when this node applies it, or when the log proves that it never will:
+ * Tracks the commands of this node's clients from the call to the response. Each command is encoded
+ * once and submitted once. It is submitted to this node's own log if this node is the serving
+ * leader, and to the leader otherwise. A command is settled when this node applies it, or when the
+ * log proves that it will never be applied:
  *
- * - A command is submitted for one term only. Once this node applies an entry of a later term, a
- *   command of an earlier term that was not applied is not in the log and never will be: it is
+ * - A command is submitted for one term only. Once this node applies an entry of a later term, any
+ *   unapplied command from an earlier term is not in the log and never will be. Such a command is
  *   submitted again.
- * - Nothing is submitted in a term while the fate of anything from an earlier one is unknown. So
- *   all submitted commands belong to one term, and their order is kept when the leader changes.
- * - A command that was submitted and is neither applied nor disproved in time fails with
- *   `OUTCOME_UNKNOWN`.
+ * - Nothing is submitted in a new term while the outcome of any command from an earlier term is
+ *   unknown. All submitted commands therefore belong to one term, and their order is preserved when
+ *   the leader changes.
+ * - A submitted command fails with `OUTCOME_UNKNOWN` if, by its deadline, it has been neither
+ *   applied nor proven absent from the log.
  */
 import { assert } from "../../base/assert.js";
 import { formatNodeId, type NodeId, type Term } from "../../base/ids.js";
@@ -27,7 +29,7 @@ import { Proposal, ProposalTable, type Proposer, STAGE } from "./proposal.js";
 
 const NO_BYTES = new Uint8Array(0);
 const WITHOUT_ANSWER: readonly string[] = ["REQUEST_EXPIRED", "REQUESTS_FULL", "IDEMPOTENCY_FULL"];
-/** A broken link is restored, or a failed leader replaced, in less time. */
+/** Restoring a broken link or replacing a failed leader takes less time than this. */
 const BLOCKED_AFTER_MS = 3_000;
 const NOBODY: Proposer = { applied() {}, failed() {} };
 
@@ -50,14 +52,14 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   readonly #self: () => NodeId;
   readonly #forwardingClient: ForwardingClient;
   readonly #table = new ProposalTable();
-  /** No command before this number waits to be submitted. */
+  /** All commands that are waiting to be submitted have this number or a higher number. */
   #nextToHand = 1;
   #waiting = 0;
   #handed = 0;
   #bytes = 0;
   /** The term of all submitted commands. */
   #term = 0;
-  /** The proposals in entries that are not appended yet, in order. */
+  /** The proposals in entries that have not been appended yet, in order. */
   #gathered: Proposal[] = [];
   #lastRefusal: AppendRefusal | null = null;
   #stopping = false;
@@ -74,7 +76,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
     this.#forwardingClient = new ForwardingClient(options, this);
   }
 
-  /** The number that the next proposal gets: it is encoded into the command. */
+  /** The number of the next proposal, which is encoded into its command. */
   get nextNumber(): number {
     return this.#table.nextNumber;
   }
@@ -87,13 +89,18 @@ export class Proposals implements BatchSource, ForwardingOutcome {
     return this.#forwardingClient.asks;
   }
 
-  /** For how long the leader has not accepted this node's commands; 0 if that was only briefly. */
+  /**
+   * How long the leader has not been accepting this node's commands, or 0 if the interruption is
+   * still brief.
+   */
   get blockedMs(): number {
     const { blockedMs } = this.#forwardingClient;
     return blockedMs < BLOCKED_AFTER_MS ? 0 : Math.floor(blockedMs);
   }
 
-  /** Returns the failure for a command of this size, or null if it would be accepted now. */
+  /**
+   * Returns the failure for a command of this size, or null if the command would be accepted now.
+   */
   admissionFailure(length: number): Failure | null {
     if (this.#stopping) return shuttingDown();
     if (this.pending >= this.#limits.maxPendingProposals) {
@@ -106,9 +113,9 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   }
 
   /**
-   * Takes a command that was encoded with `nextNumber`. A `repeatable` command may be proposed
-   * again even if it may have taken effect. With `onlyInTerm`, it fails rather than being proposed
-   * in another term.
+   * Proposes a command that was encoded with `nextNumber`. A `repeatable` command can be proposed
+   * again even if it may already have taken effect. With `onlyInTerm`, the command fails instead of
+   * being proposed in another term.
    */
   propose(
     encoded: Uint8Array,
@@ -126,8 +133,8 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   }
 
   /**
-   * At the end of an event-loop iteration: submits waiting commands that are not too late, if there
-   * is a leader to take them.
+   * Runs at the end of an event-loop iteration. If there is a leader, submits the waiting commands
+   * whose deadline has not passed.
    */
   flush(nowMs: number): void {
     if (this.#waiting === 0) return;
@@ -144,8 +151,8 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   }
 
   /**
-   * An entry of this term is about to be applied: commands submitted in earlier terms are not in
-   * the log.
+   * Called before an entry of this term is applied. Unapplied commands from earlier terms are now
+   * known not to be in the log.
    */
   entryOf(term: number): void {
     if (this.#handed === 0 || term <= this.#term) return;
@@ -153,14 +160,17 @@ export class Proposals implements BatchSource, ForwardingOutcome {
     this.#eachHanded(proposal => this.#takeBack(proposal));
   }
 
-  /** The connection of a command that has no result yet. */
+  /** Returns the connection that sent a command, if the command has no result yet. */
   connectionOf(number: number): Listener | null {
     const proposal = this.#table.get(number);
     if (proposal === undefined || proposal.stage === STAGE.settled) return null;
     return proposal.proposer.connection ?? null;
   }
 
-  /** Runs `next` when that command is applied or has failed; at once if it has already. */
+  /**
+   * Runs `next` once the command has been applied or has failed. Runs `next` immediately if the
+   * command is already settled.
+   */
   afterSettled(number: number, next: () => void): void {
     const proposal = this.#table.get(number);
     if (proposal === undefined || proposal.stage === STAGE.settled) next();
@@ -168,13 +178,13 @@ export class Proposals implements BatchSource, ForwardingOutcome {
     else proposal.followers.push(next);
   }
 
-  /** A command of this process was applied. */
+  /** Called when a command from this process has been applied. */
   applied(number: number, result: CommandResult): void {
     const proposal = this.#table.get(number);
     // A duplicate, or a command that has already failed with an unknown outcome.
     if (proposal === undefined || proposal.stage === STAGE.settled) return;
-    // `REQUEST_EXPIRED` for a second copy says nothing about the first, which may have taken
-    // effect.
+    // `REQUEST_EXPIRED` for a second copy of the command says nothing about the first copy, which
+    // may have taken effect.
     if (proposal.mayBeApplied && isWithoutAnswer(result)) {
       this.#failUnknown(
         proposal,
@@ -185,7 +195,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
     this.#settle(proposal).applied(result);
   }
 
-  /** A snapshot has skipped entries, which may have contained submitted commands. */
+  /** Called after a snapshot has skipped entries, which may have contained submitted commands. */
   restored(): void {
     this.#eachHanded(proposal => {
       proposal.mayBeApplied = true;
@@ -202,8 +212,9 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   }
 
   /**
-   * This node has ceased to serve. Commands bound to this term can no longer take effect for their
-   * callers, and a later term that would resolve them may be far off, so fail them now.
+   * Fails the commands that are bound to this term, because this node has stopped serving. Their
+   * callers can no longer use the results, and the later term that would settle the commands may be
+   * a long time away.
    */
   #giveUpBound(): void {
     this.#eachHanded(proposal => {
@@ -219,7 +230,8 @@ export class Proposals implements BatchSource, ForwardingOutcome {
       const proposal = this.#table.get(n);
       if (proposal === undefined || proposal.deadlineMs > nowMs) break;
       if (proposal.stage === STAGE.waiting) this.#failWaiting(proposal, this.#whyNot());
-      // A command bound to its term is decided by the log, or fails when this node steps down.
+      // A command that is bound to its term does not time out. It is settled by the log, or fails
+      // when this node steps down.
       else if (proposal.stage === STAGE.handed && proposal.onlyInTerm === null)
         this.#failUnknown(proposal, "the call timed out");
     }
@@ -236,7 +248,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
     }
   }
 
-  /** The log has stopped: submitted commands will not be applied here any more. */
+  /** Called when the log has stopped. This node will no longer apply the submitted commands. */
   stopped(): void {
     this.stop();
     this.#eachHanded(proposal => this.#failUnknown(proposal, "this node has stopped"));
@@ -292,8 +304,9 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   }
 
   /**
-   * Whether the waiting proposal can be submitted in this term. Fails it if it is bound to an
-   * earlier term, or too late: after a pause, this may run before the first tick.
+   * Returns whether the waiting proposal can be submitted in this term. Fails the proposal if it is
+   * bound to an earlier term or its deadline has passed. The deadline is checked here because,
+   * after a pause, this method may run before the first tick.
    */
   #canSubmit(proposal: Proposal, term: Term, nowMs: number): boolean {
     if (proposal.stage !== STAGE.waiting) return false;
@@ -314,7 +327,8 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   }
 
   /**
-   * Requeues a proposal at its old position. It must be repeatable, or certainly not in the log.
+   * Requeues a proposal at its old position. The proposal must be repeatable or known not to be in
+   * the log.
    */
   #takeBack(proposal: Proposal): void {
     proposal.stage = STAGE.waiting;
@@ -341,8 +355,8 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   }
 
   /**
-   * `failure` states that nothing was done, so use it only if no skipped entry can contain the
-   * command.
+   * Fails a waiting proposal. `failure` states that the command had no effect, so it is used only
+   * if no skipped entry can contain the command.
    */
   #failWaiting(proposal: Proposal, failure: Failure): void {
     if (!proposal.mayBeApplied) this.#fail(proposal, failure);
@@ -363,8 +377,8 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   }
 
   /**
-   * Returns the proposer. A settled proposal may stay in the table for a while, but must not keep
-   * other objects in memory.
+   * Marks the proposal as settled and returns its proposer. A settled proposal may stay in the
+   * table for a while, so it must not keep other objects in memory.
    */
   #settle(proposal: Proposal): Proposer {
     const { proposer, followers } = proposal;
@@ -382,6 +396,6 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   }
 }
 
-/** The deduplication table has dropped the response, or had no space to search for it. */
+/** True if the deduplication table has dropped the response, or had no space to search for it. */
 const isWithoutAnswer = (result: CommandResult): boolean =>
   result.kind === "refused" && WITHOUT_ANSWER.includes(result.code);

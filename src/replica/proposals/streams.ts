@@ -7,7 +7,8 @@ export const TAKEN = {
   /** The receiver is not the serving leader of that term, and accepted none of the commands. */
   notLeader: 1,
   /**
-   * The request was out of order or only partly accepted. Open a new stream to learn which part.
+   * The request was out of order or only partly accepted. The sender must open a new stream to
+   * learn which commands were accepted.
    */
   broken: 2,
 } as const;

@@ -1,14 +1,16 @@
-/** A request that one replica can send to another, with its reply, and how both are encoded. */
+/** Defines a request that one replica can send to another, its reply, and the encoding of both. */
 import type { Reader, Writer } from "../../base/codec.js";
 
 /**
- * The readers throw only `DecodeError`; a node that cannot decode a request does not reply. No
- * request is null, and a null reply counts as lost, also when it could not be decoded.
+ * The readers throw only `DecodeError`. A node that cannot decode a request does not reply. A
+ * request is never null. A reply that is null or cannot be decoded counts as lost.
  */
 export interface Method<Request, Reply> {
   /** One of `RPC`. */
   readonly code: number;
-  /** Sent ahead of queued data, and may overtake requests that are not urgent. */
+  /**
+   * An urgent request is sent ahead of queued data, and may overtake requests that are not urgent.
+   */
   readonly isUrgent: boolean;
   writeRequest(to: Writer, request: Request): void;
   readRequest(from: Reader): Request;

@@ -1,10 +1,10 @@
 /**
- * Requests between the replicas of one cluster, and the one way to reach the leader: calls this
- * node's own handler if it leads, else sends a request.
+ * Sends requests between the replicas of one cluster. All requests to the leader go through this
+ * file, which calls the local handler directly if this node is the leader.
  *
- * A reply may be lost, and then it is unknown whether the request was served. The caller decides
- * what to do: keep-alives are repeated, a change of the members is not. Commands are forwarded in
- * numbered streams (`proposals/forwarding-client.ts`), which show exactly what arrived.
+ * If a reply is lost, it is unknown whether the request was served, and the caller decides what to
+ * do. Keep-alives are retried, but membership changes are not. Commands are forwarded in numbered
+ * streams (`proposals/forwarding-client.ts`), which show exactly which commands arrived.
  */
 import { Reader, Writer } from "../../base/codec.js";
 import type { NodeId } from "../../base/ids.js";
@@ -14,7 +14,7 @@ import type { Handler, Method } from "./method.js";
 import { decodeOrNull, readRpc, writeRpc } from "./wire.js";
 
 type Respond = (bytes: Uint8Array) => void;
-/** For a request received here, whose code was read already. */
+/** Handles an incoming request whose request code has already been read. */
 type RawHandler = (from: Reader, respond: Respond) => void;
 
 export interface PeerRpcPorts {
@@ -50,7 +50,10 @@ export class PeerRpc {
     this.#raw.set(code, handler);
   }
 
-  /** A request from another node. If it is unknown or cannot be decoded, there is no reply. */
+  /**
+   * Handles a request from another node. A request that is unknown or cannot be decoded gets no
+   * reply.
+   */
   received(request: Uint8Array, respond: Respond): void {
     const from = new Reader(this.#ports.bytes, request);
     const code = decodeOrNull(() => readRpc(from));
@@ -82,8 +85,8 @@ export class PeerRpc {
   }
 
   /**
-   * Returns false and does nothing if no leader is known. Else like {@link call}; `done` may be
-   * called at once.
+   * Like {@link call}, but sends the request to the leader and may call `done` synchronously.
+   * Returns false and does nothing if no leader is known.
    */
   callLeader<Request, Reply>(
     method: Method<Request, Reply>,

@@ -1,25 +1,27 @@
-/** The header of each request that one replica sends another, over the log's `request`. */
+/**
+ * The header of the requests that replicas send to each other through the log's `request` method.
+ */
 import { DecodeError, type Reader, type Writer } from "../../base/codec.js";
 
-/** The codes in the protocol between members. Never reuse one. */
+/** The request codes of the protocol between members. Never reuse a code. */
 export const RPC = {
   propose: 1,
   openStream: 2,
   keepAlive: 3,
   remaining: 4,
   members: 5,
-  /** Nodes of the first release do not answer it. */
+  /** Nodes that run the first release do not answer this request. */
   entryFormat: 6,
-  /** Nodes of 0.2.0 do not answer it. */
+  /** Nodes that run 0.2.0 do not answer this request. */
   skipped: 7,
-  /** Nodes before entry format 4 do not answer these. */
+  /** Nodes that predate entry format 4 do not answer the following requests. */
   lastKeepAlives: 8,
   silentLeases: 9,
   nodeReport: 10,
-  /** Nodes of 0.2.0 and before do not answer these. */
+  /** Nodes that run 0.2.0 or earlier do not answer the following requests. */
   status: 11,
   fittingState: 12,
-  /** Nodes of 0.3.0 and before do not answer it. */
+  /** Nodes that run 0.3.0 or earlier do not answer this request. */
   skipReport: 20,
 } as const;
 

@@ -1,7 +1,8 @@
 /**
- * The last messages of a member that cannot continue beside the others. Operators follow them
- * literally, so each must be safe in every situation that prints it. In particular, members of
- * 0.3.0 obey `--skip-command` unchecked: no message may advise it for a member that still runs.
+ * The messages that a member prints before it exits because its state would differ from the
+ * cluster's. Operators follow these messages literally, so each message must be safe in every
+ * situation in which it is printed. In particular, members that run 0.3.0 obey `--skip-command`
+ * without any check, so no message may recommend that flag for a member that is still running.
  */
 import type { LogFailure } from "../../log/port/index.js";
 import type { Verdict } from "./verdicts.js";
@@ -19,7 +20,10 @@ export const skipRejected = (id: string, verdict: Verdict): LogFailure => ({
     `the members is running, you can instead replace this member ${REPLACE}`,
 });
 
-/** The advice for a command that crashes this member although an earlier process applied it. */
+/**
+ * The advice for a command that crashes this member although the member applied it before a
+ * restart.
+ */
 export const APPLIED_BEFORE: string =
   "This member has applied the command before, and acknowledged writes may depend on it, so it " +
   "must not be skipped. Start this member with the version and settings that it last ran with";
@@ -29,7 +33,10 @@ export const skipRewritesHistory = (id: string): LogFailure => ({
   message: `the command ${id} cannot be skipped. ${APPLIED_BEFORE}`,
 });
 
-/** This member has reached a command that the cluster skips, and was not started with the flag. */
+/**
+ * The failure for a member that has reached a command that the cluster skips, but was started
+ * without `--skip-command`.
+ */
 export const mustSkip = (id: string): LogFailure => ({
   code: "STATE_DIFFERS",
   message:
@@ -37,7 +44,7 @@ export const mustSkip = (id: string): LogFailure => ({
     `members running, and start this member with --skip-command=${id} added to its flags`,
 });
 
-/** `isInSnapshot`: a restart does not replay the command. */
+/** `isInSnapshot` means that a snapshot covers the command, so a restart does not replay it. */
 export function stateDiffers(id: string, verdict: Verdict, isInSnapshot: boolean): LogFailure {
   const others = namesOf(verdict);
   const isSkipped = verdict.outcome === "skipped";

@@ -7,16 +7,18 @@
  */
 export type RecordKind = "failed" | "skipped" | "disputed";
 
-/** Lists of command ids. */
+/** Stores one list of command ids for each kind of record. */
 export interface SkipRecords {
-  /** Earlier processes of this member have applied the log at least up to this index. */
+  /**
+   * This member had applied the log at least up to this index before the current process started.
+   */
   readonly appliedBefore: number;
   read(kind: RecordKind): readonly string[];
-  /** The list is durable when this returns. Throws if it cannot be written. */
+  /** Writes a list durably before returning. Throws if the list cannot be written. */
   write(kind: RecordKind, ids: readonly string[]): void;
 }
 
-/** For replicas without a data directory. */
+/** Keeps the records in memory, for replicas without a data directory. */
 export function recordsInMemory(): SkipRecords {
   const lists = new Map<RecordKind, readonly string[]>();
   return {

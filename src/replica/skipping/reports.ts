@@ -1,4 +1,4 @@
-/** What members tell each other about skipped commands, and how it is encoded. */
+/** The reports about skipped commands that members exchange, and their encoding. */
 import type { Reader, Writer } from "../../base/codec.js";
 import { entryOfSkipped, MAX_SKIPPED, withoutSkipSuffix } from "../../state/index.js";
 import type { Method } from "../rpc/method.js";
@@ -8,14 +8,20 @@ export interface SkipReport {
   readonly appliedIndex: number;
   /** Commands that the member has skipped, or will skip when it reaches them. */
   readonly skipped: readonly string[];
-  /** Commands that have crashed the member, and that it was started to skip. */
+  /** Commands that have crashed the member and that are listed in its `--skip-command` flags. */
   readonly failed: readonly string[];
   readonly isServingLeader: boolean;
-  /** The member runs 0.3.0, which skips whatever its flags name without consulting the others. */
+  /**
+   * True if the member runs 0.3.0, which skips the commands in its flags without consulting the
+   * other members.
+   */
   readonly isLegacy: boolean;
 }
 
-/** `open`: the member has not reached the command, or no longer remembers what it did with it. */
+/**
+ * What a member did with a command. `open` means that the member has not reached the command or no
+ * longer remembers what it did.
+ */
 export type Stance = "skipped" | "applied" | "failed" | "open";
 
 export const entryOf = (id: string): number => entryOfSkipped(id) ?? 0;
@@ -44,10 +50,10 @@ function readIds(from: Reader): readonly string[] {
   return Array.from({ length }, () => from.string("skipped command", MAX_ID_BYTES));
 }
 
-/** Every member answers this, even while it starts. */
+/** Every member answers this request, even while the member is starting. */
 export const SKIP_REPORT: Method<"report", SkipReport> = {
   code: RPC.skipReport,
-  // The member that asks applies nothing until it has the reply.
+  // Urgent because the requesting member applies no entries until it has the reply.
   isUrgent: true,
   writeRequest: () => {},
   readRequest: () => "report",
@@ -66,14 +72,15 @@ export const SKIP_REPORT: Method<"report", SkipReport> = {
   }),
 };
 
-/** The request of 0.3.0, which only a serving leader answers. */
+/** The request that version 0.3.0 uses. Only a serving leader answers it. */
 export const LEGACY_REPORT: Method<"report", SkipReport> = {
   code: RPC.skipped,
   isUrgent: true,
   writeRequest: () => {},
   readRequest: () => "report",
   writeReply: (to, report) => {
-    // An empty reply counts as lost. A leader that does not serve yet may still skip a command.
+    // Send an empty reply, which counts as lost. A leader that is not serving yet may still skip a
+    // command.
     if (!report.isServingLeader) return;
     to.count(report.appliedIndex);
     writeIds(to, report.skipped);

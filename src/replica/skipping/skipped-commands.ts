@@ -1,12 +1,12 @@
 /**
  * Keeps members from applying different histories when a command is skipped
- * (`src/state/skipping.ts`). The log asks `mayApply` before each entry, and waits at two points:
+ * (`src/state/skipping.ts`). The log calls `mayApply` before each entry, and waits in two cases:
  *
- * - Before a command that this member was started to skip, or that another member skips, until
- *   the reports of the members decide it (verdicts.ts).
- * - Under each new leader, until that leader or a majority confirms that they have skipped the same
- *   commands as this member. Members must restart to skip a command, so a new decision always
- *   comes with a new leader. The reports travel while the leader commits its first entry.
+ * - The next command is listed in this member's `--skip-command` flags, or another member skips it.
+ *   The log waits until the members' reports decide whether to skip the command (verdicts.ts).
+ * - There is a new leader. The log waits until the leader or a majority confirms having skipped the
+ *   same commands as this member. Members must restart to skip a command, so a new decision always
+ *   comes with a new leader. The reports are exchanged while the leader commits its first entry.
  */
 import type { Cancel, Clock } from "../../base/ports.js";
 import type { Leadership, LogFailure, ReplicatedLog } from "../../log/port/index.js";
@@ -24,11 +24,20 @@ import { covers, entryOf, type SkipReport } from "./reports.js";
 import { Survey, type SurveyPorts } from "./survey.js";
 import { ABSENT_AFTER_MS, compare, decide, mentioned, type Verdict } from "./verdicts.js";
 
-/** From this entry format on, a serving leader answers. Before it, no entry waits for a report. */
+/**
+ * From this entry format on, a serving leader answers requests for a report. With older formats, no
+ * entry waits for a report.
+ */
 const LEADER_REPORTS_FORMAT = 4;
-/** From this entry format on, every member answers, so a leader can wait for a majority. */
+/**
+ * From this entry format on, every member answers requests for a report, so a leader can wait for a
+ * majority.
+ */
 const ALL_REPORT_FORMAT = 5;
-/** The time between two requests while an entry is waiting for them, and while none is. */
+/**
+ * The retry intervals for report requests. The urgent interval applies while an entry is waiting
+ * for the reports.
+ */
 const URGENT_RETRY_MS = 50;
 const RETRY_MS = 1_000;
 
@@ -44,7 +53,7 @@ export interface SkippedCommandsPorts {
   readonly fatal: (failure: LogFailure) => void;
 }
 
-/** The command before which the log is waiting. */
+/** The command that the log may not apply until there is a verdict. */
 interface Pending {
   readonly id: string;
   readonly sinceMs: number;
@@ -86,8 +95,8 @@ export class SkippedCommands {
   }
 
   /**
-   * The log has been replayed. Calls `trusted` when this member may serve: immediately, unless it
-   * disagreed with the cluster before its restart.
+   * Called when the log has been replayed. Calls `trusted` once this member may serve. The call is
+   * immediate unless the member disagreed with the cluster before its restart.
    */
   started(trusted: () => void): void {
     if (this.#phase === "stopped") return;
@@ -122,14 +131,15 @@ export class SkippedCommands {
     if (now.leader !== null) this.#ask();
   }
 
-  /** A snapshot has replaced the state, and the entries before its index. */
+  /** Called when a snapshot has replaced the state and the entries before the snapshot's index. */
   restored(): void {
     this.#isWaiting = false;
     this.#pending = null;
   }
 
   mayApply(index: number): boolean {
-    // The log reports a change of leader only after it has offered that leader's entries.
+    // Check the leadership now, because the log reports a new leader only after it has offered that
+    // leader's entries.
     this.leadershipChanged();
     const mayApply = this.#isConfirmed() && this.#isDecided(index);
     const beginsToWait = !mayApply && !this.#isWaiting;
@@ -138,7 +148,10 @@ export class SkippedCommands {
     return mayApply;
   }
 
-  /** Call before an entry is applied. A crash is recorded again if it recurs. */
+  /**
+   * Call this before an entry is applied. Clears the crash records up to this entry. If a crash
+   * recurs, it is recorded again.
+   */
   applying(index: number): void {
     const { failed } = this.#recorded;
     if (failed.length > 0)
@@ -148,7 +161,7 @@ export class SkippedCommands {
       );
   }
 
-  /** Applying the command has thrown, and the process is about to exit. */
+  /** Called when applying the command has thrown an error and the process is about to exit. */
   failed(id: string): void {
     try {
       this.#record("failed", [...this.#recorded.failed, id]);
@@ -209,7 +222,9 @@ export class SkippedCommands {
     return true;
   }
 
-  /** A crash counts towards skipping only if this member has never got past the command. */
+  /**
+   * A crash is evidence for skipping a command only if this member has never got past the command.
+   */
   #isNew(id: string): boolean {
     return entryOf(id) > this.#ports.records.appliedBefore;
   }
@@ -234,7 +249,7 @@ export class SkippedCommands {
     const comparison = compare(evidence);
     if (comparison.kind === "differs") {
       const { id } = comparison;
-      // A leader that serves in this format has had its history confirmed by a majority.
+      // If a leader serves in this entry format, a majority has already confirmed its history.
       const isCertain = comparison.verdict.isCertain || machine().entryFormat >= ALL_REPORT_FORMAT;
       const verdict = { ...comparison.verdict, isCertain };
       this.#exit(id, stateDiffers(id, verdict, entryOf(id) <= log.status().snapshotIndex));

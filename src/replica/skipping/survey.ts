@@ -1,4 +1,6 @@
-/** Collects the reports of the other members, and answers their requests for this member's. */
+/**
+ * Collects the reports of the other members, and answers their requests for this member's report.
+ */
 import { formatNodeId, type NodeId } from "../../base/ids.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
 import type { PeerRpc } from "../rpc/peer-rpc.js";
@@ -24,7 +26,7 @@ export class Survey {
       ports.rpc.serve(method, (_, respond) => respond(ports.own()));
   }
 
-  /** Discards all reports, including those that are still on their way. */
+  /** Discards all reports, including replies that have not arrived yet. */
   reset(): void {
     this.#reports = new Map();
     this.#asked = new Set();
@@ -62,7 +64,7 @@ export class Survey {
     const members = this.#members().map(
       ({ id, name, role }): Witness => ({
         name: name === "" ? formatNodeId(id) : name,
-        // In a joint configuration, every quorum includes a majority of these.
+        // In a joint configuration, every quorum includes a majority of the members with this role.
         isVoter: role === "voter",
         isConnected: peers.some(peer => peer.id === id && peer.connected),
         report: id === nodeId ? own : (this.#reports.get(id) ?? null),

@@ -1,11 +1,12 @@
 /**
- * The rules by which a member decides, from the reports of all members, whether to skip a command
- * and whether its state is the cluster's.
+ * The rules that a member applies to the reports of all members. The rules decide whether to skip a
+ * command, and whether the member's state matches the cluster's state.
  *
- * Skipping a command that others have applied rewrites history: later revisions, conditions and
- * lock tokens change. So a command is skipped only if it has crashed a majority of the voters, and
- * no member that can be reached has applied it. Any majority then includes a member that knows of
- * the decision, which is how a member that was absent learns of it before it applies the command.
+ * Skipping a command that other members have applied rewrites history, because later revisions,
+ * conditions and lock tokens change. A command is therefore skipped only if it has crashed a
+ * majority of the voters and no reachable member has applied it. Any majority then includes a
+ * member that knows about the decision. A member that was absent thus learns about the decision
+ * before it applies the command.
  */
 import { type SkipReport, type Stance, stanceOf } from "./reports.js";
 
@@ -25,12 +26,18 @@ export interface Evidence {
 
 /** Members that are started together are connected within this time. */
 export const CONNECT_WITHIN_MS = 2_000;
-/** For this long a member waits for absent members, whose crashes could complete a majority. */
+/**
+ * How long a member waits for absent members. If the command crashed them too, they could complete
+ * a majority.
+ */
 export const ABSENT_AFTER_MS = 5_000;
 
 export interface Verdict {
   readonly outcome: "skipped" | "applied";
-  /** The members that have done so. Empty if no member has passed the command yet. */
+  /**
+   * The members that skipped or applied the command, as given by `outcome`. Empty if no member has
+   * got past the command yet.
+   */
   readonly by: readonly string[];
   /** False if the evidence comes from a minority, which may itself be wrong. */
   readonly isCertain: boolean;
@@ -56,8 +63,8 @@ function verdictOf(evidence: Evidence, id: string, outcome: Verdict["outcome"]):
 }
 
 /**
- * Followers of 0.3.0 do not answer, but they exit within a second if they disagree with their
- * leader. So those that stay connected share its report.
+ * Followers that run 0.3.0 do not send reports, but they exit within a second if they disagree with
+ * their leader. The leader's report therefore also applies to those that stay connected.
  */
 function withLegacyFollowers(evidence: Evidence): Evidence {
   const report = evidence.members.find(one => one.report?.isLegacy === true)?.report ?? null;
@@ -67,7 +74,10 @@ function withLegacyFollowers(evidence: Evidence): Evidence {
   return { ...evidence, members };
 }
 
-/** Decides what to do with a command that this member has reached. Returns null if it must wait. */
+/**
+ * Decides what to do with a command that this member has reached. Returns null if the member must
+ * wait for more reports.
+ */
 export function decide(given: Evidence, id: string, waitedMs: number): Verdict | null {
   const isOverdue = waitedMs >= CONNECT_WITHIN_MS;
   const evidence = isOverdue ? withLegacyFollowers(given) : given;
@@ -75,7 +85,7 @@ export function decide(given: Evidence, id: string, waitedMs: number): Verdict |
   const apply = verdictOf(evidence, id, "applied");
   const skipped = taking(evidence, id, "skipped");
   const applied = taking(evidence, id, "applied");
-  // The skip of a 0.3.0 member proves no decision of a majority.
+  // A skip by a member that runs 0.3.0 does not prove that a majority decided to skip.
   const decided = skipped.filter(({ report }) => report?.isLegacy === false);
   if (isMajority(evidence, skipped)) return skip;
   if (apply.isCertain || applied.some(isLeader)) return apply;
@@ -88,7 +98,7 @@ export function decide(given: Evidence, id: string, waitedMs: number): Verdict |
   if (isMajority(evidence, [...skipped, ...taking(evidence, id, "failed")])) return skip;
   if (decided.length > 0 && applied.length === 0) return skip;
 
-  // Only an attempt shows whether the command crashes this member too.
+  // The only way to learn whether the command also crashes this member is to try applying it.
   if (stanceOf(evidence.own, id) === "failed") return null;
   const present = evidence.members.filter(one => one.isConnected || one.report !== null);
   const hasWaited = waitedMs >= ABSENT_AFTER_MS && isMajority(evidence, present);
@@ -100,7 +110,9 @@ export type Comparison =
   /** `verdict` is what the cluster has done with the command. This member has done the opposite. */
   | { readonly kind: "differs"; readonly id: string; readonly verdict: Verdict };
 
-/** Compares the commands that this member has passed with the serving leader or a majority. */
+/**
+ * Checks whether this member skipped the same commands so far as the serving leader or a majority.
+ */
 export function compare(evidence: Evidence): Comparison {
   const { own, members } = evidence;
   const doubters = new Set<Witness>();
@@ -111,7 +123,8 @@ export function compare(evidence: Evidence): Comparison {
     const opposed = taking(evidence, id, outcome);
     if (isMajority(evidence, opposed) || opposed.some(isLeader))
       return { kind: "differs", id, verdict: verdictOf(evidence, id, outcome) };
-    // A member that is waiting to skip what this member has applied may still do so.
+    // Another member may be waiting to skip a command that this member applied, and may yet skip
+    // it.
     const waiting = stance === "applied" ? taking(evidence, id, "failed") : [];
     for (const one of [...opposed, ...waiting]) doubters.add(one);
   }

@@ -9,7 +9,7 @@ import { given } from "../given.js";
 export type AcquireParams = ParamsOf<"lock.acquire"> &
   Partial<Pick<ParamsOf<"election.campaign">, "value">>;
 
-/** The only name, or the first of several. */
+/** Returns the lock's name, or the first name if the request is for several locks. */
 export const firstName = ({ name, names }: AcquireParams): string => name ?? names?.[0] ?? "";
 
 export function acquireCommand(core: ReplicaCore, params: AcquireParams): AcquireCommand {
@@ -25,7 +25,7 @@ export function acquireCommand(core: ReplicaCore, params: AcquireParams): Acquir
   };
 }
 
-/** Checks what the schema cannot express. Returns null if the parameters are valid. */
+/** Checks the rules that the schema cannot express. Returns null if the parameters are valid. */
 export function invalidAcquire(params: ParamsOf<"lock.acquire">): Failure | null {
   const { name, names, mode, permits, lease, ttlMs } = params;
   if ((name === undefined) === (names === undefined))

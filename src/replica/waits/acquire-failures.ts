@@ -31,9 +31,9 @@ export const waitCancelled = (name: string): Failure => ({
 });
 
 /**
- * The lease ended while the request was queued. Null means that this node does not know the lease.
- * `isPrivate` means that the lease was created for this request, so the message does not advise
- * creating a new lease.
+ * The failure for a request whose lease ended while the request was queued. The lease is null if
+ * this node does not know it. `isPrivate` means that the lease was created for this request, in
+ * which case the message does not advise creating a new lease.
  */
 export function queuedLeaseEnded(
   name: string,
@@ -57,7 +57,10 @@ export function queuedLeaseEnded(
   };
 }
 
-/** The same request was sent before, was granted or queued, and has ended since. */
+/**
+ * The failure for a retried request whose earlier attempt was granted or queued and has since
+ * ended.
+ */
 export function requestEnded(name: string, ended: EndReason, wasGranted: boolean): Failure {
   const reason = endReason(ended);
   const what = wasGranted ? "the lock that this request was granted" : "the wait of this request";
@@ -65,7 +68,7 @@ export function requestEnded(name: string, ended: EndReason, wasGranted: boolean
   return { code: "NOT_HELD", message, details: { reason } };
 }
 
-/** The remaining TTL of the grant is below `minRemainingMs`. */
+/** The message for a grant whose remaining TTL is below `minRemainingMs`. */
 export const tooLittleLeft = ({ name, lease }: Grant, remainingMs: number): string =>
   `${name} was granted, but lease ${lease} has only ${remainingMs} ms left, ` +
   "less than minRemainingMs";

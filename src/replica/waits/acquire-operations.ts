@@ -31,7 +31,10 @@ function propose(call: AcquireCall, params: AcquireParams, proposer: Proposer): 
   if (refused !== null) proposer.failed(refused);
 }
 
-/** A request that this node knows needs no read: it may have been made here a moment ago. */
+/**
+ * If this node already knows the request, no read barrier is needed. The request may have been made
+ * on this node a moment ago.
+ */
 function find(core: ReplicaCore, key: string, proposer: Proposer): void {
   const { machine } = core;
   if (requestPosition(machine.state, key) !== undefined) {
@@ -39,7 +42,7 @@ function find(core: ReplicaCore, key: string, proposer: Proposer): void {
     return;
   }
   linearizable({ core, fail: failure => proposer.failed(failure) }, () => {
-    // A snapshot may have replaced the machine since.
+    // A snapshot may have replaced the state machine during the read barrier.
     const { machine } = core;
     const standing = checkGrant(machine.state, { key });
     if (!standing.held && standing.reason === "never") {

@@ -1,32 +1,43 @@
 /**
  * A call that acquires a lock, from its request to its response. The log decides which request is
- * granted, and whether a grant came before the end of a wait; the call follows it. The entry
- * points are in acquire-operations.ts.
+ * granted, and whether a grant came before the end of a wait. The call only reacts to those
+ * decisions. The entry points are in acquire-operations.ts. A call goes through these phases:
  *
- *   phase       event                               next phase   what happens
- *   ---------   ---------------------------------   ----------   ---------------------------------
- *   proposed    refused, or no leader in time       done         the call fails
- *               granted                             granted      how much of the lease is left?
- *               queued                              queued       joins the pending waits
- *               cancelled, or disconnected          proposed     noted; cancelled once it is queued
- *   queued      granted                             granted
- *               the request ended (its lease did)   done         the call fails
- *               waitMs is over, or cancelled        cancelling   proposes `lock.cancel`
- *               pollMs is over                      done         answers `waiting`; stays queued
- *               disconnected                        done         proposes `lock.cancel`, unless
- *                                                                an Idempotency-Key keeps it queued
- *   cancelling  the log cancelled it                done         WAIT_TIMEOUT or CANCELLED
- *               the grant came first                granted
- *               disconnected                        done
- *   granted     enough of the lease is left         answered
- *               less than minRemainingMs is left    done         releases the lock, then fails
- *               disconnected                        done         releases the lock (see below)
- *   answered    disconnected                        done         releases the lock (see below)
+ * `proposed`: the command has no result yet.
+ * - If the command is rejected or no leader is found in time, the call fails.
+ * - If the lock is granted, the phase becomes `granted`.
+ * - If the request is queued, the call joins the pending waits and the phase becomes `queued`.
+ * - If the caller cancels or disconnects, the request is cancelled as soon as it is queued.
  *
- * "Disconnected" is a caller who left without the answer (an HTTP request that was aborted). Its
- * lock is released unless the same request may be sent again and would get the same grant.
- * `answered` is a phase only on a connection without events: there the response may still be on its
- * way, and closing the connection says whether it left. Elsewhere the call is done.
+ * `queued`: the request is waiting in the lock's queue.
+ * - If the lock is granted, the phase becomes `granted`.
+ * - If the request ends because its lease ended, the call fails.
+ * - If `waitMs` passes or the caller cancels, the call proposes `lock.cancel` and the phase becomes
+ *   `cancelling`.
+ * - If `pollMs` passes, the call responds with `waiting`. The request stays queued.
+ * - If the caller disconnects, the call proposes `lock.cancel` and finishes. A request with an
+ *   Idempotency-Key stays queued instead.
+ *
+ * `cancelling`: `lock.cancel` has been proposed.
+ * - If the request is cancelled, the call fails with WAIT_TIMEOUT or CANCELLED.
+ * - If the lock is granted first, the phase becomes `granted`.
+ * - If the caller disconnects, the call finishes.
+ *
+ * `granted`: the call determines the remaining time of the lease.
+ * - If enough time remains, the call responds and the phase becomes `answered`.
+ * - If less than `minRemainingMs` remains, the call releases the lock and then fails.
+ * - If the caller disconnects, the call releases the lock and finishes.
+ *
+ * `answered`: the response may still be on its way to the caller.
+ * - If the caller disconnects, the call releases the lock and finishes.
+ *
+ * A caller "disconnects" if it leaves without receiving the response, as with an aborted HTTP
+ * request. The lock is not released on a disconnect if the request can be retried and the retry
+ * would receive the same grant.
+ *
+ * The `answered` phase exists only on a connection without events, where the way in which the
+ * connection is closed shows whether the response was sent. On other connections, the call finishes
+ * as soon as it responds.
  */
 
 import type { OperationName, ResultOf } from "holdfast-protocol";
@@ -60,7 +71,7 @@ import {
 import type { Waiter } from "./pending-waits.js";
 import { waitFailure } from "./wait-failure.js";
 
-/** Both operations have the same results. */
+/** `lock.acquire` and `election.campaign` have the same results, so they share this type. */
 export type AcquireCall = Pick<
   PendingCall<"lock.acquire">,
   "core" | "connection" | "caller" | "context" | "fail" | "refuse" | "succeed"
@@ -114,7 +125,7 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
     return this.#params.position === true && this.#call.connection.takesEvents;
   }
 
-  /** `begin` leads to a result for `applied` or `failed`. */
+  /** `begin` must start the work that eventually calls `applied` or `failed`. */
   start(begin: (acquire: this) => void): void {
     const { core, connection } = this.#call;
     const refused = waitFailure(this.#call, this.#params, "lock requests", core.waits.size);
@@ -176,8 +187,8 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
 
   /**
    * Returns a lower bound on the remaining time of the grant's private lease. Returns null if the
-   * grant is old (found by the request's identity, or in a snapshot), or if this node may have
-   * learned of it late.
+   * grant is not new (it came from a stored response or a snapshot), or if this node may have
+   * learned about the grant late.
    */
   #fullTimeLeft(grant: Grant, nowMs: number, before: Phase): number | null {
     const { core } = this.#call;
@@ -214,7 +225,8 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
   }
 
   /**
-   * The log ends requests whose user lost the permission. See src/state/access/end-revocations.ts.
+   * Does nothing, because the state machine ends the requests of a user who loses the permission.
+   * See src/state/access/end-revocations.ts.
    */
   recheck(): void {}
 
@@ -256,7 +268,7 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
       case "granted":
       case "answered":
         this.#phase = DONE;
-        // A repeated request may have received the grant over another connection.
+        // A retry of the request may have received the grant over another connection.
         if (isUnwanted && request === undefined) this.#call.core.waits.release(phase.grant.key);
         break;
       case "queued":
@@ -272,7 +284,10 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
     }
   }
 
-  /** The lease is private: created for this grant, and ended with it. */
+  /**
+   * True if the lease is private, which means that it is created for this grant and ends with the
+   * grant.
+   */
   get #hasOwnLease(): boolean {
     return this.#params.ttlMs !== undefined;
   }
@@ -292,7 +307,7 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
     this.#waitUntilMs = Math.min(this.#waitUntilMs, nowMs + this.#waitMs - waitedMs);
     const isLeft = connection.closed && cancel === null;
     if (isLeft && context.idempotencyKey === undefined) {
-      // The request stays queued as long as its private lease or its client's lease lives.
+      // The request stays queued until its private lease or its client's lease ends.
       this.#phase = DONE;
       return;
     }
@@ -307,7 +322,7 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
     return waitMs < 0 ? FOREVER : waitMs;
   }
 
-  /** The caller has given up, or wants its response now. */
+  /** Cancels the request because the caller has given up or the wait has timed out. */
   #cancel(why: CancelReason): void {
     const phase = this.#phase;
     const { waits } = this.#call.core;
@@ -324,7 +339,7 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
     }
   }
 
-  /** The request stays queued without this call. */
+  /** Finishes this call but leaves its request in the queue. */
   #leaveQueued(key: string): void {
     this.#phase = DONE;
     this.#call.core.waits.leave(key, this);
@@ -343,8 +358,8 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
   #askRemaining(grant: Grant): void {
     const onRemaining = (remainingMs: number): void => {
       if (this.#phase.at !== "granted") return;
-      // Asking for the remaining time takes a while. If the grant has ended meanwhile, its loss was
-      // reported: do not return it.
+      // Fetching the remaining time takes a while. If the grant ended in the meantime, its loss has
+      // already been reported, so do not return the grant.
       const status = requestStatus(this.#call.core.machine.state, grant.key);
       if (status.kind === "entryEnded") this.ended(status.reason, true);
       else if (remainingMs >= this.#enoughMs) this.#answer(grant, remainingMs);
@@ -353,7 +368,10 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
     askTimeLeft(this.#call.core, grant.lease, onRemaining);
   }
 
-  /** Answers only after the release: until then the lock is not free for others. */
+  /**
+   * Releases the lock and only then fails the call, because the lock is not free for other clients
+   * until the release is applied.
+   */
   #releaseUnused(grant: Grant, remainingMs: number): void {
     this.#finish();
     const left = tooLittleLeft(grant, remainingMs);
@@ -374,9 +392,9 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
   }
 
   /**
-   * The request was cancelled. If this call did not cancel it, an earlier attempt on another
-   * connection did, before the client reconnected here. Nobody is waiting for that attempt any
-   * more, so this call simply reports a timeout.
+   * Returns the failure for a cancelled request. If this call did not cancel the request, an
+   * earlier attempt on another connection cancelled it before the client reconnected here. No
+   * client is waiting for that attempt any more, so this call simply reports a timeout.
    */
   #unfulfilled(position: number, holders: readonly LockRequestView[]): Failure {
     const why = this.#cancelReason;

@@ -1,8 +1,8 @@
 /**
- * `lock.break`, either immediate or graceful. A graceful break first asks the holder to release the
- * lock, with the remaining TTL of its lease as a deadline that renewals do not extend. Then the log
- * ends the grant. The call waits until the grant has ended for any reason. See
- * docs/internals/adr/0007-deadline-of-a-break.md.
+ * Implements `lock.break`, which is either immediate or graceful. A graceful break first asks the
+ * holder to release the lock. The holder's deadline is the remaining TTL of its lease, and renewals
+ * do not extend the deadline. At the deadline, the grant is ended through the log. The call waits
+ * until the grant has ended for any reason. See docs/internals/adr/0007-deadline-of-a-break.md.
  */
 
 import type { ParamsOf } from "holdfast-protocol";
@@ -29,7 +29,9 @@ import type { Proposer } from "../proposals/proposal.js";
 import { endReason } from "../views.js";
 import type { GrantEndWaiter } from "./grant-end-waiters.js";
 
-/** The deadline if this node does not know the grant, which is the usual TTL of a session. */
+/**
+ * The deadline to use if this node does not know the grant. It equals the usual TTL of a session.
+ */
 const UNSEEN_MS = 15_000;
 
 class Break implements Proposer, GrantEndWaiter, ConnectionResource, Rechecked {
@@ -66,7 +68,10 @@ class Break implements Proposer, GrantEndWaiter, ConnectionResource, Rechecked {
     linearizable(this.#call, () => this.#measure(grant));
   }
 
-  /** The break is proposed even if the grant is not held, because a stored response may exist. */
+  /**
+   * Determines the deadline and proposes the break. The break is proposed even if the grant is not
+   * held, because the request may be a retry with a stored response.
+   */
   #measure(grant: GrantRef): void {
     const standing = checkGrant(this.#call.core.machine.state, grant);
     if (!standing.held) {
@@ -123,7 +128,7 @@ class Break implements Proposer, GrantEndWaiter, ConnectionResource, Rechecked {
     }
   }
 
-  /** The break is in the log, so the grant will end even if nobody waits. */
+  /** The break is in the log, so the grant will end even if no call waits for it. */
   #waitNoMore(endsMs: number): void {
     const { core, connection } = this.#call;
     if (this.#key !== null) core.grantEnds.leave(this.#key, this);
@@ -145,7 +150,10 @@ class Break implements Proposer, GrantEndWaiter, ConnectionResource, Rechecked {
     else this.#call.succeed({ broken: false, ended: { reason: endReason(reason) } });
   }
 
-  /** The break is in the log already. Waiting for it only keeps the caller's session. */
+  /**
+   * Does nothing, because the break is already in the log. The call is registered for rechecks only
+   * to keep the caller's session alive while it waits.
+   */
   recheck(): void {}
 
   connectionClosed(): void {

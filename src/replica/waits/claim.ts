@@ -1,23 +1,26 @@
 /**
- * `queue.claim`: one call from its request to its answer.
+ * A `queue.claim` call, from its request to its response. A call goes through these phases:
  *
- *   phase      event                        next phase   what happens
- *   --------   --------------------------   ----------   ------------------------------------------
- *   claiming   refused, or no leader        done         the call fails
- *              items were claimed           answered     answers them
- *              there was none               waiting      waits in `ItemWaits`
- *              there was none at the end    done         answers that there is none
- *   waiting    there may be items           claiming     claims them
- *              its permission was revoked   done         the call fails
- *              waitMs is over, cancelled    claiming     claims a last time, if the request has an
- *                                                        identity: that result is kept, so that a
- *                                                        late copy of the request claims nothing
- *              disconnected                 done
- *   answered   disconnected                 done         gives the items back (see below)
+ * `claiming`: the claim has been proposed and has no result yet.
+ * - If the claim is rejected or there is no leader, the call fails.
+ * - If items were claimed, the call responds with the items and the phase becomes `answered`.
+ * - If no item was available, the call waits in `ItemWaits` and the phase becomes `waiting`.
+ * - If no item was available and the wait is over, the call responds without items.
  *
- * Items are given back if nobody can have received them: the caller left before the response, and
- * no request identity would return it. `answered` is a phase only on a connection without events,
- * as in acquire.ts.
+ * `waiting`: the call is waiting for items.
+ * - If items may be available, the call proposes a claim and the phase becomes `claiming`.
+ * - If the caller's permission is revoked, the call fails.
+ * - If `waitMs` passes or the caller cancels, a request with an identity makes one last claim and
+ *   the phase becomes `claiming`. The result of that claim is stored, so that a late copy of the
+ *   request claims nothing.
+ * - If the caller disconnects, the call finishes.
+ *
+ * `answered`: the response may still be on its way to the caller.
+ * - If the caller disconnects, the call returns the items to the queue and finishes.
+ *
+ * Items are returned to the queue only if no worker can have received them. That is the case if the
+ * caller disconnected before the response and has no request identity with which to retry. As in
+ * acquire.ts, the `answered` phase exists only on a connection without events.
  */
 
 import type { ParamsOf, ResultOf } from "holdfast-protocol";
@@ -43,7 +46,7 @@ import type { ItemWaiter } from "./item-waits.js";
 import { waitFailure } from "./wait-failure.js";
 
 const FOREVER = Number.POSITIVE_INFINITY;
-/** The items return to their queue. */
+/** The proposer for the command that returns items to their queue. */
 const GIVING_BACK: Proposer = { caller: OF_CLUSTER, applied() {}, failed() {} };
 
 type Phase = "claiming" | "waiting" | "answered" | "done";
@@ -58,7 +61,7 @@ class Claim implements Proposer, ItemWaiter, ConnectionResource {
   readonly #waitUntilMs: number;
   #phase: Phase = "claiming";
   #proposedMs = 0;
-  /** `ItemWaits` has woken it and waits for the outcome. */
+  /** True if `ItemWaits` has woken this call and is waiting for the outcome of the claim. */
   #isWoken = false;
   /** The wait has finished, so the next result is the response, even if it is empty. */
   #isLast = false;
@@ -186,7 +189,7 @@ class Claim implements Proposer, ItemWaiter, ConnectionResource {
     if (refused !== null) this.failed(refused);
   }
 
-  /** Reports to `ItemWaits` that a call it woke has its result. */
+  /** If `ItemWaits` woke this call, notifies `ItemWaits` that the claim has a result. */
   #settled(): void {
     if (!this.#isWoken) return;
     this.#isWoken = false;
@@ -233,7 +236,8 @@ class Claim implements Proposer, ItemWaiter, ConnectionResource {
       return;
     }
     this.#call.onCancel = null;
-    // A claim found by the request's identity may have ended; then there is no lease to attach.
+    // A claim from a stored response may already have ended, in which case there is no lease to
+    // attach.
     if (items.length === 0) {
       this.#answer(claim, items, 0);
       return;
@@ -262,7 +266,10 @@ class Claim implements Proposer, ItemWaiter, ConnectionResource {
     );
   }
 
-  /** No worker has received them. If this fails, they are returned when their lease ends. */
+  /**
+   * Returns items that no worker has received to their queue. If the command fails, the items are
+   * returned when their lease ends.
+   */
   #giveBack(items: readonly QueueItem[]): void {
     for (const { token } of items)
       this.#call.core.propose(

@@ -1,12 +1,12 @@
 /**
- * Calls of `lock.break` that wait for the end of a grant. The log ends it, so nothing depends on
- * these calls. If a key ends in a lease's id, it may later name another grant, which does not
- * concern them.
+ * Tracks the `lock.break` calls that are waiting for a grant to end. The grant is ended through the
+ * log, whether or not any call is waiting. A key whose suffix is a lease id may be reused by a
+ * later grant, which the waiting calls ignore.
  */
 import { checkGrant, type EndReason, requestStatus, type StateMachine } from "../../state/index.js";
 
 export interface GrantEndWaiter {
-  /** Called once, after the waiter was removed. */
+  /** Called once, after the waiter has been removed. */
   grantEnded(reason: EndReason): void;
 }
 
@@ -26,14 +26,14 @@ export class GrantEndWaiters {
     this.#core = core;
   }
 
-  /** How many calls wait. */
+  /** The number of waiting calls. */
   get size(): number {
     return this.#size;
   }
 
   /**
-   * Waits for the end of the grant, which will be broken at `endsMs` or sooner. Answers at once if
-   * it has ended already: the response that announced the break may be an old one.
+   * Waits for the grant to end. The grant will be broken at `endsMs` or sooner. Answers immediately
+   * if the grant has already ended, which is possible if the break's result was a stored response.
    */
   wait(key: string, endsMs: number, waiter: GrantEndWaiter): void {
     const { machine } = this.#core;
@@ -64,7 +64,7 @@ export class GrantEndWaiters {
     for (const waiter of ending.waiters) waiter.grantEnded(reason);
   }
 
-  /** The state was replaced: checks every grant again. */
+  /** Checks every grant again after a snapshot has replaced the state. */
   restored(): void {
     for (const [key, { name, token }] of [...this.#byKey].sort(byKey)) {
       const reason = endOf(this.#core.machine, key, name, token);
@@ -77,8 +77,9 @@ const byKey = ([a]: readonly [string, Ending], [b]: readonly [string, Ending]): 
   a < b ? -1 : 1;
 
 /**
- * A repeated break can only move the deadline earlier. A later grant with the same key is either
- * not being broken or has a later deadline.
+ * Whether the key still refers to the grant that is being broken. A repeated break can only move
+ * the deadline earlier. A later grant with the same key either is not being broken or has a later
+ * deadline.
  */
 function isBreaking(machine: StateMachine, key: string, endsMs: number): boolean {
   const standing = checkGrant(machine.state, { key });
@@ -88,8 +89,8 @@ function isBreaking(machine: StateMachine, key: string, endsMs: number): boolean
 }
 
 /**
- * How the grant has ended; null if it is still held. Readers share a token, so they are identified
- * by key.
+ * Returns how the grant ended, or null if it is still held. Readers share a token, so their grants
+ * are identified by key.
  */
 function endOf(machine: StateMachine, key: string, name: string, token: number): EndReason | null {
   const truth = requestStatus(machine.state, key);

@@ -1,8 +1,10 @@
 /**
- * Calls of this node that wait for an item of a work queue, in order of arrival. They wait here and
- * not in the log: so no item is given to a worker that has gone, and a wait leaves no trace in the
- * state. When items become claimable, as many calls as there are items claim them through the log.
- * If workers of several nodes do so, some find nothing and continue to wait.
+ * Tracks this node's calls that are waiting for a work queue item, in order of arrival. The calls
+ * wait in memory instead of in the log. As a result, no item is given to a worker that has
+ * disconnected, and a wait leaves no trace in the state.
+ *
+ * When items become claimable, one call per item is woken and makes a claim through the log. If
+ * workers on several nodes compete for the same items, some workers get nothing and keep waiting.
  */
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import { claimableItems, type StateMachine } from "../../state/index.js";
@@ -14,9 +16,12 @@ export interface ItemWaiter extends Rechecked {
   /** The lease and owner from the request, for display. Empty if not given. */
   readonly lease: string;
   readonly owner: string;
-  /** There may be items: claim up to `share` of them, so that other workers get some, too. */
+  /**
+   * Called when items may be available. The call should claim at most `share` items, so that other
+   * workers get items too.
+   */
   wake(share: number): void;
-  /** The deadline given to `enter` has passed. */
+  /** Called when the deadline given to `enter` has passed. */
   due(): void;
 }
 
@@ -28,7 +33,7 @@ interface ItemWaitsCore {
 class Waiting {
   /** Ordered by waiter number, which is the order of arrival. */
   readonly waiters = new DeadlineHeap<number>();
-  /** Calls that were woken and have no result yet. */
+  /** The number of calls that were woken and have no result yet. */
   claiming = 0;
 }
 
@@ -77,21 +82,21 @@ export class ItemWaits {
     this.#forgetIfEmpty(queue);
   }
 
-  /** A woken call has its result. Any items that it did not claim go to the other calls. */
+  /** Called when a woken call has its result. Any unclaimed items go to the other waiting calls. */
   claimed(queue: string): void {
     this.#waitingFor(queue).claiming--;
     this.changed(queue);
     this.#forgetIfEmpty(queue);
   }
 
-  /** Items of the queue may have become claimable. */
+  /** Called when items in the queue may have become claimable. */
   changed(queue: string): void {
     if (!this.#queues.has(queue)) return;
     this.#changed.add(queue);
     this.#schedule();
   }
 
-  /** The state was replaced. */
+  /** Called after a snapshot has replaced the state. */
   restored(): void {
     for (const queue of this.#queues.keys()) this.changed(queue);
   }
@@ -120,7 +125,7 @@ export class ItemWaits {
     for (let woken = 0; woken < items; woken++) {
       const waiter = this.#waiters.get(waiters.nextId() ?? 0);
       if (waiter === undefined) return;
-      // Counted first, so that the queue is not removed in between.
+      // Increment the count first, so that the queue's entry is not removed in the meantime.
       this.#waitingFor(queue).claiming++;
       this.leave(waiter);
       waiter.wake(share);

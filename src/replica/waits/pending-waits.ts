@@ -1,25 +1,32 @@
 /**
- * The queued lock requests that calls of this node wait for, by key. Several calls may wait for one
- * request: the client has retried it over another connection. A private lease is kept alive while
- * a call waits.
+ * Tracks the queued lock requests that this node's calls are waiting for, by key. Several calls
+ * wait for the same request if the client has retried the request over another connection. A
+ * private lease is kept alive while a call is waiting.
  *
- * A wait ends through the log, which alone decides whether the grant came first:
+ * A wait is cancelled through the log, because only the log can decide whether the grant came
+ * before the cancellation. A wait goes through these phases:
  *
- *   phase        event                            next phase    what happens
- *   ----------   ------------------------------   -----------   -----------------------------------
- *   waiting      granted, or ended                (removed)     its calls are notified
- *                cancelled by a call              cancelling    proposes `lock.cancel`
- *                the last call left               (removed)     stays queued while its lease lives
- *                the last call was disconnected   cancelling    as above, and sets `isUnwanted`
- *   cancelling   cancelled                        (removed)     its calls are notified
- *                granted                          (removed)     its calls have the grant after all;
- *                                                               `isUnwanted`: the lock is released
- *                no answer in time                cancelFailed  its calls fail, the outcome unknown
- *   cancelFailed a second later                   cancelling    proposes `lock.cancel` again
- *                the same request is sent again   cancelFailed  its new call waits, too
+ * `waiting`: the request is in the lock's queue.
+ * - If the request is granted or ends, the calls are notified and the wait is removed.
+ * - If a call cancels, `lock.cancel` is proposed and the phase becomes `cancelling`.
+ * - If the last call leaves, the wait is removed. The request stays queued until its lease ends.
+ * - If the last call's client disconnects, `isUnwanted` is set, `lock.cancel` is proposed and the
+ *   phase becomes `cancelling`.
  *
- * A wait with a private lease is removed instead of entering `cancelFailed`, unless it is unwanted:
- * nobody keeps that lease alive any more, so its request ends by itself.
+ * `cancelling`: `lock.cancel` has been proposed.
+ * - If the request is cancelled, the calls are notified and the wait is removed.
+ * - If the lock is granted first, the calls receive the grant and the wait is removed. If
+ *   `isUnwanted` is set, the lock is released instead.
+ * - If `lock.cancel` gets no result in time, the calls fail with an unknown outcome and the phase
+ *   becomes `cancelFailed`.
+ *
+ * `cancelFailed`: the outcome of the cancellation is unknown.
+ * - After one second, `lock.cancel` is proposed again and the phase becomes `cancelling`.
+ * - If the client retries the request, the new call joins the wait.
+ *
+ * A wait with a private lease is removed instead of entering `cancelFailed`, unless `isUnwanted` is
+ * set. After the removal, nothing keeps the lease alive, so the request ends when the lease
+ * expires.
  */
 import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
@@ -54,7 +61,7 @@ export interface WaitsCore {
   readonly time: NodeTime;
   readonly keepAlives: LeaseRpc;
   readonly rechecks: Rechecks;
-  /** For commands that may be applied twice without harm; see ReplicaCore. */
+  /** Proposes a command that can safely be applied twice. See `ReplicaCore.propose`. */
   propose(command: Command, identity: null, proposer: Proposer, repeatable: true): Failure | null;
 }
 
@@ -63,14 +70,14 @@ export interface Waiter extends Rechecked {
   readonly waiterId: number;
   readonly wantsPosition: boolean;
   granted(grant: Grant): void;
-  /** The request was cancelled through the log, as this node proposed. */
+  /** Called when the cancellation that this node proposed has been applied. */
   cancelled(position: number, holders: readonly LockRequestView[]): void;
   ended(reason: EndReason, granted: boolean): void;
-  /** It is not known whether the request was cancelled. */
+  /** Called when the outcome of the cancellation is unknown. */
   cancelFailed(failure: Failure): void;
-  /** The request was requeued behind a chosen successor and has a new key. */
+  /** Called when the request has been requeued behind a chosen successor and has a new key. */
   moved(key: string): void;
-  /** The deadline given to `setDue` has passed. */
+  /** Called when the deadline given to `setDue` has passed. */
   due(nowMs: number): void;
   reportPosition(position: number): void;
 }
@@ -83,11 +90,11 @@ class PendingWait implements LeaseWaiter {
   key: string;
   readonly lease: string;
   readonly ttlMs: number;
-  /** The lease is private: only this wait keeps it alive. */
+  /** True if the lease is private, in which case only this wait keeps the lease alive. */
   readonly hasOwnLease: boolean;
   readonly waiters: Waiter[] = [];
   phase: "waiting" | "cancelling" | "cancelFailed" = "waiting";
-  /** No call is waiting any more. If the lock is granted anyway, it is released. */
+  /** True if no call is waiting any more. If the lock is granted anyway, the lock is released. */
   isUnwanted = false;
   position = 0;
 
@@ -100,7 +107,7 @@ class PendingWait implements LeaseWaiter {
     this.position = result.position;
   }
 
-  /** The leader's reply is ignored: the end of the request is reported by the log. */
+  /** The leader's reply is ignored, because the log reports when the request ends. */
   replied(): void {}
 }
 
@@ -111,7 +118,7 @@ export class PendingWaits {
   readonly #due = new DeadlineHeap<number>();
   readonly #keepAliveDue = new DeadlineHeap<string>();
   readonly #cancelDue = new DeadlineHeap<string>();
-  /** Locks that were granted after their caller left, and whose release failed. */
+  /** Locks that were granted after their caller disconnected, and whose release must be retried. */
   readonly #releaseDue = new DeadlineHeap<string>();
   readonly #positions = new Positions<PendingWait>();
   #nextWaiter = 1;
@@ -130,13 +137,14 @@ export class PendingWaits {
     return this.#nextWaiter++;
   }
 
-  /** Adds a call to the wait for that request, which is created if need be. */
+  /** Adds a call to the wait for this request, and creates the wait if necessary. */
   enter(result: WaitingResult, hasOwnLease: boolean, waiter: Waiter, dueMs: number): void {
     let wait = this.#byKey.get(result.key);
     if (wait === undefined) {
       wait = new PendingWait(result, hasOwnLease);
       this.#byKey.set(wait.key, wait);
-      // If the client waited elsewhere before, the lease may not have been renewed for a while.
+      // If the client previously waited on another node, the lease may not have been renewed for a
+      // while.
       if (hasOwnLease) this.#keepAlive(wait);
     }
     wait.isUnwanted = false;
@@ -153,8 +161,8 @@ export class PendingWaits {
   }
 
   /**
-   * A call stops waiting. Without calls the request stays queued; a private lease expires after its
-   * TTL.
+   * Removes a call from the wait. The request stays queued even if no calls remain, but a private
+   * lease then expires after its TTL.
    */
   leave(key: string, waiter: Waiter): void {
     const wait = this.#byKey.get(key);
@@ -166,13 +174,18 @@ export class PendingWaits {
     this.#remove(wait);
   }
 
-  /** Cancels the request. All calls that wait for it are notified of the outcome. */
+  /**
+   * Cancels the request. All calls that are waiting for the request are notified of the outcome.
+   */
   cancel(key: string): void {
     const wait = this.#byKey.get(key);
     if (wait !== undefined && wait.phase !== "cancelling") this.#proposeCancel(wait);
   }
 
-  /** The call's client has disconnected: cancels the request if no other call waits for it. */
+  /**
+   * Called when the call's client has disconnected. Cancels the request if no other call is waiting
+   * for it.
+   */
   discard(key: string, waiter: Waiter): void {
     const wait = this.#byKey.get(key);
     this.#forget(waiter);
@@ -184,9 +197,9 @@ export class PendingWaits {
   }
 
   /**
-   * Releases a lock whose client has gone, or whose grant `connection` never received. That
-   * connection is not notified of the loss. Without `done`, the release is retried until it
-   * succeeds, since the lease may be kept alive for a long time.
+   * Releases a lock whose client has disconnected, or whose grant was never delivered to
+   * `connection`. That connection is not notified of the loss. If `done` is not given, the release
+   * is retried until it succeeds, because the lease may be kept alive for a long time.
    */
   release(
     key: string,
@@ -212,7 +225,7 @@ export class PendingWaits {
   requestEnded(end: RequestEnd): void {
     const wait = this.#byKey.get(end.key);
     if (wait === undefined) return;
-    // The result of our own `lock.cancel`, or the requeue event, follows with more details.
+    // The result of this node's `lock.cancel`, or the requeue event, will follow with more details.
     if (wait.phase === "cancelling" && end.reason === "cancelled") return;
     if (end.reason === "moved") return;
     this.#end(wait, end.reason, false);
@@ -254,7 +267,7 @@ export class PendingWaits {
     else this.#cancelDue.set(wait.key, this.#core.time.nowMs() + AGAIN_MS);
   }
 
-  /** The state was replaced: checks every wait again. */
+  /** Checks every wait again after a snapshot has replaced the state. */
   restored(): void {
     for (const key of [...this.#byKey.keys()].sort()) {
       const wait = this.#byKey.get(key);
@@ -327,7 +340,7 @@ export class PendingWaits {
     else if (truth.kind === "entryEnded") this.#end(wait, truth.reason, truth.granted);
   }
 
-  /** A snapshot may have skipped the event that the request was requeued. */
+  /** Moves the wait to the request's new key. A snapshot may have skipped the requeue event. */
   #follow(wait: PendingWait, newKey: string): void {
     const { key, name, lease } = wait;
     if (newKey !== key) this.moved({ name, key, newKey, newToken: 0, lease });

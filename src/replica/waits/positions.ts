@@ -1,6 +1,7 @@
 /**
- * Waits whose calls have asked for their position, by lock queue. Only positions near the front are
- * reported, so only those are computed, however long a queue is. Used by pending-waits.ts alone.
+ * Tracks the waits whose calls have asked for position updates, grouped by lock queue. Only
+ * positions near the front of a queue are computed and reported, however long the queue is. Only
+ * pending-waits.ts uses this file.
  */
 
 export interface Positioned {
@@ -22,7 +23,7 @@ export class Positions<Wait extends Positioned> {
     return this.#queues.size;
   }
 
-  /** Does nothing if it is in the list already. */
+  /** Does nothing if the wait is already in the list. */
   add(wait: Wait): void {
     let queue = this.#queues.get(wait.name);
     if (queue === undefined) {
@@ -31,12 +32,12 @@ export class Positions<Wait extends Positioned> {
     }
     if (queue.byKey.has(wait.key)) return;
     queue.byKey.set(wait.key, wait);
-    // A client that waited elsewhere before may join out of order.
+    // A client that previously waited on another node may join out of order.
     if (wait.key < queue.lastKey) queue.inOrder = false;
     else queue.lastKey = wait.key;
   }
 
-  /** Does nothing if it is not in the list. */
+  /** Does nothing if the wait is not in the list. */
   remove(wait: Wait): void {
     const queue = this.#queues.get(wait.name);
     if (queue === undefined) return;
@@ -45,7 +46,7 @@ export class Positions<Wait extends Positioned> {
   }
 
   /**
-   * Visits the waits at position `most` or better. `positionOf` returns undefined for a request
+   * Visits the waits in the first `most` positions. `positionOf` returns undefined for a request
    * that has ended.
    */
   eachNear(

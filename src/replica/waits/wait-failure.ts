@@ -1,4 +1,4 @@
-/** Checks whether a call that may wait and needs a lease can be accepted. */
+/** Checks whether this node can accept a call that needs a lease and may have to wait. */
 import type { Failure } from "../coordinator/index.js";
 import { overloaded } from "../failure.js";
 import type { PendingCall } from "../operations/call.js";

@@ -1,12 +1,13 @@
 /**
- * Distributes applied changes to the live streams that watch them. This runs while a log entry is
- * applied, and one delete may change 100,000 keys that thousands of streams watch. So the pending
- * changes of all streams have a common limit. Beyond it a stream leaves the index and falls behind,
- * which bounds the work of an iteration by that limit plus a few steps for each stream and change.
+ * Distributes applied changes to the live streams that watch them. This code runs while a log entry
+ * is applied, and one delete may change 100,000 keys that thousands of streams watch. The pending
+ * changes of all streams therefore share one limit. When the limit is exceeded, a stream is removed
+ * from the index and falls behind. The work per iteration is thus bounded by the limit plus a few
+ * steps for each stream and each change.
  *
  * A stream that falls behind keeps a reference to the revision being applied, which all such
- * streams share. It cannot rely on the history for that revision: the next write removes a revision
- * that is larger than the history window.
+ * streams share. The stream cannot rely on the history for that revision, because a revision that
+ * is larger than the history window is removed by the next write.
  */
 import { Ring } from "../../base/ring.js";
 import type { Change } from "../../state/index.js";
@@ -14,11 +15,14 @@ import { InterestIndex } from "./index-of-interests.js";
 import type { WatchStream } from "./watch-stream.js";
 
 /**
- * A stream with fewer pending bytes stays live even beyond the limit. Otherwise each watch of a
- * single key would have to search a large revision for its one change.
+ * A stream with fewer pending bytes than this stays live even if the shared limit is exceeded.
+ * Otherwise each watch of a single key would have to search a large revision for its one change.
  */
 const SMALL_BACKLOG_BYTES = 2 * 1024;
-/** The cost of visiting a stream that does not take a change: about that of a small change. */
+/**
+ * The cost that is charged for visiting a stream that ignores a change. It is about the cost of a
+ * small change.
+ */
 const VISIT_BYTES = 128;
 
 export class FanOut {
@@ -28,13 +32,16 @@ export class FanOut {
   #index = new InterestIndex<WatchStream>();
   /** Streams with something to send, longest waiting first. */
   readonly #touched = new Ring<WatchStream>();
-  /** Streams to remove from the index, which must not change while it is searched. */
+  /** Streams to remove from the index later, because the index must not change during a search. */
   readonly #leaving: WatchStream[] = [];
   /** The changes collected so far for the newest revision of this iteration. */
   #newest: Change[] = [];
   #pendingBytes = 0;
   #visitedBytes = 0;
-  /** Stays set for the rest of the iteration, although streams that leave free their share. */
+  /**
+   * True if the limit was reached. Stays set for the rest of the iteration, even though streams
+   * that fall behind free their share of the limit.
+   */
   #isFull = false;
 
   constructor(maxBytes: number, fellBehind: (stream: WatchStream) => void) {
@@ -47,7 +54,10 @@ export class FanOut {
     return this.#touched.length > 0;
   }
 
-  /** The next stream that may have something to send. It may have ended or fallen behind since. */
+  /**
+   * Returns the next stream that may have something to send. The stream may have ended or fallen
+   * behind since it was queued.
+   */
   nextTouched(): WatchStream | undefined {
     return this.#touched.shift();
   }
@@ -86,14 +96,14 @@ export class FanOut {
     if (this.#leaving.length > 0) this.#dropLeaving();
   }
 
-  /** All entries of this event-loop iteration were applied. */
+  /** Called when all entries of this event-loop iteration have been applied. */
   turnEnded(): void {
     if (this.#newest.length > 0) this.#newest = [];
     this.#visitedBytes = 0;
     this.#isFull = false;
   }
 
-  /** Returns the stream's pending changes and clears everything that was queued for it. */
+  /** Returns the stream's pending changes and clears everything that was queued for the stream. */
   take(stream: WatchStream): Change[] {
     const changes = stream.pending;
     this.#pendingBytes -= stream.pendingBytes;
@@ -104,7 +114,7 @@ export class FanOut {
     return changes;
   }
 
-  /** Empties the index. The caller marks the streams as behind. */
+  /** Empties the index. The caller must mark the streams as lagging. */
   clear(): void {
     this.#index = new InterestIndex();
     this.#touched.clear();
@@ -134,7 +144,10 @@ export class FanOut {
     this.#leaving.length = 0;
   }
 
-  /** Replaces the stream's own part of the newest revision with a reference to the whole. */
+  /**
+   * Replaces the stream's own changes from the newest revision with a reference to the whole
+   * revision.
+   */
   #shareNewest(stream: WatchStream): void {
     const { pending } = stream;
     const revision = this.#newest[0]?.revision;

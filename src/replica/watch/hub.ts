@@ -1,9 +1,12 @@
 /**
- * Feeds watch streams: live ones from the changes that are applied, lagging ones from the history,
- * in slices of limited size, one per stream and event-loop iteration, while the iteration's budget
- * lasts. A stream whose connection cannot take events falls behind at no cost until it can, and so
- * do streams beyond the limit of fan-out.ts. Each gets every change once and in order: it goes live
- * only between entries, at the revision at which its history ended.
+ * Feeds watch streams. Live streams receive changes as they are applied. Lagging streams read from
+ * the history in slices of limited size. Each lagging stream gets one slice per event-loop
+ * iteration, until the iteration's budget is used up.
+ *
+ * A stream falls behind if its connection cannot accept events, and costs nothing until the
+ * connection resumes. A stream also falls behind if it exceeds the limit in fan-out.ts. Each stream
+ * receives every change once and in order, because it becomes live only between entries, at the
+ * revision that it reached in the history.
  */
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import { Ring } from "../../base/ring.js";
@@ -25,9 +28,9 @@ import type { WatchStream } from "./watch-stream.js";
 
 const SLICES_PER_TURN = 16;
 /**
- * The maximum number of history changes examined, matching or not, per stream and per iteration.
- * One call of a cursor may exceed both limits. Work is counted instead of timed, so that a run is
- * exactly reproducible.
+ * The maximum number of history changes that are examined per stream and per iteration, including
+ * changes that do not match. A single cursor call may exceed both limits. Work is counted instead
+ * of timed, so that a run is exactly reproducible.
  */
 const LOOKS_PER_SLICE = 10_000;
 const LOOKS_PER_TURN = 40_000;
@@ -35,7 +38,10 @@ const LOOKS_PER_TURN = 40_000;
  * The number of changes read from the history at a time. It is small because values may be large.
  */
 const STEP = 16;
-/** How many ended streams are taken out of the indexes in one iteration: about 2 ms. */
+/**
+ * The number of ended streams that are removed from the indexes per iteration, which takes about 2
+ * ms.
+ */
 const REMOVED_PER_TURN = 500;
 
 /** The parts of the replica's core that this module uses. */
@@ -57,8 +63,9 @@ export class WatchHub {
   /** Streams that have ended but are still in the indexes. */
   readonly #ended = new Ring<WatchStream>();
   /**
-   * The size of the changes sent to lagging streams, less the allowance of each iteration. A
-   * revision is sent whole however large it is; the following iterations then serve other clients.
+   * The size of the changes sent to lagging streams, minus the budget of each iteration. A revision
+   * is always sent whole, however large it is. If it exceeds the budget, the following iterations
+   * serve other clients instead.
    */
   #catchUpBytes = 0;
   #stopped: Failure | null = null;
@@ -135,24 +142,33 @@ export class WatchHub {
     if (this.#ended.length > 0) this.#wake();
   }
 
-  /** A change was applied. */
+  /** Called when a change has been applied. */
   wrote(change: Change): void {
     if (this.#streams.size > 0) this.#live.wrote(change);
   }
 
-  /** A request that was waiting for another lock was granted without a change to its key. */
+  /**
+   * Called when a request that was waiting for another lock is granted without any change to its
+   * key.
+   */
   granted(key: string): void {
     this.#live.granted(key);
   }
 
-  /** All entries of this event-loop iteration were applied: sends the changes to live streams. */
+  /**
+   * Sends the changes to live streams, after all entries of this event-loop iteration have been
+   * applied.
+   */
   flush(): void {
     this.#revision = this.#core.machine.revision;
     this.#live.turnEnded();
     if (this.#live.hasTouched) this.#sendTouched();
   }
 
-  /** Every stream encodes its own events, so streams beyond a limit wait for a later iteration. */
+  /**
+   * Every stream encodes its own events, so the work per iteration is limited. The remaining
+   * streams wait for a later iteration.
+   */
   #sendTouched(): void {
     const { watchTurnEvents, watchTurnBytes } = this.#core.limits;
     let events = 0;
@@ -168,7 +184,10 @@ export class WatchHub {
     if (this.#live.hasTouched) this.#wake();
   }
 
-  /** Sends one slice each to some of the lagging streams, at the end of an event-loop iteration. */
+  /**
+   * Runs at the end of an event-loop iteration. Serves some of the lagging streams, with one slice
+   * per stream.
+   */
   catchUp(): void {
     if (this.#live.hasTouched) this.#sendTouched();
     this.#removeEnded();
@@ -185,7 +204,7 @@ export class WatchHub {
     if (this.#behind.length > 0) this.#wake();
   }
 
-  /** The state was replaced by a newer one: all streams are behind. */
+  /** Called after a snapshot has replaced the state, which makes all streams fall behind. */
   restored(): void {
     this.#live.clear();
     for (const stream of this.#streams.values()) {
@@ -226,13 +245,13 @@ export class WatchHub {
     }
   }
 
-  /** Ends all streams and accepts no others. */
+  /** Terminates all streams and rejects new streams. */
   stop(failure: Failure): void {
     this.#stopped = failure;
     for (const stream of [...this.#streams.values()]) stream.end(failure);
   }
 
-  /** Nothing is sent to a caller that has lost the permission, however recently. */
+  /** Ensures that nothing is sent to a caller that has lost the permission, even a moment ago. */
   #isRefused(stream: WatchStream): boolean {
     if (this.#core.rechecks.isDue(stream.caller)) stream.recheck();
     return stream.ended;
@@ -260,10 +279,10 @@ export class WatchHub {
     stream.changed(changes);
   }
 
-  /** Returns how many changes it examined. */
+  /** Serves a lagging stream and returns the number of changes examined. */
   #serveLagging(stream: WatchStream): number {
     if (stream.connection.paused) {
-      // A client that does not read must not keep changes in memory. `resume` brings it back.
+      // A client that does not read must not keep changes in memory. `resume` restarts the stream.
       this.#live.take(stream);
       return 0;
     }
@@ -272,7 +291,8 @@ export class WatchHub {
   }
 
   /**
-   * Sends the changes that were pending when the stream fell behind. Returns how many it examined.
+   * Sends the changes that were pending when the stream fell behind. Returns the number of changes
+   * examined.
    */
   #sendShared(stream: WatchStream): number {
     const shared = stream.sharedRevision;
@@ -294,7 +314,7 @@ export class WatchHub {
     this.#send(stream, changes);
   }
 
-  /** Sends a slice of the history. Returns how many changes it examined. */
+  /** Sends a slice of the history. Returns the number of changes examined. */
   #slice(stream: WatchStream): number {
     const cursor = stream.cursor ?? this.#open(stream);
     if ("kind" in cursor) {

@@ -1,7 +1,7 @@
 /**
  * Finds the streams that watch a key. A write costs one lookup and one search among the ranges, so
- * streams for other keys cost next to nothing. Nothing here searches a list: a connection may end
- * 10,000 streams at once, and all streams of a node may watch the same prefix.
+ * streams for other keys cost almost nothing. The index avoids linear searches, because a
+ * connection may close 10,000 streams at once and all streams of a node may watch the same prefix.
  */
 import type { KeySpan } from "../../state/index.js";
 import { RangeTree } from "./range-tree.js";

@@ -1,9 +1,11 @@
 /**
  * `election.observe` reports every leader of an election, in order. The leaders are derived from
- * the changes to the queue's requests. A granted request carries the revision of its grant in every
- * change that ends or updates it, and so does the current head of the queue. A request that was
- * first in this queue but waiting for other locks is granted without a change here, so the hub
- * reports that grant.
+ * the changes to the requests in the election's queue. Every change that ends or updates a granted
+ * request includes the revision of the grant. The current head of the queue also includes that
+ * revision.
+ *
+ * A request can be first in this queue while it waits for other locks. Such a request is granted
+ * without any change to this queue, so the hub reports the grant separately.
  */
 import type { Leader } from "holdfast-protocol";
 import {
@@ -72,7 +74,9 @@ class Observer extends WatchStream {
     for (const change of changes) if (this.#concerns(change)) this.#changes.push(change);
   }
 
-  /** Only now is the successor of each leader known. */
+  /**
+   * Reports the leaders. The successor of each leader is known only once the stream has caught up.
+   */
   caughtUp(): void {
     if (!this.#toldFirst) this.#tellPresent();
     const changes = this.#changes;
@@ -131,8 +135,8 @@ class Observer extends WatchStream {
   }
 
   /**
-   * Changes to waiting candidates are dropped immediately, since a lagging observer buffers the
-   * rest.
+   * Changes to waiting candidates are dropped immediately, because a lagging observer has to buffer
+   * every change that it keeps.
    */
   #concerns({ record, prev }: Change): boolean {
     return (leading(record) ?? leading(prev))?.request.name === this.#name;
@@ -158,7 +162,9 @@ class Observer extends WatchStream {
   }
 }
 
-/** The leader according to this record. A request in its lock delay does not lead any more. */
+/**
+ * Returns the leader according to this record. A request in its lock delay is no longer the leader.
+ */
 const leading = (record: KvRecord | null): ActiveRequest | null =>
   isActiveRequest(record) && record.request.granted ? record : null;
 

@@ -1,8 +1,9 @@
 /**
- * Finds the ranges that contain a key: an AVL tree of the distinct ranges by (from, to), in which
- * each node has the greatest end below it. Adding, removing and each range that is found take
- * O(log n). Libraries for this have closed intervals of numbers, and search a list when one of many
- * equal intervals is removed.
+ * Finds the ranges that contain a key. This is an AVL tree of the distinct ranges, ordered by
+ * (from, to). Each node stores the greatest range end in its subtree. Adding or removing a range
+ * takes O(log n) time, and a search takes O(log n) time per range found. Existing libraries do not
+ * fit, because they use closed intervals of numbers and do a linear search to remove one of many
+ * equal intervals.
  *
  *     add("a", "c", 1); add("b", null, 2);   // null: to the end of the keyspace
  *     each("b", …) visits 1 and 2; each("c", …) visits 2
@@ -50,7 +51,10 @@ export class RangeTree<T> {
   }
 }
 
-/** Recursion is as deep as the tree is high: below 45 for any number of ranges that fits memory. */
+/**
+ * The recursion depth equals the tree's height, which is below 45 for any number of ranges that
+ * fits in memory.
+ */
 function eachIn<T>(node: Node<T> | null, key: string, visit: (item: T) => void): void {
   if (node === null || (node.lastTo !== null && node.lastTo <= key)) return;
   eachIn(node.left, key, visit);
@@ -108,7 +112,7 @@ function balanced<T>(node: Node<T>): Node<T> {
   return node;
 }
 
-/** Puts the child on `side` in the place of its parent. */
+/** Rotates the tree so that the child on `side` replaces its parent. */
 function rotated<T>(node: Node<T>, side: "left" | "right"): Node<T> {
   const other = side === "left" ? "right" : "left";
   const child = node[side];

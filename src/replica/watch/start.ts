@@ -1,5 +1,5 @@
 /**
- * Starts streams of both kinds: checks limits, finds the revision to begin at, handles
+ * Starts watch and observe streams. Checks the limits, finds the starting revision and handles
  * cancellation.
  */
 import type { Failure } from "../coordinator/index.js";
@@ -24,8 +24,8 @@ function full(call: StreamCall): Failure | null {
 }
 
 /**
- * Creates the stream after a read barrier, or immediately if it starts at a past revision that this
- * node has. `make` receives the starting revision.
+ * Creates the stream after a read barrier. The barrier is skipped if the stream starts at a past
+ * revision that this node has already applied. `make` receives the starting revision.
  */
 export function startStream(
   call: StreamCall,
@@ -65,7 +65,7 @@ function begun(call: StreamCall, from: number, make: (nextRevision: number) => W
     return;
   }
   call.onCancel = () => stream.end(null);
-  // The response is queued first, since the first events may follow within `add`.
+  // Queue the response first, because `add` may produce the first events.
   call.succeed({ revision });
   call.core.watches.add(stream);
 }

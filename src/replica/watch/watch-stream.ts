@@ -1,7 +1,7 @@
 /**
- * One stream of the keyspace's changes: the keys that it watches, and the revision that it has
- * reached. The hub feeds it each change once and in order, live or from the history. watcher.ts and
- * observer.ts convert the changes to events.
+ * A stream of changes to the keyspace. It records the keys that it watches and the revision that it
+ * has reached. The hub feeds each change to the stream once and in order, either live or from the
+ * history. watcher.ts and observer.ts convert the changes to events.
  */
 import type { EndEvent, PushedEvent } from "holdfast-protocol";
 import type { Change, HistoryCursor, KeySpan } from "../../state/index.js";
@@ -14,7 +14,7 @@ import type { Caller, Failure } from "../coordinator/index.js";
 export interface StreamConnection {
   /** The number of streams on the connection. */
   watches: number;
-  /** True while it accepts no stream events. */
+  /** True while the connection accepts no stream events. */
   readonly paused: boolean;
   push(event: PushedEvent): void;
   join(resource: ConnectionResource): void;
@@ -30,29 +30,36 @@ export interface StreamHub {
 export abstract class WatchStream implements ConnectionResource, Rechecked {
   readonly hub: StreamHub;
   readonly connection: StreamConnection;
-  /** The keys that it watches. */
+  /** The keys that the stream watches. */
   readonly interest: KeySpan;
-  /** The call's id, by which events name the stream. */
+  /** The call's id, which identifies the stream in events. */
   readonly id: number;
   /** Unique among this node's streams; assigned by the hub. */
   number = 0;
-  /** The next revision to receive. Not exact for a live stream without matching changes. */
+  /**
+   * The next revision to receive. The value may be outdated for a live stream that has had no
+   * matching changes.
+   */
   nextRevision: number;
   live = false;
   /** The stream is behind, and is queued for its next slice of the history. */
   queued = false;
   cursor: HistoryCursor | null = null;
-  /** Live changes that were not sent yet, and their size. Only fan-out.ts changes them. */
+  /**
+   * Live changes that have not been sent yet, and their size. Only fan-out.ts modifies these
+   * fields.
+   */
   pending: Change[] = [];
   pendingBytes = 0;
   /**
-   * All changes of the revision in which it fell behind, matching or not. They follow `pending`.
+   * All changes of the revision in which the stream fell behind, including changes that do not
+   * match. They are processed after `pending`.
    */
   sharedRevision: readonly Change[] | null = null;
   sentAtMs = 0;
-  /** Whether it must be notified of grants that come without a change of a key. */
+  /** Whether the stream must be notified of grants that do not change any key. */
   followsGrants = false;
-  /** There was such a grant in this event-loop iteration. */
+  /** True if a grant without a key change occurred in this event-loop iteration. */
   hasGrant = false;
   /** Set before the stream is added to the hub. */
   caller: Caller = UNKNOWN;

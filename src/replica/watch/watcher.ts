@@ -1,6 +1,6 @@
 /**
- * `watch.start`: sends every change of a key, a prefix or a range. All changes of one revision come
- * together.
+ * `watch.start` sends every change to a key, a prefix or a range. All changes of one revision are
+ * sent together.
  */
 import type { ParamsOf, WatchedChange } from "holdfast-protocol";
 import { SHARED_LIMITS } from "../../base/limits.js";
@@ -90,9 +90,9 @@ class Watcher extends WatchStream {
 
   /**
    * Returns the record that the change replaced. One command may delete thousands of large values,
-   * and all changes of a revision form one message. Previous records are therefore omitted beyond
-   * the size limit of a read response or, if the caller splits messages, beyond the limit of a
-   * connection.
+   * and all changes of a revision form one message. Previous records are therefore omitted once
+   * their total size exceeds the limit for a read response. If the caller splits messages, the
+   * limit for a connection applies instead.
    */
   #before(prev: KvRecord | null): Pick<WatchedChange, "prev"> {
     if (!this.#prev || prev === null) return {};
