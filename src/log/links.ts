@@ -477,8 +477,8 @@ export class Links {
     } else if (reason === REFUSAL.memberRemoved) {
       this.#opened.events.fatal(memberRemoved(`Member ${who} rejected this node: ${message}`));
     } else if (!this.#opened.admission.mayVote && isMismatch(reason)) {
-      // This rejection is not always fatal, because an unrelated process at a member's address must
-      // not be able to stop a working node.
+      // A mismatch is fatal only for a node that may not vote yet. An unrelated process at a
+      // member's address must not be able to stop a working node.
       this.#opened.events.fatal(clusterMismatch(`Member ${who} rejected this node: ${message}`));
     }
   }

@@ -22,10 +22,14 @@ import {
 import { decodeJoin, encodeJoined } from "./join.js";
 
 export interface AcceptorOwner {
-  /** The final check, after the host's. It rejects nodes that are not among the current peers. */
+  /**
+   * The final check, which runs after the host's check. It rejects nodes that are not among the
+   * current peers.
+   */
   checkPeer(identity: PeerIdentity): HandshakeRefusal | null;
   /**
-   * The peer was admitted and notified. The channel must be handed to its new owner immediately.
+   * Called when the peer has been admitted and notified. The callee must hand the channel to its
+   * new owner immediately.
    */
   admitted(channel: Channel, identity: PeerIdentity, purpose: Purpose): void;
 }

@@ -1,6 +1,7 @@
 /**
- * Receives one bulk stream: offers it to the host, writes into its sink one slice at a time, and
- * reports progress to the sender, so that at most a window is in flight.
+ * Receives one bulk stream. It offers the stream to the host and writes the data into the host's
+ * sink, one slice at a time. It reports its progress to the sender, so that at most one window of
+ * data is in flight.
  */
 import { DecodeError, Reader, Writer } from "../base/codec.js";
 import type { NodeId } from "../base/ids.js";
@@ -48,7 +49,7 @@ export class BulkReceiver implements ChannelOwner {
     this.#channel.tick(this.#context.timing.silentTicks);
   }
 
-  /** Ends the stream and aborts its sink. */
+  /** Closes the stream and aborts its sink. */
   stop(): void {
     if (this.#over) return;
     this.#over = true;
@@ -129,7 +130,10 @@ export class BulkReceiver implements ChannelOwner {
     this.#feed();
   }
 
-  /** Passes the next slice, or the end, to the sink unless it is busy. */
+  /**
+   * Passes the next slice to the sink, or finishes the sink at the end of the stream. Does nothing
+   * while the sink is busy.
+   */
   #feed(): void {
     const sink = this.#sink;
     if (this.#writing || this.#over || sink === null) return;

@@ -1,8 +1,8 @@
 /**
- * Sends one bulk stream over a dedicated connection. The sequence is hello, offer, chunks at the
- * receiver's pace, end, and result. The stream stops at the first failure. To resume, open a new
- * stream, and the receiver reports the offset. Each frame has a checksum, and src/log verifies the
- * complete content.
+ * Sends one bulk stream over a dedicated connection. The sender sends a hello, an offer, the chunks
+ * at the receiver's pace, and an end frame. The receiver then replies with the result. The stream
+ * stops at the first failure. To resume, open a new stream, and the receiver will report the offset
+ * to continue from. Each frame has a checksum, and src/log verifies the complete content.
  */
 import { assert } from "../base/assert.js";
 import { DecodeError, Reader, Writer } from "../base/codec.js";
@@ -26,7 +26,7 @@ export class BulkSender implements BulkStream, OutgoingHandshakeOwner, ChannelOw
   #takenBytes = 0;
   #next: ((standing: boolean) => void) | null = null;
   #done: ((taken: boolean) => void) | null = null;
-  /** Waiting callbacks will be called at the end of this event-loop iteration. */
+  /** True if the waiting callbacks are scheduled to run at the end of this event-loop iteration. */
   #settling = false;
   #over = false;
   #isRefused = false;
@@ -44,7 +44,7 @@ export class BulkSender implements BulkStream, OutgoingHandshakeOwner, ChannelOw
     this.#ended = ended;
   }
 
-  /** True if the receiver rejected the stream, so that a retry would get the same response. */
+  /** True if the receiver rejected the stream. A retry would get the same response. */
   get isRefused(): boolean {
     return this.#isRefused;
   }
@@ -108,7 +108,7 @@ export class BulkSender implements BulkStream, OutgoingHandshakeOwner, ChannelOw
   }
 
   handshakeRefused(_by: "them" | "us", _refusal: HandshakeRefusal): void {
-    this.#isRefused = true; // the link to the same node notifies the host
+    this.#isRefused = true; // The regular link to the same node reports the refusal to the host.
     this.#break();
   }
 
@@ -164,7 +164,9 @@ export class BulkSender implements BulkStream, OutgoingHandshakeOwner, ChannelOw
     return this.#sentBytes - this.#takenBytes < this.#context.limits.bulkWindowBytes;
   }
 
-  /** Calls the waiting callbacks, never within the caller's own call. */
+  /**
+   * Schedules the waiting callbacks, so that they never run synchronously inside the caller's call.
+   */
   #later(): void {
     this.#settling = true;
     this.#context.ports.endOfTurn.schedule(() => {

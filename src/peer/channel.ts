@@ -1,8 +1,8 @@
 /**
- * One side of a TCP connection that carries frames, starting with the hello. It validates frames,
- * detects silence, batches the frames sent in an event-loop iteration, and passes received frames
- * to its current owner: first a handshake, then a link or a bulk stream. It interprets only ping
- * and pong.
+ * One side of a TCP connection that carries frames, starting with the hello. The channel validates
+ * frames, detects a silent peer, and batches the frames that are sent in one event-loop iteration.
+ * It handles ping and pong itself, and passes all other frames to its current owner. The owner is a
+ * handshake at first, and later a link or a bulk stream.
  */
 import { DecodeError, Reader, Writer } from "../base/codec.js";
 import type { CloseReason, Connection, ConnectionEvents } from "../base/network.js";
@@ -19,8 +19,8 @@ export interface ChannelOwner {
   /** Receives the log position from a ping. */
   positionReported?(position: LogPosition): void;
   /**
-   * The connection has closed. Not called after `drop` or `close`. `startedByUs` is true if this
-   * side closed it because of invalid data or silence.
+   * Called when the connection has closed, but not after `drop` or `close`. `startedByUs` is true
+   * if this side closed the connection because the peer sent invalid data or went silent.
    */
   closed(startedByUs: boolean, problem: string): void;
 }
@@ -94,14 +94,14 @@ export class Channel implements ConnectionEvents {
   }
 
   /**
-   * True once the peer has pinged. That shows that it has admitted this node and reads everything
-   * on this connection, whichever side dialled it.
+   * True once the peer has sent a ping. The ping shows that the peer has admitted this node and
+   * reads everything on this connection, regardless of which side dialled.
    */
   get isReadBothWays(): boolean {
     return this.#isReadBothWays;
   }
 
-  /** Bytes that were sent but are still in this process. */
+  /** The number of bytes that were passed to `send` but are still buffered in this process. */
   get backlogBytes(): number {
     return this.#connection.bufferedBytes + this.#batch.length;
   }
@@ -114,7 +114,8 @@ export class Channel implements ConnectionEvents {
   }
 
   /**
-   * Sends a frame at the end of this event-loop iteration. The parts must not be changed any more.
+   * Sends a frame at the end of this event-loop iteration. The parts must not be modified
+   * afterwards.
    */
   send(type: number, parts: readonly Uint8Array[]): void {
     this.sendNumbered(type, NO_NUMBER, parts);

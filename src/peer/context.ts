@@ -1,4 +1,4 @@
-/** Shared by all parts of this module: ports, host, limits, and the state of one PeerLinks. */
+/** The context that all parts of one PeerLinks instance share: ports, host, limits and state. */
 import type { Flusher } from "./channel.js";
 import type { PeerHost, PeerLimits, PeerPorts, PeerTiming } from "./contract.js";
 

@@ -12,7 +12,7 @@ const MIB = 1024 * 1024;
 
 /** A node's description of itself in the handshake. */
 export interface PeerIdentity {
-  /** Derived from the initial cluster and its token; 16 hex digits. */
+  /** The cluster id as 16 hex digits, derived from the initial cluster and its token. */
   readonly clusterId: string;
   /** The operator's token, which distinguishes clusters. It is not a secret. */
   readonly clusterToken: string;
@@ -24,7 +24,7 @@ export interface PeerIdentity {
   readonly isNew: boolean;
   /** Up to 16 client URLs, which other members pass on to clients. Absent if there are none. */
   readonly clientUrls?: readonly string[];
-  /** The node's peer URLs, for a peer that does not know them yet. */
+  /** The node's peer URLs, sent in case the other side does not know them yet. */
   readonly peerUrls?: readonly string[];
 }
 
@@ -45,11 +45,11 @@ export type RefusalReason = (typeof REFUSAL)[keyof typeof REFUSAL];
 
 export interface HandshakeRefusal {
   readonly reason: RefusalReason;
-  /** The reason and the remedy, for the operator of the refused node. */
+  /** A message that gives the operator of the refused node the reason and a remedy. */
   readonly message: string;
 }
 
-/** Sent by a node that was added and has no id yet. */
+/** The request that a newly added node sends to learn its id. */
 export interface JoinRequest {
   readonly clusterToken: string;
   readonly name: string;
@@ -59,7 +59,7 @@ export interface JoinRequest {
   readonly peerUrls: readonly string[];
 }
 
-/** The node's id, and the other members. */
+/** The reply to a join request, which contains the node's id and the other members. */
 export interface Joined {
   readonly clusterId: string;
   readonly nodeId: NodeId;
@@ -67,7 +67,7 @@ export interface Joined {
   readonly configuration: Uint8Array;
 }
 
-/** Another node of the cluster and where it listens for peers. */
+/** Another node of the cluster, and the addresses at which it listens for peers. */
 export interface PeerNode {
   readonly id: NodeId;
   readonly name: string;
@@ -80,28 +80,38 @@ export interface UnknownPeer {
   readonly remote: Address;
   /** The identity that the peer sent. Absent if it could not be decoded. */
   readonly identity?: PeerIdentity;
-  /** A refusal's reason, or `NO_HELLO` (garbage, or nothing in time), or `TOO_MANY_HANDSHAKES`. */
+  /**
+   * The reason for the refusal. `NO_HELLO` means that the peer sent invalid data or timed out.
+   * `TOO_MANY_HANDSHAKES` means that too many handshakes were in progress.
+   */
   readonly reason: RefusalReason | "NO_HELLO" | "TOO_MANY_HANDSHAKES";
   readonly message: string;
 }
 
-/** Receives a bulk stream. One write at a time; the same interface as a snapshot's sink. */
+/** Receives a bulk stream. Only one write is in progress at a time, as with a snapshot's sink. */
 export interface BulkSink {
-  /** Takes ownership of `slice`. `next` is called when it can take another one. */
+  /**
+   * Writes `slice` and takes ownership of it. Calls `next` when the sink is ready for another
+   * slice.
+   */
   write(slice: Uint8Array, next: () => void): void;
   /**
    * Called when everything has arrived. `done(false)` rejects the content and notifies the sender.
    */
   finish(done: (taken: boolean) => void): void;
-  /** The stream broke. The part written may be kept to resume from. No further call follows. */
+  /**
+   * Called when the stream breaks. The sink may keep the data written so far, so that a later
+   * stream can resume. No further call follows.
+   */
   abort(): void;
 }
 
-/** A bulk stream being sent. One write at a time. */
+/** A bulk stream that is being sent. Only one write may be in progress at a time. */
 export interface BulkStream {
   /**
-   * Takes ownership of `slice` (1 byte … 4 MiB). Calls `next(true)` when it can take another slice,
-   * or `next(false)` if the stream is broken, after which no callback follows.
+   * Sends `slice` (1 byte to 4 MiB) and takes ownership of it. Calls `next(true)` when the stream
+   * is ready for another slice. Calls `next(false)` if the stream is broken, and no further
+   * callback follows.
    */
   write(slice: Uint8Array, next: (standing: boolean) => void): void;
   /** Call this after the last `next`. `done(true)` means that the receiver accepted everything. */
@@ -112,7 +122,9 @@ export interface BulkStream {
 
 /** A stream that is being opened, or is open. */
 export interface BulkAttempt {
-  /** The other side refused the offer or the content. False for a broken connection. */
+  /**
+   * True if the other side refused the offer or the content. False if the connection merely broke.
+   */
   readonly isRefused: boolean;
   abort(): void;
 }
@@ -121,23 +133,31 @@ export interface BulkAttempt {
 export interface LogPosition {
   /** A random number generated at startup, which distinguishes processes. */
   readonly process: number;
-  /** Never decreases, as long as the node keeps its data directory. */
+  /**
+   * The number of batches ever written. It never decreases while the node keeps its data directory.
+   */
   readonly batches: number;
 }
 
 export interface PeerHost {
-  /** This node's data for the handshake; called for every hello. */
+  /** Returns this node's identity for the handshake. Called for every hello. */
   identity(): PeerIdentity;
-  /** Sent with every ping, and before everything else on a connection. */
+  /**
+   * Returns this node's log position. Every ping carries it, and a ping is the first frame after
+   * the handshake.
+   */
   logPosition(): LogPosition;
-  /** Checks a peer's position. A refusal is sent to the peer, and nothing more is read from it. */
+  /**
+   * Checks a peer's log position. If this returns a refusal, the refusal is sent to the peer and
+   * nothing more is read from that peer.
+   */
   positionOf(peer: NodeId, position: LogPosition): HandshakeRefusal | null;
   /**
    * Decides whether to admit a peer whose cluster and token match. `decide(null)` admits the peer.
    * Call `decide` at most once, now or later. Both sides make this check for each connection.
    */
   admit(peer: PeerIdentity, decide: (refusal: HandshakeRefusal | null) => void): void;
-  /** A node that was added asks for its id; its token matches. */
+  /** Handles a newly added node's request for its id. The node's token has already been checked. */
   joins(request: JoinRequest): Joined | HandshakeRefusal;
   /**
    * Receives a message that `from` addressed to this node. While the link is up, appends and commit
@@ -145,7 +165,10 @@ export interface PeerHost {
    * may overtake appends and commit indexes.
    */
   received(from: NodeId, message: Message): void;
-  /** A request. `answer` may be called once, now or later; the response may be lost. */
+  /**
+   * Handles a request from a peer. Call `answer` at most once, now or later. The response may be
+   * lost.
+   */
   onRequest(from: NodeId, request: Uint8Array, answer: (bytes: Uint8Array) => void): void;
   /**
    * `from` offers a bulk stream described by `metadata`. `decide(sink, resumeAt)` accepts it from
@@ -158,14 +181,14 @@ export interface PeerHost {
   ): void;
   linkUp(node: NodeId): void;
   /**
-   * `startedByUs` is true if this side closed the link because of silence or invalid data.
-   * Otherwise the peer closed it, the peer's process exited, or the network failed. Not called for
-   * a node that `setPeers` has removed.
+   * Called when a link goes down. `startedByUs` is true if this side closed the link because the
+   * peer went silent or sent invalid data. Otherwise the peer closed the link, the peer's process
+   * exited, or the network failed. Not called for a node that `setPeers` has removed.
    */
   linkDown(node: NodeId, startedByUs: boolean): void;
   /**
-   * `node` refuses us, or we refuse it; reported once for each change of the reason. Attempts
-   * continue at long intervals.
+   * Called when `node` refuses this node, or this node refuses `node`. It is called again only if
+   * the reason changes. Connection attempts continue at long intervals.
    */
   refused(node: NodeId, by: "them" | "us", refusal: HandshakeRefusal): void;
   unknownPeerRefused(peer: UnknownPeer): void;
@@ -182,7 +205,7 @@ export interface PeerPorts {
 
 export interface PeerTiming {
   readonly tickMs: number;
-  /** Ticks without a byte after which a connection counts as dead. */
+  /** A connection counts as dead after this many ticks without any incoming data. */
   readonly silentTicks: number;
   readonly connectTimeoutMs: number;
   readonly firstRetryMs: number;
@@ -215,13 +238,13 @@ export type PeerLimits = { readonly [Name in keyof typeof PEER_LIMITS]: number }
 export interface PeerStatus {
   readonly id: NodeId;
   readonly up: boolean;
-  /** A readable reason why the link is down, or "". */
+  /** A human-readable reason why the link is down, or "" if it is up. */
   readonly problem: string;
 }
 
 /**
- * Parses `http://host:port`, also with https, a bracketed IPv6 address or a trailing slash. Returns
- * null for anything else.
+ * Parses a URL of the form `http://host:port`. Also accepts `https`, a bracketed IPv6 address and a
+ * trailing slash. Returns null for anything else.
  */
 export function addressOf(url: string): Address | null {
   const match = /^https?:\/\/(?:\[([0-9a-fA-F:.]+)\]|([^/:?#[\]@\s]+)):(\d{1,5})\/?$/.exec(url);

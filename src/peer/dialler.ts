@@ -1,6 +1,7 @@
 /**
- * Dials one peer until it is connected. The delay between attempts doubles up to a limit, with
- * jitter in its upper half, so that nodes do not dial at the same time. Each link has one dialler.
+ * Dials one peer until it is connected. The delay between attempts doubles up to a limit. Each
+ * delay is randomised between half and all of its nominal value, so that nodes do not dial at the
+ * same time. Each link has one dialler.
  */
 import type { Address } from "../base/network.js";
 import type { Cancel } from "../base/ports.js";
@@ -10,11 +11,14 @@ import type { HandshakeRefusal, PeerNode } from "./contract.js";
 import { PURPOSE } from "./hello.js";
 import { OutgoingHandshake, type OutgoingHandshakeOwner } from "./outgoing-handshake.js";
 
-/** After this many doublings every pause has reached its maximum. */
+/** After this many doublings, the retry delay has always reached its maximum. */
 const LAST_DOUBLING = 20;
 
 export interface DiallerOwner {
-  /** A channel that the peer has admitted. The dialler stops until `dialSoon`. */
+  /**
+   * Receives a channel on which the peer has admitted this node. The dialler then stops until
+   * `dialSoon` is called.
+   */
   dialled(channel: Channel): void;
 }
 
@@ -24,7 +28,7 @@ export class Dialler implements OutgoingHandshakeOwner {
   #peer: PeerNode;
   /** The number of failed attempts since the last connection. */
   #failures = 0;
-  /** Counts the attempts, to try the addresses in turn. */
+  /** The number of attempts so far, used to rotate through the addresses. */
   #dials = 0;
   #handshake: OutgoingHandshake | null = null;
   #cancelPause: Cancel | null = null;

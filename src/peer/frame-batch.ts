@@ -1,7 +1,8 @@
 /**
- * Collects outgoing frames into few parts for one vectored write: small pieces are copied together
- * into slabs, large ones are passed by reference. Bytes of a slab that were passed on are never
- * written again, so the network may keep them as long as it needs. One batch for each connection.
+ * Collects outgoing frames into a few parts for one vectored write. Small pieces are copied
+ * together into shared buffers (slabs), and large pieces are passed by reference. Once bytes of a
+ * slab have been handed to the network they are never overwritten, so the network may keep them as
+ * long as it needs. Each connection has one batch.
  */
 import { assert } from "../base/assert.js";
 import type { Bytes, Checksum } from "../base/ports.js";
@@ -13,7 +14,7 @@ const SLAB_BYTES = 32 * 1024;
  */
 const COPIED_BYTES = 4 * 1024;
 const NUMBER_BYTES = 4;
-/** For frames without a number. */
+/** The `number` argument for a frame that has no number. */
 export const NO_NUMBER = -1;
 
 export class FrameBatch {
@@ -22,12 +23,14 @@ export class FrameBatch {
   readonly #maxBodyBytes: number;
   #parts: Uint8Array[] = [];
   #slab: Uint8Array;
-  /** The start of the slab's bytes that are not in the list of parts yet. */
+  /** The offset of the first byte in the slab that has not been added to the list of parts yet. */
   #start = 0;
   #used = 0;
   #length = 0;
 
-  /** No reader accepts more than `maxBodyBytes`, so a larger frame is a bug in the caller. */
+  /**
+   * A frame larger than `maxBodyBytes` is a bug in the caller, because no reader would accept it.
+   */
   constructor(bytes: Bytes, checksum: Checksum, maxBodyBytes: number) {
     this.#bytes = bytes;
     this.#checksum = checksum;

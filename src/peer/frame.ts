@@ -27,10 +27,13 @@ export const FRAME = {
   bulkResult: 20,
 } as const;
 
-/** Follows the number in a ping. 0.2.0 uses both connections only after it receives this byte. */
+/**
+ * The byte that follows the number in a ping. Version 0.2.0 uses both connections of a link only
+ * after it receives this byte.
+ */
 export const READS_BOTH_WAYS = new Uint8Array([1]);
 
-/** Length and checksum of what follows. */
+/** The size of a frame's header, which contains the length and checksum of the frame's body. */
 export const FRAME_HEAD_BYTES = 8;
 
 const NOTHING = new Uint8Array(0);
@@ -38,7 +41,7 @@ const NOTHING = new Uint8Array(0);
 /** TLS begins with a handshake record of version 3.x. */
 const isTls = (head: Uint8Array): boolean => head[0] === 22 && head[1] === 3;
 
-/** An HTTP client has connected instead of a member. */
+/** Thrown when an HTTP client has connected to the peer port. */
 export class HttpRequest extends DecodeError {}
 
 export class FrameReader {
@@ -60,7 +63,7 @@ export class FrameReader {
     this.#head = bytes.allocate(FRAME_HEAD_BYTES);
   }
 
-  /** Adds the next bytes of the stream; `next` must have returned null before. */
+  /** Adds the next bytes of the stream. Call this only after `next` has returned null. */
   feed(chunk: Uint8Array): void {
     assert(this.#at === this.#chunk.length, "the previous chunk was read completely");
     this.#chunk = chunk;
@@ -88,7 +91,7 @@ export class FrameReader {
     return this.#checked(body);
   }
 
-  /** Reads a frame's head, and allocates memory for its body. */
+  /** Reads a frame's header, and allocates memory for the frame's body. */
   #begin(): Uint8Array | null {
     const head = this.#head;
     while (this.#headFilled < FRAME_HEAD_BYTES) {
@@ -119,7 +122,7 @@ export class FrameReader {
     return body;
   }
 
-  /** An idle connection must not keep the last chunk in memory. */
+  /** Releases the last chunk, so that an idle connection does not keep it in memory. */
   #forgetChunk(): void {
     this.#chunk = NOTHING;
     this.#at = 0;

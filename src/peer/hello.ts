@@ -1,6 +1,6 @@
 /**
- * Encodes the handshake, and makes the checks that do not depend on the members. README.md has the
- * layouts; texts are UTF-8.
+ * Encodes the handshake, and performs the checks that do not depend on the member list. README.md
+ * describes the layouts. Text is encoded as UTF-8.
  */
 import { assert } from "../base/assert.js";
 import { DecodeError, Reader, Writer } from "../base/codec.js";
@@ -27,7 +27,7 @@ export type Hello =
 
 const FRAME_TYPE_BYTES = 1;
 const MAX_TEXT_BYTES = 4_064;
-/** For client URLs and for peer URLs. */
+/** The maximum number of client URLs, and also of peer URLs. */
 const MAX_URLS = 16;
 const REASONS: readonly string[] = Object.values(REFUSAL);
 
@@ -44,7 +44,10 @@ export function encodeHello(
   return writer.finish();
 }
 
-/** Whether a hello with this content is short enough for peers that do not know the sender yet. */
+/**
+ * True if a hello with this identity fits the frame size limit that applies before the sender is
+ * admitted.
+ */
 export function fitsHello(bytes: Bytes, identity: PeerIdentity): boolean {
   const hello = encodeHello(bytes, PURPOSE.link, identity.nodeId, identity);
   return FRAME_TYPE_BYTES + hello.length <= PEER_LIMITS.maxHelloBytes;
@@ -133,7 +136,7 @@ export function checkCluster(theirs: PeerIdentity, own: PeerIdentity): Handshake
   return null;
 }
 
-/** Every first frame begins with a magic number and the version. */
+/** Writes the magic number and the version, which begin the first frame of every connection. */
 export function writeHead(bytes: Bytes, version: number = PEER_VERSION): Writer {
   const writer = new Writer(bytes);
   writer.u32(MAGIC);

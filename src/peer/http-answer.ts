@@ -1,6 +1,6 @@
 /**
- * The response to a client that connects to the peer port. The two ports are easily confused, and
- * simply closing the connection would not explain the mistake.
+ * The response to an HTTP client that connects to the peer port. The peer port is easily confused
+ * with the client port, and simply closing the connection would not explain the mistake.
  */
 
 const MESSAGE =
@@ -20,8 +20,8 @@ const TEXT = [
 export const HTTP_ANSWER: Uint8Array = Uint8Array.from(TEXT, letter => letter.charCodeAt(0));
 
 /**
- * Detects the start of an HTTP request, such as `GET `, `POST` or `PRI `. Read as a frame length,
- * these bytes would exceed every limit.
+ * Detects the start of an HTTP request, such as `GET `, `POST` or `PRI `. A valid frame cannot
+ * start with these bytes, because as a frame length they would exceed every limit.
  */
 export const isHttp = (head: Uint8Array): boolean =>
   head.subarray(0, 3).every(byte => byte >= 0x41 && byte <= 0x5a);

@@ -1,8 +1,8 @@
 /**
- * Gets the id of a node that was added to a cluster and has no data yet. Before the node can send a
- * hello, it sends its name to any member, in a single request on a separate connection. `Joining`
- * tries each address in turn until a member recognises the node or rejects it permanently.
- * acceptor.ts implements the other side. See
+ * Obtains the id of a node that was added to a cluster and has no data yet. The node needs its id
+ * before it can send a hello. It therefore first sends its name to any member, in a single request
+ * on a separate connection. `Joining` tries each address in turn until a member recognises the node
+ * or rejects it permanently. acceptor.ts implements the other side. See
  * docs/internals/adr/0004-new-members-start-from-a-snapshot.md.
  */
 import { assert } from "../base/assert.js";
@@ -16,10 +16,16 @@ import { type HandshakeRefusal, type Joined, type JoinRequest, REFUSAL } from ".
 import { FRAME } from "./frame.js";
 import { decodeRefusal, readHead, readText, readUrls, writeHead, writeUrls } from "./hello.js";
 
-/** Enough for a configuration with the maximum number of members, with long URLs and names. */
+/**
+ * The size limit of the reply. It is enough for a configuration with the maximum number of members,
+ * even if they have long URLs and names.
+ */
 const MAX_JOINED_BYTES = 1024 * 1024;
 
-/** Members of 0.2.0 know only the first version, which has no peer URLs. */
+/**
+ * Members that run version 0.2.0 understand only the first version of the request, which has no
+ * peer URLs.
+ */
 export const JOIN_VERSION = { first: 1, newest: 2 } as const;
 type JoinVersion = (typeof JOIN_VERSION)[keyof typeof JOIN_VERSION];
 
@@ -37,7 +43,8 @@ export function encodeJoin(
 }
 
 /**
- * Returns the request, or its version number if that is unknown. Throws DecodeError if malformed.
+ * Decodes a join request. If its version is unknown, returns only the version number. Throws
+ * DecodeError if the request is malformed.
  */
 export function decodeJoin(bytes: Bytes, payload: Uint8Array): JoinRequest | number {
   const reader = new Reader(bytes, payload);
@@ -87,11 +94,10 @@ interface PendingRefusal {
 
 export interface JoiningOwner {
   joined(joined: Joined): void;
-  /** Called when no other member would reply differently, or no such member can be reached. */
+  /** Called when a refusal is final, because no other reachable member would reply differently. */
   refused(refusal: HandshakeRefusal): void;
   /**
-   * Called when the reason for failing to join through one of the addresses changes. Attempts
-   * continue.
+   * Reports why joining through an address failed, whenever that reason changes. Attempts continue.
    */
   waits(problem: string): void;
 }
@@ -102,7 +108,10 @@ export class Joining implements ChannelOwner {
   readonly #request: JoinRequest;
   readonly #owner: JoiningOwner;
   #tries = 0;
-  /** True if the last member did not understand the newest request, so version 1 is sent next. */
+  /**
+   * True if the last member did not understand the newest version of the request, so version 1 is
+   * sent next.
+   */
   #isOlder = false;
   #pending: PendingRefusal | null = null;
   /** The last reported reason, by address. */
@@ -195,8 +204,8 @@ export class Joining implements ChannelOwner {
       this.#askOlder();
       return;
     }
-    // A lagging member does not know which members were added or removed meanwhile, and one of an
-    // older version will be upgraded.
+    // These refusals are temporary. A lagging member may not know yet which members were added or
+    // removed, and a member that runs an older version will be upgraded.
     if (reason === REFUSAL.unknownMember || reason === REFUSAL.versionTooNew) {
       this.#pending = null;
     } else if (reason === REFUSAL.memberReplaced) {

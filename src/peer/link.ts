@@ -1,11 +1,14 @@
 /**
- * The link to one peer, which consists of the connection that this node dialled and the connection
- * that the peer dialled. When either closes, the other is closed too. The first carries data: log
- * entries, and commands for the leader. The second carries messages that must never wait behind
- * data, which can take seconds on a slow network: heartbeats, votes, acknowledgements, keep-alives
- * and small responses. Until the peer has shown with a ping that it reads the second connection,
- * everything except responses uses the first. PeerLinks creates and ticks each link. See
- * docs/internals/adr/0009-urgent-messages-do-not-wait-behind-data.md.
+ * The link to one peer. It consists of two connections, one dialled by each side. When either
+ * connection closes, the other is closed too. PeerLinks creates each link and calls its `tick`.
+ *
+ * This node sends data, meaning log entries and commands for the leader, over the connection that
+ * it dialled. Data can take seconds to send on a slow network. Urgent messages therefore use the
+ * connection that the peer dialled: heartbeats, votes, acknowledgements, keep-alives and small
+ * responses. The peer signals with a ping that it reads from that connection. Until the ping
+ * arrives, everything except responses is sent over the data connection.
+ *
+ * See docs/internals/adr/0009-urgent-messages-do-not-wait-behind-data.md.
  */
 import { DecodeError } from "../base/codec.js";
 import type { Address } from "../base/network.js";
@@ -24,12 +27,13 @@ import { decodeRefusal, encodeRefusal } from "./hello.js";
 import { PendingRequests } from "./pending-requests.js";
 
 const NUMBER_BYTES = 4;
-/** Larger responses are sent as data. */
+/** Responses above this size are sent over the data connection. */
 const SMALL_ANSWER_BYTES = 16 * 1024;
 
 /**
- * Appends must keep their order, or the follower would reject the later append. A commit index that
- * overtakes its entries would be dropped, and only the next heartbeat would repeat it.
+ * True if a message must use the data connection. Appends must stay in order, or the follower would
+ * reject the later append. A commit index must not overtake its entries, or the follower would drop
+ * it and have to wait for the next heartbeat.
  */
 const isData = ({ type }: Message): boolean => type === "append" || type === "commit";
 
@@ -114,7 +118,7 @@ export class Link implements DiallerOwner {
     this.#comeUp();
   }
 
-  /** The peer has dialled this node and was admitted. */
+  /** Called when the peer has dialled this node and has been admitted. */
   accepted(channel: Channel): void {
     if (this.#theirs !== null) this.#lost(false, "the peer reconnected");
     this.#theirs = channel;
@@ -126,8 +130,8 @@ export class Link implements DiallerOwner {
 
   tick(): void {
     const { silentTicks } = this.#context.timing;
-    // Pings use both connections, because a pong would arrive too late on a connection full of
-    // data.
+    // Ping on both connections, because a pong would arrive too late on a connection that is full
+    // of data.
     this.#ours?.tick(silentTicks);
     this.#theirs?.tick(silentTicks);
     this.#pending.tick();
@@ -138,7 +142,10 @@ export class Link implements DiallerOwner {
     this.#theirs?.ping();
   }
 
-  /** Closes the link without telling the host. Requests still get null, in a later iteration. */
+  /**
+   * Closes the link without notifying the host. Pending requests still complete with null, in a
+   * later event-loop iteration.
+   */
   stop(): void {
     this.#over = true;
     this.#up = false;
@@ -156,14 +163,14 @@ export class Link implements DiallerOwner {
     this.#context.host.linkUp(this.#peer.id);
   }
 
-  /** One connection closed, so close the other and dial again. */
+  /** Handles the loss of one connection by closing the other connection and dialling again. */
   #lost(startedByUs: boolean, problem: string): void {
     if (this.#over) return;
     const wasUp = this.#up;
     const hadOurs = this.#ours !== null;
     this.#up = false;
     this.#dropBoth();
-    // If our own attempt is still in progress, losing the other connection does not restart it.
+    // If this node is still dialling, let that attempt continue instead of restarting it.
     if (hadOurs) this.#dialler.dialSoon(problem);
     if (wasUp) this.#context.host.linkDown(this.#peer.id, startedByUs);
   }
@@ -192,8 +199,8 @@ export class Link implements DiallerOwner {
   }
 
   /**
-   * Sends the refusal over this same connection, because another process with the same id, to which
-   * the refusal does not apply, may also be connecting.
+   * Sends the refusal over the connection that caused it. The link's other connection may lead to a
+   * different process with the same id, and the refusal does not apply to that process.
    */
   #refuse(channel: Channel, refusal: HandshakeRefusal): void {
     channel.send(FRAME.refused, [encodeRefusal(this.#context.ports.bytes, refusal)]);
@@ -230,8 +237,8 @@ export class Link implements DiallerOwner {
   }
 
   /**
-   * Binds the response to the current connections, because later connections do not know the
-   * request.
+   * Returns a function that sends the response over the current connections only. After a
+   * reconnect, the peer no longer knows the request.
    */
   #answerTo(number: number): (bytes: Uint8Array) => void {
     const ours = this.#ours;

@@ -59,9 +59,9 @@ export class PeerLinks implements AcceptorOwner {
   }
 
   /**
-   * Binds an address, so that it is known to be free before anything is written. May be called for
-   * several addresses. Until `start`, every connection is closed immediately. `done` receives the
-   * address that was actually bound.
+   * Binds an address, so that a port conflict is detected before anything is written to disk. May
+   * be called for several addresses. Until `start` is called, every incoming connection is closed
+   * immediately. `done` receives the address that was actually bound.
    */
   listen(
     address: Address,
@@ -93,7 +93,7 @@ export class PeerLinks implements AcceptorOwner {
     return () => joining.stop();
   }
 
-  /** Admits peers, and dials the known ones. */
+  /** Starts admitting peers, and dials the known peers. */
   start(): void {
     assert(this.#state === "new", "PeerLinks are started once");
     this.#state = "started";
@@ -121,14 +121,17 @@ export class PeerLinks implements AcceptorOwner {
 
   /**
    * Sends a message at the end of this event-loop iteration, or at the next `flush`. Returns false
-   * if it was dropped because the link is down or its backlog is full. True does not guarantee
-   * delivery.
+   * if the message was dropped because the link is down or its backlog is full. A result of true
+   * does not guarantee delivery.
    */
   send(node: NodeId, message: Message): boolean {
     return this.#links.get(node)?.send(message) ?? false;
   }
 
-  /** Sends now what was queued in this event-loop iteration, with one write for each peer. */
+  /**
+   * Immediately sends everything that was queued in this event-loop iteration, with one write for
+   * each peer.
+   */
   flush(): void {
     this.#context.flusher.flush();
   }
@@ -136,9 +139,10 @@ export class PeerLinks implements AcceptorOwner {
   /**
    * Sends a request to another node. `done` is called once, in a later iteration, with the
    * response. It receives null if the link is down or breaks, if too many requests are pending, or
-   * after `askTimeoutMs`, and the request may or may not have arrived. `request` must not be
-   * changed afterwards, and the response does not share memory. An urgent request does not wait
-   * behind data, and may overtake other requests.
+   * after `askTimeoutMs`. A null result leaves it unknown whether the request arrived.
+   *
+   * `request` must not be modified after the call. The response does not share memory with other
+   * data. An urgent request is not queued behind data, and may overtake other requests.
    */
   request(
     node: NodeId,
@@ -155,8 +159,8 @@ export class PeerLinks implements AcceptorOwner {
   /**
    * Opens a bulk stream to `node` over a separate connection. `opened` is called once, in a later
    * event-loop iteration. A null stream means that the node is unreachable or has declined.
-   * Otherwise, send from the offset `resumeAt`, which the receiver chose and this side cannot
-   * verify.
+   * Otherwise, start sending at the offset `resumeAt`. The receiver chooses that offset, and this
+   * side cannot verify it.
    */
   openBulk(node: NodeId, metadata: Uint8Array, opened: BulkOpened): BulkAttempt {
     const link = this.#links.get(node);
@@ -183,7 +187,10 @@ export class PeerLinks implements AcceptorOwner {
     return [...this.#links.values()].map(link => link.status);
   }
 
-  /** Closes everything. No callback follows except null for open requests, and `done`. */
+  /**
+   * Closes everything. Pending requests complete with null, and `done` is called. No other callback
+   * follows.
+   */
   stop(done: () => void): void {
     assert(this.#state !== "stopped", "PeerLinks are stopped once");
     this.#state = "stopped";
@@ -213,7 +220,8 @@ export class PeerLinks implements AcceptorOwner {
       this.#links.get(nodeId)?.accepted(channel);
       return;
     }
-    // A sender has one stream at a time, so a second one means that it has given up the first.
+    // A sender runs only one stream at a time, so a new stream means that the sender has abandoned
+    // its previous stream.
     for (const receiver of this.#receivers) {
       if (receiver.from !== nodeId) continue;
       this.#receivers.delete(receiver);

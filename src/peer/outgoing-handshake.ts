@@ -13,7 +13,10 @@ import { FRAME } from "./frame.js";
 import { checkCluster, decodeAccepted, decodeRefusal, encodeHello, type Purpose } from "./hello.js";
 
 export interface OutgoingHandshakeOwner {
-  /** The channel must be handed to its new owner immediately. */
+  /**
+   * Called when the handshake succeeds. The callee must hand the channel to its new owner
+   * immediately.
+   */
   handshakeDone(channel: Channel): void;
   handshakeFailed(problem: string): void;
   /** One of the two sides has refused the other. */

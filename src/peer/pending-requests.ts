@@ -5,7 +5,7 @@
 import { Ring } from "../base/ring.js";
 
 interface Pending {
-  /** Null once it has been called. */
+  /** The request's callback, or null once the callback has been called. */
   done: ((answer: Uint8Array | null) => void) | null;
   readonly lastTick: number;
 }
@@ -13,7 +13,10 @@ interface Pending {
 const TWO_32 = 0x1_0000_0000;
 
 export class PendingRequests {
-  /** Requests in call order, which is also their timeout order. The oldest is always unsettled. */
+  /**
+   * The requests in call order, which is also the order of their timeouts. The oldest entry is
+   * always a request that has not completed yet.
+   */
   readonly #pending = new Ring<Pending>();
   readonly #lifeTicks: number;
   #size = 0;
@@ -45,7 +48,7 @@ export class PendingRequests {
     if (pending !== undefined) this.#settle(pending, answer);
   }
 
-  /** Advances by one tick, and completes the requests that have timed out with null. */
+  /** Advances by one tick. Requests that have timed out are completed with null. */
   tick(): void {
     this.#tick++;
     for (let oldest = this.#pending.peek(); oldest !== undefined; oldest = this.#pending.peek()) {

@@ -1,7 +1,7 @@
 /**
- * Encodes and decodes batches. A batch consists of a header, records, padding and a trailer, and
- * fills whole sectors, none of which is all zeros. The encoder reuses one buffer once the batch is
- * durable. scan.ts decides what an invalid batch means.
+ * Encodes and decodes batches. A batch consists of a header, records, padding and a trailer. It
+ * fills whole sectors, and none of those sectors is all zeros. The encoder reuses its buffer once
+ * the previous batch is durable. scan.ts decides whether an invalid batch is torn or damaged.
  */
 import { assert } from "../base/assert.js";
 import type { LogIndex, NodeId, Term } from "../base/ids.js";
@@ -26,17 +26,26 @@ export const BATCH_TRAILER_BYTES = 16;
 const HEADER_MAGIC = 0x31424648; // "HFB1"
 const TRAILER_MAGIC = 0x31454648; // "HFE1": never zero
 const HEADER_CRC_OFFSET = 36;
-/** An unmasked zero sector would look like one that was never written. */
+/**
+ * The flags in a batch header. Masking exists because a sector of zeros would look as if it had
+ * never been written.
+ */
 const FLAGS = {
   plain: 0,
-  /** No mask was possible. The batch contains a zero sector, so zeros do not prove a torn write. */
+  /**
+   * The batch could not be masked and contains a zero sector, so zeros in this batch are not
+   * evidence of a torn write.
+   */
   zeroSector: 1,
   /** Everything between header and trailer is masked. */
   masked: 2,
 } as const;
 const FLAGS_OFFSET = 4;
 const MASK_OFFSET = 32;
-/** Smaller payloads are copied into the buffer, which is cheaper than another part in the write. */
+/**
+ * Payloads below this size are copied into the buffer, which is cheaper than adding another part to
+ * the vectored write.
+ */
 const COPY_BELOW_BYTES = 2048;
 const MAX_BATCH_BYTES = 0xffff_fe00;
 
@@ -44,11 +53,11 @@ export const batchBytes = (recordBytes: number): number =>
   roundUpToSector(BATCH_HEADER_BYTES + recordBytes + BATCH_TRAILER_BYTES);
 
 export class BatchEncoder {
-  /** The batch after `seal`, to be written in this order. */
+  /** The parts of the sealed batch, in the order in which they must be written. */
   readonly parts: Uint8Array[] = [];
-  /** Length of all parts. */
+  /** The total length of all parts. */
   length = 0;
-  /** The checksum that the next batch contains as its predecessor's. */
+  /** The checksum of this batch. The next batch stores it to link the two batches. */
   crc = 0;
   readonly #bytes: Bytes;
   readonly #checksum: Checksum;
@@ -66,7 +75,7 @@ export class BatchEncoder {
     this.#view = viewOf(this.#arena);
   }
 
-  /** Starts a batch that needs at most `copied` bytes of the buffer for its records. */
+  /** Starts a batch. `copied` is the maximum number of buffer bytes that its records need. */
   begin(copied: number): void {
     const needed = BATCH_HEADER_BYTES + copied + SECTOR_BYTES + BATCH_TRAILER_BYTES;
     if (this.#arena.length < needed) {
@@ -121,8 +130,8 @@ export class BatchEncoder {
   }
 
   /**
-   * Pads the batch, and adds header and trailer. `salt` is the segment's, so that no payload can
-   * look like a batch.
+   * Pads the batch, and adds the header and trailer. The checksums are seeded with the segment's
+   * `salt`, so that a payload cannot be mistaken for a batch.
    */
   seal(number: number, previousCrc: number, salt: number): void {
     this.length = batchBytes(this.#recordBytes);
@@ -130,8 +139,8 @@ export class BatchEncoder {
     const padding = this.length - BATCH_HEADER_BYTES - this.#recordBytes - BATCH_TRAILER_BYTES;
     const trailerAt = this.#at + padding;
     this.#arena.fill(0, this.#at, trailerAt + BATCH_TRAILER_BYTES);
-    // The trailer's magic number is written before the check for zero sectors, as it will be on
-    // disk.
+    // Write the trailer's magic number first, so that the check for zero sectors sees the last
+    // sector as it will be on disk.
     this.#view.setUint32(trailerAt + 12, TRAILER_MAGIC, true);
     this.parts.push(this.#arena.subarray(this.#partStart, trailerAt + BATCH_TRAILER_BYTES));
     this.#writeHeader(number, previousCrc);
@@ -143,7 +152,7 @@ export class BatchEncoder {
     this.#view.setUint32(trailerAt + 8, this.crc, true);
   }
 
-  /** The header of an unmasked batch, without its checksum. */
+  /** Writes the header of an unmasked batch, except for the header's checksum. */
   #writeHeader(number: number, previousCrc: number): void {
     const view = this.#view;
     view.setUint32(0, HEADER_MAGIC, true);
@@ -157,8 +166,8 @@ export class BatchEncoder {
   }
 
   /**
-   * Masks everything between header and trailer, and records in the header whether that was
-   * possible.
+   * Masks everything between the header and the trailer, and records in the header whether masking
+   * was possible.
    */
   #hideZeros(trailerAt: number): void {
     const mask = freeMask(this.parts);
@@ -169,15 +178,16 @@ export class BatchEncoder {
     }
     this.#view.setUint32(FLAGS_OFFSET, FLAGS.masked, true);
     applyMask(this.#arena, BATCH_HEADER_BYTES, trailerAt, mask);
-    // Every second part is a payload that was not copied, which must not be changed.
+    // Every second part is a payload that belongs to the caller and must not be modified in place.
     for (let n = 1; n < this.parts.length; n += 2) {
       this.parts[n] = maskedCopy(this.parts[n] as Uint8Array, mask, this.#bytes);
     }
   }
 
   /**
-   * Covers everything except the trailer and the header's own checksum. The CRC of data followed by
-   * its own CRC is a constant, so including that checksum would cancel out the header.
+   * Computes the batch's CRC, which covers everything except the trailer and the header's own
+   * checksum. That checksum is excluded because the CRC of any data followed by its own CRC is a
+   * constant. Including it would make the result independent of the header.
    */
   #batchCrc(headerCrc: number, trailerAt: number): number {
     const last = this.parts.length - 1;
@@ -214,13 +224,16 @@ export interface BatchHeader {
   readonly previousCrc: number;
   /** The header's checksum, which also seeds the checksum of the batch. */
   readonly crc: number;
-  /** True if the batch was written with a zero sector, so zeros do not prove a torn write. */
+  /**
+   * True if the batch was written with a zero sector, so zeros in this batch are not evidence of a
+   * torn write.
+   */
   readonly hasZeroSector: boolean;
-  /** The mask of everything between header and trailer; `NO_MASK` if there is none. */
+  /** The mask that was applied between the header and the trailer, or `NO_MASK`. */
   readonly mask: number;
 }
 
-/** The header at `at`, or null if there is none. */
+/** Returns the batch header at offset `at`, or null if there is no valid header there. */
 export function readBatchHeader(
   bytes: Uint8Array,
   at: number,
@@ -252,7 +265,9 @@ const isKnownForm = (flags: number, mask: number): boolean =>
     ? mask !== NO_MASK && mask <= LAST_MASK
     : mask === NO_MASK && (flags === FLAGS.plain || flags === FLAGS.zeroSector);
 
-/** The batch's checksum if the batch at `at` is complete and undamaged, else null. */
+/**
+ * Returns the checksum of the batch at offset `at`, or null if the batch is incomplete or damaged.
+ */
 export function readWholeBatch(
   bytes: Uint8Array,
   at: number,
@@ -268,7 +283,10 @@ export function readWholeBatch(
   return trailer.getUint32(8, true) === crc ? crc : null;
 }
 
-/** Returns the unmasked records of a complete batch. Read them immediately; they may be a view. */
+/**
+ * Returns the unmasked records of a complete batch. Read them immediately, because the result may
+ * be a view into the input.
+ */
 export function batchRecords(
   bytes: Uint8Array,
   at: number,

@@ -17,21 +17,25 @@ export interface Identity {
 }
 
 export const FAILURE_CODE = {
-  /** The content of the disk is not what was written. Nothing was repaired or changed. */
+  /**
+   * The data on disk differs from what was written. Storage has not repaired or changed anything.
+   */
   damaged: "DAMAGED",
   formatTooNew: "FORMAT_TOO_NEW",
   locked: "LOCKED",
   diskFull: "DISK_FULL",
   diskError: "DISK_ERROR",
-  /** The caller closed the storage, or cancelled this snapshot; not a failure. */
+  /**
+   * The caller closed the storage or cancelled this snapshot. This code does not indicate a fault.
+   */
   closed: "CLOSED",
 } as const;
 export type FailureCode = (typeof FAILURE_CODE)[keyof typeof FAILURE_CODE];
 
-/** Why storage has stopped. It can be shown to the operator unchanged. */
+/** The reason why storage has stopped. It can be shown to the operator unchanged. */
 export interface StorageFailure {
   readonly code: FailureCode;
-  /** The file or directory concerned. */
+  /** The path of the affected file or directory. */
   readonly file: string;
   /** Bytes from the start of the file, if there is a position to report. */
   readonly offset: number | null;
@@ -49,28 +53,28 @@ export interface StorageLimits {
    */
   readonly segmentBytes: number;
   /**
-   * The next segment is created when this fraction (0 … 1) of the current segment is full. Many
-   * nodes never write that much between restarts, and zero-filling takes longer than the rest of
-   * startup.
+   * The next segment is created when this fraction (0 to 1) of the current segment is full. It is
+   * not created at startup, because zero-filling takes longer than the rest of startup and many
+   * nodes never write enough between restarts to need it.
    */
   readonly nextAtShare: number;
   /** A batch collects appends up to this many bytes. A larger append forms its own batch. */
   readonly batchBytes: number;
   /**
    * On an idle log, a batch of at most this size is written synchronously, which saves four thread
-   * switches. The default of 0 disables this, because a stalled disk would block the event loop and
-   * with it the keep-alives, which need no disk.
+   * switches. The default of 0 disables synchronous writes, because a stalled disk would block the
+   * event loop. That would also block keep-alives, which otherwise do not depend on the disk.
    */
   readonly synchronousBytes: number;
   /** If a synchronous write takes longer than this, the next batches are written asynchronously. */
   readonly synchronousMs: number;
   /** Zero-filling and snapshots are written in synced pieces of this size, a multiple of 512. */
   readonly pieceBytes: number;
-  /** The pause between two pieces, unless the log is idle or will soon need the space. */
+  /** The pause between two pieces. It is skipped if the log is idle or will soon need the space. */
   readonly pauseMs: number;
   /**
-   * The piece size, a multiple of 512, for writes without pauses. It applies at startup, while a
-   * snapshot is being installed, and to a segment that the log will soon need.
+   * The piece size for writes without pauses, a multiple of 512. It applies at startup, while a
+   * snapshot is being installed, and when zero-filling a segment that the log will soon need.
    */
   readonly installPieceBytes: number;
 }
@@ -86,7 +90,10 @@ export const DEFAULT_STORAGE_LIMITS: StorageLimits = {
   installPieceBytes: 256 * 1024,
 };
 
-/** For operators who prefer the lowest latency to surviving a stall of the disk. */
+/**
+ * Limits that enable synchronous writes. They give the lowest latency, but a stalled disk then
+ * blocks the whole node.
+ */
 export const BLOCKING_STORAGE_LIMITS: StorageLimits = {
   ...DEFAULT_STORAGE_LIMITS,
   synchronousBytes: 64 * 1024,
@@ -94,7 +101,7 @@ export const BLOCKING_STORAGE_LIMITS: StorageLimits = {
 
 export interface StorageOptions {
   readonly disk: Disk;
-  /** Created if missing. Contains only storage's files. */
+  /** The data directory, which is created if it is missing. It contains only storage's files. */
   readonly directory: string;
   readonly clock: Clock;
   readonly bytes: Bytes;
@@ -103,8 +110,8 @@ export interface StorageOptions {
   readonly random: Random;
   readonly limits: StorageLimits;
   /**
-   * Called at most once, when storage fails after it was opened. Every call in progress and every
-   * later one then fails with the same reason. The node must stop.
+   * Called at most once, when storage fails after it was opened. All calls in progress and all
+   * later calls then fail with the same reason. The node must stop.
    */
   readonly onFatal: (failure: StorageFailure) => void;
 }
@@ -112,18 +119,21 @@ export interface StorageOptions {
 /** The content of the directory. Everything in it is durable by the time it is returned. */
 export interface Recovered {
   /**
-   * Null for an empty directory. All other fields are then empty, and `initialize` must be called
-   * first.
+   * The directory's identity, or null if the directory is empty. If it is null, all other fields
+   * are empty too, and `initialize` must be called before anything else.
    */
   readonly identity: Identity | null;
   readonly hardState: HardState;
   /** The newest complete snapshot, or null. Read it with `openSnapshot`. */
   readonly snapshot: SnapshotMetadata | null;
-  /** Contiguous from `snapshot.index + 1`, or from 1 without a snapshot. Payloads are copies. */
+  /**
+   * The entries, contiguous from `snapshot.index + 1`, or from 1 if there is no snapshot. Their
+   * payloads are copies.
+   */
   readonly entries: readonly Entry[];
-  /** The size of these entries on disk, with everything written between them. */
+  /** The size of these entries on disk, including all other data that was written between them. */
   readonly logBytes: number;
-  /** Peers' incarnations as recorded, by node id. */
+  /** The recorded incarnation of each peer, by node id. */
   readonly peers: ReadonlyMap<NodeId, string>;
   /**
    * The last entry that was known to be committed when the log was last written. It is at least the
@@ -131,8 +141,8 @@ export interface Recovered {
    */
   readonly committed: LogIndex;
   /**
-   * For the operator's log: for example, a torn batch that was cut, or a damaged snapshot that was
-   * skipped.
+   * Messages for the operator's log, for example that a torn batch was discarded or a damaged
+   * snapshot was skipped.
    */
   readonly notes: readonly string[];
 }
@@ -141,22 +151,26 @@ export type OpenResult =
   | { readonly ok: true; readonly storage: Storage; readonly recovered: Recovered }
   | { readonly ok: false; readonly failure: StorageFailure };
 
-/** One append. When it completes with null, all of it is durable. */
+/** The data for one append. All of it is durable when the append completes without a failure. */
 export interface AppendRequest {
   readonly hardState?: HardState;
   /** Drops the entries from this index on, before `entries` are added. */
   readonly truncateFrom?: LogIndex;
   /**
-   * Contiguous entries, starting at most one past the last index. An entry at or below the last
-   * index replaces the tail from there. Payloads must not be changed before the append completes.
+   * Contiguous entries. The first index must be at most the log's last index plus one. If the log
+   * already contains that index, the new entries replace the log from there on. Payloads must not
+   * be modified until the append completes.
    */
   readonly entries: readonly Entry[];
-  /** The commit index. It is at most the last index after this append, and never decreases. */
+  /**
+   * The commit index. It must not exceed the log's last index after this append, and must never
+   * decrease.
+   */
   readonly committed?: LogIndex;
 }
 
 export interface Storage {
-  /** Null until `initialize`. */
+  /** The directory's identity, or null until `initialize` is called on an empty directory. */
   readonly identity: Identity | null;
   /**
    * The last index appended so far, durable or not. If the log is empty, this is the snapshot's
@@ -168,7 +182,7 @@ export interface Storage {
   readonly writtenBytes: number;
   /** The number of durable batches ever written to this directory's log. Never decreases. */
   readonly batches: number;
-  /** Bytes of log that were appended and are not durable yet; they are held in memory. */
+  /** Bytes of log that have been appended but are not durable yet. They are held in memory. */
   readonly pendingBytes: number;
   /** The newest durable snapshot. */
   readonly snapshot: SnapshotMetadata | null;
@@ -180,8 +194,9 @@ export interface Storage {
   initialize(identity: Identity, done: StorageDone): void;
 
   /**
-   * Durable when it completes. Calls complete in order, `recordPeer` included. With
-   * `synchronousBytes` `done` may be called before `append` returns.
+   * Appends to the log, and calls `done` when the data is durable. Calls of `append` and
+   * `recordPeer` complete in the order in which they were made. If `synchronousBytes` is set,
+   * `done` may be called before `append` returns.
    */
   append(request: AppendRequest, done: StorageDone): void;
 
@@ -189,17 +204,19 @@ export interface Storage {
   recordPeer(peer: NodeId, incarnation: string, done: StorageDone): void;
 
   /**
-   * Writes a snapshot of this node's own state at `metadata.index`, which the log contains or once
-   * contained. If a newer snapshot exists when it finishes, it is dropped without an error. If the
-   * disk is full, only the snapshot fails, with DISK_FULL, and its file is removed.
+   * Writes a snapshot of this node's own state at `metadata.index`. The log must contain that index
+   * or must once have contained it. If a newer snapshot exists by the time this snapshot finishes,
+   * this snapshot is dropped without an error. If the disk is full, the snapshot fails with
+   * DISK_FULL and its file is removed, but storage keeps running.
    */
   beginSnapshot(metadata: SnapshotMetadata): SnapshotSink;
 
   /**
-   * Writes a snapshot received from the leader. When `finish` completes, it is the newest snapshot
-   * and the log continues after it. Later entries are kept if the log contains the snapshot's index
-   * and term; otherwise the whole log is dropped. `metadata.index` must be above the newest
-   * snapshot's index. Nothing may be appended between `finish` and its completion.
+   * Writes a snapshot received from the leader. `metadata.index` must be above the newest
+   * snapshot's index. When `finish` completes, the received snapshot is the newest snapshot and the
+   * log continues after it. Later entries are kept if the log contains an entry with the snapshot's
+   * index and term. Otherwise the whole log is dropped. Nothing may be appended while `finish` is
+   * in progress.
    */
   installSnapshot(metadata: SnapshotMetadata): SnapshotSink;
 
@@ -220,13 +237,13 @@ export interface SnapshotContent {
 /** Writes a snapshot. Each call must complete before the next call is made. */
 export interface SnapshotSink {
   /**
-   * The content of all completed writes. The next write continues there, after a pause of any
-   * length.
+   * The size and checksum of the content written so far. The next write continues from that point,
+   * however long the caller waits.
    */
   readonly taken: SnapshotContent;
   /** Writes any number of bytes, at the disk's pace. The buffer may be reused after completion. */
   write(bytes: Uint8Array, done: StorageDone): void;
-  /** Completes when the snapshot is durable under its name. */
+  /** Completes when the snapshot is durable under its final name. */
   finish(done: StorageDone): void;
   /** Cancels the snapshot and removes its file. A write in progress then fails with CLOSED. */
   abort(): void;
@@ -237,14 +254,14 @@ export interface SnapshotReader {
   /** The size and checksum of the content that was written to the sink. */
   readonly content: SnapshotContent;
   /**
-   * Reads a copy of the bytes from `offset` (0 … sizeBytes) to the end of the piece that contains
-   * it. The result is empty at the end of the snapshot. A piece that fails its checksum is reported
-   * as DAMAGED.
+   * Returns a copy of the bytes from `offset` (0 to `sizeBytes`) to the end of the piece that
+   * contains that offset. The result is empty at the end of the snapshot. A piece that fails its
+   * checksum is reported as DAMAGED.
    */
   read(
     offset: number,
     done: (failure: StorageFailure | null, bytes: Uint8Array | null) => void,
   ): void;
-  /** Call it once, with no read in progress. */
+  /** Closes the reader. Call this once, when no read is in progress. */
   close(): void;
 }

@@ -1,8 +1,8 @@
 /**
- * Coroutines allow sequential code over callbacks without promises, which the simulator cannot use
- * because its event loop has no microtasks. A generator yields an operation to start, and is
- * resumed with the result or with a thrown StorageError. Use them only for recovery and background
- * work, never on the hot path.
+ * Coroutines let callback-based operations be written as sequential code. Promises cannot be used
+ * for that, because the simulator's event loop has no microtasks. A generator yields an operation
+ * to start, and is resumed with the result or with a thrown StorageError. Use coroutines only for
+ * recovery and background work, never on the hot path.
  */
 import { assert } from "../base/assert.js";
 import type { DiskDone, DiskError, DiskResult } from "../base/disk.js";
@@ -13,18 +13,21 @@ type Resume = (error: DiskError | null, value: unknown) => void;
 export type Start = (resume: Resume) => void;
 export type Coroutine<T> = Generator<Start, T, unknown>;
 
-/** Waits for a completion that has a value. */
+/** Waits for an operation and returns its result. */
 export function* value<T>(start: (done: DiskResult<T>) => void): Coroutine<T> {
-  // The one cast that restores the type after the untyped generator.
+  // The value of a `yield` is untyped, so this cast restores the result type.
   return (yield start as Start) as T;
 }
 
-/** Waits for a completion without a value. */
+/** Waits for an operation that has no result. */
 export function* done(start: (done: DiskDone) => void): Coroutine<void> {
   yield start as Start;
 }
 
-/** Runs `coroutine` to its end; calls `finished` once. Assertions are thrown to the caller. */
+/**
+ * Runs `coroutine` to completion and calls `finished` once. Assertion errors propagate to the
+ * caller.
+ */
 export function run<T>(
   coroutine: Coroutine<T>,
   finished: (failure: StorageFailure | null, value: T | null) => void,
@@ -36,7 +39,8 @@ export function run<T>(
     completed = { error, value: result };
     if (!stepping) advance();
   };
-  // A loop instead of a recursion, so that operations that complete at once do not grow the stack.
+  // Use a loop instead of recursion, so that operations that complete synchronously do not grow the
+  // stack.
   const advance = (): void => {
     stepping = true;
     while (completed !== null) {

@@ -20,11 +20,14 @@ export class DataDirectory {
   readonly random: Random;
   readonly limits: StorageLimits;
   readonly pacer: Pacer;
-  /** Set once recovery or `initialize` knows it. */
+  /** The directory's identity, which is set by recovery or by `initialize`. */
   identity: Identity | null = null;
-  /** Why storage has stopped: a failure, or the caller's `close`. */
+  /** The reason why storage has stopped, which is either a failure or the caller's `close`. */
   failure: StorageFailure | null = null;
-  /** Set when `openStorage` has completed. An earlier failure is reported as its result. */
+  /**
+   * Set when `openStorage` has completed. A failure before that point is reported as the result of
+   * `openStorage`.
+   */
   isOpen = false;
   /** Called once with the failure, to stop everything that is open. */
   onFailure: (failure: StorageFailure) => void = () => {};
@@ -53,7 +56,9 @@ export class DataDirectory {
     return this.identity;
   }
 
-  /** Reports only the first failure, because later failures are consequences of it. */
+  /**
+   * Reports a failure. Only the first failure is reported, because it causes the later failures.
+   */
   fail(failure: StorageFailure): void {
     if (this.failure !== null) return;
     this.failure = failure;
@@ -61,7 +66,7 @@ export class DataDirectory {
     this.wind(failure);
   }
 
-  /** Resumes all waiting operations, which then fail. */
+  /** Stops the storage. All waiting operations are resumed and then fail with `failure`. */
   wind(failure: StorageFailure): void {
     this.failure = failure;
     this.pacer.stop();
@@ -92,7 +97,10 @@ export class DataDirectory {
     });
   }
 
-  /** Calls back when no background work is left. After `wind`, no new work starts automatically. */
+  /**
+   * Runs the callback when no background work is left. After `wind`, no new work starts
+   * automatically.
+   */
   whenQuiet(callback: () => void): void {
     if (this.#background === 0) {
       callback();

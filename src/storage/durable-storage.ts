@@ -1,6 +1,6 @@
 /**
- * The open storage: connects the running log and the snapshots, and decides what may be removed.
- * Other modules write the bytes.
+ * An open storage. It coordinates the running log and the snapshots, and decides which files may be
+ * removed. Other files in this folder do the actual writing.
  */
 import { assert } from "../base/assert.js";
 import type { DirectoryLock, DiskFile } from "../base/disk.js";
@@ -35,7 +35,7 @@ export class DurableStorage implements Storage {
   readonly #directory: DataDirectory;
   readonly #lock: DirectoryLock;
   readonly #sinks = new Set<FileSnapshotSink>();
-  /** Newest first. */
+  /** The snapshots on disk, newest first. */
   #snapshots: SnapshotName[] = [];
   /** Names of snapshots that are being opened, which must not be removed meanwhile. */
   readonly #opening: string[] = [];
@@ -75,7 +75,10 @@ export class DurableStorage implements Storage {
     return this.#wal?.runs.lastTerm ?? term(0);
   }
 
-  /** Continues with the result of recovery. @throws StorageError */
+  /**
+   * Starts the storage from the recovered state.
+   * @throws StorageError
+   */
   *resume(state: RecoveredState): Coroutine<void> {
     this.#snapshots = [...state.snapshots];
     this.snapshot = state.snapshot;
@@ -247,7 +250,9 @@ export class DurableStorage implements Storage {
     return this.snapshot === null || metadata.index > this.snapshot.index;
   }
 
-  /** A snapshot is durable under its name, and the log continues after it. */
+  /**
+   * Records that a snapshot is durable under its final name and that the log continues after it.
+   */
   #settle(metadata: SnapshotMetadata): void {
     const { index, term: atTerm } = metadata;
     this.#snapshots.push({ name: snapshotName(index, atTerm), index, term: atTerm });
@@ -257,9 +262,9 @@ export class DurableStorage implements Storage {
   }
 
   /**
-   * Removes the files that recovery can never need: all but the last two snapshots, and the log
-   * before the older of the two. A running pass need not be triggered again, because it continues
-   * until nothing is left to remove.
+   * Removes the files that recovery can never need. It keeps the last two snapshots, and the log
+   * from the older of those snapshots on. If a cleanup is already running, no second cleanup is
+   * started, because the first continues until nothing is left to remove.
    */
   #retain(): void {
     if (this.#isRetaining || this.#directory.failure !== null) return;
@@ -273,7 +278,8 @@ export class DurableStorage implements Storage {
     const directory = this.#directory;
     const { disk, path } = directory;
     for (;;) {
-      // Checked in every round: a snapshot may have been completed in the previous one.
+      // Check the count on every iteration, because another snapshot may have been completed in the
+      // meantime.
       while (this.#snapshots.length > SNAPSHOTS_KEPT) {
         const { name } = this.#snapshots.at(-1) as SnapshotName;
         if (this.#opening.includes(name)) break;
@@ -284,7 +290,8 @@ export class DurableStorage implements Storage {
       const older = this.#snapshots[SNAPSHOTS_KEPT - 1];
       const oldest = older === undefined ? null : this.#log.oldestBelow(older.index);
       if (older === undefined || oldest === null) return;
-      // One file at a time, each removal durable before the next: a crash must not leave a gap.
+      // Remove one file at a time and make each removal durable before the next, so that a crash
+      // cannot leave a gap in the log.
       yield* directory.turn(
         false,
         done(end => disk.remove(oldest.path, end)),

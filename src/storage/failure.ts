@@ -1,6 +1,6 @@
 /**
- * The failures that storage reports: what was wrong, where, and what the operator can do.
- * StorageError carries one through the coroutines and is not used outside this module.
+ * The failures that storage reports. Each says what went wrong, where, and what the operator can
+ * do. StorageError carries a failure through the coroutines and is not used outside this module.
  */
 import { DISK_ERROR_CODE, type DiskError, type DiskErrorCode } from "../base/disk.js";
 import { FAILURE_CODE, type StorageFailure } from "./contract.js";

@@ -1,6 +1,6 @@
 /**
- * Encodes numbers and file headers: little-endian, 64-bit fields for integers below 2^53, and the
- * first sector of every file. README.md has the layout.
+ * Encodes numbers and file headers. Numbers are little-endian, and integers below 2^53 use 64-bit
+ * fields. The header is the first sector of every file. README.md describes the layout.
  */
 import { assert } from "../base/assert.js";
 import { isCount, nodeId } from "../base/ids.js";
@@ -8,10 +8,10 @@ import type { Checksum } from "../base/ports.js";
 import type { Identity } from "./contract.js";
 import { damaged, formatTooNew, StorageError } from "./failure.js";
 
-/** A disk writes this much completely or not at all. */
+/** The size of a sector. A disk writes a sector either completely or not at all. */
 export const SECTOR_BYTES = 512;
 const FORMAT_VERSION = 1;
-/** The first sector of every file. */
+/** The size of the file header, which is the first sector of every file. */
 export const HEAD_BYTES = SECTOR_BYTES;
 
 export const FILE_KIND = {
@@ -25,7 +25,7 @@ export type FileKind = (typeof FILE_KIND)[keyof typeof FILE_KIND];
 const FAMILY = 0x444c4f48; // "HOLD"
 const VERSION_CRC_OFFSET = 12;
 const HEAD_CRC_OFFSET = HEAD_BYTES - 4;
-/** Where the fields of each kind of file begin in its header. */
+/** The offset in the header at which the fields specific to each kind of file begin. */
 export const HEAD_FIELDS_OFFSET = 40;
 
 export const roundUpToSector = (length: number): number =>
@@ -50,7 +50,7 @@ export function readUint53(view: DataView, offset: number): number {
 const HEX_64_FORM = /^[0-9a-f]{16}$/;
 export const isHex64 = (text: string): boolean => HEX_64_FORM.test(text);
 
-/** 16 hex digits as 8 bytes, the first digits first. */
+/** Writes 16 hex digits as 8 bytes, starting with the leftmost digits. */
 export function writeHex64(view: DataView, offset: number, text: string): void {
   assert(isHex64(text), `an id of 16 lowercase hex digits, not "${text}"`);
   view.setUint32(offset, Number.parseInt(text.slice(0, 8), 16), false);
@@ -67,7 +67,10 @@ export function isZero(bytes: Uint8Array, start: number, end: number): boolean {
   return true;
 }
 
-/** Writes family, kind, version and identity; the caller adds its fields and calls `sealHead`. */
+/**
+ * Writes the common header fields: signature, file kind, version and identity. The caller then adds
+ * its own fields and calls `sealHead`.
+ */
 export function writeHead(head: Uint8Array, kind: FileKind, identity: Identity): DataView {
   assert(head.length === HEAD_BYTES, "a head is one sector");
   const view = viewOf(head);
@@ -88,9 +91,9 @@ export function sealHead(head: Uint8Array, checksum: Checksum): void {
 }
 
 /**
- * Checks a header and returns its view. The version has a checksum of its own, at a position that
- * no later version changes, so that a newer format is not mistaken for a flipped bit. @throws
- * StorageError DAMAGED or FORMAT_TOO_NEW
+ * Checks a header and returns a view of it. The version has its own checksum, at an offset that is
+ * the same in every version, so that a newer format is not mistaken for a flipped bit.
+ * @throws StorageError DAMAGED or FORMAT_TOO_NEW
  */
 export function readHead(
   file: string,
@@ -115,7 +118,7 @@ export function readHead(
   return view;
 }
 
-/** @throws StorageError when the fields cannot be an identity */
+/** @throws StorageError if the header's fields are not a valid identity */
 export function readIdentity(file: string, view: DataView): Identity {
   const id = readUint53(view, 24);
   if (id <= 0) throw new StorageError(damaged(file, 24, "the node's id is out of range"));

@@ -1,8 +1,8 @@
 /**
- * Records how far the log reached at the last graceful shutdown. A file that was truncated between
- * two batches looks like a log that ends there, and a single node has no other member to ask. This
- * record therefore detects incompletely copied directories. durable-storage.ts writes it, and
- * recovery checks it.
+ * Records how far the log reached at the last graceful shutdown, so that recovery can detect an
+ * incompletely copied directory. Without this record, a file that was truncated between two batches
+ * would look like a complete log, and a single node has no other member to compare with.
+ * durable-storage.ts writes the record, and recovery checks it.
  */
 import type { DiskFile } from "../base/disk.js";
 import { type Coroutine, done, value } from "./coroutine.js";
@@ -38,8 +38,8 @@ export function* writeLogEnd(directory: DataDirectory, batch: number): Coroutine
 }
 
 /**
- * Batch numbers only increase, so the file remains a valid lower bound until it is replaced, even
- * after a crash.
+ * Checks that the log reaches at least the recorded batch. Batch numbers only increase, so an
+ * outdated record is still a valid lower bound, even after a crash.
  * @throws StorageError DAMAGED
  */
 export function* checkLogEnd(directory: DataDirectory, log: RecoveredLog): Coroutine<void> {

@@ -1,6 +1,6 @@
 /**
  * Reads all segments in order into a Replay. It also applies the part of the torn-batch rule that
- * spans segments: a bad batch that is followed by a good batch anywhere is damage.
+ * spans segments. If a bad batch is followed by a good batch in any segment, the log is damaged.
  */
 import { type LogIndex, logIndex } from "../base/ids.js";
 import { BATCH_HEADER_BYTES, type BatchHeader, batchRecords } from "./batch.js";
@@ -38,19 +38,25 @@ export interface LastSegment {
 export interface RecoveredLog {
   readonly replay: Replay;
   readonly chain: Chain | null;
-  /** Segments that contain a good batch, ascending. */
+  /** The segments that contain a good batch, in ascending order. */
   readonly places: readonly SegmentPlace[];
-  /** The size on disk of the batches from the first one that has an entry above `keepAfter`. */
+  /**
+   * The size on disk of the log, starting at the first batch that contains an entry above
+   * `keepAfter`.
+   */
   readonly keptBytes: number;
   /**
-   * The last segment in `places`, or the first segment if none has a good batch. It is valid up to
-   * `end`.
+   * The last segment in `places`, or the first segment if no segment contains a good batch. Its
+   * content is valid up to `end`.
    */
   readonly last: LastSegment;
   readonly notes: readonly string[];
 }
 
-/** `keepAfter` as in Replay. @throws StorageError */
+/**
+ * Reads the log. See Replay for the meaning of `keepAfter`.
+ * @throws StorageError
+ */
 export function* readLog(
   directory: DataDirectory,
   segments: readonly number[],
@@ -82,7 +88,7 @@ class LogReader {
   #chain: Chain | null = null;
   #keptBytes = 0;
   #last: LastSegment | null = null;
-  /** The first bad batch, which is torn unless a good one follows. */
+  /** The first bad batch. It counts as torn unless a good batch follows it. */
   #torn: TornBatch | null = null;
 
   constructor(directory: DataDirectory, keepAfter: LogIndex) {
@@ -141,7 +147,10 @@ class LogReader {
     return new StorageError(damaged(last.path, last.end, what));
   }
 
-  /** The log ended in an earlier segment, so this one must never have been written. */
+  /**
+   * Checks that this segment was never written, which must be true because the log ended in an
+   * earlier segment.
+   */
   #checkBehindTorn(segment: LoadedSegment): void {
     const { bytes, path, salt } = segment;
     this.#checkNoBatch(path, findBatch(bytes, HEAD_BYTES, salt, this.#directory.checksum));

@@ -1,13 +1,13 @@
 /**
- * Ensures that no batch contains a zero sector, by masking the records with a byte (XOR), so that a
- * zero sector on disk is always one that was never written. batch.ts decides what is masked, and
- * records it in the header. README.md ("Masks") explains why this is enough,
- * docs/internals/adr/0005-no-zero-sector-on-disk.md the alternatives.
+ * Ensures that no batch contains a sector of zeros, by XORing the records with a mask byte. A zero
+ * sector on disk then always means that the sector was never written. batch.ts decides what is
+ * masked and records the mask in the header. README.md ("Masks") explains why masking is enough,
+ * and docs/internals/adr/0005-no-zero-sector-on-disk.md discusses the alternatives.
  */
 import type { Bytes } from "../base/ports.js";
 import { SECTOR_BYTES } from "./layout.js";
 
-/** No mask: the data stays as it is. */
+/** The mask value that leaves the data unchanged. */
 export const NO_MASK = 0;
 export const LAST_MASK = 255;
 
@@ -31,9 +31,9 @@ export function hasSectorOf(parts: readonly Uint8Array[], value: number): boolea
 }
 
 /**
- * Returns the smallest mask that leaves no sector zero. A sector becomes zero only if every byte
- * equals the mask. Returns `NO_MASK` if no mask works, which takes at least 256 deliberately
- * crafted sectors.
+ * Returns the smallest mask that produces no zero sector. A sector becomes zero only if all of its
+ * bytes equal the mask. Returns `NO_MASK` if no mask works, which can happen only with at least 256
+ * deliberately crafted sectors.
  */
 export function freeMask(parts: readonly Uint8Array[]): number {
   for (let mask = 1; mask <= LAST_MASK; mask += 1) if (!hasSectorOf(parts, mask)) return mask;
@@ -47,7 +47,7 @@ export function applyMask(bytes: Uint8Array, from: number, to: number, mask: num
 
 /** Returns a masked copy, for data that must not be changed in place. */
 export function maskedCopy(bytes: Uint8Array, mask: number, memory: Bytes): Uint8Array {
-  // Not `slice`: on a Buffer it returns a view of the same memory.
+  // Do not use `slice`, because on a Buffer it returns a view of the same memory.
   const copy = memory.allocate(bytes.length);
   copy.set(bytes);
   applyMask(copy, 0, copy.length, mask);

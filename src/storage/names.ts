@@ -1,4 +1,7 @@
-/** The names of the files in a data directory. Zero-padded, so that they sort. */
+/**
+ * The names of the files in a data directory. Their numbers are zero-padded, so that the names sort
+ * in numeric order.
+ */
 import { type LogIndex, logIndex, type Term, term } from "../base/ids.js";
 
 export const IDENTITY_NAME = "identity";
@@ -22,9 +25,9 @@ export interface SnapshotName {
 export interface DirectoryListing {
   readonly hasIdentity: boolean;
   readonly hasLogEnd: boolean;
-  /** Ascending. */
+  /** The segments' sequence numbers, in ascending order. */
   readonly segments: readonly number[];
-  /** Newest first. */
+  /** The snapshots, newest first. */
   readonly snapshots: readonly SnapshotName[];
   readonly parts: readonly string[];
 }

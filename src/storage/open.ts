@@ -1,4 +1,6 @@
-/** Opens storage: locks the directory and recovers its content. Called by src/log at its start. */
+/**
+ * Opens storage by locking the directory and recovering its content. src/log calls it at startup.
+ */
 
 import { assert } from "../base/assert.js";
 import type { DirectoryLock } from "../base/disk.js";

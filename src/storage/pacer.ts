@@ -1,19 +1,19 @@
 /**
- * Schedules background writes: zero-filling, snapshots and log compaction. Only one runs at a time,
- * and while the log is in use there is a pause between them, so that the log's syncs do not queue
- * behind them. The pacer itself writes nothing.
+ * Schedules background writes: zero-filling, snapshots and log compaction. Only one write runs at a
+ * time. While the log is in use, the pacer pauses between these writes, so that the log's syncs do
+ * not have to queue behind them. The pacer itself writes nothing.
  */
 import { assert } from "../base/assert.js";
 import type { Cancel, Clock } from "../base/ports.js";
 
-/** The log counts as idle when it has begun no batch for this many pauses. */
+/** The log counts as idle when it has not begun a batch for this many pause intervals. */
 const IDLE_PAUSES = 10;
 
 export class Pacer {
   readonly #clock: Clock;
   readonly #pauseMs: number;
   readonly #waiting: (() => void)[] = [];
-  /** When the log began its last batch. */
+  /** The time at which the log began its last batch. */
   #logUsedMs = Number.NEGATIVE_INFINITY;
   #busy = false;
   #stopped = false;
@@ -24,7 +24,9 @@ export class Pacer {
     this.#pauseMs = pauseMs;
   }
 
-  /** Calls `begin` when the write may start; the caller calls `end` when it is complete. */
+  /**
+   * Calls `begin` when the write may start. The caller must call `end` when the write is complete.
+   */
   enter(begin: () => void, urgent: boolean): void {
     if (!this.#busy) {
       this.#busy = true;
@@ -52,7 +54,7 @@ export class Pacer {
     });
   }
 
-  /** The log begins a batch. */
+  /** Called when the log begins a batch. */
   logUsed(): void {
     this.#logUsedMs = this.#clock.monotonicMs();
   }

@@ -1,6 +1,6 @@
 /**
- * The records of a batch: a header of 24 bytes and, for an entry, its payload. Encoding is separate
- * from placing, so that large payloads are never copied.
+ * The records of a batch. A record consists of a 24-byte header and, for an entry, the payload. The
+ * header is encoded separately from the payload, so that large payloads are never copied.
  */
 import { type LogIndex, logIndex, type NodeId, nodeId, type Term, term } from "../base/ids.js";
 import { ENTRY_KIND, type Entry, type HardState } from "../raft/message/entry.js";
@@ -16,7 +16,7 @@ export const RECORD_TYPE = {
   peer: 4,
   /** The first record of every segment, which identifies the last entry before the segment. */
   position: 5,
-  /** The whole log is dropped; it continues after this index, from a snapshot. */
+  /** The whole log is dropped. It continues after the snapshot at this index. */
   reset: 6,
 } as const;
 type RecordType = (typeof RECORD_TYPE)[keyof typeof RECORD_TYPE];
@@ -46,7 +46,10 @@ export function writeHardState(view: DataView, offset: number, state: HardState)
   writeUint53(view, offset + 16, state.votedFor ?? 0);
 }
 
-/** The size of the commit index, which is the payload of a hard state record. 0.2.0 ignores it. */
+/**
+ * The size of the commit index, which is the payload of a hard state record. Version 0.2.0 ignores
+ * this payload.
+ */
 export const COMMIT_BYTES = 8;
 
 export function writeCommitted(
@@ -72,7 +75,7 @@ export function writePeer(view: DataView, offset: number, peer: NodeId, incarnat
   writeHex64(view, offset + 16, incarnation);
 }
 
-/** A position or a reset. */
+/** Writes a position record or a reset record. */
 export function writePlace(
   view: DataView,
   offset: number,
@@ -90,7 +93,7 @@ export type LogRecord =
   | {
       readonly type: "hardState";
       readonly hardState: HardState;
-      /** 0 if the record has no commit index. */
+      /** The commit index, or 0 if the record contains none. */
       readonly committed: LogIndex;
     }
   | { readonly type: "truncate"; readonly from: LogIndex }

@@ -31,12 +31,15 @@ export interface RecoveredState {
   /** The size on disk of the log after the snapshot. */
   readonly logBytes: number;
   readonly start: WalStart;
-  /** The log does not reach the snapshot, or contradicts it: it must be reset before use. */
+  /** True if the log ends before the snapshot or contradicts it, and must be reset before use. */
   readonly needsReset: boolean;
   readonly notes: readonly string[];
 }
 
-/** Null for an empty directory. @throws StorageError */
+/**
+ * Recovers the directory. Returns null if it is empty.
+ * @throws StorageError
+ */
 export function* recover(directory: DataDirectory): Coroutine<RecoveredState | null> {
   const { disk, path } = directory;
   const names = yield* value<readonly string[]>(end => disk.list(path, end));
@@ -60,7 +63,8 @@ export function* recover(directory: DataDirectory): Coroutine<RecoveredState | n
 }
 
 /**
- * Verifies that the directory is empty or left by a crash in `initialize`.
+ * Verifies that the directory is empty, or contains only what a crash during `initialize` leaves
+ * behind.
  * @throws StorageError
  */
 function* checkEmpty(directory: DataDirectory, listing: DirectoryListing): Coroutine<void> {
@@ -86,7 +90,8 @@ interface SnapshotChoice {
   readonly snapshot: SnapshotMetadata | null;
   readonly snapshots: readonly SnapshotName[];
   /**
-   * A newer snapshot that is damaged. The log must cover the gap, or recovery fails with `damage`.
+   * A newer snapshot that was skipped because it is damaged. The log must contain the entries
+   * between the two snapshots, or recovery fails with `damage`.
    */
   readonly passedOver: SnapshotName | null;
   readonly damage: StorageError | null;
@@ -132,8 +137,9 @@ function* verifySnapshot(
 
 /**
  * Checks that the log and the snapshot are consistent. Returns true if the log must be reset,
- * because it ends before the snapshot or has a different term at the snapshot's index. That happens
- * after an installed snapshot, or a snapshot of entries that were durable only on other nodes.
+ * because it ends before the snapshot or has a different term at the snapshot's index. That can
+ * happen after a snapshot from the leader was installed. It can also happen after this node took a
+ * snapshot of entries that were durable only on other nodes.
  */
 function reconcile(directory: DataDirectory, log: RecoveredLog, choice: SnapshotChoice): boolean {
   const { firstPlace, runs } = log.replay;

@@ -1,6 +1,6 @@
 /**
- * Computes the log's content from its records: hard state, peers, the valid entries. Contradictory
- * records are reported, never repaired. Without side effects; called by recovery.
+ * Rebuilds the hard state, the peers and the valid entries from the log's records. Contradictory
+ * records are reported and never repaired. Recovery calls this code, which has no side effects.
  */
 import { type LogIndex, logIndex, type NodeId, type Term, term } from "../base/ids.js";
 import type { Entry, HardState } from "../raft/message/entry.js";
@@ -13,14 +13,15 @@ export class Replay {
   committed: LogIndex = logIndex(0);
   readonly peers = new Map<NodeId, string>();
   readonly runs = new TermRuns();
-  /** The valid entries above `keepAfter`, contiguous up to the last. */
+  /** The valid entries after `keepAfter`, contiguous up to the end of the log. */
   readonly entries: Entry[] = [];
-  /** The error in the first contradictory record, or null. */
+  /** A description of the first contradictory record, or null if there is none. */
   flaw: string | null = null;
   /** The last entry before the segment being read. */
   segmentStart: LogIndex = logIndex(0);
   /**
-   * The last entry before the oldest segment, once that has a batch. Earlier entries were removed.
+   * The index of the last entry before the oldest segment, or null until a batch of that segment
+   * has been read. The entries up to this index were removed.
    */
   firstPlace: LogIndex | null = null;
   readonly #keepAfter: LogIndex;
@@ -102,9 +103,9 @@ export class Replay {
   }
 
   /**
-   * Handles a truncation that starts before the oldest segment. The entries in between were in
-   * removed segments and are covered by a snapshot. Only the term of the entry before `from` is
-   * unknown.
+   * Handles a truncation that starts before the oldest segment. The entries between `from` and that
+   * segment were in removed segments and are covered by a snapshot. The only missing information is
+   * the term of the entry before `from`.
    */
   #truncateBelowBase(from: LogIndex): void {
     if (from === 0) {

@@ -1,7 +1,7 @@
 /**
- * Reads one segment: the chain of good batches, and what follows it. Distinguishes a torn batch,
- * which a crash may leave, from damage, which a crash cannot cause. Without side effects; recovery
- * checks later segments.
+ * Scans one segment for its chain of good batches, and classifies whatever follows the chain. A
+ * crash can leave a torn batch, but a crash cannot cause damage. The scan has no side effects, and
+ * recovery checks the later segments.
  */
 import type { Checksum } from "../base/ports.js";
 import {
@@ -13,16 +13,21 @@ import {
 } from "./batch.js";
 import { HEAD_BYTES, isZero, SECTOR_BYTES } from "./layout.js";
 
-/** The last good batch so far; null before the first one of the oldest segment. */
+/**
+ * The last good batch so far. It is null until the first batch of the oldest segment has been read.
+ */
 export interface Chain {
   readonly number: number;
   readonly crc: number;
 }
 
 export type Ending =
-  /** Only zeros up to the end of the file. */
+  /** The rest of the file contains only zeros. */
   | { readonly kind: "clean"; readonly at: number }
-  /** The state that a crash may leave, if no good batch follows from `searchFrom` on. */
+  /**
+   * A batch that may have been torn by a crash. It counts as torn only if there is no good batch at
+   * or after `searchFrom`.
+   */
   | {
       readonly kind: "torn";
       readonly at: number;
@@ -30,7 +35,7 @@ export type Ending =
       readonly why: string;
     }
   | { readonly kind: "damaged"; readonly at: number; readonly why: string }
-  /** A good batch, but not the next one in the chain. */
+  /** A good batch that does not follow the previous batch in the chain. */
   | { readonly kind: "gap"; readonly at: number; readonly why: string };
 
 export interface ScannedSegment {
@@ -68,7 +73,7 @@ export function scanSegment(
   }
 }
 
-/** Classifies the first bad batch, at `at`. The README gives the reason for each rule. */
+/** Classifies the first bad batch, which is at offset `at`. README.md explains each rule. */
 function classify(bytes: Uint8Array, at: number, header: BatchHeader | null): Ending {
   const size = bytes.length;
   if (isZero(bytes, at, size)) return { kind: "clean", at };
@@ -100,7 +105,10 @@ function findZeroSector(bytes: Uint8Array, from: number, to: number): boolean {
   return false;
 }
 
-/** The position of the first good batch from `from` on, at any sector; -1 if there is none. */
+/**
+ * Searches every sector from offset `from` on for a good batch. Returns the offset of the first
+ * match, or -1 if there is none.
+ */
 export function findBatch(
   bytes: Uint8Array,
   from: number,

@@ -1,6 +1,6 @@
 /**
  * Creates segment files. A segment is zero-filled in the background before it gets its final name,
- * and is never reused. This module also makes recovery's copy of the last segment.
+ * and is never reused. This file also copies the last segment during recovery.
  */
 import type { DiskFile } from "../base/disk.js";
 import { FAILURE_CODE } from "./contract.js";
@@ -30,12 +30,15 @@ export interface Segment {
   readonly path: string;
   /** The initial value of every checksum in the segment. */
   readonly salt: number;
-  /** Zero-filled up to here. */
+  /** The size of the segment, all of which was zero-filled in advance. */
   readonly sizeBytes: number;
   readonly file: DiskFile;
 }
 
-/** How urgently the log needs a segment that is being created; checked before each piece. */
+/**
+ * Reports how urgently the log needs a segment that is being created. It is checked before each
+ * piece is written.
+ */
 export interface Haste {
   /** True if the segment is needed soon. Its pieces then take priority and have no pauses. */
   isUrgent(): boolean;
@@ -43,13 +46,22 @@ export interface Haste {
   isAwaited(): boolean;
 }
 
-/** For a node's first segment, whose pieces can be large because nothing else is being written. */
+/**
+ * The urgency for a node's first segment. That segment can be written in large pieces, because no
+ * other write is in progress.
+ */
 export const AT_ONCE: Haste = { isUrgent: () => true, isAwaited: () => false };
 
-/** A segment that the log waits for may be shortened, down to this fraction of the full size. */
+/**
+ * If the log is waiting for a segment, the segment may be shortened to as little as this fraction
+ * of its full size.
+ */
 const MIN_SHARE = 1 / 8;
 
-/** If the disk is full, aborts any optional snapshot in progress and retries. */
+/**
+ * Creates the next segment. If the disk is full, aborts any optional snapshot in progress and
+ * retries.
+ */
 export function* createNextSegment(
   directory: DataDirectory,
   sequence: number,
@@ -66,8 +78,9 @@ export function* createNextSegment(
 }
 
 /**
- * Creates a segment and makes its name durable. A segment that the log is waiting for is shortened,
- * because large appends consume segments faster than small pieces can zero-fill them.
+ * Creates a segment and makes its name durable. The segment is shortened if the log is waiting for
+ * it. That can happen because large appends fill segments faster than small pieces can zero-fill
+ * new segments.
  */
 export function* createSegment(
   directory: DataDirectory,
@@ -92,9 +105,9 @@ export function* createSegment(
 }
 
 /**
- * Replaces a segment with a new file that contains its valid part, `bytes` up to `end`. After a
- * kill, data read from the old file may exist only in the page cache. In the new file it is
- * durable.
+ * Replaces a segment with a new file that contains only its valid part, which is `bytes` up to
+ * `end`. After the process was killed, data in the old file may exist only in the page cache.
+ * Copying the data makes it durable.
  */
 export function* copySegment(
   directory: DataDirectory,
@@ -110,7 +123,8 @@ export function* copySegment(
     disk.open(path + PART_SUFFIX, "createSynced", opened),
   );
   try {
-    // Write one piece, because the node is still starting and no other sync has to wait.
+    // Write everything as one piece. The node is still starting, so a large write delays no other
+    // sync.
     yield* writePiece(file, [bytes.subarray(0, end)], 0);
     yield* fill(directory, file, end, sizeBytes, AT_ONCE);
     yield* done(renamed => disk.rename(path + PART_SUFFIX, path, renamed));
@@ -122,8 +136,8 @@ export function* copySegment(
 }
 
 /**
- * Writes zeros from `from` on, and returns the offset reached. That is `to`, or less if the log is
- * waiting for the segment.
+ * Writes zeros from offset `from` to offset `to`, and returns the offset reached. It may stop early
+ * if the log is waiting for the segment.
  */
 function* fill(
   directory: DataDirectory,
@@ -137,12 +151,14 @@ function* fill(
   let zeros = directory.bytes.allocate(0);
   let at = from;
   while (at < to) {
-    // On a busy machine, each piece is slow to start regardless of its size. A short segment leaves
-    // little time to prepare the next segment, which would also be short if its pieces were small.
+    // Use large pieces for an urgent segment, because on a busy machine each piece has a start-up
+    // delay regardless of its size. A shortened segment leaves little time to prepare the next
+    // segment. With small pieces, that next segment would have to be shortened too.
     let end = Math.min(to, at + (haste.isUrgent() ? limits.installPieceBytes : limits.pieceBytes));
     if (haste.isAwaited()) {
       if (at >= least) return at;
-      // The log does not write meanwhile, so a large piece delays no write.
+      // The log is waiting for this segment and cannot write, so a large piece delays no other
+      // write.
       end = Math.max(end, least);
     }
     if (zeros.length < end - at) zeros = directory.bytes.allocate(end - at);
@@ -192,7 +208,7 @@ export function readSegmentHead(
   return saltOf(bytes);
 }
 
-/** A whole file in memory; for files of bounded size only. */
+/** Reads a whole file into memory. Use this only for files of bounded size. */
 export function* readFile(directory: DataDirectory, path: string): Coroutine<Uint8Array> {
   const file = yield* value<DiskFile>(end => directory.disk.open(path, "read", end));
   try {

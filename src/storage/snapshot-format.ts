@@ -1,7 +1,7 @@
 /**
- * Encodes snapshot files: a header with metadata, pieces of equal size with a checksum each, and a
- * last sector with the length. Without side effects; written by snapshot-sink, read by
- * snapshot-reader.
+ * Encodes snapshot files. A file consists of a header with metadata, pieces of equal size that each
+ * have a checksum, and a last sector that contains the length. This code has no side effects.
+ * snapshot-sink.ts writes the files, and snapshot-reader.ts reads them.
  */
 
 import { DecodeError } from "../base/codec.js";
@@ -43,13 +43,16 @@ const AT = {
 export interface SnapshotHead {
   readonly index: SnapshotMetadata["index"];
   readonly term: SnapshotMetadata["term"];
-  /** The distance between the starts of two pieces. */
+  /** The distance in bytes between the starts of two consecutive pieces. */
   readonly pieceBytes: number;
   readonly configurationBytes: number;
   readonly configurationCrc: number;
 }
 
-/** Header and configuration, in whole sectors: everything before the first piece. */
+/**
+ * Encodes everything before the first piece, which is the header and the configuration, padded to
+ * whole sectors.
+ */
 export function encodeSnapshotHead(
   identity: Identity,
   metadata: SnapshotMetadata,
@@ -125,7 +128,7 @@ export const piecesOffset = (configurationBytes: number): number =>
 /** Bytes of content in a full piece. */
 export const pieceCapacity = (pieceBytes: number): number => pieceBytes - PIECE_HEADER_BYTES;
 
-/** Writes the header of a piece whose content is in place already. */
+/** Writes the header of a piece whose content is already in the buffer. */
 export function sealPiece(
   piece: Uint8Array,
   number: number,
@@ -137,7 +140,10 @@ export function sealPiece(
   view.setUint32(4, length, true);
 }
 
-/** The content's length, or -1 if this is not the piece written under this number. */
+/**
+ * Verifies a piece and returns the length of its content. Returns -1 if the piece is damaged or was
+ * written with a different number.
+ */
 export function checkPiece(piece: Uint8Array, number: number, checksum: Checksum): number {
   if (piece.length < PIECE_HEADER_BYTES) return -1;
   const view = viewOf(piece);
@@ -146,7 +152,7 @@ export function checkPiece(piece: Uint8Array, number: number, checksum: Checksum
   return view.getUint32(0, true) === pieceCrc(piece, number, length, checksum) ? length : -1;
 }
 
-/** Includes the number, so that swapped pieces are detected. */
+/** The CRC includes the piece's number, so that swapped pieces are detected. */
 function pieceCrc(piece: Uint8Array, number: number, length: number, checksum: Checksum): number {
   const content = piece.subarray(PIECE_HEADER_BYTES, PIECE_HEADER_BYTES + length);
   return checksum.crc32(content, number >>> 0);
@@ -162,7 +168,7 @@ export function encodeEnd(content: SnapshotContent, bytes: Bytes, checksum: Chec
   return end;
 }
 
-/** Null if this is not the end of a snapshot. */
+/** Decodes the last sector of a snapshot. Returns null if the sector is not a valid trailer. */
 export function decodeEnd(end: Uint8Array, checksum: Checksum): SnapshotContent | null {
   if (end.length < END_BYTES) return null;
   const view = viewOf(end);
@@ -174,7 +180,7 @@ export function decodeEnd(end: Uint8Array, checksum: Checksum): SnapshotContent 
   return sizeBytes < 0 ? null : { sizeBytes, crc32: view.getUint32(4, true) };
 }
 
-/** The position of the end sector, for content of `sizeBytes`. */
+/** Returns the offset of the last sector of a snapshot with `sizeBytes` of content. */
 export function endOffset(head: SnapshotHead, sizeBytes: number): number {
   const capacity = pieceCapacity(head.pieceBytes);
   const full = Math.floor(sizeBytes / capacity);

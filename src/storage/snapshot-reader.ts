@@ -76,7 +76,10 @@ export class FileSnapshotReader implements SnapshotReader {
     return piece.subarray(PIECE_HEADER_BYTES + offset - number * capacity);
   }
 
-  /** Reads all of it. @throws StorageError DAMAGED */
+  /**
+   * Reads the whole snapshot to verify its checksums.
+   * @throws StorageError DAMAGED
+   */
   *verify(): Coroutine<void> {
     const { sizeBytes, crc32 } = this.content;
     const { checksum } = this.#open.directory;
@@ -112,7 +115,7 @@ export function* openSnapshotFile(
       );
     }
     const fileBytes = yield* value<number>(end => file.size(end));
-    // Checked before memory is allocated for the sizes in the header.
+    // Check the size in the header against the file size before allocating memory for it.
     if (piecesOffset(head.configurationBytes) > fileBytes)
       throw new StorageError(damaged(path, fileBytes, "the file is truncated"));
     const encoded = yield* readExactly(open, HEAD_BYTES, head.configurationBytes);

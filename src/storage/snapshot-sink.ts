@@ -1,7 +1,7 @@
 /**
- * Writes one snapshot in the background: the pieces as the pacer allows, then the trailer, and
- * finally the rename. The caller may pause for any time between writes. `accept` connects a
- * finished snapshot to the log.
+ * Writes one snapshot in the background. It writes the pieces as fast as the pacer allows, then
+ * writes the trailer, and finally renames the file. The caller may pause for any length of time
+ * between writes. `accept` connects a finished snapshot to the log.
  */
 import { assert } from "../base/assert.js";
 import type { DiskFile } from "../base/disk.js";
@@ -29,7 +29,10 @@ export interface SnapshotPace {
   readonly isOptional: boolean;
 }
 
-/** The next step for a snapshot that is completely written and synced, but has no name yet. */
+/**
+ * Callbacks that decide what happens to a snapshot once it is completely written and synced under
+ * its temporary name.
+ */
 export interface SnapshotFate {
   /** Whether the snapshot is still needed. Checked just before the rename. */
   isWanted(): boolean;
@@ -56,7 +59,7 @@ export class FileSnapshotSink implements SnapshotSink {
   #busy = false;
   #over = false;
   #aborted = false;
-  /** True once the rename has begun. If it fails, the directory's contents are unknown. */
+  /** True once the rename has begun. If the rename fails, the directory's contents are unknown. */
   #isNamed = false;
   /** True once the file has its final name or has been removed. */
   #isSettled = false;
@@ -101,7 +104,10 @@ export class FileSnapshotSink implements SnapshotSink {
     if (!this.#busy) this.#giveUp(() => {});
   }
 
-  /** Aborts to free space for the log. Calls `done` when the file is removed or already renamed. */
+  /**
+   * Aborts the snapshot to free space for the log. Calls `done` when the file has been removed, or
+   * if it already has its final name.
+   */
   makeRoom(done: () => void): void {
     if (this.#isSettled) {
       done();
@@ -128,7 +134,8 @@ export class FileSnapshotSink implements SnapshotSink {
   }
 
   /**
-   * Returns a cancellation, or a harmless full disk, as a result instead of failing the storage.
+   * Runs `coroutine`. If the snapshot is cancelled, or if the disk is full and the snapshot is
+   * optional, returns that failure instead of stopping the whole storage.
    */
   *#guarded(coroutine: Coroutine<void>): Coroutine<StorageFailure | null> {
     try {
@@ -218,7 +225,7 @@ export class FileSnapshotSink implements SnapshotSink {
     const file = this.#file;
     this.#file = null;
     this.#over = true;
-    // The removal may fail, because the next start removes leftover files.
+    // A failed removal is harmless, because leftover files are removed at the next start.
     this.#directory.quietly(removePart(this.#directory, file, this.#partPath), () => {
       this.#settled();
       gone();

@@ -1,13 +1,13 @@
 /**
- * The term of each index of the log, stored as runs: terms never decrease along the log, so a log
- * of millions of entries has a handful of runs. Without side effects. Used by replay and by the
- * running log.
+ * Stores the term of each log index as runs of equal terms. Terms never decrease along the log, so
+ * even a log of millions of entries has only a few runs. This class has no side effects. Replay and
+ * the running log use it.
  */
 import { assert } from "../base/assert.js";
 import { type LogIndex, logIndex, type Term, term } from "../base/ids.js";
 
 export class TermRuns {
-  /** `starts[n]` is the first index of a run of `terms[n]`; run 0 begins at the base. */
+  /** `starts[n]` is the first index whose term is `terms[n]`. Run 0 begins at the base index. */
   #starts: LogIndex[] = [logIndex(0)];
   #terms: Term[] = [term(0)];
   #lastIndex: LogIndex = logIndex(0);
@@ -24,7 +24,7 @@ export class TermRuns {
     return this.#terms[this.#terms.length - 1] as Term;
   }
 
-  /** Empties the log: the next entry is `index + 1`. */
+  /** Empties the log, so that the next entry is `index + 1`. */
   reset(index: LogIndex, atTerm: Term): void {
     this.#starts = [index];
     this.#terms = [atTerm];
@@ -41,7 +41,7 @@ export class TermRuns {
     this.#lastIndex = index;
   }
 
-  /** Removes `from` and everything after it; `from` is above the base. */
+  /** Removes `from` and all later indexes. `from` must be above the base index. */
   truncate(from: LogIndex): void {
     assert(from > this.baseIndex, "the log is not cut into what a snapshot replaced");
     if (from > this.#lastIndex) return;
@@ -52,7 +52,10 @@ export class TermRuns {
     this.#lastIndex = logIndex(from - 1);
   }
 
-  /** The term at `index`, or null if the log does not contain it. The base itself counts. */
+  /**
+   * Returns the term at `index`, or null if the log does not contain that index. The term of the
+   * base index is also available.
+   */
   termAt(index: LogIndex): Term | null {
     if (index < this.baseIndex || index > this.#lastIndex) return null;
     let run = this.#starts.length - 1;

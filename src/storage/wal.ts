@@ -1,7 +1,8 @@
 /**
  * The running write-ahead log. It collects appends, writes one batch at a time, and completes the
  * appends in order. This is the hot path of every write, so it uses no promises, reuses one buffer,
- * and does not copy large payloads. It does not read, and does not decide what may be removed.
+ * and does not copy large payloads. It never reads the log, and does not decide which segments may
+ * be removed.
  */
 import { assert } from "../base/assert.js";
 import type { DiskError } from "../base/disk.js";
@@ -18,7 +19,7 @@ import type { Chain } from "./scan.js";
 import { createNextSegment, type Segment } from "./segment-file.js";
 import type { TermRuns } from "./term-runs.js";
 
-/** A segment on disk and the last entry before it. */
+/** A segment on disk, with the index of the last entry that precedes the segment. */
 export interface SegmentPlace {
   readonly sequence: number;
   readonly path: string;
@@ -30,9 +31,11 @@ export interface WalStart {
   readonly segment: Segment;
   /** The position of the next batch. */
   readonly position: number;
-  /** The last batch, or null before the first. */
+  /** The last batch, or null if no batch has been written yet. */
   readonly chain: Chain | null;
-  /** Ascending; the last is `segment` if it holds a batch. */
+  /**
+   * The segments in ascending order. The list ends with `segment` if that segment contains a batch.
+   */
   readonly places: SegmentPlace[];
   readonly runs: TermRuns;
   readonly hardState: HardState;
@@ -46,8 +49,8 @@ const NOTE_BYTES = RECORD_HEAD_BYTES + COMMIT_BYTES;
 const NO_ENTRIES: readonly Entry[] = [];
 
 /**
- * After a slow write this many batches are written by the thread pool, so that a slow disk does not
- * block the event loop.
+ * After a slow synchronous write, this many batches are written by the thread pool, so that a slow
+ * disk does not block the event loop.
  */
 const DISTRUSTED_BATCHES = 256;
 
@@ -75,7 +78,10 @@ export class Wal {
   readonly #directory: DataDirectory;
   readonly #encoder: BatchEncoder;
   readonly #places: SegmentPlace[];
-  /** The peers' incarnations as of the last batch. The next segment starts by repeating them. */
+  /**
+   * The peers' incarnations as of the last batch. They are written again at the start of the next
+   * segment.
+   */
   readonly #peers: Map<NodeId, string>;
   #hardState: HardState;
   /** The greatest commit index in any batch. */
@@ -86,7 +92,7 @@ export class Wal {
   #askedState: HardState;
   /** The total size of the batches written since this log was opened. */
   writtenBytes = 0;
-  /** The number of the last batch that is durable; 0 before the first. */
+  /** The number of the last durable batch, or 0 if no batch is durable yet. */
   durableBatch: number;
   /** The bytes that are appended but not yet durable, excluding padding. */
   pendingBytes = 0;
@@ -98,7 +104,7 @@ export class Wal {
   #previousCrc: number;
   #gathering: Pending[] = [];
   #flying: Pending[] = [];
-  /** A batch is being written, or waits for its segment. */
+  /** True while a batch is being written or is waiting for its segment. */
   #busy = false;
   #isAnswering = false;
   /** The number of batches that must still use the thread pool after a slow write. */
@@ -170,13 +176,16 @@ export class Wal {
     this.#gatherSmall(peer, incarnation, false, onDone);
   }
 
-  /** Drops the whole log; it continues after `index`, where there is a durable snapshot. */
+  /** Drops the whole log. The log then continues after the durable snapshot at `index`. */
   reset(index: LogIndex, atTerm: Term, onDone: StorageDone): void {
     this.runs.reset(index, atTerm);
     this.#gatherSmall(null, "", true, onDone);
   }
 
-  /** The oldest segment, if it has nothing above `index` and is not the current one. */
+  /**
+   * Returns the oldest segment if it contains no entry above `index` and is not the current
+   * segment. Otherwise returns null.
+   */
   oldestBelow(index: LogIndex): SegmentPlace | null {
     const second = this.#places[1];
     return second !== undefined && second.startIndex <= index ? (this.#places[0] ?? null) : null;
@@ -195,7 +204,7 @@ export class Wal {
     for (const pending of unanswered) pending.done(failure);
   }
 
-  /** Calls back when nothing is in progress or waiting. */
+  /** Runs the callback when no append is in progress or waiting. */
   whenIdle(callback: () => void): void {
     if (!this.#busy) {
       callback();
@@ -252,8 +261,8 @@ export class Wal {
   }
 
   /**
-   * `isIdle` is true if no write is in progress or completing, so that a synchronous completion
-   * preserves the order.
+   * Starts writing the next batch. `isIdle` is true if no other write is in progress or running its
+   * callbacks. Only then can the batch complete synchronously without breaking the order.
    */
   #startBatch(isIdle: boolean): void {
     const taken = this.#take();
@@ -266,7 +275,8 @@ export class Wal {
     const carried = this.#isFresh() ? this.#carryBytes() : 0;
     const length = batchBytes(carried + this.#recordBytes(taken));
     const isFull = this.#position + length > this.#segment.sizeBytes;
-    // A batch larger than a whole segment extends a fresh one; it never spans two.
+    // A batch never spans two segments. A batch that is larger than a whole segment is written to
+    // an empty segment, which grows to fit.
     if (isFull && !this.#isFresh() && !this.#rotate()) return;
     const batch = this.#gathering.splice(0, taken);
     this.#flying = batch;
@@ -279,7 +289,8 @@ export class Wal {
   }
 
   /**
-   * Whether the batch is small and the disk was fast recently, so that the caller can wait for it.
+   * True if the batch may be written synchronously, because it is small and recent writes were
+   * fast.
    */
   #mayWait(): boolean {
     if (this.#encoder.length > this.#directory.limits.synchronousBytes) return false;
@@ -311,7 +322,8 @@ export class Wal {
       this.#idle();
       return;
     }
-    // Only now may earlier segments be removed: hard state and peers are durable in this one.
+    // Earlier segments may be removed only from this point on, because the hard state and the peers
+    // are now durable in the new segment.
     if (this.#isFresh()) this.#begunSegment();
     this.#position += this.#encoder.length;
     this.writtenBytes += this.#encoder.length;
@@ -331,7 +343,7 @@ export class Wal {
     if (!this.#busy) this.#startBatch(false);
   }
 
-  /** How many of the collected appends go into one batch. */
+  /** Returns how many of the collected appends go into the next batch. */
   #take(): number {
     const { batchBytes: limit } = this.#directory.limits;
     let bytes = 0;
@@ -353,8 +365,8 @@ export class Wal {
   }
 
   /**
-   * The size of a segment's first records (position, hard state and peers), which allow earlier
-   * segments to be removed.
+   * The size of the records that begin every segment: position, hard state and peers. Repeating
+   * these records allows earlier segments to be removed.
    */
   #carryBytes(): number {
     return RECORD_HEAD_BYTES * (2 + this.#peers.size) + NOTE_BYTES;
@@ -380,8 +392,8 @@ export class Wal {
   }
 
   /**
-   * Adds the commit index once per batch, after the entries that it refers to. A new segment
-   * repeats the last value.
+   * Adds the commit index once per batch, after the entries that it refers to. The first batch of a
+   * new segment repeats the last commit index.
    */
   #noteCommitted(batch: readonly Pending[]): void {
     let committed: number = this.#committed;
@@ -411,7 +423,8 @@ export class Wal {
   }
 
   /**
-   * Switches to the next segment. Returns false if it is not ready; the batch then resumes later.
+   * Switches to the next segment. Returns false if that segment is not ready yet, in which case the
+   * batch is written later.
    */
   #rotate(): boolean {
     const next = this.#next;
@@ -452,7 +465,7 @@ export class Wal {
     });
   }
 
-  /** Whether the segment being written is half full before the next one is ready. */
+  /** True if the current segment is already half full and the next segment is not ready yet. */
   #isLate(): boolean {
     return this.#needsNext || this.#position * 2 > this.#segment.sizeBytes;
   }
