@@ -4,7 +4,7 @@
     with hf.lock("jobs/42", wait=30) as held:       # waits in the queue, renews, releases
         charge(order, fence=held.token)
 
-For asyncio, with the same names: :mod:`holdfast_client.aio`.
+:mod:`holdfast_client.aio` provides the same API for asyncio.
 """
 
 from __future__ import annotations

@@ -11,11 +11,11 @@ from pathlib import Path
 
 
 class UnusableFile(ValueError):
-    """The message names the file and says what is wrong with it."""
+    """A file cannot be used. The message names the file and describes the problem."""
 
 
 def _read(what: str, path: str) -> tuple[bytes, str]:
-    """Returns the bytes of the file and their text."""
+    """Returns the contents of the file, both as bytes and as text."""
     try:
         raw = Path(path).read_bytes()
     except OSError as error:

@@ -1,7 +1,7 @@
 """Tracks the grants of one `Lock` object, so that each caller releases only its own grant.
 
-Several threads or tasks may share the object. Every change here is one atomic dictionary
-operation, so no mutex is needed, which a signal handler or a fork could leave locked.
+Several threads or tasks may share the object. This module avoids a mutex, because a signal handler
+or a fork could leave a mutex locked. Instead, every change is one atomic dictionary operation.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ class Hold(Generic[G]):
     def __init__(self, held: G, owner: object) -> None:
         self.held = held
         self.owner = owner
-        #: Callers whose own attempt to acquire failed while this grant existed.
+        #: The callers that failed to acquire the lock while this grant existed.
         self.missed_by: weakref.WeakSet[object] | None = None
         #: In asyncio, the scope that cancels the block when the lock is lost.
         self.scope: Any = None
@@ -36,10 +36,11 @@ class Hold(Generic[G]):
 class Holds(Generic[G]):
     def __init__(self, name: str) -> None:
         self._name = name
-        #: Oldest first. A lost grant stays listed, or its owner would release another caller's
-        #: grant.
+        #: The unreleased grants, oldest first. A lost grant stays listed, because its owner would
+        #: otherwise release another caller's grant.
         self._unreleased: dict[Hold[G], bool] = {}
-        #: Blocks that were entered without a `with` statement, for example by an `ExitStack`.
+        #: The grants of blocks that were entered without a `with` statement, for example by an
+        #: `ExitStack`.
         self._unpaired: dict[Hold[G], bool] = {}
         #: Callers that are known to have no grant, although they may still call `release`.
         self._empty_handed: weakref.WeakSet[object] = weakref.WeakSet()
@@ -50,9 +51,10 @@ class Holds(Generic[G]):
         self._unreleased[hold] = True
 
     def missed(self, owner: object) -> None:
-        """Records that `owner` did not get the lock, so it cannot release the current grants.
+        """Records that `owner` did not get the lock, so it must not release the current grants.
 
-        It can release later grants, because a pool may hand such a release to any of its threads.
+        `owner` may still release later grants, because a thread pool may run the release of a later
+        grant in any of its threads.
         """
         for hold in list(self._unreleased):
             if hold.missed_by is None:
@@ -68,7 +70,7 @@ class Holds(Generic[G]):
         return hold.held if hold is not None and hold.owner is owner else None
 
     def find(self, owner: object) -> Hold[G] | None:
-        """Returns the hold that a release by `owner` would end."""
+        """Returns the grant that a release by `owner` would release."""
         self._prune()
         hold = _choose(self._unreleased, owner)
         if hold is None or hold.owner is owner:
@@ -99,7 +101,7 @@ class Holds(Generic[G]):
         self.add(hold)
 
     def leave(self, owner: object, hold: Hold[G] | None) -> Hold[G]:
-        """Removes and returns the hold of the block that is ending."""
+        """Removes and returns the grant of the `with` block that is exiting."""
         while hold is None:
             hold = _choose(self._unpaired, owner)
             if hold is None:
@@ -116,13 +118,17 @@ class Holds(Generic[G]):
 
 
 def _choose(holds: dict[Hold[G], bool], owner: object) -> Hold[G] | None:
-    """Returns the caller's newest hold, or else the oldest, so that a lost grant goes first."""
+    """Returns the caller's newest grant.
+
+    If the caller has no grant, returns the oldest grant, so that a lost grant is released first.
+    """
     everyone = list(holds)
     own = [hold for hold in everyone if hold.owner is owner]
     return own[-1] if own else next(iter(everyone), None)
 
 
-#: Passes the block to the enter method. No other task or greenlet can run in between.
+#: Passes the `Block` from the lookup of the exit method to the enter method. No other task or
+#: greenlet can run between these two steps.
 _handoff = threading.local()
 _watched: dict[object, weakref.ref[Block]] = {}
 
@@ -130,8 +136,9 @@ _watched: dict[object, weakref.ref[Block]] = {}
 class Block:
     """The exit method of one `with` statement. It knows which grant that statement acquired.
 
-    The interpreter looks up the exit method before it calls the enter method, and keeps it until
-    the block ends. That pairs the two calls even if the block ends in another thread or task.
+    The interpreter looks up the exit method before it calls the enter method, and keeps the exit
+    method until the block ends. The enter and exit calls are therefore paired even if the block
+    ends in another thread or task.
     """
 
     hold: Hold[Any] | None = None
@@ -156,11 +163,11 @@ class Block:
         return result
 
     def watch(self, hold: Hold[Any]) -> None:
-        """Releases the grant if the interpreter drops this block before its exit has completed.
+        """Releases the grant if the interpreter discards this block before its exit has completed.
 
-        A signal handler can raise on entry to the exit method, before any `try` is in effect. This
-        is not a `__del__` method, because that would run for every block, and Python discards an
-        interrupt that arrives during a finalizer.
+        A signal handler can raise on entry to the exit method, before any `try` is in effect. A
+        `__del__` method would be unsuitable for this cleanup. It would run for every block, and
+        Python discards an interrupt that arrives during a finalizer.
         """
 
         def dropped(_block: object) -> None:

@@ -26,7 +26,8 @@ class Tls:
 
     #: The CAs to trust instead of the system's CAs.
     ca_file: str | None = None
-    #: This client's own certificate, and its key unless that is in the same file.
+    #: This client's certificate and private key. Omit `key_file` if the key is in the certificate
+    #: file.
     cert_file: str | None = None
     key_file: str | None = None
     #: The host name in the nodes' certificates, if it differs from the host in the URL.
@@ -58,7 +59,7 @@ class Settings:
         return self
 
     def shown(self) -> dict[str, object]:
-        """Returns the owner and labels. They are computed late because a fork changes the pid."""
+        """Returns the owner and labels. They are computed on demand, as a fork changes the pid."""
         owner = default_owner() if self.owner is None else self.owner
         return {"owner": owner, "labels": dict(self.labels) or None}
 
@@ -132,6 +133,6 @@ def authorization(user: str | None, secret: str) -> str:
 def default_owner() -> str:
     try:
         user = getpass.getuser()
-    except (KeyError, OSError, ImportError):  # a container's user may have no name
+    except (KeyError, OSError, ImportError):  # A container's user may have no name.
         user = str(os.getuid()) if hasattr(os, "getuid") else "unknown"
     return f"{user}@{socket.gethostname()[:128]}:{os.getpid()}"

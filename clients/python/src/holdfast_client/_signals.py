@@ -23,7 +23,7 @@ _clients: weakref.WeakSet[Closable] = weakref.WeakSet()
 
 
 def close_at_signals(client: Closable) -> None:
-    """Leaves alone any signal that the program handles or ignores."""
+    """Closes `client` on SIGTERM or SIGHUP, unless the program handles or ignores that signal."""
     for number in _SIGNALS:
         if signal.getsignal(number) == signal.SIG_DFL:
             try:
@@ -43,7 +43,8 @@ def _on_signal(number: int, _frame: object) -> None:
             clients.pop().close_then(close_next)
         else:
             if os.getpid() == 1:
-                # Linux discards the signal for process 1, which would work on without its locks.
+                # Linux discards unhandled signals for PID 1. The process would then continue its
+                # work without its locks, so exit explicitly.
                 os._exit(128 + number)
             os.kill(os.getpid(), number)
 

@@ -1,8 +1,8 @@
 """Threads and waiting, with or without gevent's monkey patching.
 
 After patching, a `threading.Thread` is a greenlet. The client's event loop needs an operating
-system thread, because asyncio records the running loop per thread and Django refuses database
-queries wherever it finds one. The application's own code must stay in greenlets.
+system thread, because asyncio records the running loop per thread, and Django rejects database
+queries in any thread that has a running loop. The application's own code must stay in greenlets.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ def original(module: str, name: str) -> Any:
 
 
 def current() -> object:
-    """Identifies the calling thread or greenlet. Unlike a thread id, it is never reused."""
+    """Identifies the calling thread or greenlet. Unlike a thread id, the result is never reused."""
     gevent = _gevent("socket") or _gevent("threading")
     return gevent.getcurrent() if gevent else threading.current_thread()
 
@@ -50,9 +50,10 @@ def start_native(target: Callable[[], None], name: str) -> None:
 
 
 def starter() -> Callable[[Callable[[], None], str], None]:
-    """Returns a function with which any thread can start a thread for application code.
+    """Returns a function that starts a thread for application code.
 
-    Under gevent, that function starts greenlets in the thread that called `starter`.
+    The function can be called from any thread. Under gevent, it starts greenlets in the thread that
+    called `starter`.
     """
     gevent = _gevent("threading")
     if gevent is None:
@@ -62,7 +63,7 @@ def starter() -> Callable[[Callable[[], None], str], None]:
 
 
 class Wakeup:
-    """A one-time signal. The thread or greenlet that creates it waits, and any thread sets it."""
+    """A one-time event. Its creator waits for the event, and any thread can set it."""
 
     def __init__(self) -> None:
         self._hub: Any = None
@@ -82,10 +83,13 @@ class Wakeup:
         try:
             self._lock.release()
         except RuntimeError:
-            pass  # It was already set.
+            pass  # The event was already set.
 
     def wait(self, timeout: float | None = None) -> bool:
-        """Returns False if the timeout expired. Do not call it again after it returned True."""
+        """Waits for the event. Returns False if the timeout expired.
+
+        Do not call this method again after it has returned True.
+        """
         if self._hub is None:
             return bool(self._lock.acquire(True, -1 if timeout is None else max(timeout, 0)))
         if timeout is not None:

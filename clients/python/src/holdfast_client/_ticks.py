@@ -1,7 +1,7 @@
 """Computes the tick of a job at a given time.
 
 A run is identified by the start of its tick, in milliseconds since 1970, so all hosts and `holdfast
-once` must compute the same value. Ticks are counted in UTC or in the local time of a zone, where a
+once` must compute the same value. Ticks are counted in UTC or in a time zone. In a time zone, a
 daily tick lasts 23 or 25 hours when the clocks change.
 """
 
@@ -44,18 +44,23 @@ class Ticks:
         """The start of the tick that contains `now`."""
         ms = int(now)
         local = (ms + self._offset(ms)) // self.every * self.every
-        # Clocks showed `local` once, twice if they were set back, or never if it was skipped.
+        # The local time `local` occurred once, twice (if the clocks were set back) or never (if
+        # they were set forward).
         offsets = [self._offset(local - DAY), self._offset(local + DAY)]
         begins = [local - ahead for ahead in offsets]
         found = [begin for begin in begins if begin + self._offset(begin) == local]
         if not found:
             return begins[0]
         first, second = found[0], found[-1]
-        # A repeated hour contains two hourly ticks, and extends any tick longer than an hour.
+        # When the clocks are set back, the repeated hour counts as two hourly ticks. A tick that is
+        # longer than an hour is extended instead.
         return second if second - first >= self.every and second <= ms else first
 
     def after(self, now: float) -> float:
-        """Returns the start of the next tick, or a time to check again if it cannot be found."""
+        """Returns the start of the next tick.
+
+        If the next tick cannot be found, returns a time at which to check again.
+        """
         tick = self.at(now)
         for shift in (-2, -1, 0, 1, 2):
             following = tick + self.every + shift * HALF_HOUR

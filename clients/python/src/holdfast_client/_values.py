@@ -1,4 +1,4 @@
-"""The values of queue items and service instances."""
+"""Encodes and decodes the values of queue items and service instances."""
 
 from __future__ import annotations
 
@@ -18,7 +18,10 @@ else:
 
 
 def to_json(value: Any) -> str:
-    """Raises ValueError for NaN and infinity, which clients in other languages cannot parse."""
+    """Encodes `value` as JSON.
+
+    Raises ValueError for NaN and infinity, which clients in other languages cannot parse.
+    """
     return json.dumps(value, allow_nan=False)
 
 
@@ -31,5 +34,5 @@ class Codec(Generic[V]):
 
 
 JSON: Codec[Any] = Codec()
-#: Values are bytes. Text is also accepted in a push.
+#: A codec that passes values through as bytes. A push also accepts text.
 RAW: Codec[Any] = Codec(encode=lambda value: value, decode=lambda value: value)

@@ -30,7 +30,7 @@ TRANSIENT = frozenset(
 
 
 class HoldfastError(Exception):
-    """An error of a Holdfast cluster, or of the connection to it."""
+    """An error reported by a Holdfast cluster, or a failure to reach the cluster."""
 
     def __init__(
         self,
@@ -44,19 +44,21 @@ class HoldfastError(Exception):
     ) -> None:
         super().__init__(message)
         self.message = message
-        #: From the table in docs/reference/errors.md.
+        #: The error code, as listed in docs/reference/errors.md.
         self.code = code
         #: Whether the same call may succeed if it is retried unchanged.
         self.retryable = retryable
-        #: ``not-applied`` means that the call had no effect and never will. After ``unknown``, read
-        #: the current state before retrying.
+        #: ``not-applied`` means that the call had no effect and never will have an effect.
+        #: ``unknown`` means that the call may have taken effect, so read the current state before
+        #: retrying.
         self.outcome = outcome
         self.details: Mapping[str, Any] = details or {}
         #: Identifies the call in the node's log.
         self.request_id = request_id
 
     def __reduce__(self) -> Any:
-        # Errors cross processes: Celery, concurrent.futures and multiprocessing pickle them.
+        # Errors must be picklable, because Celery, concurrent.futures and multiprocessing pass them
+        # between processes.
         return (_restored, (type(self), self.message, dict(self.__dict__)))
 
 
@@ -68,7 +70,7 @@ def _restored(kind: type[HoldfastError], message: str, state: dict[str, Any]) ->
 
 
 class Unavailable(HoldfastError, ConnectionError):
-    """No node could serve the call in time. It had no effect."""
+    """No node could serve the call in time. The call had no effect."""
 
 
 class OutcomeUnknown(HoldfastError):
@@ -135,7 +137,7 @@ def invalid(parameter: str, expected: str) -> HoldfastError:
 
 
 def loss_reason(ended: object) -> str:
-    """Why a grant or lease ended, reduced to the reasons of :class:`LockLost`."""
+    """Maps the reason why a grant or lease ended to one of the reasons of :class:`LockLost`."""
     if ended in ("broken", "deleted"):
         return "broken"
     return "revoked" if ended in ("revoked", "released") else "expired"

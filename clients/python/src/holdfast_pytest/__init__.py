@@ -1,15 +1,16 @@
 """pytest fixtures: a real Holdfast cluster for your tests.
 
-    def test_only_one_charges(holdfast):            # a client, of a cluster that is empty
+    def test_only_one_charges(holdfast):            # a client of an empty cluster
         with holdfast.lock("order/7"): ...
 
     def test_my_service(holdfast_cluster):          # the cluster, for other programs
         start(HOLDFAST_ENDPOINTS=holdfast_cluster.endpoints)
 
-The cluster starts once for all tests, with ``holdfast dev``, and ``HOLDFAST_ENDPOINTS`` names it
-while it runs. The command is taken from the variable ``HOLDFAST_COMMAND`` or the ini option
-``holdfast_command``. Without them it is searched for in ``node_modules/.bin`` of the project, on
-the PATH, and in the clone from which this package was installed.
+The cluster is started once for all tests, with ``holdfast dev``. While the cluster runs,
+``HOLDFAST_ENDPOINTS`` contains its endpoints. The command is taken from the variable
+``HOLDFAST_COMMAND`` or the ini option ``holdfast_command``. If neither is set, the plugin looks for
+the command in the project's ``node_modules/.bin``, on the PATH, and in the clone from which this
+package was installed.
 """
 
 from __future__ import annotations
@@ -46,7 +47,10 @@ def holdfast_cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
 
 @pytest.fixture
 def holdfast(holdfast_cluster: Cluster) -> Iterator[Client]:
-    """A client. Keys, queues, queue settings and sequences from earlier tests are removed first."""
+    """A client of the test cluster.
+
+    Keys, queues, queue settings and sequences from earlier tests are removed first.
+    """
     from holdfast_client import connect
 
     with connect(holdfast_cluster.endpoints) as client:

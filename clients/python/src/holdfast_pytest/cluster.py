@@ -48,7 +48,10 @@ def _installed_above(start: Path) -> str | None:
 
 
 def _source() -> Path:
-    """Returns the directory from which pip installed this package, or else its location."""
+    """Returns the directory from which pip installed this package.
+
+    If that directory is unknown, returns the package's own location.
+    """
     try:
         recorded = metadata.distribution("holdfast-client").read_text("direct_url.json")
     except metadata.PackageNotFoundError:

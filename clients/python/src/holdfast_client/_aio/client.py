@@ -53,8 +53,9 @@ def connect(
     ``HOLDFAST_AUTH_TOKEN``, ``HOLDFAST_AUTH_TOKEN_FILE``, or ``HOLDFAST_USER`` and
     ``HOLDFAST_PASSWORD``.
 
-    If this process crashes, its locks expire after `ttl`. `margin` is the time that work gets to
-    stop between the report of a lost lock and its expiry. It defaults to a fifth of `ttl`.
+    If this process crashes, its locks expire after `ttl`. If keep-alives fail, the client reports a
+    lock as lost `margin` before the lock can expire, which gives the work time to stop. `margin`
+    defaults to a fifth of `ttl`.
 
     With `close_on_signal`, SIGTERM and SIGHUP close the client before they terminate the process,
     unless the program handles these signals itself.
@@ -90,7 +91,10 @@ class Client:
         self._closing: asyncio.Task[None] | None = None
 
     def _open(self) -> tuple[Context, Session]:
-        """Needs no running loop, so that a module can create its locks and schedules on import."""
+        """Returns the client's context and default session, creating them if necessary.
+
+        No running event loop is needed, so a module can create its locks and schedules on import.
+        """
         if self._is_closed:
             raise closed("client")
         loop = _running_loop()
@@ -127,8 +131,8 @@ class Client:
                     await _close(context, session)
 
         if not context.is_closing:
-            # The context keeps a reference; otherwise garbage collection would release locks that
-            # are in use.
+            # The context keeps a reference to the generator. Otherwise garbage collection would
+            # close the generator and release locks that are still in use.
             context.guard = guard()
             context.spawn(_advance(context.guard))
 
@@ -161,7 +165,7 @@ class Client:
                 self._made[0].notify(callback, error)
 
     def on_lost(self, callback: Callable[[LockLost], None]) -> None:
-        """Calls `callback` whenever the client's lease is lost, and all its locks with it."""
+        """Calls `callback` whenever the client loses its lease, and therefore all its locks."""
         self._on_lost.append(callback)
 
     def on_state(self, callback: Callable[[str], None]) -> Callable[[], None]:
@@ -198,12 +202,12 @@ class Client:
     def semaphore(self, name: str, permits: int, *, wait: Duration | None = None) -> Lock:
         """Returns a semaphore that allows up to `permits` holders at a time.
 
-        Its tokens cannot be used for fencing. Guard writes with `held_by` instead.
+        A semaphore's tokens cannot be used for fencing. Guard writes with `held_by` instead.
         """
         return semaphore_on(self._open()[1], name, permits, wait)
 
     def election(self, name: str) -> Election:
-        """Returns the named election. In the cluster, it is the same as the lock of that name."""
+        """Returns the named election, which is the same resource as the lock of that name."""
         return Election(self._open()[1], name)
 
     def schedule(
@@ -218,10 +222,11 @@ class Client:
     ) -> Schedule:
         """Returns the schedule of a job.
 
-        Used as a decorator, it runs the function once per `every`.
+        When the schedule is used as a decorator, it runs the function once in each interval of
+        length `every`, which is called a tick.
 
         Only one process performs each run. Ticks are counted in UTC or in the time zone `tz`, so a
-        daily tick begins at midnight in that zone. A run that is more than `late` overdue is
+        daily tick begins at midnight in that zone. A run that is overdue by more than `late` is
         skipped. With `retry`, failed runs are retried. With ``on_abandon="close"``, a run whose
         process crashed is not retried.
         """
@@ -236,19 +241,19 @@ class Client:
         return NumberSequence(self._open()[0], name)
 
     def barrier(self, name: str) -> Barrier:
-        """A barrier at which clients wait while it is closed."""
+        """Returns a barrier, which blocks clients while it is closed."""
         return Barrier(self.context, name)
 
     def double_barrier(self, name: str, count: int) -> DoubleBarrier:
-        """A barrier with which `count` clients start and finish each round together."""
+        """Returns a barrier that lets `count` clients start and finish each round together."""
         return DoubleBarrier(self._open()[1], name, count)
 
     def latch(self, name: str, count: int) -> Latch:
-        """A latch that opens when `count` clients have counted down."""
+        """Returns a latch that opens when `count` clients have counted down."""
         return Latch(self.context, name, count)
 
     def counter(self, name: str) -> Counter:
-        """A shared number that clients add to atomically."""
+        """Returns a shared counter that clients update atomically."""
         return Counter(self.context, name)
 
     def registry(self, name: str) -> Registry:
@@ -268,10 +273,10 @@ class Client:
     async def call(
         self, op: str, params: Mapping[str, Any] | None = None, timeout: Duration | None = None
     ) -> dict[str, Any]:
-        """Calls any operation in docs/reference/protocol.md. It is applied at most once.
+        """Calls any operation in docs/reference/protocol.md.
 
-        Text parameters also accept bytes. In the response, a field that is not valid UTF-8 is
-        base64-encoded and its name has the suffix ``Base64``.
+        The operation is applied at most once. Text parameters also accept bytes. In the response, a
+        field that is not valid UTF-8 is base64-encoded and its name has the suffix ``Base64``.
         """
         return await self._open()[0].request(op, params or {}, timeout)
 
@@ -303,7 +308,7 @@ class Client:
         try:
             await self.call("election.leader", {"name": "holdfast/ready"}, timeout)
         except HoldfastError as error:
-            # A node rejects a caller only when it has a quorum.
+            # An authentication or permission error also shows that the node has a quorum.
             if error.code not in ("PERMISSION_DENIED", "NOT_AUTHENTICATED"):
                 raise
 
@@ -328,7 +333,7 @@ class Client:
         )
 
     async def run_forever(self) -> None:
-        """Waits until the client is closed. For programs that only run scheduled jobs."""
+        """Waits until the client is closed. Use this in programs that only run scheduled jobs."""
         is_closed = asyncio.Event()
         self._open()
         self.on_state(lambda state: is_closed.set() if state == "closed" else None)

@@ -23,10 +23,12 @@ from .platform import AsyncioPlatform
 T = TypeVar("T")
 log = logging.getLogger("holdfast")
 
-#: A node hashes passwords one at a time, and slowly on purpose.
+#: These operations are slow, because a node hashes one password at a time with a deliberately slow
+#: algorithm.
 _HASHING = frozenset({"user.add", "user.password", "auth.login"})
 _HASHED_WITHIN_MS = 30_000
-#: `live.next` is answered after 2.5 seconds if nothing changes.
+#: The response timeout for `live.next`, which the node answers after 2.5 seconds if nothing
+#: changes.
 _CHANGED_WITHIN_MS = 9_000
 
 
@@ -101,7 +103,7 @@ class Context:
         timeout: Duration | None = None,
         decode: Callable[[Fields], Any] = dict,
     ) -> Any:
-        """`decode` is called as the response arrives, before any later event is handled."""
+        """Sends a request. `decode` runs on the response before any later event is handled."""
         call = Call(op, params, lambda _ok, _error: None)
         if op in _HASHING:
             call.answer_within = _HASHED_WITHIN_MS
@@ -115,7 +117,8 @@ class Context:
 
         def done(ok: Fields | None, error: HoldfastError | None) -> None:
             if future.done():
-                # The caller was cancelled, but its task has not yet run to abandon the call.
+                # The caller was cancelled, but its task has not yet had a chance to abandon the
+                # call.
                 if ok is not None and call.undo is not None:
                     call.undo(ok)
                 return

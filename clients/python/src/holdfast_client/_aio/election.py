@@ -86,7 +86,8 @@ class Election:
             except HoldfastError:
                 if self._session.context.is_closing:
                     return None
-                # This includes a write that was rejected because leadership was lost.
+                # The error may also come from a write that was rejected because leadership was
+                # lost.
                 if leadership.loss is None:
                     raise
 
@@ -97,8 +98,9 @@ class Election:
     def observe(self, *, start: int = 0) -> Reader[Leader | None]:
         """Yields each new leader or value, and None when there is no leader. Use `async for`.
 
-        By default it begins with the current leader. With `start`, it yields every change from that
-        revision on, and raises ``HISTORY_GONE`` if the cluster no longer has those changes.
+        By default, the stream begins with the current leader. With `start`, the stream yields every
+        change from that revision on. It raises ``HISTORY_GONE`` if the cluster no longer has those
+        changes.
         """
         return Reader(
             self._session.context,

@@ -15,8 +15,8 @@ from ..errors import HoldfastError, LockLost, blame, loss_reason
 from .context import Context, log, nothing
 from .tenancy import Tenancy
 
-#: How long leaving a block waits for the release. After that the release continues in the
-#: background.
+#: How long the exit from a `with` block waits for the release. After this time, the release
+#: continues in the background.
 RELEASE_WITHIN_MS = 2000
 
 
@@ -40,15 +40,16 @@ class Held(Tenancy):
         super().__init__(context, lease)
         self.name = text_of(granted, "name")
         self.key = text_of(granted, "key")
-        #: The fencing token, which is higher than that of every earlier holder. The protected
+        #: The fencing token, which is higher than the token of every earlier holder. The protected
         #: resource should reject lower tokens.
         self.token = int(granted["token"])
         self._keys = [self.key, *(str(key) for key in granted.get("keys") or [])]
-        #: The newest request to release the lock, if there was one.
+        #: The most recent request to release the lock, or None if no client has asked.
         self.asked: YieldAsked | None = None
         self._on_asked: list[Callable[[YieldAsked], None]] = []
         self._releasing_now: asyncio.Future[bool] | None = None
-        #: The holder has released it or left its block. Cleanup after a loss does not count.
+        #: True once the holder has released the lock or left its `with` block. The automatic
+        #: cleanup after a loss does not set this flag.
         self.was_let_go = False
         self._progress: str | None = None
         self._reports: asyncio.Task[Any] | None = None
@@ -96,7 +97,7 @@ class Held(Tenancy):
             self._context.notify(callback, asked)
 
     def annotate(self, progress: str) -> None:
-        """Attaches a progress note to the lock for operators to see. It replaces the last note."""
+        """Attaches a progress note to the lock for operators to see, replacing any earlier note."""
         self._progress = clipped(progress)
         if self._reports is None or self._reports.done():
             self._reports = self._context.spawn(self._report())
@@ -111,9 +112,9 @@ class Held(Tenancy):
                 log.debug("annotate: %s", error)
 
     async def confirm(self, timeout: Duration | None = None) -> None:
-        """Asks the cluster whether the lock is still held, and raises :class:`LockLost` if not.
+        """Checks with the cluster that the lock is still held.
 
-        This check does not replace a fencing token.
+        Raises :class:`LockLost` if the lock was lost. This check does not replace a fencing token.
         """
         self.check()
         try:
@@ -125,7 +126,7 @@ class Held(Tenancy):
         self.check()
 
     async def release(self, timeout: Duration | None = None) -> bool:
-        """Releases the lock. Returns True if it was held until now.
+        """Releases the lock. Returns True if the lock was still held.
 
         If no response arrives in time, the release continues in the background.
         """
@@ -145,7 +146,7 @@ class Held(Tenancy):
             self._releasing_now = self._send_release()
 
     def release_soon(self) -> None:
-        """Releases it in the background. Safe to call from any thread."""
+        """Releases the lock in the background. Safe to call from any thread."""
         self.was_let_go = True
         try:
             self._context.loop.call_soon_threadsafe(self.abandon)
@@ -157,7 +158,10 @@ class Held(Tenancy):
         self.abandon()
 
     def _send_release(self) -> asyncio.Future[bool]:
-        """Returns a future for whether the lock was held until the release. It never fails."""
+        """Sends the release, and returns a future that never fails.
+
+        The future's result is True if the lock was held until the release.
+        """
         future: asyncio.Future[bool] = self._context.loop.create_future()
         was_lost = self.lost
         self._is_given_back = True
@@ -182,7 +186,8 @@ class Held(Tenancy):
             log.warning("%s: the release failed: %s", self, error)
             return error is not None and error.code != "NO_SUCH_GRANT"
         ended = ok.get("ended") or {}
-        # Released by the first copy of this request, whose response was lost.
+        # If an earlier attempt of this request released the lock but its response was lost, the
+        # release also counts as successful.
         if ok.get("released") or (call.doubt and ended.get("reason") == "released"):
             return True
         if self.loss is None:
@@ -209,15 +214,15 @@ class Held(Tenancy):
         return LockLost(message, reason=loss_reason(reason), details={"key": self.key, **ended})
 
     async def finish(self) -> None:
-        """Releases the lock after the work. Raises :class:`LockLost` if it was lost earlier.
+        """Releases the lock after the work. Raises :class:`LockLost` if the lock was lost earlier.
 
         The deadline is checked when the work finishes, not after the release. If the cluster is
-        unreachable, the release continues in the background, because finished work must not fail
-        for that reason.
+        unreachable, the release continues in the background, because an outage must not make
+        finished work fail.
         """
         self.was_let_go = True
         if self._releasing_now is not None and self._releasing_now.done() and self.loss is None:
-            return  # The holder has already released it.
+            return  # The holder has already released the lock.
         if self.lost:
             self._lease.check()
             loss = self.loss or self.unproven()
@@ -277,7 +282,7 @@ class Run(Held):
         await self._finish("done", note, timeout)
 
     async def fail(self, note: str | None = None, timeout: Duration | None = None) -> None:
-        """Marks the run as failed. It runs again only if a later claim sets `retry`."""
+        """Marks the run as failed. The run is repeated only if a later claim sets `retry`."""
         await self._finish("failed", note, timeout)
 
     def give_back_unused(self) -> None:

@@ -15,7 +15,8 @@ from ..errors import HoldfastError, LockLost
 from .context import Context, nothing
 from .tenancy import Tenancy
 
-#: Keys are text or bytes. `Mapping` is invariant in its keys, so a union would reject a dict.
+#: Keys are text or bytes. The key type is `Any` because `Mapping` is invariant in its key type, so
+#: type checkers would reject an ordinary dict if the key type were a union.
 Results = Mapping[Any, Text]
 
 
@@ -24,14 +25,14 @@ class Item(Tenancy, Generic[V]):
         super().__init__(context, lease)
         self.queue = queue
         self.id = int(wire["id"])
-        #: The fencing token, which is higher than that of every earlier claim. Store it with
-        #: results, and reject lower tokens.
+        #: The fencing token, which is higher than the token of every earlier claim. Store the token
+        #: with your results, and reject writes that carry a lower token.
         self.token = int(wire["token"])
         #: The attempt number, starting at 1.
         self.attempt = int(wire.get("attempt") or 1)
         self.value = value
         self.group: str | None = text_of(wire, "group") or None
-        #: Seconds since the push.
+        #: The number of seconds between the push and the claim.
         self.age = float(wire.get("ageMs") or 0) / 1000
         #: The error that the previous attempt reported.
         self.last_error: str | None = text_of(wire, "error") or None
@@ -87,8 +88,8 @@ class Item(Tenancy, Generic[V]):
     ) -> None:
         """Reports that the attempt failed. By default the item is retried after a delay.
 
-        With ``outcome="dead"``, it is not retried. With ``outcome="return"``, the attempt is not
-        counted and other workers can claim the item immediately.
+        With ``outcome="dead"``, the item is not retried. With ``outcome="return"``, the attempt is
+        not counted and other workers can claim the item immediately.
         """
         params = {
             "name": self.queue,
@@ -116,10 +117,13 @@ class Item(Tenancy, Generic[V]):
         try:
             await self.nack(outcome="return")
         except HoldfastError:
-            pass  # Other workers have the item, or will get it when the claim expires.
+            pass  # Another worker has the item, or will get it when the claim expires.
 
     def _leave_soon(self) -> None:
-        """Waits two loop iterations, so that a rejected item is back on its lease by then."""
+        """Stops counting the request on the lease after two event-loop iterations.
+
+        By then, an item whose `ack` or `nack` was rejected has been attached to its lease again.
+        """
         self._context.loop.call_soon(self._context.loop.call_soon, self._leave)
 
     def _leave(self) -> None:
@@ -127,7 +131,10 @@ class Item(Tenancy, Generic[V]):
         self._context.engine.keepalive.tidy(self._lease)
 
     async def _settle(self, op: str, params: Fields, timeout: Duration | None) -> None:
-        """Retries until a response arrives. Meanwhile the lease stays alive and keeps the item."""
+        """Sends an `ack` or `nack`, and retries until a response arrives.
+
+        In the meantime, the lease is kept alive and the item stays claimed.
+        """
         self._is_given_back = True
         self._lease.items.pop(self.token, None)
         call = Call(op, params, lambda _ok, _error: None, SETTLE)

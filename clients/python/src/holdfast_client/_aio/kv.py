@@ -1,4 +1,4 @@
-"""The keyspace: reads, guarded writes, lists and watches."""
+"""The key-value API: reads, conditional writes, lists and watches."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ PAGE = 1000
 
 
 class Guard(Protocol):
-    """A lock that is held, or an item that is claimed."""
+    """A held lock or a claimed item, which can be passed as `held_by`."""
 
     @property
     def guard(self) -> dict[str, Any]: ...
@@ -35,7 +35,7 @@ Condition = Union[int, Literal["absent", "exists"]]
 class Written:
     revision: int
     created: bool = False
-    #: The generated key, after an append.
+    #: The key that `append` generated. Empty for other writes.
     key: str = ""
 
 
@@ -60,7 +60,8 @@ class Listing:
     """The entries of :meth:`Kv.list`, as an async iterator."""
 
     def __init__(self, pages: AsyncGenerator[tuple[Sequence[Entry], int], None]) -> None:
-        #: The revision of the list, once iteration has begun. Watch from ``revision + 1``.
+        #: The revision at which the keys are listed, set once iteration has begun. To follow later
+        #: changes, watch from ``revision + 1``.
         self.revision = 0
         self._pages = pages
         self._page: Iterator[Entry] = iter(())
@@ -111,8 +112,8 @@ class Kv:
     ) -> Written:
         """Writes a key if all conditions hold when the cluster applies the write.
 
-        With `ttl`, the key expires after that time. With `session`, it is deleted when the session
-        closes or expires.
+        With `ttl`, the key expires after that time. With `session`, the key is deleted when the
+        session closes or expires.
         """
         params = {"key": key, "value": value, **conditions(if_revision, held_by)}
         if ttl is not None:
@@ -185,7 +186,10 @@ class Kv:
         return Reader(self._context, "watch.start", params, changes_of, start=start)
 
     async def live(self, prefix: str, timeout: Duration | None = None) -> LiveMap:
-        """Returns a map of all keys with a prefix that stays up to date, such as configuration."""
+        """Returns an automatically updated map of all keys with a prefix.
+
+        Use the map for configuration, for example.
+        """
         live = LiveMap(self._context, self, prefix)
         await live.open(timeout)
         return live

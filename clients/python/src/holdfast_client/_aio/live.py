@@ -32,7 +32,10 @@ class Pages(Protocol):
 
 
 class LiveMap(Mapping[str, str]):
-    """Maps keys, without the prefix, to values. During an outage it keeps its last contents."""
+    """Maps keys, without the prefix, to values.
+
+    During an outage, the map keeps its last contents.
+    """
 
     def __init__(self, context: Context, kv: Pages, prefix: str) -> None:
         self.prefix = prefix
@@ -46,7 +49,7 @@ class LiveMap(Mapping[str, str]):
         #: Other threads may read the map.
         self._lock = Mutex()
         self._listeners: list[Callable[[list[str]], None]] = []
-        #: Callers of `until`. They are also woken when updates stop.
+        #: The callers that are waiting in `until`. They are also woken when the updates stop.
         self._waiting: list[Callable[[], None]] = []
         self._on_end: list[Callable[[], None]] = []
         self._reader: Reader[tuple[int, list[Change]]] | None = None
@@ -68,7 +71,10 @@ class LiveMap(Mapping[str, str]):
         return iter(self.snapshot())
 
     def items(self) -> ItemsView[str, str]:
-        """Uses a snapshot, because `Mapping.items` fails if a key is deleted during iteration."""
+        """Returns the items of a snapshot.
+
+        The inherited `Mapping.items` would fail if a key were deleted during iteration.
+        """
         return {name: entry.value for name, entry in self.snapshot().items()}.items()
 
     def values(self) -> ValuesView[str]:
@@ -83,7 +89,11 @@ class LiveMap(Mapping[str, str]):
             return dict(self._entries)
 
     def differences(self, other: LiveMap) -> list[str]:
-        """Takes no mutex, which a fork may have left locked. Call it only in the event loop."""
+        """Returns the names whose entries differ between the two maps.
+
+        Call this method only in the event loop. It does not take the mutex, because a fork may have
+        left the mutex locked.
+        """
         return _differences(self._entries, other._entries)
 
     def on_change(self, listener: Callable[[list[str]], None]) -> Callable[[], None]:
@@ -104,7 +114,7 @@ class LiveMap(Mapping[str, str]):
         self._on_end.append(callback)
 
     async def until(self, condition: Callable[[LiveMap], T], timeout: Duration | None = None) -> T:
-        """Evaluates `condition` now and after each update, and returns its first true result."""
+        """Evaluates `condition` now and after each update, and returns its first truthy result."""
         found: asyncio.Future[T] = self._context.loop.create_future()
 
         def ask() -> None:

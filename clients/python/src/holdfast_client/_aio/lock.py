@@ -1,4 +1,4 @@
-"""Locks by name."""
+"""The handle for a named lock."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ class Lock:
 
     @property
     def held(self) -> Held | None:
-        """The grant that :meth:`release` would release in this task. It may already be lost."""
+        """The grant that :meth:`release` would release in this task. The grant may be lost."""
         hold = self._holds.find(_current())
         return None if hold is None else hold.held
 
@@ -92,8 +92,8 @@ class Lock:
     async def acquire(self, blocking: bool = True, timeout: Duration | None = None) -> Held | None:
         """Acquires the lock and returns the grant, which is renewed until :meth:`release`.
 
-        Raises :class:`WaitTimeout` after `timeout`. With ``blocking=False``, it returns None if the
-        lock is already held.
+        Raises :class:`WaitTimeout` if the lock is not granted within `timeout`. With
+        ``blocking=False``, returns None if the lock is already held.
         """
         task = asyncio.current_task()
         try:
@@ -109,7 +109,7 @@ class Lock:
     async def release(self, timeout: Duration | None = None) -> bool:
         """Releases this task's newest grant. Returns False if that grant was already lost.
 
-        A task without a grant releases the oldest grant of this object.
+        If this task has no grant, the oldest grant acquired through this object is released.
         """
         task = asyncio.current_task()
         held = self._holds.take(task)
@@ -189,7 +189,7 @@ class Lock:
     ) -> bool:
         """Takes the lock from a holder.
 
-        Without `force`, the holder has the rest of its TTL to stop.
+        Without `force`, the holder gets the remaining TTL of its lease to stop working.
 
         Identify the grant by `token` or by `key`. Readers share a token, so use `key` for a reader.
         """
@@ -211,7 +211,7 @@ class Lock:
 
 
 async def end_of(held: Held, scope: Scope | None, error: BaseException | None) -> None:
-    """Releases the grant of a block. Raises :class:`LockLost` if it was lost in the meantime."""
+    """Releases the grant of a `with` block. Raises :class:`LockLost` if the lock was lost."""
     is_own = scope is not None and scope.leave(error)
     if error is None or is_own:
         try:
@@ -222,7 +222,8 @@ async def end_of(held: Held, scope: Scope | None, error: BaseException | None) -
     held.was_let_go = True
     held.abandon()
     if isinstance(error, Exception):
-        # If the cluster is reachable, the next waiter gets the lock before the error is handled.
+        # Release first, so that the next waiter gets the lock before the caller handles the error.
+        # This order is guaranteed only if the cluster is reachable.
         try:
             await held.finish()
         except HoldfastError:

@@ -1,4 +1,4 @@
-"""Sessions that the application creates, and the construction of locks on any session."""
+"""Sessions that the application creates, and helpers that create locks on any session."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class SessionOf(Session):
 
     @property
     def lost(self) -> bool:
-        """True if the session is closed or lost, along with its locks and keys."""
+        """True if the session is closed or lost. Its locks and keys are then lost too."""
         return self.is_closed or self.loss is not None
 
     async def __aenter__(self) -> SessionOf:

@@ -17,7 +17,10 @@ from .socket import Socket
 
 
 def _clock() -> Callable[[], float]:
-    """Returns a clock, in seconds, that keeps running during system suspend, as leases do."""
+    """Returns a clock, in seconds, that keeps running while the system is suspended.
+
+    The clock must keep running because leases continue to expire during a suspension.
+    """
     if sys.platform == "linux":
         return lambda: time.clock_gettime(time.CLOCK_BOOTTIME)
     if sys.platform == "darwin":
@@ -41,7 +44,7 @@ class AsyncioPlatform:
 
     @cached_property
     def loop(self) -> asyncio.AbstractEventLoop:
-        """Bound at first use, so that a module can create locks before its loop runs."""
+        """The event loop. It is bound at first use, so locks can be created before it runs."""
         loop = asyncio.get_running_loop()
         self.is_bound = True
         for callback in self.on_bound:
@@ -66,8 +69,8 @@ class AsyncioPlatform:
             is_cancelled = True
             timer.cancel()
 
-        # Run one iteration later, so that responses that arrived while the loop was blocked are
-        # read before they count as late.
+        # Run the callback one iteration later. Responses that arrived while the loop was blocked
+        # are then read before the timer treats them as late.
         timer = self.loop.call_later(min(delay_ms / 1000, 86_400), self.loop.call_soon, run)
         return cancel
 
@@ -95,7 +98,7 @@ class AsyncioPlatform:
                 if inspect.iscoroutinefunction(source):
                     text = await source()
                 else:
-                    # The user's own code may block.
+                    # Call the user's token function in another thread, because it may block.
                     found = await self.loop.run_in_executor(None, source)
                     text = await found if inspect.isawaitable(found) else found
                 if not isinstance(text, str):
@@ -118,8 +121,8 @@ class AsyncioPlatform:
     def forget_sockets(self) -> None:
         """Drops a forked process's copies of the sockets without sending anything to the nodes.
 
-        The descriptor numbers stay in use, because the old loop's objects will close them
-        eventually.
+        The file descriptor numbers must stay allocated, because the objects of the old event loop
+        will eventually close those descriptors.
         """
         nothing = os.open(os.devnull, os.O_RDWR)
         for socket in self._sockets:

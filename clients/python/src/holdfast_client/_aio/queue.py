@@ -31,7 +31,7 @@ class Pushed:
 
 
 class Queue(Generic[V]):
-    """A handle for a named work queue. It has no local state."""
+    """A stateless handle for a named work queue."""
 
     def __init__(
         self, context: Context, session: Session, name: str, codec: Codec[V] = JSON
@@ -55,8 +55,8 @@ class Queue(Generic[V]):
     ) -> Pushed:
         """Adds an item. Items in the same `group` are processed one at a time, in push order.
 
-        A push adds nothing while its `dedupe_key` is in use. The key is in use until `dedupe` has
-        passed (10 minutes by default) and the original item has been claimed.
+        A push adds no item while its `dedupe_key` is reserved. The key stays reserved until the
+        time `dedupe` has passed (10 minutes by default) and the original item has been claimed.
         """
         item = self._item(value, group, delay, dedupe_key, dedupe)
         return await self._context.request(
@@ -110,10 +110,10 @@ class Queue(Generic[V]):
         wait: Duration | None = None,
         timeout: Duration | None = None,
     ) -> list[Item[V]]:
-        """Claims up to `limit` items. Call `ack` or `nack` on each of them.
+        """Claims up to `limit` items. Call `ack` or `nack` on each item.
 
         Items stay claimed for as long as this client's lease is valid. By default the call waits
-        indefinitely for an item. With ``wait=0``, it returns immediately.
+        indefinitely for an item. With ``wait=0``, the call returns immediately.
         """
         wait_ms = FOREVER if wait is None else ms_of("wait", wait)
         return await self.take(self._session, limit, wait_ms, self._context.timeout_ms(timeout))
@@ -131,9 +131,10 @@ class Queue(Generic[V]):
     ) -> None:
         """Calls `handle` for each item, up to `concurrency` at a time, until `stop` is set.
 
-        When `handle` returns, the item is acknowledged, unless `handle` has already settled it. If
-        `handle` raises, the item is retried, possibly by another worker. If the item is lost, the
-        handler's task is cancelled. After `stop` is set, running handlers get `drain` to finish.
+        When `handle` returns, the item is acknowledged, unless `handle` has already called `ack` or
+        `nack`. If `handle` raises, the item is retried, possibly by another worker. If the item is
+        lost, the handler's task is cancelled. After `stop` is set, running handlers may continue
+        for up to `drain`.
 
         If `on_error` is given, it receives the failures of handlers and acknowledgements, which are
         otherwise logged.
@@ -163,7 +164,7 @@ class Queue(Generic[V]):
     async def take(
         self, session: Session, limit: int, wait_ms: float, timeout_ms: float
     ) -> list[Item]:
-        """If the lease expires during the wait, the wait continues on the session's next lease."""
+        """Claims items. If the lease expires during the wait, the wait continues on a new lease."""
         end = self._context.now() + wait_ms
         while True:
             lease = await session.obtain(timeout_ms)
@@ -192,8 +193,9 @@ class Queue(Generic[V]):
                 continue
             if items or not items.burials:
                 return items
-            # Every item was unreadable, which does not mean that the queue is empty. The next item
-            # of a group can be claimed only after the one before it is marked dead.
+            # None of the claimed items could be decoded, but the queue may contain more items. Wait
+            # until these items are marked dead, because the next item of a group cannot be claimed
+            # before then.
             await asyncio.wait(items.burials)
 
     def _items(self, lease: Lease, ok: Fields) -> _Items:
@@ -202,7 +204,7 @@ class Queue(Generic[V]):
             try:
                 value = self._codec.decode(bytes_of(wire, "value"))
             except Exception as error:
-                # A retry could not decode the value either.
+                # Mark the item as dead, because a retry could not decode the value either.
                 item = Item(self._context, lease, self.name, wire, None)
                 why = f"the value cannot be decoded: {error}"
                 items.burials.append(self._context.spawn(_bury(item, why)))
@@ -242,7 +244,7 @@ class Queue(Generic[V]):
     async def requeue(
         self, ids: Sequence[int] | None = None, timeout: Duration | None = None
     ) -> int:
-        """Requeues the given dead items, or all of them by default. Returns the count."""
+        """Requeues the given dead items, or by default all dead items. Returns the count."""
         chosen = None if ids is None else _ids("ids", ids, "a list of item ids")
         return await self._change("queue.requeue", "requeued", {"ids": chosen}, timeout)
 
@@ -269,7 +271,7 @@ class Queue(Generic[V]):
     async def _change(
         self, op: str, counted: str, how: Mapping[str, Any], timeout: Duration | None
     ) -> int:
-        """Repeats the request as needed, because each one changes at most 1,000 items."""
+        """Repeats the request as needed, because one request changes at most 1,000 items."""
         if how.get("ids") == []:
             return 0
         changed = 0
@@ -281,7 +283,7 @@ class Queue(Generic[V]):
 
 
 def _ids(parameter: str, ids: object, expected: str) -> list[int]:
-    """Validates strictly, because a request without ids applies to every item."""
+    """Validates the ids strictly, because a request without ids applies to every item."""
     if isinstance(ids, Iterable) and not isinstance(ids, (str, bytes, bytearray)):
         found = list(ids)
         if all(isinstance(one, int) and not isinstance(one, bool) for one in found):

@@ -16,7 +16,10 @@ T = TypeVar("T")
 
 
 class Reader(Generic[T]):
-    """The stream starts on creation. To stop early, call `close` or use `async with`."""
+    """An async iterator over a stream of events.
+
+    The stream starts when the reader is created. To stop early, call `close` or use `async with`.
+    """
 
     def __init__(
         self,
@@ -40,7 +43,7 @@ class Reader(Generic[T]):
         context.engine.streams.add(self._stream)
 
     async def started(self) -> int:
-        """Waits for a node to confirm the stream, and returns the revision that it starts after."""
+        """Waits for a node to confirm the stream. Returns the revision after which events begin."""
         return await asyncio.shield(self._started)
 
     def __aiter__(self) -> Reader[T]:

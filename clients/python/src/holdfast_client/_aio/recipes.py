@@ -40,7 +40,11 @@ class _Recipe:
 
 
 def _is_zero(timeout: Duration | None) -> bool:
-    """A wait of no time checks once. The time for that request does not count as waiting."""
+    """Returns True if `timeout` is zero.
+
+    A wait with a zero timeout checks the condition once. The time that this request takes does not
+    count as waiting.
+    """
     return timeout is not None and ms_of("timeout", timeout) == 0
 
 
@@ -66,15 +70,18 @@ def _checked(count: int) -> int:
 
 
 class Barrier(_Recipe):
-    """Clients wait while the barrier is closed. It is one key, which exists while it is closed."""
+    """A barrier that blocks clients while it is closed.
+
+    The barrier is stored as one key, which exists only while the barrier is closed.
+    """
 
     async def close(
         self, *, session: Session | None = None, timeout: Duration | None = None
     ) -> None:
         """Closes the barrier.
 
-        With `session`, the barrier reopens when that session closes or expires, unless it was also
-        closed without a session.
+        With `session`, the barrier reopens when that session closes or expires. A barrier that was
+        also closed without a session stays closed.
         """
         if session is None:
             await self._kv.put(self.name, "closed", timeout=timeout)
@@ -108,7 +115,8 @@ class Barrier(_Recipe):
             except HoldfastError as error:
                 if error.code != "HISTORY_GONE":
                     raise
-                # The key is older than the history, so a watch cannot start at its revision.
+                # The key's revision is no longer in the history, so a watch cannot start at that
+                # revision.
                 if await self._opened_from_now():
                     return
 
@@ -128,7 +136,10 @@ class Barrier(_Recipe):
 
 
 class Latch(_Recipe):
-    """Opens when `count` clients have counted down. Each count is one key below the name."""
+    """A latch that opens when `count` clients have counted down.
+
+    Each count-down is stored as one key under the latch's name.
+    """
 
     def __init__(self, context: Context, name: str, count: int) -> None:
         super().__init__(context, name)
@@ -162,10 +173,10 @@ class Latch(_Recipe):
 
 
 class Counter(_Recipe):
-    """A shared number in one key. For numbers that must never repeat, use a sequence."""
+    """A shared counter in one key. For numbers that must never repeat, use a sequence."""
 
     async def get(self, timeout: Duration | None = None) -> Number:
-        """Returns 0 if the counter does not exist."""
+        """Returns the current value, or 0 if the counter does not exist."""
         return self._number(await self._kv.get(self.name, timeout=timeout))
 
     async def add(self, delta: Number = 1, timeout: Duration | None = None) -> Number:
@@ -193,9 +204,9 @@ class Counter(_Recipe):
 class DoubleBarrier(_Recipe):
     """Lets `count` clients start a round together and finish it together.
 
-    Each member has a key ``<name>/members/<number>`` on its client's lease. ``<name>/round`` exists
-    during a round, and the members that were created before it take part. Later members wait for
-    the next round.
+    Each member has a key ``<name>/members/<number>`` that is attached to its client's lease. The
+    key ``<name>/round`` exists during a round. The members that entered before this key was created
+    take part in the round. Later members wait for the next round.
     """
 
     def __init__(self, session: Session, name: str, count: int) -> None:
@@ -219,7 +230,7 @@ class DoubleBarrier(_Recipe):
 
 
 class Round(_Recipe):
-    """One member's part in a round of a :class:`DoubleBarrier`."""
+    """One member's participation in a round of a :class:`DoubleBarrier`."""
 
     def __init__(self, context: Context, name: str, member: str) -> None:
         super().__init__(context, name)
@@ -284,7 +295,10 @@ class Round(_Recipe):
         await _applied(self._kv.delete(self._round_key, if_revision=began_at))
 
     async def _remove(self) -> None:
-        """Has no time limit, because the other members wait for as long as this key exists."""
+        """Deletes this member's key.
+
+        There is no time limit, because the other members wait for as long as the key exists.
+        """
         try:
             await self._kv.delete(self._key, timeout=math.inf)
         except HoldfastError:

@@ -51,8 +51,8 @@ class Registry:
         """Registers an instance for as long as this process runs.
 
         `value`, such as the instance's address, is stored as JSON. If another process is registered
-        under the same `id`, it is replaced: its `is_replaced` becomes true and it stops writing the
-        key.
+        under the same `id`, its registration is replaced. In that process, `is_replaced` becomes
+        true and the key is no longer written.
         """
         name = secrets.token_hex(8) if id is None else id
         if not name or "/" in name:
@@ -70,7 +70,7 @@ class Registry:
         return registration
 
     async def members(self, timeout: Duration | None = None) -> Members:
-        """Returns a view of the live instances that is kept up to date."""
+        """Returns an automatically updated view of the live instances."""
         return Members(await self._kv.live(f"{self.name}/", timeout))
 
 
@@ -86,8 +86,8 @@ class Registration:
         self._session = session
         self._key = key
         self._value = to_json(value)
-        #: The leases that this instance has written its key with. A key on any other lease belongs
-        #: to another process.
+        #: The leases with which this instance has written its key. If the key is attached to any
+        #: other lease, it belongs to another process.
         self._leases: list[str] = []
         #: The revision of this instance's last write.
         self._revision = 0
@@ -147,7 +147,10 @@ class Registration:
         return lease
 
     async def _write(self, timeout: Duration | None) -> bool:
-        """Writes or recreates this instance's key. Returns False if another process owns it."""
+        """Writes or recreates this instance's key.
+
+        Returns False if another process owns the key.
+        """
         lease = await self._lease(timeout)
         put = {"key": self._key, "value": self._value, "lease": lease}
         for condition in [*({"lease": own} for own in self._leases), None]:
@@ -190,7 +193,7 @@ class Registration:
             following.cancel()
 
     async def _follow(self) -> None:
-        """Watches for the key being taken over by another process or deleted manually."""
+        """Watches the key to detect a manual deletion or a takeover by another process."""
         while True:
             try:
                 async with self._kv.watch(self._key, start=self._revision + 1) as changes:
@@ -207,7 +210,7 @@ class Registration:
 
     def _notice(self, change: Change) -> None:
         if change.revision <= self._revision:
-            return  # This instance has written the key since then.
+            return  # This instance has already overwritten the change.
         if change.kind == "delete":
             self._again.set()
         elif change.lease not in self._leases:
@@ -220,18 +223,19 @@ class Members:
     def __init__(self, live: LiveMap) -> None:
         self.live = self._map = live
         self._parsed: dict[str, Member] = {}
-        #: The number of changes so far, and the cached list with the count it was built at.
+        #: The number of changes so far. The cached list is stored together with the value that this
+        #: counter had when the list was built.
         self._changes = 0
         self._made: tuple[int, Sequence[Member]] = (-1, ())
         live.on_change(self._changed)
         self._changed(list(live))
 
     def _changed(self, names: list[str]) -> None:
-        """Parses only the changed entries, because there may be thousands that change often."""
+        """Parses only the changed entries, because a service may have thousands of instances."""
         for name in names:
             entry = self._map.entry(name)
             self._parsed.pop(name, None)
-            if entry is None or "/" in name:  # Deeper keys belong to other services.
+            if entry is None or "/" in name:  # Nested keys belong to other services.
                 continue
             try:
                 value = json.loads(entry.value)
@@ -243,8 +247,8 @@ class Members:
     @property
     def list(self) -> Sequence[Member]:
         """The instances, oldest registration first. All clients see the same order."""
-        # Other threads call this too. Read the count first, so that the next call notices a change
-        # that happens during this one.
+        # Other threads also read this property. Read the change counter first, so that the next
+        # call notices any change that happens while the list is being built.
         before, (changes, made) = self._changes, self._made
         if changes != before:
             members = list(self._parsed.values())

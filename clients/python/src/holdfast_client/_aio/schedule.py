@@ -107,7 +107,8 @@ class Schedule:
     async def keep(self, perform_one: Callable[[Run], Awaitable[Any]], stop: asyncio.Event) -> None:
         """Performs the run of each tick until `stop` is set.
 
-        If every process missed the current tick, its run starts late, unless the job has never run.
+        If every process missed the start of the current tick, the run for that tick starts late. A
+        job that has never run before waits for the next tick instead.
         """
         ticks = self.regular()
         last = 0

@@ -1,4 +1,7 @@
-"""Cancels the task of a block when its lock is lost, before another client can acquire the lock."""
+"""Cancels the task inside an `async with` block when the block's lock is lost.
+
+The task is cancelled before another client can acquire the lock.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +13,7 @@ from .tenancy import Tenancy
 
 
 class Scope:
-    """Works like `asyncio.timeout`: other cancellations of the task propagate."""
+    """A cancellation scope like `asyncio.timeout`. Cancellations from other sources propagate."""
 
     def __init__(self, tenancy: Tenancy) -> None:
         self._task: asyncio.Task[Any] | None = asyncio.current_task()

@@ -22,14 +22,18 @@ LONGEST_WAIT_MS = 2_147_483_647
 
 
 class Session:
-    """With `renews`, a lost lease is replaced. Otherwise the session is lost with its lease."""
+    """A lease and the locks acquired on it.
+
+    If `renews` is true, a lost lease is replaced. Otherwise the session is lost when its lease is
+    lost.
+    """
 
     def __init__(self, context: Context, ttl: float, margin: float | None, *, renews: bool) -> None:
         if not 1000 <= ttl <= 86_400_000:
             raise invalid("ttl", "from 1 to 86,400 seconds")
         self.context = context
         self.ttl = int(ttl)
-        # Time for the work to stop after a loss.
+        # The time that the work has to stop after a lock is reported as lost.
         self.margin = ttl / 5 if margin is None else margin
         if not 0 <= self.margin <= ttl / 2:
             raise invalid("margin", "from 0 to half of ttl")
@@ -79,7 +83,10 @@ class Session:
             raise Unavailable(message, code="UNAVAILABLE", retryable=True) from None
 
     def _wait_longer(self, within_ms: float) -> None:
-        """Makes the request outlast its callers, so that each reports its own timeout."""
+        """Extends the shared lease request so that it outlasts all its callers.
+
+        Each caller can then report its own timeout.
+        """
         self._patience = max(self._patience, within_ms)
         end = self.context.now() + within_ms + 1000
         self._patience_end = max(self._patience_end, end)
@@ -91,7 +98,8 @@ class Session:
         self._granting = self._request = None
         self._patience = self._patience_end = 0.0
         if not task.cancelled():
-            task.exception()  # Marks the exception as retrieved. Each caller gets it separately.
+            # Marks the exception as retrieved. Each caller receives it separately.
+            task.exception()
 
     async def _grant(self) -> Lease:
         context = self.context
@@ -134,7 +142,8 @@ class Session:
     def forsake(self, lease: Lease) -> None:
         """Stops using `lease`, because a request with an unknown outcome may hold a lock on it.
 
-        The lease is revoked when its known grants and waits are gone, which undoes that request.
+        The lease is revoked once its known grants and waiting requests have finished. The
+        revocation releases any lock that the uncertain request acquired.
         """
         lease.is_orphan = True
         if self._lease is lease:
@@ -161,8 +170,8 @@ class Session:
             await asyncio.wait(ended, timeout=CLOSE_WITHIN)
 
     async def _end(self, lease: Lease) -> None:
-        # A cancelled claim may still have received items. Return them first, because items that are
-        # released by a revoked lease count as failed attempts.
+        # A cancelled claim may still have received items. Return those items to the queue first,
+        # because revoking the lease would count a failed attempt for each item.
         if lease.waits > 0:
             idle = asyncio.Event()
             lease.on_idle = idle.set
@@ -176,7 +185,7 @@ class Session:
         self.context.engine.keepalive.revoke(lease, "the session was closed", done)
         await revoked
 
-    # Acquiring.
+    # The following methods acquire locks.
 
     async def acquire(
         self,
@@ -187,11 +196,15 @@ class Session:
         make: Callable[[Context, Lease, Fields], H],
         on_waiting: Callable[[Fields], None] | None = None,
     ) -> H:
-        """`wait_ms` may be infinite. If the lease expires, the wait restarts on a new lease."""
+        """Acquires a grant. If the lease expires, the wait restarts on a new lease.
+
+        `wait_ms` may be infinite.
+        """
         if wait_ms < 0 or (wait_ms < FOREVER and wait_ms > LONGEST_WAIT_MS):
             raise invalid("wait", "from 0 to 24 days, or None for no limit")
         end = self.context.now() + wait_ms
-        # A caller that waits this long for a lock also waits this long for the cluster.
+        # A caller that is willing to wait `wait_ms` for a lock also waits that long for the cluster
+        # to become available.
         patience = max(timeout_ms, wait_ms if wait_ms < FOREVER else 0)
         while True:
             lease = await self.obtain(patience)
@@ -226,7 +239,7 @@ class Session:
 
         def removed() -> None:
             lease.leave()
-            # Deferred, so that a new grant is attached to the lease first.
+            # Defer the cleanup, so that a new grant is attached to the lease first.
             self.context.loop.call_soon(self.context.engine.keepalive.tidy, lease)
 
         call.on_removed = removed

@@ -74,7 +74,10 @@ class Socket(asyncio.Protocol):
             self._end(reason, {"code": "UNAVAILABLE", "message": reason} if is_final else None)
 
     def _dialled(self, task: asyncio.Task[None]) -> None:
-        """Runs outside the task, because the task may be cancelled before it starts."""
+        """Handles the end of the dialling task.
+
+        This code runs outside the task, because the task may be cancelled before it starts.
+        """
         if task.cancelled():
             self._end("cancelled", None)
 
@@ -148,7 +151,7 @@ class Socket(asyncio.Protocol):
                 self._events.on_frame(whole)
 
     def _flush(self) -> None:
-        # uvloop raises on a write to a closed transport, where asyncio drops the data.
+        # uvloop raises on a write to a closed transport, whereas asyncio drops the data.
         if self._transport is not None and not self._transport.is_closing():
             chunks = self._protocol.data_to_send()
             data = b"".join(chunks)

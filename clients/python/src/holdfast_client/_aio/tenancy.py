@@ -11,7 +11,7 @@ from .context import Context, log
 
 
 class Tenancy:
-    """Something that this process holds for as long as its lease is known to be valid."""
+    """A lock or item that this process holds for as long as its lease is known to be valid."""
 
     def __init__(self, context: Context, lease: Lease) -> None:
         self._context = context
@@ -30,9 +30,10 @@ class Tenancy:
 
     @property
     def lost(self) -> bool:
-        """Becomes true before another client can take over.
+        """True if the lock or item is lost.
 
-        It only reads the clock, so it is cheap.
+        The value becomes true before another client can take over. Reading it only checks the
+        clock, so it is cheap.
         """
         return self.loss is not None or (not self._is_given_back and not self._lease.is_proven)
 

@@ -17,7 +17,8 @@ MAX_ITEMS = 100
 PAUSE = 1.0
 #: How long handlers get to return after they are asked to stop.
 STOP_WITHIN = 5.0
-#: These errors are temporary: the lease is being replaced, or the cluster will have space again.
+#: These errors are temporary, because the lease is being replaced or because the cluster will have
+#: free space again.
 _PASSING = frozenset(
     [
         "STATE_FULL",
@@ -60,7 +61,8 @@ class Worker:
         self.until_empty = False
         #: Receives failures of handlers and acknowledgements, which are otherwise logged.
         self.on_error: Callable[[Exception, Any], Any] | None = None
-        #: Handlers are tasks, which are cancelled when their item is lost. Threads cannot be.
+        #: True if handlers are tasks, which are cancelled when their item is lost. Handlers that
+        #: run in threads cannot be cancelled.
         self.cancels = True
         self._running: dict[asyncio.Task[None], Item] = {}
         #: The number of handlers that have finished.
@@ -68,7 +70,10 @@ class Worker:
         self._is_over = asyncio.Event()
 
     async def close(self) -> None:
-        """Stops without draining and returns the items in progress, when the client closes."""
+        """Stops the worker without draining, and returns the items in progress to the queue.
+
+        Called when the client closes.
+        """
         self._drain = 0
         self._stop.set()
         await self._is_over.wait()
@@ -106,7 +111,7 @@ class Worker:
         try:
             await asyncio.wait([claiming, stopping], return_when=asyncio.FIRST_COMPLETED)
             if not claiming.done():
-                claiming.cancel()  # Any items that the claim still receives are returned.
+                claiming.cancel()  # Any items that still arrive are returned to the queue.
                 return session
             items = claiming.result()
         except asyncio.CancelledError:
@@ -182,7 +187,10 @@ class Worker:
 
     @property
     def _patience(self) -> float:
-        """The timeout for settling. It is long so that an outage does not cause duplicate work."""
+        """The timeout for an `ack` or `nack`.
+
+        The timeout is long so that an outage does not cause duplicate work.
+        """
         return 3600.0
 
     async def _settle(self, item: Item, settling: Awaitable[None]) -> None:
@@ -198,7 +206,10 @@ class Worker:
             call_safely(self.on_error, error, item)
 
     async def _end(self) -> None:
-        """Lets running handlers finish. After `drain`, stops them and returns their items."""
+        """Lets running handlers finish for up to `drain`.
+
+        Then stops the remaining handlers and returns their items to the queue.
+        """
         if self._running:
             await asyncio.wait(list(self._running), timeout=self._drain)
         for task, item in list(self._running.items()):

@@ -1,4 +1,7 @@
-"""One attempt to connect to one endpoint: dials, sends a hello, and waits for the welcome."""
+"""One attempt to connect to one endpoint.
+
+The attempt dials the endpoint, sends a hello message, and waits for the node's welcome message.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,7 @@ class Attempt:
         self._platform = platform
         self.owner = owner
         self.started_at = platform.now()
-        #: The index in the list of endpoints.
+        #: The index of this endpoint in the list of endpoints.
         self.at = at
         self.url = url
         self.wire: Wire | None = None
@@ -43,7 +46,10 @@ class Attempt:
 
     @property
     def covers_all_leases(self) -> bool:
-        """Whether the hello named every current lease. The node sends events only for those."""
+        """Whether the hello message listed all of the client's current leases.
+
+        The node sends events only for the listed leases.
+        """
         return set(self._leases()) <= set(self._leases_in_hello)
 
     def drop(self) -> None:

@@ -47,7 +47,7 @@ _READS = frozenset(
         "election.observe",
     ]
 )
-#: Nodes do not store the responses to these operations, so they are never sent twice.
+#: Nodes do not store the responses to these operations, so the client never resends them.
 _ONCE = frozenset(
     [
         "cluster.add",
@@ -70,7 +70,7 @@ _ONCE = frozenset(
         "token.revoke",
     ]
 )
-#: A response to these does not prove that the cluster has a quorum.
+#: A response to one of these operations does not prove that the cluster has a quorum.
 _LOCAL = frozenset(
     [
         "client.list",
@@ -94,7 +94,7 @@ _LOCAL = frozenset(
 class Policy:
     """How a request is sent."""
 
-    #: The request is held back while too many others are in flight.
+    #: The request is held back while too many other requests are in flight.
     is_limited: bool = False
     #: The request waits in the cluster, so its response may take arbitrarily long.
     is_queued: bool = False
@@ -102,21 +102,24 @@ class Policy:
     until_answered: bool = False
     #: The request does not wait behind large requests.
     overtakes: bool = False
-    #: The request fails when its connection closes, because each connection sends its own.
+    #: The request fails when its connection closes. The client sends a new request on the next
+    #: connection.
     per_connection: bool = False
 
 
 ORDINARY = Policy(is_limited=True)
-#: Waits for a lock, an item, or the release of a grant.
+#: The policy for requests that wait for a lock, for an item, or for the release of a grant.
 QUEUED = Policy(is_queued=True)
-#: Releases something that other clients may be waiting for.
+#: The policy for releases, which other clients may be waiting for.
 RELEASE = Policy(until_answered=True, overtakes=True)
-#: Settles an item. It is limited so that a node still has the stored response when it is retried.
+#: The policy for `ack` and `nack`. These requests count towards the in-flight limit, so that a node
+#: still has the stored response when a request is retried.
 SETTLE = Policy(is_limited=True, until_answered=True)
-#: Requests a session's lease, which all other requests of the session wait for.
+#: The policy for requesting a session's lease. All other requests of the session wait for that
+#: lease.
 GRANT = Policy(overtakes=True)
 KEEPALIVE = Policy(overtakes=True, per_connection=True)
-#: Starts a stream or verifies a grant on the current connection.
+#: The policy for requests that start a stream or verify a grant on the current connection.
 STREAM = Policy(per_connection=True)
 
 
@@ -182,18 +185,19 @@ class Call:
         self.limit = FOREVER
         #: The time at which the wait in the cluster times out.
         self.wait_end = FOREVER
-        #: If no response arrives within this time, the connection is suspect.
+        #: If no response arrives within this time, the client suspects that the connection is dead.
         self.answer_within = 4000.0
-        #: The upper limit of that time when large requests are ahead of this request.
+        #: The upper limit for the response timeout, which is extended when large requests are ahead
+        #: of this request.
         self.longest_answer = FOREVER
         self.answer_by = FOREVER
         #: The size of the request while it is in flight.
         self.bytes = 0
         self.settled = False
         self.lease = ""
-        #: After this time the request is useless, even to other clients.
+        #: The time after which the request is dropped, because it no longer benefits any client.
         self.pointless_at = FOREVER
-        #: Releases a result that arrived after the caller gave up.
+        #: Undoes a result that arrived after the caller gave up, for example by releasing the lock.
         self.undo: Callable[[Fields], None] | None = None
         self.on_removed: Callable[[], None] | None = None
         self.on_position: Callable[[Fields], None] | None = None
@@ -225,8 +229,8 @@ class Call:
     def shorten_wait(self, now: float) -> None:
         """Reduces the wait of a delayed request to the remaining time, but not to 0.
 
-        A lock request that may already be queued is left alone, because the queue remembers its
-        wait.
+        A lock request that may already be queued is not changed, because the cluster measures its
+        wait from the first attempt.
         """
         if self.wait_end < FOREVER and (not self.doubt or self.op == "queue.claim"):
             self.params = {**self.params, "waitMs": max(int(self.wait_end - now), 1)}

@@ -19,7 +19,8 @@ log = logging.getLogger("holdfast")
 
 #: A node that is started together with its client may need this long to start listening.
 STARTING_MS = 1000
-#: A caller with a longer timeout is assumed to be waiting for nodes to start.
+#: The usual timeout of a call. A caller with a longer timeout is assumed to be waiting for nodes to
+#: start.
 USUAL_TIMEOUT_MS = 10_000
 
 
@@ -60,7 +61,7 @@ class Engine:
 
     @property
     def has_found_no_cluster(self) -> bool:
-        """No endpoints were configured, and no node on this machine has ever answered."""
+        """True if no endpoints were configured and no node on this machine has ever answered."""
         return self._is_guess and self._cluster is None and bool(self.link.last_failure)
 
     # Called by Link.
@@ -89,7 +90,8 @@ class Engine:
             self._told_unreachable = False
         self.service.connected(welcome.get("leader"))
         self.requests.connected()
-        # Streams follow the requests in the same frame, so that a watch sees earlier writes.
+        # Restart streams after the resent requests and in the same frame, so that a watch sees
+        # earlier writes.
         self.streams.connected()
         self.keepalive.connected(welcome)
         self.requests.flush()

@@ -1,4 +1,4 @@
-"""Failures that the client itself detects. The messages say what to do."""
+"""Errors for failures that the client itself detects. Each message tells the user what to do."""
 
 from __future__ import annotations
 

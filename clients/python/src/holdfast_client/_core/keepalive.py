@@ -1,7 +1,7 @@
-"""Renews all leases of a client at a third of their TTL, batching those that are due.
+"""Renews a client's leases after a third of their TTL, with one keep-alive for all due leases.
 
-It reports a lease as lost at its deadline, or when the cluster says so. A lease that missed its
-deadline is renewed only for the requests that still wait on it.
+A lease is reported as lost when it reaches its deadline, or when the cluster reports that it has
+ended. A lease that missed its deadline is renewed only while requests still wait on it.
 """
 
 from __future__ import annotations
@@ -66,14 +66,15 @@ class KeepAlive:
             return
         self.end(lease, "revoked", cause)
         call = Call("lease.revoke", {"lease": lease.id}, lambda _ok, _error: done(), RELEASE)
-        call.pointless_at = self._platform.now() + lease.ttl  # By then it has expired anyway.
+        # By then, the lease has expired anyway.
+        call.pointless_at = self._platform.now() + lease.ttl
         self._requests.run(call, lease.ttl)
 
     def tidy(self, lease: Lease) -> None:
-        """Revokes an orphaned lease once its last wait or tenant is gone."""
+        """Revokes an abandoned lease once no request, grant or item uses it."""
         if not lease.is_orphan or lease.has_ended or not lease.is_vacant:
             return
-        # The holders of lost locks get the margin to stop first.
+        # The holders of lost locks first get the safety margin to stop their work.
         if lease.passes_on_at == FOREVER:
             self.revoke(lease, "its session no longer uses it")
 
@@ -81,7 +82,10 @@ class KeepAlive:
         self._timer.stop()
 
     def probe(self) -> Probe | None:
-        """Builds a keep-alive for the most urgent leases to test a new connection, if any exist."""
+        """Builds a keep-alive for the most urgent leases, to test a new connection.
+
+        Returns None if no lease is valid.
+        """
         valid = [lease for lease in self.leases() if lease.remaining > 0]
         valid.sort(key=lambda lease: lease.deadline)
         return self._request(valid[:MAX_LEASES], int(self._platform.now())) if valid else None
@@ -119,7 +123,7 @@ class KeepAlive:
                 _lose_grant(grant, event)
 
     def _confirm(self, lease: Lease, key: str, grant: Tenant) -> None:
-        """Verifies a grant, because events may have been missed while disconnected."""
+        """Verifies a grant, because the client may have missed events while it was disconnected."""
 
         def done(ok: Fields | None, error: HoldfastError | None) -> None:
             if ok is not None and ok.get("asked"):
@@ -130,7 +134,7 @@ class KeepAlive:
         self._requests.run(Call("lock.check", {"key": key}, done, STREAM), FOREVER)
 
     def _confirm_item(self, queue: str, token: int, item: Tenant) -> None:
-        """Verifies a claim with an empty transaction that is conditional on it."""
+        """Verifies a claimed item with an empty transaction that is conditional on the claim."""
 
         def done(_ok: Fields | None, error: HoldfastError | None) -> None:
             if error is not None and error.code == "NOT_CLAIMED":
@@ -151,7 +155,8 @@ class KeepAlive:
             if now >= lease.passes_on_at:
                 lease.passes_on_at = FOREVER
                 self._past_its_time(lease)
-            # Leases past a sixth of their TTL are batched with the first lease that is due.
+            # When one lease is due, the same keep-alive also renews every lease that has used a
+            # sixth of its TTL.
             if lease.is_kept and now >= lease.kept_alive_at + lease.ttl / 6:
                 due.append(lease)
         if any(now >= lease.kept_alive_at + lease.ttl / 3 for lease in due):
@@ -163,7 +168,7 @@ class KeepAlive:
         return min(following, default=FOREVER)
 
     def _past_its_time(self, lease: Lease) -> None:
-        """Releases the lost grants in the cluster, now that their holders had time to stop."""
+        """Releases the lost grants in the cluster, now that their holders have had time to stop."""
         if lease.is_vacant:
             self.revoke(lease, "it could not be renewed in time")
             return
@@ -198,10 +203,11 @@ class KeepAlive:
         patience = max(left / 2, shortest / 20)
         call.answer_within = min(LONGEST_SILENCE_MS, shortest / 4, patience)
         call.longest_answer = max(left * 0.7, call.answer_within)
-        # If a node keeps rejecting this keep-alive, the next one replaces it and renews for longer.
+        # If a node keeps rejecting this keep-alive, stop retrying when the next keep-alive is due.
+        # The next keep-alive extends the leases further.
         call.retry_until = stamp + shortest / 3
-        # A response counts for as long as it can renew a lease, even if the next keep-alive was
-        # sent meanwhile. Without a connection, the next one replaces this one.
+        # Accept the response for as long as it can renew a lease, even after the next keep-alive
+        # was sent. While the client is disconnected, the next keep-alive replaces this keep-alive.
         longest = max(lease.ttl for lease in leases)
         self._requests.run(call, longest if self._requests.is_connected else shortest / 3)
 
@@ -217,7 +223,7 @@ class KeepAlive:
         if lease is None or self._ended_if(status):
             return
         if "remainingMs" not in status:
-            # Undecided: its expiry is in the log, and may or may not take effect.
+            # An entry that expires the lease is already in the log, and may or may not take effect.
             self._retry_soon(lease, stamp)
             return
         lease.prove(stamp, float(status.get("ttlMs") or lease.ttl))

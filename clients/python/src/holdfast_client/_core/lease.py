@@ -1,8 +1,10 @@
-"""The client's view of a lease, and the rule for trusting it.
+"""The client's view of a lease, and the rule for trusting the lease.
 
-Locks on the lease count as held until ``newest echoed stamp + 0.99 * ttl - margin``, measured by a
-clock that keeps running during system suspend. Only the responses to the grant and to keep-alives
-extend that deadline. A lease is called proven until the deadline passes.
+Each lease request and keep-alive carries a stamp from the client's clock, and the node echoes the
+stamp in its response. Locks on the lease count as held until ``newest echoed stamp + 0.99 * ttl -
+margin``, measured by a clock that keeps running during system suspend. Only the responses to the
+lease request and to keep-alives extend that deadline. A lease is called "proven" until the deadline
+passes.
 """
 
 from __future__ import annotations
@@ -14,7 +16,8 @@ from .platform import FOREVER, Fields, Platform
 
 #: The clocks of two machines may differ in rate by 1 %.
 CLOCK_RATE = 0.99
-#: A keep-alive is due every third of the TTL. A gap above this fraction means that no timer ran.
+#: A keep-alive is due every third of the TTL. If the gap between keep-alives exceeds this fraction
+#: of the TTL, the process's timers have not been running.
 STALLED = 0.45
 
 
@@ -23,12 +26,12 @@ class Tenant(Protocol):
 
     @property
     def is_over(self) -> bool:
-        """True if the tenant is lost or released."""
+        """True if the grant or item is lost or released."""
 
     def lose(self, error: LockLost) -> None: ...
     def on_yield(self, request: Fields) -> None: ...
     def abandon(self) -> None:
-        """Releases the tenant on behalf of its holder."""
+        """Releases the grant or item on behalf of its holder."""
 
 
 class Lease:
@@ -42,22 +45,25 @@ class Lease:
         #: The time at which the newest acknowledged keep-alive was first sent.
         self.stamp = stamp
         self.kept_alive_at = stamp
-        #: Grants by key. A grant of several names appears under each of its keys.
+        #: The grants, by key. A grant that covers several lock names appears under each of its
+        #: keys.
         self.grants: dict[str, Tenant] = {}
         #: Claimed items and their queue names, by claim token.
         self.items: dict[int, tuple[str, Any]] = {}
-        #: The number of requests that need the lease, because they wait or settle an item.
+        #: The number of pending requests that need the lease: waiting requests, and `ack` or `nack`
+        #: requests.
         self.waits = 0
         self.on_idle: Callable[[], None] = lambda: None
-        #: True if the session no longer uses the lease. It is revoked after its last tenant or
-        #: wait.
+        #: True if the session no longer uses the lease. The lease is then revoked after its last
+        #: grant, item or waiting request has finished.
         self.is_orphan = False
         self.refusal = ""
         self.loss: LockLost | None = None
         self.has_ended = False
         #: Called once, when other clients may soon acquire the locks on this lease.
         self.on_lost: Callable[[LockLost], None] = lambda _error: None
-        #: The time at which holders have had their margin to stop, and lost grants can be released.
+        #: The time at which the safety margin ends. Holders must have stopped by then, so lost
+        #: grants can be released.
         self.passes_on_at = FOREVER
         self._is_proven = True
         self._waiting: list[Callable[[HoldfastError | None], None]] = []
@@ -68,7 +74,10 @@ class Lease:
 
     @property
     def is_proven(self) -> bool:
-        """Only reads the clock, so it is safe to call from any thread."""
+        """Whether the lease is guaranteed to be valid.
+
+        This check only reads the clock, so it is safe in any thread.
+        """
         return self._is_proven and not self.has_ended and self._platform.now() < self.deadline
 
     @property
@@ -94,7 +103,7 @@ class Lease:
             self.on_idle()
 
     def check(self) -> None:
-        """Reports the lease and its tenants as lost if the deadline has passed."""
+        """Reports the lease and its grants and items as lost if the deadline has passed."""
         if not self._is_proven or self.has_ended or self._platform.now() < self.deadline:
             return
         self._is_proven = False
@@ -102,7 +111,10 @@ class Lease:
         self._lose("unproven", self.why_unproven())
 
     def why_unproven(self) -> str:
-        """Says whether the cluster or this process is at fault. Safe to call from any thread."""
+        """Explains whether the cluster or this process caused the missed deadline.
+
+        Safe to call from any thread.
+        """
         if self.refusal:
             return f"not renewed: {self.refusal}"
         idle = self._platform.now() - self.kept_alive_at
@@ -118,7 +130,8 @@ class Lease:
         """Records the response to a keep-alive that was first sent at `stamp`."""
         if self.has_ended:
             return
-        # A late response must not hide a missed deadline, which a thread may already have seen.
+        # A late response must not hide a missed deadline, because another thread may already have
+        # seen the lease as lost.
         self.check()
         self.refusal = ""
         if stamp > self.stamp:
@@ -129,7 +142,7 @@ class Lease:
             self._tell(None)
 
     def end(self, reason: str, cause: str, for_waiting: HoldfastError | None = None) -> None:
-        """Marks the lease as ended, because the cluster says so or the client has given it up."""
+        """Marks the lease as ended, because the cluster reported so or the client abandoned it."""
         if self.has_ended:
             return
         self.has_ended = True
@@ -137,7 +150,10 @@ class Lease:
         self._tell(for_waiting or self.loss)
 
     def when_proven(self, callback: Callable[[HoldfastError | None], None]) -> None:
-        """Calls `callback` with None once the lease is proven, or with the error that ended it."""
+        """Calls `callback` as soon as the lease is guaranteed to be valid or has ended.
+
+        The argument is None for a valid lease, and otherwise the error that ended the lease.
+        """
         if self.has_ended:
             callback(self.loss)
         elif self.is_proven:

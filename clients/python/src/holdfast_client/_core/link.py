@@ -1,10 +1,10 @@
 """Manages the client's single connection and the search for a node.
 
-Endpoints are dialled in turn, and the next endpoint is dialled in parallel if one is slow. The
-first node to send a welcome is used. If the welcome identifies another endpoint as the leader, the
-client switches to it before sending anything. The client dials only when a request needs a
-connection. While a lease is valid, a slow connection stays in use until replacement.py has found a
-better one.
+Endpoints are dialled in turn. If an endpoint is slow, the next endpoint is dialled in parallel. The
+client uses the first node that sends a welcome message. If the welcome identifies another endpoint
+as the leader, the client switches to the leader before sending any request. The client dials only
+when a request needs a connection. While a lease is valid, a slow connection stays in use until
+replacement.py has found a better connection.
 """
 
 from __future__ import annotations
@@ -18,17 +18,20 @@ from .platform import Cancel, Fields, Platform
 from .replacement import Probe, Replacement
 from .wire import messages_of
 
-#: Nodes up to 0.3.0 delay a welcome for up to a second to report the state of leases.
+#: The timeout for a node's welcome message. Nodes up to version 0.3.0 delay the welcome by up to a
+#: second in order to report the state of leases.
 WELCOME_WITHIN_MS = 3000
-#: After a restart of a node, the handshakes and logins of all its clients are queued.
+#: The longer welcome timeout that applies with TLS or a password. After a node restarts, the
+#: handshakes and logins of all its clients queue up.
 SLOW_WELCOME_WITHIN_MS = 10_000
-#: The timeout for switching to the leader. It is short because any node can serve requests.
+#: The timeout for switching to the leader. This timeout is short because any other node can also
+#: serve requests.
 LEADER_WITHIN_MS = 500
 #: A host that is powered off never responds, so after this time the next host is dialled in
 #: parallel.
 NEXT_BESIDE_MS = 300
 NEXT_BESIDE_OPEN_MS = 1200
-#: A connection that breaks sooner counts as a failed attempt.
+#: A connection that breaks within this time counts as a failed connection attempt.
 LASTING_MS = 1000
 #: Rejections within this time of a token refresh are assumed to refer to the old token.
 RENEWED_MS = 400
@@ -88,7 +91,7 @@ class Link:
 
     @property
     def last_failure(self) -> str:
-        """A readable explanation of why there is no connection, or "" if nothing has failed."""
+        """A readable explanation of why there is no connection, or "" if no attempt has failed."""
         reasons: dict[str, list[str]] = {}
         for url, reason in self._failures.items():
             reasons.setdefault(reason, []).append(url)
@@ -125,15 +128,15 @@ class Link:
 
     @property
     def is_in_doubt(self) -> bool:
-        """True while a replacement for the open connection is being sought."""
+        """True while the client is searching for a replacement for the open connection."""
         return self._replacement is not None
 
     def doubt(self, reason: str) -> None:
         """Reports that the open connection is dead or slow, or that its node cannot serve requests.
 
-        If a lease is valid, a late response may still save it, so the connection is kept until
-        another connection has renewed the lease. Otherwise it is closed immediately. Call this
-        repeatedly for as long as the problem lasts.
+        If a lease is valid, a late response may still renew the lease, so the connection is kept
+        until another connection has renewed the lease. If no lease is valid, the connection is
+        closed immediately. Call this method repeatedly for as long as the problem lasts.
         """
         if self._current is None:
             return
@@ -149,7 +152,7 @@ class Link:
             self._replacement.dial_next()
 
     def trust(self) -> None:
-        """The open connection has responded after all, so it needs no replacement."""
+        """Stops the search for a replacement, because the open connection delivered a response."""
         self._stop_replacement()
         self._failures.clear()
 
@@ -177,7 +180,7 @@ class Link:
             self._timer()
         self._timer = None if callback is None else self._platform.after(after_ms, callback)
 
-    # The search for a node.
+    # The following methods search for a node.
 
     def _begin_round(self) -> None:
         self._left = len(self._urls)
@@ -239,7 +242,8 @@ class Link:
             self._begin_round()
 
     def on_welcome(self, attempt: Attempt, welcome: Fields, rest: list[dict[str, Any]]) -> None:
-        # Where connecting is slow, a lease cannot afford a second connection just to save a hop.
+        # If connecting is slow and a lease is at risk, do not switch to the leader just to save a
+        # network hop.
         is_slow = self._platform.now() - attempt.started_at > LEADER_WITHIN_MS
         is_urgent = is_slow and self.probe() is not None
         may_seek = not (self._seeks_leader or self._has_password or is_urgent)
@@ -291,7 +295,7 @@ class Link:
         else:
             attempt.drop()
 
-    # The open connection.
+    # The following methods handle the open connection.
 
     def on_frame(self, frame: bytes) -> None:
         self.heard_at = self._platform.now()
@@ -311,7 +315,8 @@ class Link:
         if self._current is not None:
             self._failures[shown(self._current.url)] = reason
         self._drop()
-        # Nothing dials until the next step is decided.
+        # This state prevents new connection attempts until the code below has decided what to do
+        # next.
         self._state = "pausing"
         self._since = self._platform.now()
         has_lasted = self._since - self._opened_at >= LASTING_MS

@@ -6,10 +6,12 @@ from collections import deque
 
 from .call import Call, State
 
-#: A node keeps at least the last 768 responses to a client's writes. The response to a request that
-#: is retried after a lost connection must still be among them.
+#: The maximum number of requests in flight. A node stores at least the last 768 responses to a
+#: client's writes. When a request is retried after a lost connection, its response must still be
+#: stored.
 MAX_IN_FLIGHT = 700
-#: A connection allows 10,000 requests in flight. The remainder is reserved for uncounted requests.
+#: The maximum number of waiting requests. A connection allows 10,000 requests in flight, and the
+#: rest of that limit is reserved for other requests.
 MAX_WAITS = 8_600
 
 
@@ -30,7 +32,7 @@ class OpenCalls:
 
     @property
     def lowest(self) -> int:
-        """The lowest id without a response."""
+        """The lowest request id that has no response yet."""
         while self._low < self._next_id and self._low not in self._numbered:
             self._low += 1
         return self._low
@@ -46,7 +48,7 @@ class OpenCalls:
         return self._waits < MAX_WAITS
 
     def admit(self, call: Call) -> bool:
-        """Assigns `call` an id. Returns False if the call is held back behind others instead."""
+        """Assigns an id to `call`. Returns False if the call must wait behind other calls."""
         if call.policy.is_limited:
             if self._counted >= MAX_IN_FLIGHT or self._held_back:
                 call.state = State.HELD_BACK

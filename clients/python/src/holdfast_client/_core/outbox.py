@@ -11,7 +11,8 @@ from .link import Link
 from .platform import Platform
 from .wire import FRAME_BYTES, frame_of, size_of
 
-#: The size of the largest value. One request may always be sent, whatever its size.
+#: The limit on bytes in flight, which equals the maximum size of a value. A single request may
+#: always be sent, whatever its size.
 MAX_BYTES = 1_572_864
 MAX_MESSAGES = 10_000
 #: Requests below this size do not noticeably delay others.
@@ -48,7 +49,7 @@ class Outbox:
         self._plan()
 
     def clear(self) -> None:
-        """Discards everything unsent after the connection has closed."""
+        """Discards all unsent requests. Called when the connection has closed."""
         self._queue.clear()
         self._cancels.clear()
         self._bytes = 0
@@ -81,7 +82,8 @@ class Outbox:
         # The caller has given up, so cancel the request. Only its outcome still matters.
         cancels += [one.id for one in ready if one.settled and one.undo is not None]
         if self._bytes - before >= LARGE_BYTES:
-            # A node reads whole frames, and a keep-alive must not wait for a large value.
+            # A node processes only complete frames, so a keep-alive must not share a frame with a
+            # large value.
             self._send([one for one in ready if one.policy is KEEPALIVE], [])
             ready = [one for one in ready if one.policy is not KEEPALIVE]
         self._send(ready, cancels)
@@ -96,7 +98,8 @@ class Outbox:
                 continue
             size = size_of(call.params) if call.policy.is_limited else 0
             is_full = self._bytes > 0 and self._bytes + size > MAX_BYTES
-            # Releases and renewals always get through, and waits cost nothing while they wait.
+            # Releases and keep-alives are always sent. Requests that wait in the cluster do not
+            # count towards the limit while they wait.
             if (rest or is_full) and not call.policy.overtakes:
                 rest.append(call)
                 continue

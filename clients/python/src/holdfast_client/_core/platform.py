@@ -12,20 +12,20 @@ FOREVER = math.inf
 
 
 class Wire(Protocol):
-    """One connection. Events go to the :class:`WireEvents` that dialled it."""
+    """A connection to a node. Its events go to the :class:`WireEvents` that dialled it."""
 
     def send(self, frame: bytes) -> None: ...
     def close(self) -> None: ...
     @property
     def partial_bytes(self) -> int:
-        """The number of bytes received of an incomplete frame."""
+        """The number of bytes of an incomplete frame that have arrived."""
 
 
 class WireEvents(Protocol):
     def on_open(self) -> None: ...
     def on_frame(self, frame: bytes) -> None: ...
     def on_close(self, reason: str, refusal: Fields | None) -> None:
-        """`refusal` is set if the node rejected this client and would do so again."""
+        """Called when the connection closes. `refusal` is set for a permanent rejection."""
 
 
 class Platform(Protocol):
@@ -46,7 +46,10 @@ class Platform(Protocol):
 
 
 class DeadlineTimer:
-    """One timer for many deadlines. `look` handles expired deadlines and returns the next one."""
+    """A single timer that serves many deadlines.
+
+    `look` handles the expired deadlines and returns the next deadline.
+    """
 
     def __init__(self, platform: Platform, look: Callable[[float], float]) -> None:
         self._platform = platform

@@ -1,7 +1,9 @@
-"""Searches for a replacement for a slow or silent connection, which stays in use meanwhile.
+"""Searches for a replacement for a slow or unresponsive connection.
 
-A welcome is not enough, because the new node may be just as slow or have no quorum. Each candidate
-therefore sends a keep-alive and nothing else, and the first candidate to get a response wins.
+The old connection stays in use during the search. A welcome message does not prove that a candidate
+connection is better, because its node may be just as slow or have no quorum. Each candidate
+therefore sends only a keep-alive, and the first candidate to get a response replaces the old
+connection.
 """
 
 from __future__ import annotations
@@ -15,17 +17,18 @@ from .wire import frame_of, messages_of
 
 #: The pause before a keep-alive that failed temporarily is retried.
 RETRY_MS = 100
-#: A candidate that does not respond to its keep-alive within this time is dialled again.
+#: If a candidate gets no response to its keep-alive within this time, its endpoint is dialled
+#: again.
 MAX_SILENCE_MS = 4000
 FIRST_PAUSE_MS = 100
 MAX_PAUSE_MS = 2000
 
 
 class Probe(NamedTuple):
-    """A keep-alive for a candidate connection."""
+    """A keep-alive request that tests a candidate connection."""
 
     params: Fields
-    #: Renews the leases from the response.
+    #: Handles the response to the keep-alive, which extends the leases.
     on_answer: Callable[[Fields], None]
 
 
@@ -34,16 +37,22 @@ class ReplacementOwner(Protocol):
         """Starts an attempt for the endpoint with this index."""
 
     def probe(self) -> Probe | None:
-        """Returns None if no lease is valid any more."""
+        """Returns a keep-alive for testing a candidate, or None if no lease is valid any more."""
 
     def note_failure(self, attempt: Attempt, reason: str) -> None: ...
 
     def replace(self, attempt: Attempt, welcome: Fields) -> None:
-        """The search is over, and the owner takes over `attempt`. No request is in flight on it."""
+        """Called when the search succeeds.
+
+        The owner takes over the connection of `attempt`, which has no request in flight.
+        """
 
 
 class Replacement:
-    """Dials `endpoints` in order, `next_after_ms` apart or as soon as a candidate fails."""
+    """Dials `endpoints` in order.
+
+    The next endpoint is dialled after `next_after_ms`, or as soon as a candidate fails.
+    """
 
     def __init__(
         self,
@@ -55,7 +64,7 @@ class Replacement:
     ) -> None:
         self.platform = platform
         self.owner = owner
-        #: The client uses this id for nothing else.
+        #: A request id that is reserved for the candidates' keep-alives.
         self.request_id = request_id
         self.is_stopped = False
         self._endpoints = endpoints
@@ -73,7 +82,7 @@ class Replacement:
         candidate.dial()
 
     def stop(self) -> None:
-        """Closes all candidates. No event follows."""
+        """Closes all candidate connections. No further events are delivered."""
         self.is_stopped = True
         self._cancel()
         for candidate in self._candidates:
@@ -81,7 +90,7 @@ class Replacement:
 
 
 class _Candidate:
-    """Tries one endpoint until it answers a keep-alive or is stopped."""
+    """Keeps trying one endpoint until the node answers a keep-alive or the search is stopped."""
 
     def __init__(self, search: Replacement, at: int) -> None:
         self._search = search
@@ -122,7 +131,10 @@ class _Candidate:
             self._attempt.wire.send(frame_of([{**request, "params": self._probe.params}]))
 
     def on_frame(self, frame: bytes) -> None:
-        """Events are ignored: after every change of connection the client checks its grants."""
+        """Handles a frame on the candidate connection.
+
+        Events are ignored, because the client rechecks its grants after every reconnect.
+        """
         try:
             messages = messages_of(frame)
         except ValueError as error:
@@ -142,12 +154,14 @@ class _Candidate:
         self._found()
 
     def _found(self) -> None:
-        # A callback of a lease that the response ended may have stopped the search.
+        # If the response reported that a lease has ended, a callback of that lease may have stopped
+        # the search.
         if self._search.is_stopped or self._attempt is None:
             return
         self._cancel()
         if not self._attempt.covers_all_leases:
-            # A lease was granted on the old connection meanwhile. Its losses would go unreported.
+            # A lease was granted on the old connection in the meantime. The candidate's hello did
+            # not list that lease, so the node would not report its lost locks on this connection.
             self._attempt.drop()
             self.dial()
             return

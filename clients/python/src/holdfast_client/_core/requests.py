@@ -1,4 +1,4 @@
-"""Manages all requests of a client. It knows nothing about locks.
+"""Manages all requests of a client. This module knows nothing about locks.
 
 It assigns ids, retries after a lost connection or a temporary failure, and enforces timeouts.
 """
@@ -17,12 +17,12 @@ from .platform import FOREVER, DeadlineTimer, Fields, Platform
 from .wire import packed
 
 FIRST_RETRY_MS = 20
-#: A leader election takes about this long.
+#: The maximum delay between retries, which is about as long as a leader election.
 LONGEST_RETRY_MS = 200
-#: The polling interval while a late response may be arriving.
+#: The interval between checks while an overdue response may still be in transit.
 LOOK_AGAIN_MS = 250
-#: During token rotation, the old token may be rejected for this long before the new one is
-#: available.
+#: How long the client waits for a new token. During token rotation, the old token may be rejected
+#: before the new token is available.
 EXCHANGE_MS = 30_000
 DENIED_RETRY_MS = 500
 #: These codes mean that no node can currently serve any write.
@@ -34,7 +34,7 @@ class Requests:
     def __init__(self, platform: Platform, link: Link, on_service: Callable[[bool], None]) -> None:
         self._platform = platform
         self._link = link
-        #: Called with whether the node can serve requests.
+        #: Called with True when the node can serve requests, and with False when it cannot.
         self._on_service = on_service
         self._calls = OpenCalls()
         self._outbox = Outbox(platform, link, lambda: self._calls.lowest, self.fail)
@@ -121,7 +121,7 @@ class Requests:
         self._remove(call)
 
     def forget_lease(self, lease: str) -> None:
-        """Drops background releases on a lease that has ended, because they are now pointless."""
+        """Drops the background releases on a lease that has ended, which are no longer needed."""
         for call in self._calls.all():
             if call.settled and call.lease == lease and call.undo is None:
                 self._remove(call)
@@ -132,7 +132,7 @@ class Requests:
                 self.give_up(call, error)
 
     def unreachable(self, error: HoldfastError, limit_ms: float) -> None:
-        """Fails the calls with a timeout of up to `limit_ms`, since no endpoint is usable."""
+        """Fails the calls whose timeout is at most `limit_ms`, because no endpoint is usable."""
         for call in self._calls.all():
             if call.limit <= limit_ms and not call.may_have_effect:
                 self.give_up(call, error)
@@ -239,9 +239,10 @@ class Requests:
             self._on_service(True)
 
     def _end_doubt(self, call: Call) -> None:
-        """Keeps the connection if this response shows that no candidate is better.
+        """Stops the search for a better connection if this response shows that none is needed.
 
-        Responses that need no quorum do not show that: a node that is cut off sends them, too.
+        A response that needs no quorum proves nothing, because a node that is cut off from the
+        cluster can still send such a response.
         """
         if not self._link.is_in_doubt:
             return
@@ -267,7 +268,7 @@ class Requests:
             self._park(call, error, DENIED_RETRY_MS if call.attempts else 0)
             self._link.renew_token(error.message)
         elif code == "NOT_CLAIMED" and call.was_renumbered and call.doubt:
-            # The first copy of this request may have settled the item.
+            # An earlier attempt of this `ack` or `nack` may have taken effect.
             self.fail(call, outcome_unknown(call, error.message))
         else:
             self._remove(call)
@@ -278,8 +279,8 @@ class Requests:
     def _waits_for_token(self, call: Call) -> bool:
         """Decides whether to retry with a new token.
 
-        The node stores the rejection under the old id, so the call needs a new id, unless its first
-        copy may have taken effect.
+        The node stores the rejection under the old request id, so the retry needs a new id. If an
+        earlier attempt may have taken effect, the call keeps its id, unless the call is a release.
         """
         now = self._platform.now()
         call.denied_at = min(call.denied_at, now)
@@ -333,7 +334,7 @@ class Requests:
     # Timers.
 
     def _look(self, now: float) -> float:
-        """Checks all calls; returns when to check again."""
+        """Checks the timeouts of all calls, and returns when to check again."""
         following = FOREVER
         is_silent = is_due = False
         for call in self._calls.all():
@@ -350,8 +351,8 @@ class Requests:
                 if call.retry_at > now:
                     following = min(following, call.retry_at)
             elif call.state is State.IN_FLIGHT and not call.policy.is_queued:
-                # The response is not overdue while a frame is arriving that may contain or delay
-                # it.
+                # The response does not count as overdue while a frame is arriving. That frame may
+                # contain the response or may be delaying it.
                 if call.answer_by <= now and not self._link.is_receiving(now):
                     is_silent = True
                 following = min(following, max(call.answer_by, now + LOOK_AGAIN_MS))
@@ -369,9 +370,10 @@ class Requests:
         return out_of_time(call, self._link.last_failure)
 
     def _retry(self) -> None:
-        """Resends the parked calls in id order.
+        """Resends the calls that are waiting for a retry, in id order.
 
-        While the cluster accepts no writes, only the first write is sent, to preserve their order.
+        While the cluster accepts no writes, only the first write is sent, so that the writes stay
+        in order.
         """
         now = self._platform.now()
         for call in self._calls.numbered():
@@ -381,8 +383,8 @@ class Requests:
             if self._stalled and call.is_write and not call.policy.overtakes:
                 if self._probe is not None:
                     continue
-                # A lock request may wait for a day, so it cannot act as the probe and the next
-                # write is sent too.
+                # A lock request may wait for a day, so it cannot show whether the cluster has
+                # recovered. The next write is therefore sent too.
                 if not call.policy.is_queued:
                     self._probe = call
             if call.policy.is_queued:
@@ -390,7 +392,10 @@ class Requests:
             self._dispatch(call)
 
     def _served(self) -> None:
-        """Resends the parked writes after the cluster has accepted a write."""
+        """Resends the writes that are waiting for a retry.
+
+        Called after the cluster has accepted a write.
+        """
         if self._stalled:
             self._stalled = False
             self._probe = None

@@ -1,7 +1,8 @@
 """Tracks whether the cluster can serve this client and whether the connection is alive.
 
-While the node has no quorum, the client polls its status, and switches nodes if that lasts too
-long. On an idle connection, a small request detects whether the connection is dead.
+While the node has no quorum, the client polls the node's status. If the quorum does not return in
+time, the client switches to another node. On an idle connection, a small request detects whether
+the connection is dead.
 """
 
 from __future__ import annotations
@@ -15,14 +16,15 @@ from .platform import FOREVER, Cancel, Fields, Platform
 from .requests import Requests
 
 ASK_EVERY_MS = 250
-#: An election takes less time than this. The client switches sooner if a lease would expire.
+#: How long the client stays connected to a node that has no quorum. This time is longer than an
+#: election takes. The client switches sooner if a lease would otherwise expire.
 LEAVE_AFTER_MS = 1500
 STAY_MS = 400
 QUIET_MS = 10_000
 
 
 class Service:
-    """`state` is connecting, ready, no-quorum or closed."""
+    """Tracks the client's `state`: connecting, ready, no-quorum or closed."""
 
     def __init__(self, platform: Platform, link: Link) -> None:
         self._platform = platform

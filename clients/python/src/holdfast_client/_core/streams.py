@@ -1,4 +1,4 @@
-"""Event streams for watches and observers, which survive reconnects.
+"""Event streams for watches and election observers. The streams survive reconnects.
 
 Each new connection resumes a stream after its last event, so no event is lost or delivered twice.
 If the reader is slow, the stream is paused at the node.
@@ -82,7 +82,10 @@ class Streams:
 
 
 class Stream:
-    """With `begins_anew`, only the newest event matters, so a gap in the history is harmless."""
+    """One event stream.
+
+    If `begins_anew` is true, only the newest event matters, so a gap in the history is harmless.
+    """
 
     def __init__(
         self,
@@ -162,7 +165,10 @@ class Stream:
             self._pause()
 
     def on_other_cluster(self) -> None:
-        """Fails the stream, which would miss events until the new cluster reached its revision."""
+        """Fails the stream, because the client is now connected to a different cluster.
+
+        A resumed stream would miss all events until that cluster reached the stream's revision.
+        """
         if self.next > 0:
             self._broken(history_gone("the endpoints now belong to a different cluster"))
 
@@ -176,7 +182,8 @@ class Stream:
         self._streams.started(call.id, self)
         self._denied_at = FOREVER
         revision = int((ok or {}).get("revision") or 0)
-        # Fix the starting revision now, in case the first event is lost.
+        # Record the starting revision now, so that a reconnect before the first event misses
+        # nothing.
         if self.next == 0 and not self._begins_anew:
             self.next = revision + 1
         self.on_start(revision)

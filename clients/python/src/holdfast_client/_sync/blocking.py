@@ -1,4 +1,4 @@
-"""Rejects functions that would return without running their body."""
+"""Rejects async and generator functions, which return without running their body."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def require_blocking(parameter: str, function: object) -> None:
 
 
 def call_blocking(parameter: str, function: Callable[[Any], T], argument: Any) -> T:
-    """Also catches an async function that is hidden behind a lambda or a decorator."""
+    """Calls `function`, and rejects an async function hidden behind a lambda or a decorator."""
     result = function(argument)
     if inspect.iscoroutine(result):
         result.close()

@@ -1,7 +1,7 @@
 """Connects the objects of the threaded client to their asyncio counterparts.
 
-Each object keeps a factory for its counterpart instead of the counterpart itself, so it still works
-in a forked process, which has a different asyncio client.
+Each object stores a factory for its counterpart instead of the counterpart itself. The object
+therefore still works in a forked process, which has a different asyncio client.
 """
 
 from __future__ import annotations

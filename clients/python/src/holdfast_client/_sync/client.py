@@ -44,14 +44,15 @@ def connect(
 ) -> Client:
     """Creates a client for the cluster at `endpoints`, such as ``http://10.0.0.1:2379``.
 
-    The client connects on the first call. Threads can share it, and a forked process gets its own
-    connection and locks. `endpoints` defaults to ``HOLDFAST_ENDPOINTS``, or else to a node on this
-    machine. If neither `token` nor `user` is given, credentials are read from
+    The client connects on the first call. Threads can share the client, and a forked process gets
+    its own connection and locks. `endpoints` defaults to ``HOLDFAST_ENDPOINTS``, or else to a node
+    on this machine. If neither `token` nor `user` is given, credentials are read from
     ``HOLDFAST_AUTH_TOKEN``, ``HOLDFAST_AUTH_TOKEN_FILE``, or ``HOLDFAST_USER`` and
     ``HOLDFAST_PASSWORD``.
 
-    If this process crashes, its locks expire after `ttl`. `margin` is the time that work gets to
-    stop between the report of a lost lock and its expiry. It defaults to a fifth of `ttl`.
+    If this process crashes, its locks expire after `ttl`. If keep-alives fail, the client reports a
+    lock as lost `margin` before the lock can expire, which gives the work time to stop. `margin`
+    defaults to a fifth of `ttl`.
 
     With `close_on_signal`, SIGTERM and SIGHUP close the client before they terminate the process,
     unless the program handles these signals itself.
@@ -79,7 +80,7 @@ class Client(Connection):
     """Created by :func:`connect`."""
 
     def on_lost(self, callback: Callable[[LockLost], None]) -> None:
-        """Calls `callback` in another thread when the lease is lost, and all locks with it."""
+        """Calls `callback` in another thread when the client loses its lease and all its locks."""
         require_blocking("callback", callback)
         self._on_lost.append(callback)
 
@@ -119,12 +120,12 @@ class Client(Connection):
     def semaphore(self, name: str, permits: int, *, wait: Duration | None = None) -> Lock:
         """Returns a semaphore that allows up to `permits` holders at a time.
 
-        Its tokens cannot be used for fencing. Guard writes with `held_by` instead.
+        A semaphore's tokens cannot be used for fencing. Guard writes with `held_by` instead.
         """
         return Lock(self, lambda hf: hf.semaphore(name, permits, wait=wait), name)
 
     def election(self, name: str) -> Election:
-        """A leader election. In the cluster, it is the same object as the lock of that name."""
+        """Returns the named election, which is the same resource as the lock of that name."""
         return Election(self, lambda hf: hf.election(name))
 
     def schedule(
@@ -139,11 +140,12 @@ class Client(Connection):
     ) -> Schedule:
         """Returns the schedule of a job.
 
-        Used as a decorator, it runs the function once per `every`.
+        When the schedule is used as a decorator, it runs the function once in each interval of
+        length `every`, which is called a tick.
 
         Only one process performs each run, in a separate thread. Ticks are counted in UTC or in the
-        time zone `tz`, so a daily tick begins at midnight in that zone. A run that is more than
-        `late` overdue is skipped. With `retry`, failed runs are retried. With
+        time zone `tz`, so a daily tick begins at midnight in that zone. A run that is overdue by
+        more than `late` is skipped. With `retry`, failed runs are retried. With
         ``on_abandon="close"``, a run whose process crashed is not retried.
         """
         how: dict[str, Any] = {"on_abandon": on_abandon, "late": late, "retry": retry}
@@ -157,19 +159,19 @@ class Client(Connection):
         return NumberSequence(self, lambda hf: hf.sequence(name))
 
     def barrier(self, name: str) -> Barrier:
-        """A barrier at which clients wait while it is closed."""
+        """Returns a barrier, which blocks clients while it is closed."""
         return Barrier(self, lambda hf: hf.barrier(name))
 
     def double_barrier(self, name: str, count: int) -> DoubleBarrier:
-        """A barrier with which `count` clients start and finish each round together."""
+        """Returns a barrier that lets `count` clients start and finish each round together."""
         return DoubleBarrier(self, lambda hf: hf.double_barrier(name, count))
 
     def latch(self, name: str, count: int) -> Latch:
-        """A latch that opens when `count` clients have counted down."""
+        """Returns a latch that opens when `count` clients have counted down."""
         return Latch(self, lambda hf: hf.latch(name, count))
 
     def counter(self, name: str) -> Counter:
-        """A shared number that clients add to atomically."""
+        """Returns a shared counter that clients update atomically."""
         return Counter(self, lambda hf: hf.counter(name))
 
     def registry(self, name: str) -> Registry:
@@ -194,10 +196,10 @@ class Client(Connection):
         params: Mapping[str, Any] | None = None,
         timeout: Duration | None = None,
     ) -> dict[str, Any]:
-        """Calls any operation in docs/reference/protocol.md. It is applied at most once.
+        """Calls any operation in docs/reference/protocol.md.
 
-        Text parameters also accept bytes. In the response, a field that is not valid UTF-8 is
-        base64-encoded and its name has the suffix ``Base64``.
+        The operation is applied at most once. Text parameters also accept bytes. In the response, a
+        field that is not valid UTF-8 is base64-encoded and its name has the suffix ``Base64``.
         """
         return self.run(lambda hf: hf.call(op, params, timeout))
 

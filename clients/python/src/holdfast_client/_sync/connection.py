@@ -1,4 +1,4 @@
-"""The life cycle of a threaded client: its loop, and what happens at a fork and at exit."""
+"""The life cycle of a threaded client: its event loop, and its behaviour at a fork and at exit."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _connections: weakref.WeakSet[Connection] = weakref.WeakSet()
 
 
 class Connection:
-    """The base of `Client`, and all that the objects it creates need to know about it."""
+    """The base class of `Client`. Locks, queues and other handles depend only on this class."""
 
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
@@ -33,11 +33,14 @@ class Connection:
         self._is_closed = False
         self._on_lost: list[Callable[[LockLost], None]] = []
         self._on_state: list[Callable[[str], None]] = []
-        #: Background work. A forked process restarts it when it first uses this client.
+        #: The client's background tasks. A forked process restarts these tasks when it first uses
+        #: this client.
         self._kept: list[Callable[[AioClient], Coroutine[Any, Any, None]]] = []
-        #: Listeners on the cluster, which a forked process also restarts at its first use.
+        #: The tasks that watch the cluster for listeners. A forked process also restarts these
+        #: tasks when it first uses this client.
         self.followers: set[Callable[[AioClient], Coroutine[Any, Any, None]]] = set()
-        #: Jobs of the main script that nothing waits for and that have never run.
+        #: The scheduled jobs that the main script defined and that have never run. The client warns
+        #: about these jobs at exit. `run_forever` clears the set.
         self.unattended: set[str] = set()
         _connections.add(self)
 
@@ -97,7 +100,7 @@ class Connection:
             runner.forget()
 
     def close(self) -> None:
-        """Releases everything that is held, within a few seconds. A normal exit does this too."""
+        """Releases all locks and leases within a few seconds. Also runs at normal process exit."""
         with self._mutex:
             made, self._made = self._made, None
             self._is_closed = True
@@ -158,7 +161,7 @@ def _dropped(runner: Runner, client: AioClient, pid: int) -> None:
 
 @atexit.register
 def _close_all() -> None:
-    """Closes all clients, so that other programs need not wait for their leases to expire."""
+    """Closes all clients, so that other programs need not wait for the leases to expire."""
     for connection in list(_connections):
         if connection._made is None:
             continue
@@ -172,7 +175,10 @@ def _close_all() -> None:
 
 
 def _close_with_child_process() -> None:
-    """Children of `multiprocessing` exit without running `atexit` functions."""
+    """Closes the clients when a `multiprocessing` child exits.
+
+    Such a child process exits without running `atexit` functions.
+    """
     multiprocessing = sys.modules.get("multiprocessing")
     if multiprocessing is None or multiprocessing.parent_process() is None:
         return

@@ -25,7 +25,10 @@ A = TypeVar("A", bound=Tenancy)
 
 
 class Holding(Generic[A]):
-    """A lock or item belongs to the process that acquired it. In a forked child it is lost."""
+    """A held lock or claimed item.
+
+    The lock or item belongs to the process that acquired it, and counts as lost in a forked child.
+    """
 
     def __init__(self, client: Connection, inner: A) -> None:
         # Keeps the client alive, because the client renews the lease.
@@ -47,7 +50,7 @@ class Holding(Generic[A]):
 
     @property
     def token(self) -> int:
-        """The fencing token, which is higher than that of every earlier holder.
+        """The fencing token, which is higher than the token of every earlier holder.
 
         The protected resource should reject lower tokens.
         """
@@ -55,9 +58,10 @@ class Holding(Generic[A]):
 
     @property
     def lost(self) -> bool:
-        """Becomes true before another client can take over.
+        """True if the lock or item is lost.
 
-        It only reads the clock, so it is cheap.
+        The value becomes true before another client can take over. Reading it only checks the
+        clock, so it is cheap.
         """
         return not self.is_own or self._inner.lost
 
@@ -112,7 +116,7 @@ class Held(Holding[AioHeld]):
 
     @property
     def asked(self) -> YieldAsked | None:
-        """The newest request to release the lock, if there was one."""
+        """The most recent request to release the lock, or None if no client has asked."""
         return self._inner.asked
 
     @property
@@ -148,14 +152,14 @@ class Held(Holding[AioHeld]):
         self._runner.soon(self._inner.annotate, progress)
 
     def confirm(self, timeout: Duration | None = None) -> None:
-        """Asks the cluster whether the lock is still held, and raises :class:`LockLost` if not.
+        """Checks with the cluster that the lock is still held.
 
-        This check does not replace a fencing token.
+        Raises :class:`LockLost` if the lock was lost. This check does not replace a fencing token.
         """
         self._run(self._inner.confirm(timeout))
 
     def release(self, timeout: Duration | None = None) -> bool:
-        """Releases the lock. Returns True if it was held until now.
+        """Releases the lock. Returns True if the lock was still held.
 
         If no response arrives in time, the release continues in the background.
         """
@@ -171,7 +175,7 @@ class Held(Holding[AioHeld]):
             self._inner.release_soon()
 
     def finish(self, error: BaseException | None = None) -> None:
-        """Releases the lock after a block. Raises :class:`LockLost` if it was lost meanwhile."""
+        """Releases the lock after a `with` block. Raises :class:`LockLost` if the lock was lost."""
         if not self.is_own:
             return  # The parent process is still using the lock.
         try:
@@ -220,7 +224,7 @@ class Run(Held):
         self._run(self._inner.done(note, timeout))
 
     def fail(self, note: str | None = None, timeout: Duration | None = None) -> None:
-        """Marks the run as failed. It runs again only if a later claim sets `retry`."""
+        """Marks the run as failed. The run is repeated only if a later claim sets `retry`."""
         self._run(self._inner.fail(note, timeout))
 
 
@@ -235,7 +239,7 @@ class Item(Holding[AioItem[V]]):
         self.attempt = inner.attempt
         self.value: V = inner.value
         self.group = inner.group
-        #: Seconds since the push.
+        #: The number of seconds between the push and the claim.
         self.age = inner.age
         #: The error that the previous attempt reported.
         self.last_error = inner.last_error
@@ -264,8 +268,8 @@ class Item(Holding[AioItem[V]]):
     ) -> None:
         """Reports that the attempt failed. By default the item is retried after a delay.
 
-        With ``outcome="dead"``, it is not retried. With ``outcome="return"``, the attempt is not
-        counted and other workers can claim the item immediately.
+        With ``outcome="dead"``, the item is not retried. With ``outcome="return"``, the attempt is
+        not counted and other workers can claim the item immediately.
         """
         self._run(self._inner.nack(error, outcome=outcome, delay=delay, timeout=timeout))
 

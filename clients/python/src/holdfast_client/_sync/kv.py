@@ -1,4 +1,4 @@
-"""The keyspace, for threads."""
+"""The key-value API of the threaded client."""
 
 from __future__ import annotations
 
@@ -19,7 +19,8 @@ class Listing(Iterator[Entry]):
     """The entries of :meth:`Kv.list`. Pages are fetched as the iteration needs them."""
 
     def __init__(self, start: Callable[[], Iterator[tuple[Sequence[Entry], int]]]) -> None:
-        #: The revision of the list, once iteration has begun. Watch from ``revision + 1``.
+        #: The revision at which the keys are listed, set once iteration has begun. To follow later
+        #: changes, watch from ``revision + 1``.
         self.revision = 0
         self._start = start
         self._pages: Iterator[tuple[Sequence[Entry], int]] | None = None
@@ -60,8 +61,8 @@ class Kv(Bridge[AioKv]):
     ) -> Written:
         """Writes a key if all conditions hold when the cluster applies the write.
 
-        With `ttl`, the key expires after that time. With `session`, it is deleted when the session
-        closes or expires.
+        With `ttl`, the key expires after that time. With `session`, the key is deleted when the
+        session closes or expires.
         """
         return self._run(
             lambda kv: kv.put(
@@ -124,7 +125,10 @@ class Kv(Bridge[AioKv]):
         return self.each(lambda kv: kv.watch(key, prefix=prefix, start=start))
 
     def live(self, prefix: str, timeout: Duration | None = None) -> LiveMap:
-        """Returns a map of all keys with a prefix that stays up to date, such as configuration."""
+        """Returns an automatically updated map of all keys with a prefix.
+
+        Use the map for configuration, for example.
+        """
         return LiveMap(self._client, prefix, timeout)
 
     def txn(

@@ -51,7 +51,7 @@ class Following(Generic[A]):
         return self._inner
 
     async def _reopen(self, hf: AioClient) -> None:
-        """A forked process follows the cluster over its own connection."""
+        """Reopens the view in a forked process, which must use its own connection."""
         pid = os.getpid()
         if self._reopening is None or self._reopening[0] != pid:
             self._reopening = pid, asyncio.ensure_future(self._begin(hf, None))
@@ -78,11 +78,11 @@ class Following(Generic[A]):
                 await asyncio.sleep(1)
 
     def _catch_up(self, before: A, after: A) -> None:
-        """Reports what changed between the fork and the reopening."""
+        """Reports the changes that happened between the fork and the reopening of the view."""
         raise NotImplementedError
 
     def _tell(self, *what: Any) -> None:
-        """Notifies listeners and waiters. Must be called in the loop."""
+        """Notifies listeners and waiters. Must be called in the event loop."""
         for listener in list(self._listeners) if self._client.is_open else ():
             self._client.runner.notify(self._call, listener, *what)
         self._wake()
@@ -117,7 +117,7 @@ class Following(Generic[A]):
         end = time.monotonic() + limit
         while True:
             view = live()
-            # Registered before the condition is evaluated, so that no change is missed.
+            # Register for changes before evaluating the condition, so that no change is missed.
             changed = Wakeup()
             self._waiting.add(changed)
             try:
@@ -132,7 +132,7 @@ class Following(Generic[A]):
                 self._waiting.discard(changed)
 
     def close(self) -> None:
-        """Stops following the cluster. The content stays as it is, and no listener is called."""
+        """Stops the updates. The view keeps its contents and calls no more listeners."""
         self._is_closed = True
         self._listeners.clear()
         self._client.followers.discard(self._resume)
@@ -141,7 +141,10 @@ class Following(Generic[A]):
 
 
 class LiveMap(Following[AioLiveMap], Mapping[str, str]):
-    """Maps keys, without the prefix, to values. During an outage it keeps its last contents."""
+    """Maps keys, without the prefix, to values.
+
+    During an outage, the map keeps its last contents.
+    """
 
     def __init__(self, client: Connection, prefix: str, timeout: Duration | None) -> None:
         self.prefix = prefix
@@ -193,7 +196,7 @@ class LiveMap(Following[AioLiveMap], Mapping[str, str]):
         return self._listen(listener)
 
     def until(self, condition: Callable[[LiveMap], T], timeout: Duration | None = None) -> T:
-        """Evaluates `condition` now and after each update, and returns its first true result."""
+        """Evaluates `condition` now and after each update, and returns its first truthy result."""
         return self._until(lambda: condition(self), timeout, lambda: self._view)
 
 
@@ -217,7 +220,7 @@ class Members(Following[AioMembers]):
             self._tell_list(after)
 
     def _tell_list(self, members: AioMembers) -> None:
-        """Sorts the list only if there are listeners."""
+        """Notifies the listeners. The list is sorted only if there are listeners."""
         self._tell(*([members.list] if self._listeners else []))
 
     @property
@@ -235,5 +238,5 @@ class Members(Following[AioMembers]):
     def until(
         self, condition: Callable[[Sequence[Member]], T], timeout: Duration | None = None
     ) -> T:
-        """Evaluates `condition` now and after each change, and returns its first true result."""
+        """Evaluates `condition` now and after each change, and returns its first truthy result."""
         return self._until(lambda: condition(self.list), timeout, lambda: self._view.live)

@@ -1,4 +1,4 @@
-"""Locks and elections by name."""
+"""The handles for named locks and elections."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ class Lock(Bridge[AioLock]):
 
     @property
     def held(self) -> Held | None:
-        """The grant that :meth:`release` would release in this thread. It may already be lost."""
+        """The grant that :meth:`release` would release in this thread. The grant may be lost."""
         hold = self._holds.find(current())
         return None if hold is None else hold.held
 
@@ -58,8 +58,8 @@ class Lock(Bridge[AioLock]):
     def acquire(self, blocking: bool = True, timeout: Duration | None = None) -> Held | None:
         """Acquires the lock and returns the grant, which is renewed until :meth:`release`.
 
-        Raises :class:`WaitTimeout` after `timeout`. With ``blocking=False``, it returns None if the
-        lock is already held.
+        Raises :class:`WaitTimeout` if the lock is not granted within `timeout`. With
+        ``blocking=False``, returns None if the lock is already held.
         """
         try:
             return self._acquire(
@@ -74,7 +74,8 @@ class Lock(Bridge[AioLock]):
     def _acquire(
         self, patience: Callable[[AioLock], float], record: Callable[[Hold[Held]], None]
     ) -> Held:
-        # The loop stores the grant here, so that it is known wherever an interrupt arrives.
+        # The event loop stores the grant in this list, so that the grant can be found no matter
+        # when an interrupt arrives.
         granted: list[AioHeld] = []
 
         async def grant(hf: AioClient) -> AioHeld:
@@ -94,7 +95,7 @@ class Lock(Bridge[AioLock]):
     def release(self, timeout: Duration | None = None) -> bool:
         """Releases this thread's newest grant. Returns False if that grant was already lost.
 
-        A thread without a grant releases the oldest grant of this object.
+        If this thread has no grant, the oldest grant acquired through this object is released.
         """
         me = current()
         held = self._holds.take(me)
@@ -149,7 +150,7 @@ class Lock(Bridge[AioLock]):
     ) -> bool:
         """Takes the lock from a holder.
 
-        Without `force`, the holder has the rest of its TTL to stop.
+        Without `force`, the holder gets the remaining TTL of its lease to stop working.
 
         Identify the grant by `token` or by `key`. Readers share a token, so use `key` for a reader.
         """
@@ -159,7 +160,7 @@ class Lock(Bridge[AioLock]):
 
 
 class Election(Bridge[AioElection]):
-    """A leader election. In the cluster, it is the same object as the lock of that name."""
+    """A leader election, which is the same resource as the lock of the same name."""
 
     def campaign(
         self,
@@ -167,7 +168,7 @@ class Election(Bridge[AioElection]):
         wait: Duration | None = None,
         timeout: Duration | None = None,
     ) -> Leadership:
-        """Waits up to `wait` to become the leader. Release the result to resign."""
+        """Waits up to `wait` to become the leader. To resign, release the returned leadership."""
         won = self._run(lambda election: election.campaign(value, wait, timeout))
         return Leadership(self._client, won)
 
@@ -194,7 +195,8 @@ class Election(Bridge[AioElection]):
                 return result
             except HoldfastError as error:
                 leadership.finish(error)
-                # This includes a write that was rejected because leadership was lost.
+                # The error may also come from a write that was rejected because leadership was
+                # lost.
                 if leadership.loss is None:
                     raise
             except BaseException as error:
@@ -207,7 +209,8 @@ class Election(Bridge[AioElection]):
     def observe(self, *, start: int = 0) -> Iterator[Leader | None]:
         """Yields each new leader or value, and None when there is no leader.
 
-        By default it begins with the current leader. With `start`, it yields every change from that
-        revision on, and raises ``HISTORY_GONE`` if the cluster no longer has those changes.
+        By default, the stream begins with the current leader. With `start`, the stream yields every
+        change from that revision on. It raises ``HISTORY_GONE`` if the cluster no longer has those
+        changes.
         """
         return self.each(lambda election: election.observe(start=start))

@@ -13,7 +13,7 @@ T = TypeVar("T")
 
 
 class Exited(Exception):
-    """Carries `SystemExit` and similar exceptions through the event loop without stopping it."""
+    """Wraps `SystemExit` and similar exceptions, so that they do not stop the event loop."""
 
     def __init__(self, error: BaseException) -> None:
         super().__init__(repr(error))
@@ -21,7 +21,10 @@ class Exited(Exception):
 
 
 class Pool:
-    """Starts up to `size` threads on demand. With `keeps_threads`, idle ones stay until `close`."""
+    """A pool that starts up to `size` threads on demand.
+
+    With `keeps_threads`, idle threads stay alive until `close` is called.
+    """
 
     def __init__(
         self,
@@ -58,8 +61,8 @@ class Pool:
         try:
             self._start(self._serve, self._name)
         except RuntimeError:
-            # The system is out of threads, or this is Python 3.12.0 to 3.12.2 and the main thread
-            # has returned. The threads that already exist will take the job.
+            # No thread can be started. Either the system is out of threads, or the main thread has
+            # returned under Python 3.12.0 to 3.12.2. An existing thread will run the job instead.
             with self._mutex:
                 self._threads -= 1
                 if self._threads == 0:
@@ -94,7 +97,7 @@ class Pool:
         return done
 
     def close(self) -> None:
-        """Threads exit as soon as no jobs are left."""
+        """Lets the threads exit as soon as no jobs are left."""
         with self._mutex:
             self._keeps_threads = False
             while self._waiting:

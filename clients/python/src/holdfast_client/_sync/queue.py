@@ -28,7 +28,7 @@ class Event(Protocol):
 
 
 class Queue(Bridge[AioQueue[V]]):
-    """A handle for a named work queue. It has no local state."""
+    """A stateless handle for a named work queue."""
 
     def push(
         self,
@@ -42,8 +42,8 @@ class Queue(Bridge[AioQueue[V]]):
     ) -> Pushed:
         """Adds an item. Items in the same `group` are processed one at a time, in push order.
 
-        A push adds nothing while its `dedupe_key` is in use. The key is in use until `dedupe` has
-        passed (10 minutes by default) and the original item has been claimed.
+        A push adds no item while its `dedupe_key` is reserved. The key stays reserved until the
+        time `dedupe` has passed (10 minutes by default) and the original item has been claimed.
         """
         return self._run(
             lambda queue: queue.push(
@@ -82,10 +82,10 @@ class Queue(Bridge[AioQueue[V]]):
     def claim(
         self, limit: int = 1, *, wait: Duration | None = None, timeout: Duration | None = None
     ) -> list[Item[V]]:
-        """Claims up to `limit` items. Call `ack` or `nack` on each of them.
+        """Claims up to `limit` items. Call `ack` or `nack` on each item.
 
         Items stay claimed for as long as this client's lease is valid. By default the call waits
-        indefinitely for an item. With ``wait=0``, it returns immediately.
+        indefinitely for an item. With ``wait=0``, the call returns immediately.
         """
         claimed = self._run(lambda queue: queue.claim(limit, wait=wait, timeout=timeout))
         return [Item(self._client, item) for item in claimed]
@@ -101,16 +101,17 @@ class Queue(Bridge[AioQueue[V]]):
         ttl: Duration = WORKER_TTL,
         on_error: Callable[[Exception, Item[V]], Any] | None = None,
     ) -> None:
-        """Calls `handle` for each item in `concurrency` threads, until `stop` is set or Ctrl-C.
+        """Calls `handle` for each item in `concurrency` threads.
 
-        When `handle` returns, the item is acknowledged, unless `handle` has already settled it. If
-        `handle` raises, the item is retried, possibly by another worker. A thread cannot be
-        cancelled, so long-running handlers should check ``item.lost``. After `stop` is set, running
-        handlers get `drain` to finish.
+        The worker runs until `stop` is set or Ctrl-C is pressed. When `handle` returns, the item is
+        acknowledged, unless `handle` has already called `ack` or `nack`. If `handle` raises, the
+        item is retried, possibly by another worker. A thread cannot be cancelled, so long-running
+        handlers should check ``item.lost``. After `stop` is set, running handlers may continue for
+        up to `drain`.
 
         If `on_error` is given, it receives the failures of handlers and acknowledgements, which are
-        otherwise logged. ``sys.exit()`` in `handle` fails the attempt, stops the worker, and is
-        raised from here.
+        otherwise logged. Calling ``sys.exit()`` in `handle` fails the attempt and stops the worker,
+        and this method then raises the `SystemExit`.
         """
         require_blocking("handle", handle)
         require_blocking("on_error", on_error)
@@ -120,7 +121,7 @@ class Queue(Bridge[AioQueue[V]]):
         fatal: list[BaseException] = []
 
         def tell() -> None:
-            stopping[0].set()  # The loop creates the event before anything can call this.
+            stopping[0].set()  # The loop creates the event before this function can be called.
 
         async def in_thread(item: AioItem[V]) -> None:
             try:
@@ -130,7 +131,7 @@ class Queue(Bridge[AioQueue[V]]):
                 tell()
                 await item.give_back()
             except Exited as exited:
-                # Others, such as gevent.Timeout, are ordinary failures of one attempt.
+                # Other exceptions, such as gevent.Timeout, only fail the current attempt.
                 if isinstance(exited.error, (SystemExit, KeyboardInterrupt)):
                     fatal.append(exited.error)
                     tell()
@@ -149,7 +150,8 @@ class Queue(Bridge[AioQueue[V]]):
             worker.until_empty = until_empty
             worker.cancels = False
             worker.on_error = None if on_error is None else report
-            # If no thread can be started, fail before an item is claimed and loses an attempt.
+            # If no thread can be started, fail now, before a claim uses up one of an item's
+            # attempts.
             pool.grow()
             await worker.run()
 
@@ -173,7 +175,7 @@ class Queue(Bridge[AioQueue[V]]):
         return self._run(lambda queue: queue.configure(timeout, **settings))
 
     def requeue(self, ids: Sequence[int] | None = None, timeout: Duration | None = None) -> int:
-        """Requeues the given dead items, or all of them by default. Returns the count."""
+        """Requeues the given dead items, or by default all dead items. Returns the count."""
         return self._run(lambda queue: queue.requeue(ids, timeout))
 
     def purge(

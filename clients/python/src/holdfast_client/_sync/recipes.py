@@ -10,13 +10,16 @@ from .session import Session
 
 
 class Barrier(Bridge[recipes.Barrier]):
-    """Clients wait while the barrier is closed. It is one key, which exists while it is closed."""
+    """A barrier that blocks clients while it is closed.
+
+    The barrier is stored as one key, which exists only while the barrier is closed.
+    """
 
     def close(self, *, session: Session | None = None, timeout: Duration | None = None) -> None:
         """Closes the barrier.
 
-        With `session`, the barrier reopens when that session closes or expires, unless it was also
-        closed without a session.
+        With `session`, the barrier reopens when that session closes or expires. A barrier that was
+        also closed without a session stays closed.
         """
         inner = None if session is None else session.own()
         self._run(lambda barrier: barrier.close(session=inner, timeout=timeout))
@@ -30,7 +33,7 @@ class Barrier(Bridge[recipes.Barrier]):
 
 
 class Latch(Bridge[recipes.Latch]):
-    """Opens when `count` clients have counted down."""
+    """A latch that opens when `count` clients have counted down."""
 
     def count_down(self, by: str | None = None, timeout: Duration | None = None) -> None:
         """Calls with the same `by` count once, so a caller can safely retry after a crash."""
@@ -46,10 +49,10 @@ class Latch(Bridge[recipes.Latch]):
 
 
 class Counter(Bridge[recipes.Counter]):
-    """A shared number in one key. For numbers that must never repeat, use a sequence."""
+    """A shared counter in one key. For numbers that must never repeat, use a sequence."""
 
     def get(self, timeout: Duration | None = None) -> Number:
-        """Returns 0 if the counter does not exist."""
+        """Returns the current value, or 0 if the counter does not exist."""
         return self._run(lambda counter: counter.get(timeout))
 
     def add(self, delta: Number = 1, timeout: Duration | None = None) -> Number:
@@ -67,7 +70,7 @@ class DoubleBarrier(Bridge[recipes.DoubleBarrier]):
 
 
 class Round(Bridge[recipes.Round]):
-    """One member's part in a round of a :class:`DoubleBarrier`."""
+    """One member's participation in a round of a :class:`DoubleBarrier`."""
 
     def leave(self, timeout: Duration | None = None) -> None:
         """Returns when all members of the round have left or crashed."""

@@ -1,4 +1,4 @@
-"""Services and their instances, for threads."""
+"""The service registry of the threaded client."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ class Registry(Bridge[AioRegistry]):
         """Registers an instance for as long as this process runs.
 
         `value`, such as the instance's address, is stored as JSON. If another process is registered
-        under the same `id`, it is replaced.
+        under the same `id`, its registration is replaced.
         """
         inner = self._run(lambda one: one.register(value, id=id, ttl=ttl, timeout=timeout))
         return Registration(self._client, inner)
 
     def members(self, timeout: Duration | None = None) -> Members:
-        """Returns a view of the live instances that is kept up to date."""
+        """Returns an automatically updated view of the live instances."""
         return Members(self._client, self._make, timeout)
 
 

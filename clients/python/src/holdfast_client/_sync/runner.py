@@ -17,12 +17,13 @@ T = TypeVar("T")
 #: How often a waiting thread checks whether it should stop.
 LOOK_EVERY = 0.1
 STOP_WITHIN = 2.0
-#: Loops inherited from a parent process. Collecting them would close shared descriptors.
+#: The event loops inherited from a parent process. They are kept alive because garbage collection
+#: would close descriptors that are shared with the parent.
 _abandoned: list[object] = []
 
 
 class LoopTask(Generic[T]):
-    """A task of the loop whose result another thread waits for."""
+    """A task in the event loop, with another thread waiting for its result."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, T]) -> None:
         self._loop = loop
@@ -33,10 +34,14 @@ class LoopTask(Generic[T]):
         self.is_done = False
         self.on_done: Callable[[LoopTask[T]], None] = lambda _task: None
 
-    # These run in the loop.
+    # The following methods run in the event loop.
 
     def begin(self) -> None:
-        """Safe to call twice, since an interrupted thread cannot know whether it already did."""
+        """Starts the task.
+
+        Calling this method twice is safe, because an interrupted thread cannot know whether it has
+        already made the call.
+        """
         if self._task is None and not self.is_done:
             self._task = self._loop.create_task(self._work)
             self._task.add_done_callback(self._done)
@@ -62,7 +67,7 @@ class LoopTask(Generic[T]):
             if give_back is not None:
                 give_back()
 
-    # These run in any thread.
+    # The following methods can run in any thread.
 
     def end(self) -> None:
         """Wakes the caller, because the work has finished or will never run."""
@@ -79,7 +84,10 @@ class LoopTask(Generic[T]):
 
 
 class _Loop(asyncio.SelectorEventLoop):
-    """Avoids `concurrent.futures`, which rejects all work once the main thread has returned."""
+    """An event loop that uses its own thread pools.
+
+    `concurrent.futures` is avoided because it rejects all work once the main thread has returned.
+    """
 
     def __init__(self, selector: selectors.BaseSelector) -> None:
         super().__init__(selector)
@@ -101,7 +109,8 @@ class Runner:
         self._selector = original("selectors", "DefaultSelector")()
         self.loop = _Loop(self._selector)
         self._callbacks = Pool(starter(), "holdfast-callbacks", size=1, keeps_threads=True)
-        #: Tasks without a result. Each change is atomic, so a signal handler may make calls too.
+        #: The tasks that have no result yet. Each change to this set is atomic, so a signal handler
+        #: may also call the client.
         self._tasks: set[LoopTask[Any]] = set()
         self._thread_id: int | None = None
         self._is_stopping = False
@@ -117,7 +126,8 @@ class Runner:
                 try:
                     self.loop.run_forever()
                 except (SystemExit, KeyboardInterrupt):
-                    # Application code such as a codec raised it. Its task passes it to the caller.
+                    # Application code, such as a codec, raised this exception. The task that ran
+                    # the code passes the exception to its caller.
                     continue
             # Another thread may start a task in the meantime.
             while left := asyncio.all_tasks(self.loop):
@@ -141,7 +151,7 @@ class Runner:
             pass
 
     def _submit(self, task: LoopTask[Any]) -> None:
-        """The task always ends, even if another thread closes the loop at this moment."""
+        """Submits a task, which always ends even if another thread closes the loop concurrently."""
         task.on_done = self._tasks.discard
         self._tasks.add(task)
         self.soon(task.begin)
@@ -169,7 +179,7 @@ class Runner:
     def run_until(
         self, work: Coroutine[Any, Any, T], stop: Callable[[], bool], tell: Callable[[], None]
     ) -> T:
-        """Like `run`, but calls `tell` in the loop as soon as `stop` is true, or on Ctrl-C."""
+        """Like `run`, but calls `tell` in the loop when `stop` becomes true or on Ctrl-C."""
         task = LoopTask(self.loop, work)
         has_told = False
         interrupt: KeyboardInterrupt | SystemExit | None = None
@@ -182,7 +192,7 @@ class Runner:
                         has_told = True
                         self.soon(tell)
                 except (KeyboardInterrupt, SystemExit) as error:
-                    # A signal handler that calls sys.exit() asks for the same orderly stop.
+                    # A signal handler that calls sys.exit() gets the same graceful stop as Ctrl-C.
                     if interrupt is not None:
                         raise
                     interrupt = error
@@ -214,7 +224,7 @@ class Runner:
             self.loop.stop()
 
     def stop(self) -> None:
-        """Stops the loop from another thread, and waits for that."""
+        """Stops the event loop from another thread, and waits until the loop has stopped."""
         stopped = self._stopped = Wakeup()
         self.soon(self.halt)
         if not self._is_over:
@@ -223,7 +233,8 @@ class Runner:
     def forget(self) -> None:
         """Abandons the loop in a forked process, where its thread does not exist."""
         _abandoned.append(self)
-        # Closes only this process's copy. Unregistering sockets would affect the parent as well.
-        # The class is matched by name because gevent removes it from the module.
+        # Close only this process's copy of the selector, because unregistering sockets would affect
+        # the parent as well. The class is matched by name because gevent removes it from the
+        # module.
         if type(self._selector).__name__ == "EpollSelector":
             os.close(self._selector.fileno())

@@ -104,7 +104,7 @@ async def _checked(schedule: AioSchedule) -> str:
 
 
 def _as_failure(error: BaseException) -> Exception | None:
-    """Returns what to record for the run. As with a command, exit status 0 is a success."""
+    """Returns the failure to record for the run, or None if the job exited with status 0."""
     if isinstance(error, Exception):
         return error
     is_success = isinstance(error, SystemExit) and error.code in (0, None)
@@ -115,7 +115,8 @@ def _is_interrupt(error: BaseException) -> bool:
     """Whether the job was stopped from outside, so that its run counts as abandoned."""
     if not isinstance(error, SystemExit):
         return not isinstance(error, Exception)
-    # A signal handler that calls sys.exit(0) says nothing about the job it interrupted.
+    # If a signal handler calls sys.exit(0), that status does not mean that the interrupted job
+    # succeeded.
     handlers = [signal.getsignal(number) for number in signal.valid_signals()]
     codes = {getattr(getattr(one, "func", one), "__code__", None) for one in handlers}
     return any(frame.f_code in codes for frame, _ in traceback.walk_tb(error.__traceback__))

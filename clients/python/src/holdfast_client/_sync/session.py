@@ -72,7 +72,7 @@ class Session:
 
     @property
     def lost(self) -> bool:
-        """True if the session is closed or lost, along with its locks and keys."""
+        """True if the session is closed or lost. Its locks and keys are then lost too."""
         return self._pid != os.getpid() or self.inner.lost
 
     def close(self) -> None:
