@@ -139,8 +139,8 @@ export class BackupDecoder {
     const { length } = this.#rest;
     if (this.#header !== null && this.#isComplete) return this.#header;
     const end = this.#offset + length;
-    // The length check is enough, because a longer file with the wrong signature has already been
-    // rejected.
+    // Detects a file that is too short to be a backup. The signature needs no check here, because a
+    // longer file with the wrong signature was rejected while it was being read.
     const isOther = this.#header === null && length < HEAD_BYTES;
     throw new DecodeError("backup", end, isOther ? "is no backup" : "cut short");
   }

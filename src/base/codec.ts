@@ -1,7 +1,8 @@
 /**
  * The codec for commands, the log, the peer protocol and snapshots. Fixed-width numbers are
- * little-endian. It is not a general serializer: the owner of each format writes it field by field.
- * It runs for every command and message, so it allocates no closures or objects per value.
+ * little-endian. The codec is not a general serializer: the owner of each format writes that format
+ * field by field. Because the codec runs for every command and message, it avoids allocating
+ * closures or objects per value.
  */
 import { assert } from "./assert.js";
 import type { Bytes } from "./ports.js";
@@ -26,7 +27,7 @@ const TWO_32 = 0x1_0000_0000;
 const MAX_COUNT_BYTES = 8;
 const SHORT_STRING = 12;
 const BLOCK_BYTES = 32 * 1024;
-/** A new block is started when the current block has less space left than this. */
+/** `takeShared` starts a new block when the current block has fewer free bytes than this. */
 const MIN_LEFT_BYTES = 4 * 1024;
 
 /**
@@ -98,7 +99,7 @@ export class Writer {
     this.u8(value ? 1 : 0);
   }
 
-  /** Writes the length as a varint, then the byte string. Its code units must be 0 to 255. */
+  /** Writes the length as a varint, then the byte string. All code units must be 0 to 255. */
   string(text: string): void {
     const length = text.length;
     this.count(length);
@@ -134,8 +135,8 @@ export class Writer {
 
   /**
    * Returns the written bytes as a view into a shared block of memory, which is cheaper than
-   * allocating a copy. Use this method only for short-lived data, because each view keeps the whole
-   * block alive.
+   * allocating a separate array. Use this method only for short-lived data, because each view keeps
+   * the whole block alive.
    */
   takeShared(): Uint8Array {
     const buffer = this.#buffer;
@@ -281,8 +282,8 @@ export class Reader {
 
   /**
    * Reads the number of items in a list, which may be at most `max`. `itemBytes` (1 or more) is the
-   * minimum size of an item. Throws if the remaining input is too short for that many items, so
-   * that a corrupt number cannot cause a large allocation.
+   * minimum size of an item. Throws if the remaining input is too short for that many items. This
+   * check prevents a corrupt number from making the caller allocate a huge list.
    */
   items(what: string, max: number, itemBytes = 1): number {
     const start = this.#offset;

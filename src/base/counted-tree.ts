@@ -1,7 +1,8 @@
 /**
  * An ordered tree with O(log n) rank and position queries and O(1) clones, used for lock queues. It
  * is weight-balanced (Adams), with the parameters 3 and 2 that Hirai and Yamamoto (2011) proved
- * sound. Its nodes are immutable, so later changes do not affect a clone or a cursor.
+ * sound. The nodes are immutable. A change to the tree creates new nodes, so it does not affect an
+ * existing clone or cursor.
  */
 interface Node<K, V> {
   readonly key: K;
@@ -76,12 +77,12 @@ export class CountedTree<K, V> {
     return before;
   }
 
-  /** Returns the value at the zero-based `position`, or undefined if it is out of range. */
+  /** Returns the value at the zero-based `position`, or undefined if `position` is out of range. */
   at(position: number): V | undefined {
     return nodeAt(this.#root, position)?.value;
   }
 
-  /** Returns the key at the zero-based `position`, or undefined if it is out of range. */
+  /** Returns the key at the zero-based `position`, or undefined if `position` is out of range. */
   keyAt(position: number): K | undefined {
     return nodeAt(this.#root, position)?.key;
   }

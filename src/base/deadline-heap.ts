@@ -3,8 +3,8 @@
  * O(log n). The IDs in one heap must be all strings or all numbers. Equal deadlines are ordered by
  * ID (with `<`), regardless of the order of insertion.
  *
- * The heap is not copy-on-write. If deadlines are part of a snapshot, the heap is rebuilt from that
- * snapshot.
+ * The heap is not copy-on-write, so it is not stored in snapshots. If a snapshot contains
+ * deadlines, the heap is rebuilt from those deadlines when the snapshot is loaded.
  */
 import { assert } from "./assert.js";
 

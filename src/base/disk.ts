@@ -1,11 +1,11 @@
 /**
  * The Disk port, which provides the file system operations that storage needs. It guarantees only
  * what POSIX guarantees. Written bytes are durable after the file is synced. Creating, renaming or
- * removing a file is durable after its directory is synced.
+ * removing a file is durable after the file's directory is synced.
  *
- * Every operation completes asynchronously and exactly once, unless its name ends in "Now". A
- * crashed or closed disk may never complete pending operations. src/server/disk is the real
- * implementation, and src/testing/memory-disk injects faults.
+ * Every operation completes asynchronously and exactly once, except that operations whose names end
+ * in "Now" are synchronous. A crashed or closed disk may never complete pending operations.
+ * src/server/disk is the real implementation, and src/testing/memory-disk injects faults.
  */
 
 export const DISK_ERROR_CODE = {

@@ -1,8 +1,8 @@
 /**
  * Limits that several modules share. Each name includes the unit. A module keeps its private limits
  * in its own table (`STATE_LIMITS`, `REPLICA_LIMITS`, `API_LIMITS`, `PEER_LIMITS`). Limits that
- * affect clients are in `LIMITS` of holdfast-protocol. The error for exceeding a limit is defined
- * by the code that enforces the limit.
+ * affect clients are in `LIMITS` of holdfast-protocol. The code that enforces a limit also defines
+ * the error for exceeding that limit.
  */
 const MIB = 1024 * 1024;
 
@@ -12,8 +12,8 @@ export const SHARED_LIMITS = {
   /** The maximum size of a request from one node to another. */
   maxAskBytes: 8 * MIB,
   /**
-   * The maximum amount of unsent data on a client connection. Above this limit, reads are rejected.
-   * At twice the limit, the connection is closed.
+   * The maximum amount of unsent data on a client connection. Above this limit, the client's read
+   * requests are rejected. At twice the limit, the connection is closed.
    */
   maxConnectionBacklogBytes: 64 * MIB,
 } as const;

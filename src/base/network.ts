@@ -64,7 +64,7 @@ export interface Connection {
    */
   start(events: ConnectionEvents): void;
   /**
-   * Sends the parts in order, in one system call if possible. If it returns false, wait for
+   * Sends the parts in order, in one system call if possible. If `write` returns false, wait for
    * `drained` before writing again or modifying the parts. Does nothing if the connection is
    * closed.
    */
@@ -72,8 +72,8 @@ export interface Connection {
   /** The number of written bytes that are still buffered in this process. */
   readonly bufferedBytes: number;
   /**
-   * Suspends `received` events until `resume` is called. A close by the other side (`ended`) is not
-   * reported during the pause either.
+   * Suspends `received` events until `resume` is called. If the other side closes the connection
+   * during the pause, the `closed` event (`ended`) is delayed too.
    */
   pause(): void;
   resume(): void;

@@ -2,10 +2,10 @@
  * An unordered map from numbers to values, for short-lived entries on the hot path. It does not
  * support iteration, and it releases deleted entries immediately.
  *
- * V8's Map is unsuitable for such entries, because it links each outgrown hash table to its
- * successor. Once one of those tables is in the old generation, every later entry is retained until
- * the next full garbage collection. For a small map with frequent changes, that was measured to
- * cost ten times the CPU.
+ * V8's Map is unsuitable for short-lived entries. When a Map replaces its hash table, the old table
+ * keeps a pointer to the new table. Once a table is in the old generation, this chain of pointers
+ * keeps all later tables and their entries alive until the next full garbage collection. For a
+ * small map with frequent changes, this effect was measured to cost ten times the CPU.
  */
 import { assert } from "./assert.js";
 
@@ -103,7 +103,7 @@ export class NumberMap<T> {
 
 /**
  * Returns the preferred slot for `key`. Consecutive keys get neighbouring slots. The upper bits are
- * mixed in to spread out other keys.
+ * mixed in to spread out keys that differ only in those bits.
  */
 function home(key: number, mask: number): number {
   const upper = key > 0xffff_ffff ? Math.floor(key / 0x1_0000_0000) : 0;

@@ -28,8 +28,8 @@ export interface Clock {
 }
 
 /**
- * A stream of random integers. Each use of randomness gets its own stream, so that one use cannot
- * affect another.
+ * A stream of random integers. Each use of randomness gets its own stream, so that taking a number
+ * for one purpose does not change the numbers that are generated for other purposes.
  */
 export interface Random {
   /** Returns an integer from 0 to `bound` - 1. `bound` must be from 1 to 2^48. */
@@ -38,8 +38,8 @@ export interface Random {
 
 /**
  * Converts between text and bytes. A *byte string* is a JavaScript string with one code unit
- * (0–255) per byte. Keys and values are stored as byte strings, because a million 32-byte values
- * take only a third of the memory that they would take as byte arrays.
+ * (0–255) per byte. Keys and values are stored as byte strings to save memory. A million 32-byte
+ * values take only a third as much memory in byte strings as in byte arrays.
  */
 export interface Bytes {
   /** Allocates a zero-filled array with its own memory. The array is never a view into a pool. */
@@ -75,7 +75,7 @@ export interface Secrets {
 export interface Checksum {
   /**
    * Returns the CRC-32 (IEEE) of `bytes` as an unsigned 32-bit integer. To continue an earlier
-   * checksum, pass it as `seed` (default 0).
+   * checksum, pass that checksum as `seed` (default 0).
    */
   crc32(bytes: Uint8Array, seed?: number): number;
 }

@@ -26,7 +26,7 @@ export class SeededRandom implements Random {
     this.#a = next();
     this.#b = next();
     this.#c = next();
-    // The state must not be all zeros, because the generator would never leave that state.
+    // Set one bit, because a generator whose state is all zeros would produce only zeros.
     this.#d = next() | 1;
   }
 

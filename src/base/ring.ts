@@ -64,7 +64,9 @@ export class Ring<T> {
     return this.#length === 0 ? undefined : this.#slots[this.#head];
   }
 
-  /** Returns the item at `position` (0 is the oldest), or undefined if it is out of range. */
+  /**
+   * Returns the item at `position` (0 is the oldest), or undefined if `position` is out of range.
+   */
   at(position: number): T | undefined {
     if (position < 0 || position >= this.#length) return undefined;
     return this.#slots[(this.#head + position) & (this.#slots.length - 1)];

@@ -20,9 +20,9 @@ export class TurnEnd {
   }
 
   /**
-   * Runs the stages in order. A callback that is added to a later stage during this call also runs
-   * in this call. Any other new callback waits for the next call. If a callback throws, the
-   * remaining callbacks also wait for the next call.
+   * Runs the stages in order. A callback that is added during this call also runs in this call,
+   * provided that it belongs to a stage that has not started yet. Otherwise it waits for the next
+   * call. If a callback throws, the remaining callbacks also wait for the next call.
    */
   run(): void {
     for (let stage = 0; stage < this.#stages.length; stage += 1) {

@@ -1,7 +1,7 @@
 /**
  * The accepting side of the handshake. A new connection must send a hello within the time and size
- * limits. The connection is then either admitted, and becomes part of a link or a bulk stream, or
- * rejected with a reason.
+ * limits. The connection is then either admitted or rejected with a reason. An admitted connection
+ * becomes part of a link or carries a bulk stream.
  */
 import { DecodeError } from "../base/codec.js";
 import type { Connection } from "../base/network.js";
@@ -23,8 +23,8 @@ import { decodeJoin, encodeJoined } from "./join.js";
 
 export interface AcceptorOwner {
   /**
-   * The final check, which runs after the host's check. It rejects nodes that are not among the
-   * current peers.
+   * Rejects nodes that are not among the current peers. This is the final check, and runs after the
+   * host's `admit`.
    */
   checkPeer(identity: PeerIdentity): HandshakeRefusal | null;
   /**

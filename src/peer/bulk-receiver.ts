@@ -1,7 +1,7 @@
 /**
- * Receives one bulk stream. It offers the stream to the host and writes the data into the host's
- * sink, one slice at a time. It reports its progress to the sender, so that at most one window of
- * data is in flight.
+ * Receives one bulk stream. The receiver offers the stream to the host and writes the data into the
+ * host's sink, one slice at a time. It reports its progress to the sender, which uses these reports
+ * to keep at most one window of data in flight.
  */
 import { DecodeError, Reader, Writer } from "../base/codec.js";
 import type { NodeId } from "../base/ids.js";

@@ -44,7 +44,7 @@ export class BulkSender implements BulkStream, OutgoingHandshakeOwner, ChannelOw
     this.#ended = ended;
   }
 
-  /** True if the receiver rejected the stream. A retry would get the same response. */
+  /** True if the receiver rejected the stream. A retry would be rejected too. */
   get isRefused(): boolean {
     return this.#isRefused;
   }
@@ -108,7 +108,9 @@ export class BulkSender implements BulkStream, OutgoingHandshakeOwner, ChannelOw
   }
 
   handshakeRefused(_by: "them" | "us", _refusal: HandshakeRefusal): void {
-    this.#isRefused = true; // The regular link to the same node reports the refusal to the host.
+    // The host is not notified here, because the regular link to this peer is refused too and
+    // reports the refusal.
+    this.#isRefused = true;
     this.#break();
   }
 
@@ -165,7 +167,8 @@ export class BulkSender implements BulkStream, OutgoingHandshakeOwner, ChannelOw
   }
 
   /**
-   * Schedules the waiting callbacks, so that they never run synchronously inside the caller's call.
+   * Schedules the waiting callbacks for the end of the event-loop iteration, so that a callback
+   * never runs inside the call that registered it.
    */
   #later(): void {
     this.#settling = true;

@@ -188,8 +188,8 @@ export class Channel implements ConnectionEvents {
   }
 
   drained(): void {
-    // No backpressure is needed here. Senders limit their backlogs, and receivers pace bulk
-    // streams.
+    // The channel needs no backpressure of its own. Links limit their backlogs, and the receiver of
+    // a bulk stream sets the sender's pace.
   }
 
   closed(reason: CloseReason): void {

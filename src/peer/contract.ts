@@ -45,7 +45,7 @@ export type RefusalReason = (typeof REFUSAL)[keyof typeof REFUSAL];
 
 export interface HandshakeRefusal {
   readonly reason: RefusalReason;
-  /** A message that gives the operator of the refused node the reason and a remedy. */
+  /** A message for the operator of the refused node, which states the reason and a remedy. */
   readonly message: string;
 }
 
@@ -110,8 +110,8 @@ export interface BulkSink {
 export interface BulkStream {
   /**
    * Sends `slice` (1 byte to 4 MiB) and takes ownership of it. Calls `next(true)` when the stream
-   * is ready for another slice. Calls `next(false)` if the stream is broken, and no further
-   * callback follows.
+   * is ready for another slice. Calls `next(false)` if the stream is broken, in which case no
+   * further callback follows.
    */
   write(slice: Uint8Array, next: (standing: boolean) => void): void;
   /** Call this after the last `next`. `done(true)` means that the receiver accepted everything. */
@@ -143,8 +143,8 @@ export interface PeerHost {
   /** Returns this node's identity for the handshake. Called for every hello. */
   identity(): PeerIdentity;
   /**
-   * Returns this node's log position. Every ping carries it, and a ping is the first frame after
-   * the handshake.
+   * Returns this node's log position. Every ping carries the position, and a ping is the first
+   * frame after the handshake.
    */
   logPosition(): LogPosition;
   /**
@@ -161,8 +161,8 @@ export interface PeerHost {
   joins(request: JoinRequest): Joined | HandshakeRefusal;
   /**
    * Receives a message that `from` addressed to this node. While the link is up, appends and commit
-   * indexes arrive in the order sent. Other messages also keep their order among themselves, but
-   * may overtake appends and commit indexes.
+   * indexes arrive in the order sent. Messages of all other types also keep their order among
+   * themselves, but may overtake appends and commit indexes.
    */
   received(from: NodeId, message: Message): void;
   /**
@@ -171,8 +171,9 @@ export interface PeerHost {
    */
   onRequest(from: NodeId, request: Uint8Array, answer: (bytes: Uint8Array) => void): void;
   /**
-   * `from` offers a bulk stream described by `metadata`. `decide(sink, resumeAt)` accepts it from
-   * that offset on, and `decide(null, 0)` declines it. Call `decide` at most once, now or later.
+   * Called when `from` offers a bulk stream that `metadata` describes. `decide(sink, resumeAt)`
+   * accepts the stream from the offset `resumeAt` on, and `decide(null, 0)` declines the stream.
+   * Call `decide` at most once, now or later.
    */
   bulkOffered(
     from: NodeId,
@@ -187,8 +188,8 @@ export interface PeerHost {
    */
   linkDown(node: NodeId, startedByUs: boolean): void;
   /**
-   * Called when `node` refuses this node, or this node refuses `node`. It is called again only if
-   * the reason changes. Connection attempts continue at long intervals.
+   * Called when `node` refuses this node, or this node refuses `node`. A repeated refusal is
+   * reported only if the reason changes. Connection attempts continue at long intervals.
    */
   refused(node: NodeId, by: "them" | "us", refusal: HandshakeRefusal): void;
   unknownPeerRefused(peer: UnknownPeer): void;

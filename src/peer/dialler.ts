@@ -1,7 +1,7 @@
 /**
- * Dials one peer until it is connected. The delay between attempts doubles up to a limit. Each
- * delay is randomised between half and all of its nominal value, so that nodes do not dial at the
- * same time. Each link has one dialler.
+ * Dials one peer until a connection is established. The delay between attempts doubles up to a
+ * limit. Each delay is randomised between half and all of its nominal value, so that nodes do not
+ * dial at the same time. Each link has one dialler.
  */
 import type { Address } from "../base/network.js";
 import type { Cancel } from "../base/ports.js";

@@ -1,8 +1,8 @@
 /**
  * Collects outgoing frames into a few parts for one vectored write. Small pieces are copied
- * together into shared buffers (slabs), and large pieces are passed by reference. Once bytes of a
- * slab have been handed to the network they are never overwritten, so the network may keep them as
- * long as it needs. Each connection has one batch.
+ * together into shared buffers (slabs), and large pieces are passed by reference. Bytes that have
+ * been handed to the network are never overwritten, so the network may keep references to them
+ * indefinitely. Each connection has one batch.
  */
 import { assert } from "../base/assert.js";
 import type { Bytes, Checksum } from "../base/ports.js";
@@ -29,7 +29,7 @@ export class FrameBatch {
   #length = 0;
 
   /**
-   * A frame larger than `maxBodyBytes` is a bug in the caller, because no reader would accept it.
+   * The caller must not add a frame larger than `maxBodyBytes`, because no reader would accept it.
    */
   constructor(bytes: Bytes, checksum: Checksum, maxBodyBytes: number) {
     this.#bytes = bytes;

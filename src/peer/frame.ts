@@ -1,7 +1,7 @@
 /**
  * Reads frames from a byte stream. A frame consists of length, checksum, type and payload (see
- * README.md), and frame-batch.ts writes them. For any input, the reader either returns complete,
- * verified frames or throws DecodeError. It never allocates more than its current limit.
+ * README.md). frame-batch.ts writes frames. For any input, the reader either returns complete,
+ * verified frames or throws DecodeError. It never allocates more than `maxBodyBytes` for a frame.
  */
 import { assert } from "../base/assert.js";
 import { DecodeError } from "../base/codec.js";

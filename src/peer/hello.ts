@@ -125,7 +125,7 @@ export function checkToken(theirs: Tokened, own: Tokened): HandshakeRefusal | nu
   return { reason: REFUSAL.tokenMismatch, message };
 }
 
-/** The checks of `checkHello` that apply to both sides. */
+/** Performs the checks of `checkHello` that both the dialling and the accepting side need. */
 export function checkCluster(theirs: PeerIdentity, own: PeerIdentity): HandshakeRefusal | null {
   const mismatch = checkToken(theirs, own);
   if (mismatch !== null) return mismatch;

@@ -1,9 +1,9 @@
 /**
- * Obtains the id of a node that was added to a cluster and has no data yet. The node needs its id
- * before it can send a hello. It therefore first sends its name to any member, in a single request
- * on a separate connection. `Joining` tries each address in turn until a member recognises the node
- * or rejects it permanently. acceptor.ts implements the other side. See
- * docs/internals/adr/0004-new-members-start-from-a-snapshot.md.
+ * Obtains the id of a node that was added to a cluster and has no data yet. A hello must contain
+ * the node's id, so the node cannot open a link yet. Instead, it sends its name to any member, in a
+ * single request on a separate connection, and receives its id in the reply. `Joining` tries each
+ * address in turn until a member recognises the node or rejects it permanently. acceptor.ts
+ * implements the member's side. See docs/internals/adr/0004-new-members-start-from-a-snapshot.md.
  */
 import { assert } from "../base/assert.js";
 import { DecodeError, Reader } from "../base/codec.js";
@@ -81,8 +81,8 @@ export function decodeJoined(bytes: Bytes, payload: Uint8Array): Joined {
 }
 
 /**
- * A member has recorded a different directory for this name. The refusal is not final yet, because
- * that member may be behind the others.
+ * A refusal from a member that has recorded a different data directory for the joining node's name.
+ * The refusal is not final yet, because that member's configuration may be out of date.
  */
 interface PendingRefusal {
   readonly refusal: HandshakeRefusal;
@@ -163,7 +163,8 @@ export class Joining implements ChannelOwner {
 
   closed(startedByUs: boolean, problem: string): void {
     const address = this.#addresses[(this.#tries - 1) % this.#addresses.length];
-    // A member closes the connection without a response if the two sides disagree on TLS.
+    // A member may close the connection without a response, for example if the two sides disagree
+    // on TLS. Only the member's log then shows the reason.
     const more = startedByUs ? "" : "; see that member's log for the reason";
     this.#again(`${address?.host}:${address?.port}: ${problem}${more}`);
   }
@@ -204,8 +205,9 @@ export class Joining implements ChannelOwner {
       this.#askOlder();
       return;
     }
-    // These refusals are temporary. A lagging member may not know yet which members were added or
-    // removed, and a member that runs an older version will be upgraded.
+    // `unknownMember` and `versionTooNew` are temporary refusals. A lagging member may not know yet
+    // which members were added or removed, and a member that runs an older version will be
+    // upgraded.
     if (reason === REFUSAL.unknownMember || reason === REFUSAL.versionTooNew) {
       this.#pending = null;
     } else if (reason === REFUSAL.memberReplaced) {

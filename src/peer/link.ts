@@ -3,10 +3,11 @@
  * connection closes, the other is closed too. PeerLinks creates each link and calls its `tick`.
  *
  * This node sends data, meaning log entries and commands for the leader, over the connection that
- * it dialled. Data can take seconds to send on a slow network. Urgent messages therefore use the
- * connection that the peer dialled: heartbeats, votes, acknowledgements, keep-alives and small
- * responses. The peer signals with a ping that it reads from that connection. Until the ping
- * arrives, everything except responses is sent over the data connection.
+ * it dialled (the data connection). Data can take seconds to send on a slow network, and would
+ * delay any message that is queued behind it. Urgent messages therefore use the connection that the
+ * peer dialled. These are heartbeats, votes, acknowledgements, keep-alives and small responses. The
+ * peer signals with a ping that it reads from that connection. Until the ping arrives, everything
+ * except responses is sent over the data connection.
  *
  * See docs/internals/adr/0009-urgent-messages-do-not-wait-behind-data.md.
  */
@@ -31,9 +32,10 @@ const NUMBER_BYTES = 4;
 const SMALL_ANSWER_BYTES = 16 * 1024;
 
 /**
- * True if a message must use the data connection. Appends must stay in order, or the follower would
- * reject the later append. A commit index must not overtake its entries, or the follower would drop
- * it and have to wait for the next heartbeat.
+ * True if a message must use the data connection, which keeps appends and commit indexes in order.
+ * If an append overtook an earlier append, the follower would reject it because of the gap. If a
+ * commit index overtook its entries, the follower would ignore the index and have to wait for the
+ * next heartbeat.
  */
 const isData = ({ type }: Message): boolean => type === "append" || type === "commit";
 
@@ -130,8 +132,8 @@ export class Link implements DiallerOwner {
 
   tick(): void {
     const { silentTicks } = this.#context.timing;
-    // Ping on both connections, because a pong would arrive too late on a connection that is full
-    // of data.
+    // Send pings on both connections instead of relying on pongs. A ping can be queued behind
+    // seconds of data, so its pong would arrive too late to show that the peer is alive.
     this.#ours?.tick(silentTicks);
     this.#theirs?.tick(silentTicks);
     this.#pending.tick();
@@ -199,8 +201,9 @@ export class Link implements DiallerOwner {
   }
 
   /**
-   * Sends the refusal over the connection that caused it. The link's other connection may lead to a
-   * different process with the same id, and the refusal does not apply to that process.
+   * Sends the refusal over the connection on which the refused log position arrived. The link's
+   * other connection may lead to a different process with the same node id, and the refusal does
+   * not apply to that process.
    */
   #refuse(channel: Channel, refusal: HandshakeRefusal): void {
     channel.send(FRAME.refused, [encodeRefusal(this.#context.ports.bytes, refusal)]);
@@ -237,8 +240,9 @@ export class Link implements DiallerOwner {
   }
 
   /**
-   * Returns a function that sends the response over the current connections only. After a
-   * reconnect, the peer no longer knows the request.
+   * Returns a function that sends the response to a request. The function uses only the connections
+   * that are open now. After a reconnect the response is dropped, because the peer has already
+   * failed the request.
    */
   #answerTo(number: number): (bytes: Uint8Array) => void {
     const ours = this.#ours;

@@ -138,8 +138,8 @@ export class PeerLinks implements AcceptorOwner {
 
   /**
    * Sends a request to another node. `done` is called once, in a later iteration, with the
-   * response. It receives null if the link is down or breaks, if too many requests are pending, or
-   * after `askTimeoutMs`. A null result leaves it unknown whether the request arrived.
+   * response. `done` receives null if the link is down or breaks, if too many requests are pending,
+   * or after `askTimeoutMs`. After a null result, the request may or may not have arrived.
    *
    * `request` must not be modified after the call. The response does not share memory with other
    * data. An urgent request is not queued behind data, and may overtake other requests.
@@ -220,8 +220,8 @@ export class PeerLinks implements AcceptorOwner {
       this.#links.get(nodeId)?.accepted(channel);
       return;
     }
-    // A sender runs only one stream at a time, so a new stream means that the sender has abandoned
-    // its previous stream.
+    // A peer sends only one stream to this node at a time. A new stream therefore means that the
+    // peer has abandoned its previous stream.
     for (const receiver of this.#receivers) {
       if (receiver.from !== nodeId) continue;
       this.#receivers.delete(receiver);

@@ -1,7 +1,8 @@
 /**
  * The dialling side of the handshake, for links and bulk streams. It connects, sends a hello, reads
- * the response, and asks the host to admit the peer. It completes exactly once, with a channel or
- * with the reason for the failure. It makes a single attempt, and dialler.ts retries.
+ * the response, and asks the host to admit the peer. The handshake completes exactly once, with a
+ * channel or with the reason for the failure. It makes a single attempt and leaves retries to
+ * dialler.ts.
  */
 import { DecodeError } from "../base/codec.js";
 import type { Address, Connection } from "../base/network.js";

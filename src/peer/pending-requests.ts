@@ -1,6 +1,7 @@
 /**
- * The requests on one link that wait for a response or a timeout, oldest first. Request numbers are
- * consecutive, so a ring buffer finds each request in constant time.
+ * The requests on one link that are waiting for a response or a timeout, oldest first. Request
+ * numbers are consecutive, so a request's position in the ring buffer can be computed from its
+ * number in constant time.
  */
 import { Ring } from "../base/ring.js";
 

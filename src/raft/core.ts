@@ -88,15 +88,15 @@ export class Core {
    */
   failoverTicks = -1;
   /**
-   * Set when this node has no leader and has rejected a candidate with a shorter log. This node may
-   * then hold the only up-to-date log that is reachable. It must therefore be able to campaign,
-   * even if its own configuration does not list it as a voter. See
-   * test/raft/testdata/30-the-newest-log-is-a-learners.txt.
+   * Set when this node has no leader and has rejected a candidate with a shorter log. In that
+   * situation, this node may be the only reachable node with an up-to-date log, and thus the only
+   * node that can win. It must be able to campaign, even if its own configuration does not list it
+   * as a voter. See test/raft/testdata/30-the-newest-log-is-a-learners.txt.
    */
   mustCampaign = false;
   /**
-   * True if this node has withdrawn its pre-vote in favour of another pre-candidate since it last
-   * followed a leader.
+   * True if this node has withdrawn its pre-vote in favour of another pre-candidate. Reset when
+   * this node follows a leader again.
    */
   hasYieldedPreVote = false;
   /** The cause of the last campaign, for log messages. */
@@ -142,8 +142,9 @@ export class Core {
     this.durableTerm = hardState.term;
     this.votedFor = hardState.votedFor;
     this.log = new MemoryLog(snapshot.index, snapshot.term, entries);
-    // A snapshot can become durable before its term is stored in the hard state. In that case the
-    // node cannot have voted in that term.
+    // A snapshot can become durable before the snapshot's term is stored in the hard state. The
+    // node then enters that term without a vote. It cannot have voted in that term, because voting
+    // would have stored the term.
     if (this.log.lastTerm > this.term) this.enterTerm(this.log.lastTerm, null);
     assert(this.log.lastTerm <= this.term, "a node's term is not behind its log");
     this.membership = new Membership(snapshot.index, start.configuration);
@@ -171,7 +172,10 @@ export class Core {
     return this.mustCampaign || this.membership.mayVoteAfter(this.log.committed, this.id);
   }
 
-  /** True once an entry of the leader's own term is committed, so its commit index is current. */
+  /**
+   * True once an entry of the leader's own term is committed. Until then, a new leader's commit
+   * index may be behind the commit index of the previous leader.
+   */
   get hasCommittedInTerm(): boolean {
     return this.log.termAt(this.log.committed) === this.term;
   }
@@ -187,9 +191,9 @@ export class Core {
   }
 
   /**
-   * True if this node has a leader, or is itself a leader that can reach a quorum. Such a node
-   * rejects candidates. This prevents a node that has merely lost its own connection to the leader
-   * from deposing that leader (thesis section 4.2.3).
+   * True if this node has heard from its leader recently, or is itself a leader that can reach a
+   * quorum. While this is true, the node rejects candidates. A candidate that has merely lost its
+   * own connection to the leader therefore cannot depose that leader (thesis section 4.2.3).
    */
   get hearsLeader(): boolean {
     if (this.isLeader) return this.reachesQuorum;
@@ -214,7 +218,10 @@ export class Core {
     this.drawTimeout();
   }
 
-  /** Sends pre-votes to learn whether this node could win. The term does not change. */
+  /**
+   * Enters the pre-vote phase, in which this node learns whether it could win an election. The term
+   * does not change.
+   */
   becomePreCandidate(): void {
     assert(this.role !== "leader", "a leader does not campaign");
     this.leaveRole();
@@ -237,8 +244,8 @@ export class Core {
   }
 
   /**
-   * Starts the term with an empty entry, because a leader can directly commit only entries of its
-   * own term.
+   * Makes this node the leader and appends an empty entry. A leader can directly commit only
+   * entries of its own term, and committing the empty entry also commits all earlier entries.
    */
   becomeLeader(): void {
     assert(this.role === "candidate", "only a candidate becomes leader");
@@ -345,8 +352,8 @@ export class Core {
   }
 
   /**
-   * Updates the leader's own progress from its durable entries, as if it were a follower that had
-   * acknowledged them.
+   * Updates the leader's own progress to its last durable entry. The leader thus counts towards a
+   * quorum like a follower that has acknowledged that entry.
    */
   countOwnLog(): void {
     const own = this.tracker.find(this.id);

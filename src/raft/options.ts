@@ -29,15 +29,16 @@ export interface RaftOptions {
   /** The size of the applied entries that are kept in memory for lagging followers. */
   readonly tailBytes: number;
   /**
-   * The maximum size of the entries that are kept for a lagging follower. It applies if the
-   * follower has responded recently, or if it is receiving a snapshot and will need the entries
-   * that follow the snapshot.
+   * The maximum size of the entries that are kept for a lagging follower. This limit applies if the
+   * follower has responded recently, or if the follower is receiving a snapshot and will need the
+   * entries that follow the snapshot.
    */
   readonly laggingTailBytes: number;
   /**
    * How long the leader keeps entries for an unresponsive follower, in case the follower is
-   * restarting. Without those entries the follower would need a snapshot. Loading a snapshot forces
-   * another restart if the follower's heap cannot hold two copies of the state.
+   * restarting. Without those entries the follower would need a snapshot. While it loads a
+   * snapshot, the follower holds both the old and the new state. If its heap is too small for both,
+   * it has to restart again.
    */
   readonly awayTicks: number;
   /**

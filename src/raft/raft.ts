@@ -104,7 +104,10 @@ export class Raft {
     }
   }
 
-  /** Passes a message to its handler. Except for pre-votes, its term equals this node's term. */
+  /**
+   * Passes a message to its handler. The message's term must equal this node's term, unless the
+   * message is a pre-vote or a granted pre-vote.
+   */
   private dispatch(message: Exclude<Message, { type: "snapshot" }>): void {
     const { core } = this;
     switch (message.type) {
@@ -162,7 +165,7 @@ export class Raft {
   }
 
   /**
-   * Advances the clock by one tick. After a pause, the caller must make up for at most one
+   * Advances the clock by one tick. After a pause, the caller must not make up for more than one
    * heartbeat interval of missed ticks.
    */
   tick(): void {
@@ -271,8 +274,8 @@ export class Raft {
     const { core } = this;
     if (!core.isLeader) return "not-leader";
     if (!core.membership.voters.incoming.includes(to)) return "not-a-voter";
-    // Skip the transfer if the successor is unreachable. It could not take over, so there is no
-    // reason to block writes.
+    // Skip the transfer if the successor is unreachable. The successor could not take over, and a
+    // pending transfer would block writes for nothing.
     if (to !== core.id && core.tracker.reachableOf(to)) startTransfer(core, to);
     return null;
   }
@@ -297,8 +300,8 @@ export class Raft {
     const progress = core.tracker.find(peer);
     if (progress === undefined || peer === core.id) return;
     progress.reachable = false;
-    // Cancel a transfer to an unreachable successor, so that writes can resume. If the successor
-    // campaigns anyway, it is treated like any other candidate.
+    // Proposals are rejected during a leadership transfer, so cancel a transfer whose successor is
+    // unreachable. If the successor campaigns anyway, it is treated like any other candidate.
     if (core.transferee === peer) core.transferee = null;
     if (core.isLeader && progress.state !== "snapshot") progress.becomeProbe();
   }

@@ -18,7 +18,9 @@ export interface ReadState {
   readonly context: number;
   /** False if the leader was unknown or changed, or the request was lost. The caller may retry. */
   readonly confirmed: boolean;
-  /** The term of the leader that confirmed the request, or this node's term if it failed. */
+  /**
+   * The term of the leader that confirmed the request, or this node's term if the request failed.
+   */
   readonly term: Term;
   /** A confirmed read may be served once this index is applied. It is 0 if `confirmed` is false. */
   readonly index: LogIndex;
@@ -43,22 +45,23 @@ export interface Ready {
   /** The log's last index when this Ready was taken. Pass it to `persisted`. */
   readonly lastIndex: LogIndex;
   /**
-   * The commit index. Store it after everything else, so that the node can apply the log up to here
-   * at its next start. It does not need to be durable.
+   * The commit index. Storing it lets the node apply the log up to this index at its next start.
+   * Store it after everything else, so that it never refers to entries that are not stored. It does
+   * not need to be durable.
    */
   readonly commitIndex: LogIndex;
   /** True if this Ready contains anything to store. */
   readonly mustPersist: boolean;
   /**
    * A snapshot that is already durable and has replaced the log. Storage must discard all entries
-   * and continue after the snapshot's index. The state machine must load it before applying
-   * anything else.
+   * and continue after the snapshot's index. The state machine must load the snapshot before
+   * applying anything else.
    */
   readonly snapshot: SnapshotMetadata | null;
   readonly hardState: HardState | null;
   /**
-   * The index from which the stored log must be truncated, because its entries conflict with the
-   * leader's log. Null if no truncation is needed.
+   * The index from which the stored log must be truncated, because the entries from that index on
+   * conflict with the leader's log. Null if no truncation is needed.
    */
   readonly cutFrom: LogIndex | null;
   /** The entries to append. They directly follow the stored log, after any truncation. */

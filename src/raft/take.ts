@@ -74,8 +74,8 @@ export function takeReady(core: Core, reported: Leadership): Ready {
 }
 
 /**
- * Returns the list to put in the Ready. An empty list is not handed over, because the node keeps it
- * and fills it later.
+ * Returns the list to put in the Ready. An empty list is replaced by a shared constant. The node
+ * reuses its own empty list, and items that it adds later must not appear in this Ready.
  */
 function taken<T>(list: readonly T[]): readonly T[] {
   return list.length > 0 ? list : NOTHING;
@@ -96,7 +96,8 @@ function handedOver(core: Core): void {
 }
 
 /**
- * Sends the leader this follower's acknowledgement of the latest appends, and its forwarded reads.
+ * Sends two things from this follower to the leader: the acknowledgement of the latest appends, and
+ * the forwarded reads.
  */
 function speakToLeader(core: Core): void {
   const { leader, acknowledge } = core;

@@ -1,6 +1,6 @@
 /**
  * Handles messages from other terms. If a message has a higher term, the node usually adopts that
- * term. If it has a lower term, the node reports its own term to the sender.
+ * term. If the message has a lower term, the node reports its own term to the sender.
  */
 import { logIndex } from "../base/ids.js";
 import type { Core } from "./core.js";
@@ -35,10 +35,11 @@ export function entersTerm(core: Core, message: Message): boolean {
 }
 
 /**
- * Replies to a message with a lower term if its sender needs to learn the current term. That
- * applies to a deposed leader and to a late candidate. It also applies to an active leader whose
- * follower is in a higher term. That leader steps down, and the next election brings both nodes
- * into the same term. All other messages with a lower term are dropped.
+ * Replies to a message with a lower term if the sender needs to learn the current term. The sender
+ * may be a deposed leader or a late candidate. It may also be an active leader, if this node has
+ * moved to a higher term than the rest of the cluster. The reply makes that leader step down, and
+ * the next election brings both nodes into the same term. A forwarded read is rejected, and all
+ * remaining messages with a lower term are dropped.
  */
 export function answerStale(core: Core, message: Message): void {
   const { from: to } = message;

@@ -7,8 +7,9 @@ import { countPreVotes, countVotes, requestPreVote, startVote } from "./campaign
 export function onPreVote(core: Core, message: PreVote): void {
   const { from, lastIndex, lastTerm } = message;
   const open = message.term > core.term || isFreeFor(core, from);
-  // If the current term is not durable yet, the disk is too slow to persist a vote either. Granting
-  // the pre-vote would only make the candidate start an election that it cannot win.
+  // If this node's current term is not durable yet, its disk is lagging and could not persist a
+  // vote in time either. Granting the pre-vote would only make the candidate start an election in
+  // which this node's vote arrives too late.
   const isSlow = core.durableTerm < core.term;
   const isCovered = core.log.isCoveredBy(lastIndex, lastTerm);
   if (core.hearsLeader || !open || isSlow || !isCovered) {
@@ -19,9 +20,10 @@ export function onPreVote(core: Core, message: PreVote): void {
   if (core.role === "pre-candidate") {
     if (!yieldsTo(core, message)) {
       replyPreVote(core, from, core.term, false);
-      // The rival is campaigning, so it has lost the leader too. It may have rejected this node's
-      // pre-vote while it still had a leader, but it would grant the pre-vote now. Send the request
-      // again, because otherwise both nodes would wait for an election timeout.
+      // The rival is campaigning, so it has lost the leader too. The rival may have rejected this
+      // node's earlier pre-vote request because it still had a leader, but it would grant the
+      // request now. Send the request again. Otherwise each node would have rejected the other, and
+      // both would wait for an election timeout.
       requestPreVote(core, from);
       return;
     }
@@ -39,8 +41,9 @@ export function onPreVote(core: Core, message: PreVote): void {
  * to win without this node's vote, so this node must be allowed to campaign instead.
  */
 function refusedForItsLog(core: Core, rival: NodeId): void {
-  // A leader does not need to remember the rejection, because the candidate will retry if the
-  // leader steps down. See test/raft/testdata/33-a-removed-leader-does-not-campaign.txt.
+  // A leader does not need to remember the rejection. If the leader steps down later, the
+  // candidate's next attempt is rejected again and sets `mustCampaign` at that point. See
+  // test/raft/testdata/33-a-removed-leader-does-not-campaign.txt.
   if (core.isLeader) return;
   core.mustCampaign = true;
   // Ask again, because the rival may have rejected this node's pre-vote while the rival still had a
@@ -75,8 +78,8 @@ export function onPreVoteReply(core: Core, message: PreVoteReply): void {
 }
 
 /**
- * Handles a vote request. Its term equals this node's term, because the node adopts a higher term
- * before this function is called.
+ * Handles a vote request. The request's term must equal this node's term. If the request had a
+ * higher term, the node has already adopted that term (terms.ts).
  */
 export function onVote(core: Core, message: Vote): void {
   const { from, lastIndex, lastTerm } = message;

@@ -5,12 +5,15 @@
 import { term } from "../../base/ids.js";
 import type { Core } from "../core.js";
 
-/** Starts a campaign by requesting pre-votes. Does nothing if the node may not campaign. */
+/**
+ * Starts a campaign by requesting pre-votes. If the node may not campaign, it only forgets its
+ * leader and restarts its election timer.
+ */
 export function startPreVote(core: Core): void {
   if (!core.mayCampaign) {
     // Forget the leader even though this node cannot campaign. The node may be a voter in a
-    // configuration that it has not received yet, so it must stop waiting for a leader that is
-    // gone.
+    // configuration that it has not received yet, in which case candidates need its vote. A node
+    // that still believed in its leader would reject those candidates.
     core.follow(null);
     core.drawTimeout();
     return;
@@ -34,8 +37,8 @@ export function requestPreVote(core: Core, to: typeof core.id): void {
 }
 
 /**
- * `forced` means that the leader requested this election, so other nodes vote even though they
- * still hear from the leader.
+ * Starts an election and requests votes. `forced` means that the leader requested this election.
+ * The other nodes then vote even if they still hear from the leader.
  */
 export function startVote(core: Core, forced: boolean): void {
   core.becomeCandidate();

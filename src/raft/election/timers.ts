@@ -19,10 +19,10 @@ function tickOther(core: Core): void {
   // current term.
   if (core.role === "candidate" && core.durableTerm < core.term) core.electionElapsed = 0;
   if (isSoleVoter(core) && core.leader === null) {
-    // The only voter of a cluster can elect itself without waiting for any other node. If it still
-    // has a leader, however, that leader is removing itself and will transfer its leadership.
-    // Waiting for the transfer lets the old leader respond to its callers. See
-    // test/raft/testdata/27-the-leader-of-two-removes-itself.txt.
+    // The only voter of a cluster can elect itself without waiting for an election timeout. It does
+    // so only if it has no leader. If it still has a leader, that leader is removing itself and
+    // will transfer its leadership. Waiting for the transfer gives the old leader time to respond
+    // to its callers. See test/raft/testdata/27-the-leader-of-two-removes-itself.txt.
     if (core.role !== "candidate") startPreVote(core);
   } else if (core.failoverTicks === 0 || core.electionElapsed >= core.timeoutTicks) {
     core.campaignCause = core.failoverTicks === 0 ? "connection" : "timeout";
@@ -52,7 +52,9 @@ function tickLeader(core: Core): void {
   if (core.electionElapsed >= core.options.electionTicksMin) {
     core.electionElapsed = 0;
     if (!checkQuorum(core)) return;
-    // The nodes that requested the waiting reads have timed out by now and will retry.
+    // Reads cannot be confirmed until this leader has committed an entry in its term. If it still
+    // has not done so after an election timeout, fail the waiting reads so that they can be
+    // retried.
     if (!core.hasCommittedInTerm)
       for (const request of core.rounds.takeReads()) core.refuse(request);
   }
@@ -89,7 +91,10 @@ function tickTransfer(core: Core): void {
   if (core.transferElapsed >= core.options.electionTicksMin) core.transferee = null;
 }
 
-/** Probes a follower again if it has not acknowledged a snapshot that was delivered. */
+/**
+ * Returns a follower to the `probe` state if its snapshot was delivered but it has not acknowledged
+ * the snapshot in time.
+ */
 function tickSnapshots(core: Core): void {
   for (const progress of core.tracker.list) {
     if (progress.state !== "snapshot" || progress.snapshotTicks === 0) continue;
@@ -100,7 +105,8 @@ function tickSnapshots(core: Core): void {
 
 /**
  * Called when an established connection to the leader closes. The node forgets the leader and
- * campaigns after a small random number of ticks. It does so at most once per election timeout.
+ * campaigns after a small random number of ticks. At most one of these early campaigns starts per
+ * election timeout.
  */
 export function leaderLost(core: Core): void {
   core.follow(null);

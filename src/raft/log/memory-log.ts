@@ -102,18 +102,21 @@ export class MemoryLog {
   }
 
   /**
-   * True if another log, whose last entry has this `index` and the term `at`, is at least as up to
-   * date as this log, as Raft defines it. The other log then contains every entry of this log that
-   * may be committed.
+   * Compares this log with another log, whose last entry has the index `index` and the term `at`.
+   * True if the other log is at least as up to date, as Raft defines it. In that case, the other
+   * log contains every entry of this log that may be committed.
    */
   isCoveredBy(index: LogIndex, at: Term): boolean {
     return at > this.lastTerm || (at === this.lastTerm && index >= this.lastIndex);
   }
 
   /**
-   * Returns the highest index, up to `index`, whose entry has a term of at most `at`. If another
-   * log has the term `at` at `index`, the two logs cannot match beyond the returned index. The
-   * search stops at `baseIndex`.
+   * Returns the highest index, up to `index`, whose entry has a term of at most `at`. The search
+   * stops at `baseIndex`.
+   *
+   * This method finds where this log may match another log that has the term `at` at `index`. Terms
+   * never decrease within a log, so the other log's entries up to `index` have terms of at most
+   * `at`. Entries of this log with a higher term therefore cannot match them.
    */
   lastNotPast(index: LogIndex, at: Term): LogIndex {
     let i: number = Math.min(index, this.lastIndex);
@@ -127,8 +130,8 @@ export class MemoryLog {
   }
 
   /**
-   * Returns the entries from `from` up to at most `to`. Their size is limited to `maxBytes`, but at
-   * least one entry is always returned. The array is shared and must not be modified.
+   * Returns the entries from `from` up to at most `to`. Their total size is limited to `maxBytes`,
+   * but a single larger entry is still returned. The array is shared and must not be modified.
    */
   slice(from: number, to: number, maxBytes: number): readonly Entry[] {
     assert(from > this.baseIndex, "a slice begins within memory");
@@ -200,7 +203,8 @@ export class MemoryLog {
 
   /**
    * Drops the oldest applied entries until at most `bytes` of log remain. Entries from index
-   * `wanted` on are kept up to the separate limit `wantedBytes`.
+   * `wanted` on are still needed by a follower, and are dropped only while more than `wantedBytes`
+   * remain.
    */
   trim(bytes: number, wanted: LogIndex, wantedBytes: number): void {
     const lastEnd = this.endOf(this.lastIndex);

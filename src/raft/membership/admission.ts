@@ -28,8 +28,9 @@ export function admitted(core: Core, change: MembershipChange): Configuration | 
   if (!isJoint(next)) return next;
   const voters = next.members.filter(({ role }) => role === MEMBER_ROLE.voter);
   const ids = voters.map(({ id }) => id);
-  // A responsive voter is not enough. A voter that is receiving a snapshot answers heartbeats, but
-  // it would delay every write until the snapshot is installed. See
+  // A voter counts only if it is both responsive and caught up. A voter that is receiving a
+  // snapshot answers heartbeats but cannot acknowledge entries. If the quorum depended on that
+  // voter, every write would wait until the snapshot was installed. See
   // test/raft/testdata/29-lagging-members-do-not-count-for-a-change.txt.
   const counts = (id: NodeId): boolean =>
     id === core.id || (isLive(core, id) && hasCaughtUp(core, id));
@@ -37,8 +38,9 @@ export function admitted(core: Core, change: MembershipChange): Configuration | 
 }
 
 /**
- * True if a membership change may be in progress. That includes a new leader, which does not know
- * which earlier changes are committed until it has committed an entry in its own term.
+ * True if a membership change may be in progress. Also true on a new leader until it has committed
+ * an entry in its own term, because until then it does not know which earlier changes are
+ * committed.
  */
 export function isChanging({ membership, log, hasCommittedInTerm }: Core): boolean {
   return !hasCommittedInTerm || membership.currentIndex > log.committed || membership.isJoint;

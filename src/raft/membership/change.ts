@@ -72,7 +72,7 @@ export function changed(
   return { members, outgoingVoters: same ? [] : before, removed: newest(removed) };
 }
 
-/** Returns the final configuration that follows `joint`. Only the incoming voters vote in it. */
+/** Returns the final configuration that follows `joint`. Its voters are the incoming voters. */
 export function left(joint: Configuration): Configuration {
   const isLeaving = ({ role }: Member): boolean => role === MEMBER_ROLE.leaving;
   const gone = joint.members.filter(isLeaving).map(({ id }) => id);

@@ -1,7 +1,7 @@
 /**
  * Completes a membership change on the leader. Once a joint configuration is committed, the leader
- * appends the final configuration. The leader then steps down if it is no longer a voter. This code
- * runs whenever a Ready is taken.
+ * appends the final configuration. Once the final configuration is committed, the leader steps down
+ * if it is no longer a voter. This code runs whenever a Ready is taken.
  */
 import type { Core } from "../core.js";
 import { encodeConfiguration } from "../message/configuration.js";
@@ -41,9 +41,9 @@ export function mustStepDown({ isVoter, membership, log, hasCommittedInTerm }: C
  */
 export function stepDown(core: Core): void {
   if (!mustStepDown(core)) return;
-  // Do not wait for the successor to acknowledge every entry, because that never happens while
-  // writes are in flight. The successor receives all earlier messages before the request to
-  // campaign.
+  // Do not wait for the successor to acknowledge every entry, because the successor may never catch
+  // up completely while writes keep arriving. The request to campaign is queued after the last
+  // entries, although it can overtake them on the network (src/peer/link.ts).
   const to = bestSuccessor(core);
   if (to !== null) core.outbox.push({ type: "timeout-now", from: core.id, to, term: core.term });
   core.becomeFollower(core.term, null);

@@ -46,8 +46,12 @@ export class Membership {
 
   /**
    * True if `id` is a voter in the committed configuration or in any later configuration. Any of
-   * these may still become current. This matters when an uncommitted configuration removes a node,
-   * because the removed node may hold the only copy of that configuration (thesis section 4.2.2).
+   * these configurations may end up as the current configuration, because uncommitted entries can
+   * be truncated.
+   *
+   * A node that an uncommitted configuration removes must still be able to campaign. It may hold
+   * the only copy of that configuration entry, and its longer log may make it the only node that
+   * can win (thesis section 4.2.2).
    */
   mayVoteAfter(committed: LogIndex, id: NodeId): boolean {
     for (let at = this.steps.length - 1; at >= 0; at--) {
@@ -88,8 +92,9 @@ export class Membership {
   }
 
   /**
-   * Drops the configurations that were replaced at or before `index`. They are no longer needed,
-   * because the log up to `index` can never be truncated.
+   * Drops the configurations that were replaced at or before `index`. The log up to `index` must be
+   * committed. It can then never be truncated, so those configurations can never become current
+   * again.
    */
   settled(index: LogIndex): void {
     while (this.steps.length > 1 && (this.steps[1]?.index ?? index + 1) <= index) {

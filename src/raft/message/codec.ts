@@ -163,8 +163,9 @@ function encodeAppend(message: Append): Uint8Array[] {
 }
 
 /**
- * Decodes a message, or throws DecodeError. The payloads are views into `bytes` and stay in memory
- * as long as the log keeps their entries, so `bytes` should not be part of a larger buffer.
+ * Decodes a message, or throws DecodeError. The payloads are views into `bytes`, and keep its whole
+ * underlying buffer in memory for as long as their entries are in the log. `bytes` should therefore
+ * not be part of a larger buffer.
  *
  * Validates everything that Raft relies on: IDs, ranges and configurations. Entries must be
  * contiguous, and their terms must never decrease or exceed the message's term.

@@ -14,8 +14,8 @@ import {
 import { COUNT_BYTES, textBytes, WireReader, WireWriter } from "./wire.js";
 
 /**
- * The format version for clusters whose membership has never changed. It lacks `since`, `removed`
- * and `leaving`.
+ * The format version for clusters whose membership has never changed. This version cannot encode
+ * `since`, `removed` or the role `leaving`.
  */
 const FIRST_VERSION = 1;
 /** The format version that is used when no member needs the features of {@link VERSION}. */
@@ -26,7 +26,8 @@ const FIXED_BYTES = 1 + 2 + 2;
 /** A role is encoded as its index in this array. */
 const ROLES: readonly MemberRole[] = [MEMBER_ROLE.learner, MEMBER_ROLE.voter, MEMBER_ROLE.leaving];
 /**
- * The role number that encodes a learner with `becomesVoter`. It exists from {@link VERSION} on.
+ * The role number that encodes a learner with `becomesVoter`. Format versions before {@link
+ * VERSION} do not have this number.
  */
 const BECOMES_VOTER = 3;
 const MAX_URLS = 255;

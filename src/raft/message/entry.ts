@@ -1,6 +1,7 @@
 /**
  * The contents of the log: entries, the durable vote, the configuration and snapshot metadata. The
- * raft, storage and peer modules share these types. None of them interprets or copies a payload.
+ * raft, storage and peer modules share these types. None of these modules interprets or copies a
+ * payload.
  */
 import type { LogIndex, NodeId, Term } from "../../base/ids.js";
 
@@ -64,8 +65,8 @@ export interface Configuration {
    */
   readonly outgoingVoters: readonly NodeId[];
   /**
-   * Former members, oldest first and without duplicates. A former member that reconnects is
-   * informed that it was removed.
+   * Former members, oldest first and without duplicates. The list makes it possible to tell a
+   * former member that reconnects that it was removed.
    */
   readonly removed: readonly NodeId[];
 }

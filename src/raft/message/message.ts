@@ -24,7 +24,7 @@ export interface PreVoteReply {
   readonly type: "pre-vote-reply";
   readonly from: NodeId;
   readonly to: NodeId;
-  /** The requested term if the pre-vote is granted, and the receiver's own term otherwise. */
+  /** The requested term if the pre-vote is granted, and otherwise the replying node's term. */
   readonly term: Term;
   readonly granted: boolean;
 }
@@ -40,7 +40,9 @@ export interface Vote {
   readonly forced: boolean;
 }
 
-/** The reply to a vote request. A vote is granted only after it is durable. */
+/**
+ * The reply to a vote request. A reply that grants the vote is sent only after the vote is durable.
+ */
 export interface VoteReply {
   readonly type: "vote-reply";
   readonly from: NodeId;
@@ -86,8 +88,9 @@ export interface Heartbeat {
   readonly to: NodeId;
   readonly term: Term;
   /**
-   * The leader's commit index. The message also carries the term of that entry, so a follower that
-   * has the same entry may commit it.
+   * The leader's commit index. The message also carries the term of the entry at this index. A
+   * follower whose entry at this index has the same term knows that its log matches, and may commit
+   * up to this index.
    */
   readonly commit: LogIndex;
   readonly commitTerm: Term;
@@ -157,9 +160,9 @@ export interface TimeoutNow {
 }
 
 /**
- * Reports a received snapshot to the receiver's Raft node. The snapshot itself arrives over a
- * separate connection, and this message is delivered once the whole snapshot is durable. The
- * encoded message can serve as the header of the transfer.
+ * Tells a Raft node that it has received a snapshot. The snapshot itself arrives over a separate
+ * connection, and this message is delivered once the whole snapshot is durable. The encoded message
+ * can serve as the header of the snapshot transfer.
  */
 export interface Snapshot {
   readonly type: "snapshot";

@@ -54,15 +54,19 @@ export class Progress {
   matchAtHeartbeat: LogIndex = logIndex(0);
 
   /**
-   * The follower's log starts with a snapshot at or after `since`. `since` is 0 if the follower can
-   * receive the log from the first entry.
+   * `since` is the index of the configuration that added the follower. The follower's log must
+   * start with a snapshot at or after that index. `since` is 0 if the follower can receive the log
+   * from the first entry.
    */
   constructor(
     readonly id: NodeId,
     readonly since: LogIndex,
   ) {}
 
-  /** Resets the progress for a new term. A new leader knows only its own last index. */
+  /**
+   * Resets the progress for a new term. A new leader knows nothing about the follower's log, so it
+   * starts probing at the end of its own log.
+   */
   reset(lastIndex: LogIndex): void {
     this.state = "probe";
     this.match = logIndex(0);
@@ -81,8 +85,9 @@ export class Progress {
   }
 
   /**
-   * Probes from the last acknowledged entry. If the follower has not replied in this term, that
-   * position is a guess.
+   * Enters the `probe` state and continues after the last acknowledged entry. If the follower is
+   * already being probed and has acknowledged nothing in this term, the current guess for `next` is
+   * kept.
    */
   becomeProbe(): void {
     const isUnheard = this.state === "probe" && this.match === 0;

@@ -1,7 +1,7 @@
 /**
  * Computes majorities of one set of voters, or of two sets for joint consensus (thesis section
- * 4.3). It works on a number or a vote for each node ID, and knows nothing about roles, terms or
- * messages.
+ * 4.3). The input is a number or a vote for each node ID. This file knows nothing about roles,
+ * terms or messages.
  */
 import type { NodeId } from "../../base/ids.js";
 
@@ -26,8 +26,9 @@ export function reachedByQuorum(voters: Voters, numberOf: NumberOf): number {
 }
 
 /**
- * Returns the greatest number that a majority of `voters` has reached. Returns Infinity if there
- * are no voters, so that an empty half of a joint configuration does not affect the result.
+ * Returns the greatest number that a majority of `voters` has reached, or Infinity if there are no
+ * voters. The caller takes the minimum over the incoming and the outgoing voters, so an empty set
+ * does not affect the result.
  */
 function reachedByMajority(voters: readonly NodeId[], numberOf: NumberOf): number {
   const size = voters.length;

@@ -1,8 +1,8 @@
 /**
  * Reads that a follower forwards to the leader. Only one batch is in flight at a time, and reads
  * that arrive in the meantime go into the next batch. An unanswered batch is resent at every
- * heartbeat interval, which is safe because duplicates are harmless. The batch is abandoned after
- * an election timeout.
+ * heartbeat interval. Resending is safe, because the follower uses only the first reply to each
+ * batch. The batch is abandoned after an election timeout.
  */
 export class Forwarding {
   private waiting: number[] = [];
@@ -10,8 +10,9 @@ export class Forwarding {
   private ticksOut = 0;
 
   /**
-   * `batch` starts at a random number, so that a reply to a request from before a restart is not
-   * mistaken for a reply to a new request.
+   * `batch` is the initial batch number and must be random. If the numbers started at the same
+   * value after every restart, a late reply to an old request could be mistaken for the reply to a
+   * new request.
    */
   constructor(private batch: number) {}
 

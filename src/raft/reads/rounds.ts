@@ -1,8 +1,10 @@
 /**
- * The leader's read rounds (thesis section 6.4). A request joins the next round that begins. It is
- * answered when a quorum has replied to the heartbeat of that round or of a later round. Requests
- * that arrive while a round is open wait for the next round. A regular heartbeat always begins a
- * new round, so that a lost message delays requests only briefly.
+ * The leader's read rounds (thesis section 6.4). A request joins the next round that begins. The
+ * request is answered when a quorum has replied to the heartbeat of that round or of a later round.
+ * Requests that arrive while a round is open wait for the next round.
+ *
+ * If requests are waiting, each regular heartbeat begins a new round, even while an earlier round
+ * is open. A lost message therefore delays requests only until the next heartbeat.
  */
 import type { LogIndex, NodeId } from "../../base/ids.js";
 
@@ -51,7 +53,7 @@ export class ReadRounds {
     return this.reads.some(one => one.from === from && one.context === context);
   }
 
-  /** Removes and returns the reads that wait for a round. */
+  /** Removes and returns the reads that are waiting for a round. */
   takeReads(): readonly ReadRequest[] {
     const { reads } = this;
     this.reads = [];

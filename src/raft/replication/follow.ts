@@ -8,8 +8,9 @@ export function onAppend(core: Core, message: Append): void {
   const { previousIndex, entries } = message;
   const last = logIndex(previousIndex + entries.length);
   if (last <= log.committed) {
-    // The append contains only entries that are already committed here. Its previous entry may no
-    // longer be in memory, but no check is needed, because committed entries always match.
+    // The append contains only entries that this node has already committed. The usual check of
+    // `previousTerm` may be impossible, because that entry may no longer be in memory. The check is
+    // also unnecessary, because committed entries always match the leader's entries.
     acknowledge(core, log.committed);
     return;
   }
@@ -29,8 +30,8 @@ export function onAppend(core: Core, message: Append): void {
 }
 
 /**
- * Schedules an acknowledgement. Only one is sent per event-loop iteration. It names the last entry
- * and is sent once that entry is durable.
+ * Schedules an acknowledgement. Only one acknowledgement is sent per event-loop iteration. It
+ * carries the highest scheduled index, and is sent once the entry at that index is durable.
  */
 function acknowledge(core: Core, index: LogIndex): void {
   if (core.acknowledge === null || index > core.acknowledge) core.acknowledge = index;
@@ -66,9 +67,10 @@ export function onSnapshot(core: Core, message: Snapshot): void {
     if (core.log.termAt(index) === term) {
       core.log.commitTo(index);
     } else {
-      // Become a follower in either role. A leader that lacks committed entries has been deposed
-      // without knowing it. A candidate must not win this term, because its pending disk writes
-      // refer to the log that is being replaced.
+      // A leader or candidate must become a follower. A leader that lacks committed entries has
+      // been deposed without knowing it. A candidate must not win this term, because its pending
+      // disk writes refer to the log that is being replaced. As leader, it would count those writes
+      // as durable entries of the new log.
       if (core.role !== "follower") core.becomeFollower(core.term, null);
       core.log.restore(index, term);
       core.membership.restore(index, metadata.configuration);

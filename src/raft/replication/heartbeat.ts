@@ -19,8 +19,9 @@ export function broadcastHeartbeat(core: Core): void {
       round: core.rounds.newest,
       held: progress.match,
     });
-    // A heartbeat can overtake entries (src/peer/link.ts). If the follower may not have received
-    // the committed entries yet, the commit index must be sent again after those entries.
+    // A heartbeat can overtake entries (src/peer/link.ts), and a follower ignores a commit index
+    // whose entry it lacks. Record the commit index as sent only if the follower has acknowledged
+    // that entry. Otherwise the commit index is sent again after the entries.
     if (progress.state === "replicate" && committed <= progress.match) {
       progress.sentCommit = committed;
     }
@@ -40,8 +41,8 @@ export function onHeartbeat(core: Core, message: Heartbeat): void {
 }
 
 /**
- * Advances a follower's commit index. If its log contains the entry that the leader names, the two
- * logs match up to that entry.
+ * Advances a follower's commit index to the leader's, provided that the follower's entry at that
+ * index has the term `commitTerm`. An equal term proves that the two logs match up to that entry.
  */
 export function commitAsLeader(core: Core, message: Heartbeat | Commit): void {
   const { commit, commitTerm } = message;

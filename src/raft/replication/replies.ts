@@ -1,4 +1,4 @@
-/** Handles the followers' replies on the leader, and tracks their logs and their liveness. */
+/** Handles the followers' replies on the leader, and tracks each follower's log and liveness. */
 import { logIndex } from "../../base/ids.js";
 import type { Core } from "../core.js";
 import type { AppendReply, HeartbeatReply } from "../message/message.js";
@@ -13,8 +13,8 @@ export function onAppendReply(core: Core, message: AppendReply): void {
   if (progress === undefined || message.index > core.log.lastIndex) return;
   progress.heard();
   if (message.rejected) {
-    // Beyond the hint, the follower either has no entries or has entries with lower terms than the
-    // leader's entries.
+    // The logs cannot match beyond `hintIndex`. Up to that index, the follower's entries have terms
+    // of at most `hintTerm`, so also skip the leader's entries that have a higher term.
     const agreeing = core.log.lastNotPast(message.hintIndex, message.hintTerm);
     progress.refused(message.index, agreeing);
     return;

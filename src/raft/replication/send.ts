@@ -80,9 +80,10 @@ function sendAppend(core: Core, progress: Progress, entries: readonly Entry[]): 
 }
 
 /**
- * Returns the index of the oldest entry that any follower still needs. Returns 1 while a follower
- * is receiving a snapshot, and the last index plus one if no entry is needed. Followers that have
- * not responded for `awayTicks` are ignored. They get a snapshot when they return.
+ * Returns the index of the oldest entry that any follower still needs, or the last index plus one
+ * if no entry is needed. While a follower is receiving a snapshot, returns 1, which marks every
+ * entry as needed. Followers that have not responded for `awayTicks` are ignored, and may need a
+ * snapshot when they return.
  */
 export function wantedFrom(core: Core): LogIndex {
   let oldest = logIndex(core.log.lastIndex + 1);
@@ -138,7 +139,8 @@ export function nudge(core: Core, progress: Progress): void {
   const stuck = progress.match === progress.matchAtHeartbeat && progress.inFlight > 0;
   progress.matchAtHeartbeat = progress.match;
   if (progress.state === "probe" && progress.paused) {
-    // Nothing is in flight after a failed snapshot transfer, so request a new snapshot.
+    // If the follower needs a snapshot, the pause comes from a failed snapshot transfer and no
+    // reply will end it. Unpause, so that the next Ready requests a new snapshot.
     if (needsSnapshot(core, progress)) progress.paused = false;
     else sendAppend(core, progress, NO_ENTRIES);
   } else if (stuck && progress.state === "replicate") {
