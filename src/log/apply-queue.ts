@@ -1,8 +1,8 @@
 /**
- * Passes committed entries to the host exactly once, in order and in slices. A snapshot to restore
- * is passed on at its position between the entries. The queue also tracks the index, term and
- * configuration of the host's state, which together identify a snapshot of that state. Only the
- * loop calls this class.
+ * Passes committed entries to the host exactly once, in order and in slices. If the host must
+ * restore a snapshot, the snapshot takes its place in that order. The queue also tracks the index,
+ * term and configuration of the host's state, which together identify a snapshot of that state.
+ * Only the loop calls this class.
  */
 import { assert } from "../base/assert.js";
 import { type LogIndex, logIndex, type Term, term } from "../base/ids.js";
@@ -21,8 +21,8 @@ const NO_PAYLOAD = new Uint8Array(0);
 /** Events for the loop. */
 export interface ApplyQueueEvents {
   /**
-   * Called after each applied entry and each restored snapshot, so that reads that wait for this
-   * index can run.
+   * Called after each applied entry and each restored snapshot, so that reads that are waiting for
+   * `index` can run.
    */
   applied(index: LogIndex): void;
   /**
@@ -30,7 +30,7 @@ export interface ApplyQueueEvents {
    * failure.
    */
   openSnapshot(metadata: SnapshotMetadata, opened: (source: SnapshotSource) => void): void;
-  /** A restore has finished, so the entries that waited for it can be applied. */
+  /** Called when a restore has finished, so that the entries queued behind it can be applied. */
   resumed(): void;
 }
 
@@ -67,7 +67,10 @@ export class ApplyQueue {
     return this.#index;
   }
 
-  /** The term of the last applied entry. A leader starts serving once this is its current term. */
+  /**
+   * The term of the last applied entry. A leader starts serving once this term equals the leader's
+   * current term.
+   */
   get term(): Term {
     return this.#term;
   }

@@ -1,8 +1,8 @@
 /**
- * Writes log messages for the operator. They report leader changes and their cause, loss of the
- * majority, and members that disconnect or reconnect. Interruptions shorter than a second, such as
- * a quick reconnect or the gap between two leaders, are not logged. Called by running-log.ts after
- * each pass of the loop and each tick.
+ * Writes log messages for the operator. The messages report leader changes and their cause, loss of
+ * the majority, and members that disconnect or reconnect. Interruptions shorter than a second, such
+ * as a quick reconnect or the gap between two leaders, are not logged. Called by running-log.ts
+ * after each pass of the loop and each tick.
  */
 import type { NodeId, Term } from "../base/ids.js";
 import type { CampaignCause, Raft } from "../raft/index.js";
@@ -60,8 +60,8 @@ export class ClusterNotes {
   }
 
   /**
-   * Logs a pause of this process. The other members may have elected a leader in the meantime, and
-   * their logs report this node as unresponsive.
+   * Logs a pause of this process. The message helps the operator to understand why the other
+   * members reported this node as unresponsive, and may have elected a new leader.
    */
   wasPaused(ms: number): void {
     const seconds = Math.round(ms / 1_000);
@@ -78,8 +78,8 @@ export class ClusterNotes {
     if (before < this.#ticksPerSecond && this.#ticksWithoutLeader >= this.#ticksPerSecond) {
       this.#warn(`no leader for a second, in term ${term}`);
     }
-    // Use the newest configuration, because removed members reappear in the applied configuration
-    // while the log is replayed after a restart.
+    // Use the newest configuration, not the applied configuration. While the log is being replayed
+    // after a restart, the applied configuration can contain members that were later removed.
     const present = this.#raft.configuration.members;
     for (const { id } of present) if (id !== this.#self) this.#lookAt(id, ticks);
     for (const id of this.#gone.keys())
@@ -116,7 +116,10 @@ export class ClusterNotes {
     return nameOf(this.#members, member);
   }
 
-  /** Failures are logged as warnings, so that filtering by level reveals an outage. */
+  /**
+   * Failures are logged as warnings, so that an operator who filters out the info messages still
+   * sees an outage.
+   */
   #warn(message: string): void {
     this.#say(message, "warn");
   }

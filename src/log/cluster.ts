@@ -1,8 +1,8 @@
 /**
  * Derives ids from the initial cluster, so that nodes started with the same flags agree on the
  * cluster id and the node ids without communicating. The ids are not a security measure, and the
- * handshake checks the token separately. This code runs only when the log starts on an empty
- * directory, because existing data takes precedence over the flags.
+ * handshake checks the token separately. The flags determine the ids only when the log starts on an
+ * empty directory. Afterwards, the stored ids take precedence.
  */
 import { logIndex, type NodeId, nodeId } from "../base/ids.js";
 import type { Bytes } from "../base/ports.js";
@@ -24,10 +24,10 @@ export interface InitialCluster {
 }
 
 /**
- * The cluster id is a 64-bit hash of the token and of all members sorted by name. A node id is the
- * lower 53 bits of a hash of the cluster id and the member's name. Clusters that differ in the
- * token, a name or a URL therefore have different ids. If the members are invalid, returns a string
- * that says why.
+ * Derives the cluster id and the node ids. The cluster id is a 64-bit hash of the token and of all
+ * members sorted by name. A node id is the lower 53 bits of a hash of the cluster id and the
+ * member's name. Clusters that differ in the token, a name or a URL therefore have different ids.
+ * If the members are invalid, returns a string that says why.
  */
 export function deriveCluster(
   initial: readonly InitialMember[],
@@ -61,8 +61,8 @@ export function deriveCluster(
 }
 
 /**
- * Returns the configuration from which every node of a new cluster starts. It applies until the
- * first leader writes a configuration to the log.
+ * Returns the configuration from which every node of a new cluster starts. This initial
+ * configuration applies until the first leader writes a configuration to the log.
  */
 export function initialConfiguration(cluster: InitialCluster): Configuration {
   return { members: cluster.members, outgoingVoters: [], removed: [] };

@@ -1,7 +1,8 @@
 /**
  * Transfers leadership if the leader's disk falls too far behind. A leader commits entries once a
- * majority has written them, even if it has not written them itself. On a leader with a slow disk,
- * the unwritten entries would eventually fill the memory. Called by running-log.ts on each tick.
+ * majority has written them, even if the leader has not written them itself. Entries stay in memory
+ * until they are written, so a leader with a slow disk would eventually run out of memory. Called
+ * by running-log.ts on each tick.
  */
 import type { Raft } from "../raft/index.js";
 import type { Storage } from "../storage/contract.js";

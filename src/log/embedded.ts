@@ -1,6 +1,6 @@
 /**
  * The embedded implementation of `ReplicatedLog`, which handles calls in every phase of the log's
- * life cycle. opening.ts opens the log, and running-log.ts handles everything after that. The
+ * life cycle. opening.ts opens the log, and running-log.ts takes over once the log is open. The
  * server or a test creates the log, and the replica calls it.
  */
 import { assert } from "../base/assert.js";

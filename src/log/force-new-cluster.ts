@@ -1,13 +1,15 @@
 /**
  * Implements `--force-new-cluster`, which lets one member continue alone after a majority is
- * permanently lost. Two entries are appended to its log: a configuration in which it is the only
- * member, and `payload`, which tells the state machine that acknowledged writes may be missing.
+ * permanently lost. Two entries are appended to that member's log. The first is a configuration
+ * without the other members. The second is `payload`, which tells the state machine that
+ * acknowledged writes may be missing.
  *
  *     n2 and n3 are destroyed. n1 has the log up to 70, and 71 existed only on n2 and n3.
  *     n1 appends 71 "n1 alone" and 72 payload, becomes leader, and commits everything.
  *
- * Uncommitted entries are committed too, because they may have been acknowledged. The other members
- * count as removed. If one of them returns, it learns of its removal and stops.
+ * Entries that this member considers uncommitted are committed too, because the old leader may have
+ * committed and acknowledged them. The other members count as removed. If one of them returns, it
+ * learns of its removal and stops.
  */
 import { assert } from "../base/assert.js";
 import { logIndex, term } from "../base/ids.js";

@@ -1,6 +1,7 @@
 /**
  * Transfers leadership during a graceful shutdown or at an operator's request. Raft performs the
- * transfer, and this class waits until it completes or times out. Called by running-log.ts.
+ * transfer, and this class waits until the transfer completes or times out. Called by
+ * running-log.ts.
  */
 import type { NodeId } from "../base/ids.js";
 import type { Raft } from "../raft/index.js";
@@ -58,8 +59,8 @@ export class LeadershipTransfer {
   /** Call this whenever raft may have made progress. */
   passed(): void {
     if (this.#waiting.length === 0) return;
-    // The successor may need this node's vote, so the transfer is complete only when this node
-    // knows of another leader.
+    // The transfer counts as complete only when this node knows of another leader. If this node
+    // shut down any earlier, the successor could miss a vote that it needs.
     const { leader } = this.#raft;
     const isOver = leader !== null && leader !== this.#self;
     const still: Waiting[] = [];

@@ -74,9 +74,10 @@ export class Links {
   #closing: "no" | "closing" | "closed" = "no";
   #parts: LinksParts | null = null;
   /**
-   * Peers of this cluster that are not in this node's configuration because they were added more
-   * recently. One of them may be the leader, so this node might never learn the new configuration
-   * if it rejected them. See docs/internals/adr/0006-unknown-peers-of-the-cluster.md.
+   * Peers of this cluster that were added so recently that this node's configuration does not list
+   * them yet. They are admitted because one of them may be the leader. If this node rejected the
+   * leader, this node might never receive the new configuration. See
+   * docs/internals/adr/0006-unknown-peers-of-the-cluster.md.
    */
   readonly #unknownPeers = new Map<NodeId, PeerNode>();
   readonly #addresses: PeerAddresses;
@@ -117,8 +118,8 @@ export class Links {
   }
 
   /**
-   * Asks the members at these addresses for this node's identity. Used when this node's directory
-   * is empty.
+   * Asks the members at `addresses` for this node's identity. Used when this node's directory is
+   * empty.
    */
   readonly join: RequestIdentity = (addresses, incarnation, done) => {
     const { name, token, note, initialCluster } = this.#options;
@@ -161,7 +162,7 @@ export class Links {
     return this.#joiningProblem;
   }
 
-  /** Aborts the current attempt to join, if any, and reports it as failed. */
+  /** Aborts the current attempt to join, if any, and reports the attempt as failed. */
   stopJoining(): void {
     this.#stopJoining?.();
   }
@@ -188,8 +189,9 @@ export class Links {
   }
 
   /**
-   * Detects a change of this node's own address. No peer ever dials the only member of a cluster,
-   * so that member can learn its new address only from its flags.
+   * Detects a change of this node's own address in a single-node cluster. Normally a move is
+   * noticed when a peer connects to the member at its new address. A sole member has no peers, so
+   * it takes the new address from its flags.
    */
   #noteOwnAddress({ members }: Configuration): void {
     const [only] = members;
@@ -212,8 +214,8 @@ export class Links {
 
   /**
    * Decides whether to admit a peer that is not in the configuration. Returns false if the peer
-   * cannot be dialled. Also returns false on the leader, because the leader knows every real
-   * member.
+   * cannot be dialled. Also returns false on the leader, whose configuration is the newest and
+   * therefore lists every real member.
    */
   #admitsUnknown({ nodeId, name, incarnation, peerUrls = [] }: PeerIdentity): boolean {
     const { events, admission } = this.#opened;
@@ -229,7 +231,9 @@ export class Links {
     return true;
   }
 
-  /** Forgets an unknown peer. If the peer returns, its handshake provides its addresses again. */
+  /**
+   * Forgets an unknown peer. If the peer reconnects, it sends its addresses again in the handshake.
+   */
   #unknownLeft(node: NodeId): void {
     if (this.#unknownPeers.delete(node)) this.#updatePeers();
   }
@@ -322,8 +326,8 @@ export class Links {
   }
 
   /**
-   * The parts of the opened log. Event handlers can rely on them, because no peer is admitted
-   * before the log is open.
+   * The parts of the opened log. Event handlers can assume that the parts exist, because no peer is
+   * admitted, and so no event occurs, before the log is open.
    */
   get #opened(): LinksParts {
     assert(this.#parts !== null, "links speak only for an opened log");
@@ -369,9 +373,9 @@ export class Links {
   }
 
   /**
-   * True if this node runs as a single-node cluster, although an established cluster expects one of
-   * its members at this address. That happens when a member loses its data directory and is
-   * restarted without `--initial-cluster`.
+   * True if this node is running as a single-node cluster, although an established cluster expects
+   * one of its members at this node's address. That happens when a member loses its data directory
+   * and is restarted without `--initial-cluster`.
    */
   #isExpectedElsewhere({ reason, identity }: UnknownPeer): boolean {
     const isAlone = this.#configuration.members.length === 1;
@@ -394,7 +398,10 @@ export class Links {
     this.#options.note("info", `${who} has moved from ${before} to ${urls.join(", ")}`, {});
   }
 
-  /** Returns this node's identity. Every message needs it, so it is cached until it changes. */
+  /**
+   * Returns this node's identity. The identity is needed for every message, so it is cached until
+   * it changes.
+   */
   #ownIdentity(): PeerIdentity {
     const isNew = !this.#opened.admission.mayVote;
     if (this.#identity === null || this.#identity.isNew !== isNew) {
@@ -418,7 +425,7 @@ export class Links {
     };
     const moved = { ...plain, peerUrls: own === undefined ? [] : this.#addresses.own(own) };
     const identity = fitsHello(bytes, moved) ? moved : plain;
-    // Omit client URLs that do not fit into the handshake. Peers can work without them.
+    // Omit client URLs that do not fit into the handshake. Peers can work without those URLs.
     const fitting = [...clientUrls];
     while (fitting.length > 0 && !fitsHello(bytes, { ...identity, clientUrls: fitting }))
       fitting.pop();
@@ -463,7 +470,9 @@ export class Links {
     return { clusterId: identity.clusterId, nodeId: node, configuration };
   }
 
-  /** Peers retry forever, so repeated messages are rate-limited. */
+  /**
+   * Logs a warning. Repeated warnings are rate-limited, because a rejected peer retries forever.
+   */
   #warn(message: string, details: Readonly<Record<string, string | number>>): void {
     if (this.#throttle.allows(message)) this.#options.note("warn", message, details);
   }
@@ -477,8 +486,8 @@ export class Links {
     } else if (reason === REFUSAL.memberRemoved) {
       this.#opened.events.fatal(memberRemoved(`Member ${who} rejected this node: ${message}`));
     } else if (!this.#opened.admission.mayVote && isMismatch(reason)) {
-      // A mismatch is fatal only for a node that may not vote yet. An unrelated process at a
-      // member's address must not be able to stop a working node.
+      // A mismatch is fatal only for a node that may not vote yet. Otherwise, an unrelated process
+      // at a member's address could stop a working node simply by rejecting it.
       this.#opened.events.fatal(clusterMismatch(`Member ${who} rejected this node: ${message}`));
     }
   }

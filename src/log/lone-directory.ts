@@ -10,13 +10,14 @@ import { LOG_FAILURE } from "./failure.js";
 import type { EmbeddedLogOptions } from "./options.js";
 import type { LogFailure } from "./port/index.js";
 
-/** True if the cluster has ever had other members, or if a member may currently be being added. */
+/** True if the cluster has ever had other members, including a member that is still being added. */
 const hadOthers = ({ members, removed }: Configuration): boolean =>
   members.length > 1 || removed.length > 0;
 
 /**
- * Returns a failure if the data contradicts the flags, and null otherwise. A node that was added to
- * an existing cluster is exempt, because it still has the flags that it joined with.
+ * Returns a failure if the data contradicts the flags, and null otherwise. A node that joined an
+ * existing cluster is exempt. Its flags always name other members, even if it is now the only
+ * member left.
  */
 export function contradictedAlone(
   { directory, name, initialCluster, initialState, forceNewCluster }: EmbeddedLogOptions,

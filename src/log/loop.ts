@@ -17,14 +17,15 @@ import type { Reads } from "./reads.js";
 import type { Ticker } from "./ticker.js";
 
 /**
- * The maximum number of Readys in one pass. There can be several, because a synchronous write can
- * produce the next Ready immediately. Readys beyond this limit wait for the next iteration.
+ * The maximum number of Readys in one pass. A pass can handle several Readys, because a synchronous
+ * write can produce the next Ready immediately. Readys beyond this limit wait for the next
+ * iteration.
  */
 const READYS_PER_PASS = 4;
 /**
  * Once a pass has sent this many bytes to a follower, the remaining entries wait for the next
- * iteration. Writing and checksumming a mebibyte takes milliseconds. During that time, no heartbeat
- * is sent and no client is served.
+ * iteration. The limit keeps passes short. Writing and checksumming a mebibyte takes milliseconds,
+ * during which no heartbeat is sent and no client is served.
  */
 const BYTES_PER_PASS = 512 * 1024;
 
@@ -51,10 +52,13 @@ export interface LoopParts {
 
 /** Events for the owner of the loop. */
 export interface LoopEvents {
-  /** While this returns false, raft gets no ticks, so it neither campaigns nor votes. */
+  /**
+   * While this method returns false, raft gets no ticks, and the node neither campaigns nor votes.
+   */
   mayVote(): boolean;
   /**
-   * While this returns false, the host is still replaying and is not notified of leader changes.
+   * Returns false while the host is still replaying the log. The host is not notified of leader
+   * changes during the replay.
    */
   hasStarted(): boolean;
   /** Queues a message for the next flush. The message may be lost. */
@@ -78,8 +82,8 @@ export class Loop {
   #running = false;
   #stopped = false;
   /**
-   * True while a received snapshot is replacing the log on disk. Raft gets no input during that
-   * time, and its output is not processed.
+   * True while a received snapshot is replacing the log on disk. During that time, raft gets no
+   * input and raft's output is not processed.
    */
   #frozen = false;
   /**
@@ -105,8 +109,8 @@ export class Loop {
 
   /**
    * Schedules a pass at the end of this event-loop iteration. If a pass is already running, the new
-   * pass runs in the next iteration. The reason is that a follower's pass may block on a disk
-   * write, and input and responses should not have to wait for several such writes.
+   * pass runs in the next iteration instead. A follower's pass may block on a disk write, so
+   * back-to-back passes would make input and responses wait for several writes.
    */
   wake(): void {
     if (this.#scheduled || this.#stopped) return;
@@ -142,8 +146,8 @@ export class Loop {
     if (onlyInTerm !== null && raft.term !== onlyInTerm) {
       return REFUSED["not-leader"];
     }
-    // Limit the data that waits for this node's disk. Raft's own limit does not cover that data,
-    // because a majority can commit entries without this node's disk.
+    // Limit the data that is waiting for this node's disk. Raft limits only uncommitted data, and a
+    // majority can commit entries that this node has not written yet.
     if (storage.pendingBytes > limits.maxPendingBytes) return REFUSED.full;
     const proposed = raft.propose([payload]);
     if (typeof proposed === "string") return REFUSED[proposed];
@@ -245,7 +249,7 @@ export class Loop {
     if (raft.hasReady || applyQueue.ready) this.wake();
   }
 
-  /** Passes raft's last output to storage, and waits until it is durable. */
+  /** Passes raft's last output to storage, and waits until that output is durable. */
   #drain(): void {
     const { raft } = this.#parts;
     while (raft.hasReady && !this.#stopped) this.#handle(raft.take());
@@ -265,8 +269,8 @@ export class Loop {
       events.send(message);
       if (message.type === "append") sentBytes = Math.max(sentBytes, bytesOf(message.entries));
     }
-    // Send the entries first, so that the followers write them in parallel even if this node's own
-    // write blocks.
+    // Send the entries before writing them. This node's write may block the thread, and the
+    // followers can write the entries in the meantime.
     if (ready.entries.length > 0 && limits.storage.synchronousBytes > 0) events.flush();
     this.#persistQueue.accept(ready);
     if (ready.snapshot !== null) applyQueue.restore(ready.snapshot);

@@ -1,7 +1,7 @@
 /**
  * Requests from this node to itself. They pass through the event loop and have the same timeout as
  * requests to other nodes. This class does not limit the number of requests, because its only
- * caller, the host, already does that.
+ * caller, the host, has its own limit.
  */
 import type { Clock, EndOfTurn } from "../base/ports.js";
 import { Ring } from "../base/ring.js";

@@ -1,8 +1,8 @@
 /**
- * Implements `changeMembers` on the leader, one change at a time. It builds a new member from a
- * name and URLs, and translates raft's rejections for operators. It responds when the change is
- * complete, or when this node can no longer find out whether the change succeeded. Raft computes
- * the configurations, including the intermediate joint configuration.
+ * Implements `changeMembers` on the leader, one change at a time. This class builds a new member
+ * from a name and URLs, and translates raft's rejections for operators. The caller gets a response
+ * when the change is complete, or when this node can no longer find out whether the change
+ * succeeded. Raft computes the configurations, including the intermediate joint configuration.
  */
 import type { LogIndex, NodeId, Term } from "../base/ids.js";
 import { nodeId } from "../base/ids.js";
@@ -31,7 +31,7 @@ interface Pending {
   ticksLeft: number;
 }
 
-/** A change that waits for raft to complete the previous configuration change. */
+/** A change that is waiting for raft to complete the previous configuration change. */
 interface Held {
   readonly change: MemberChange;
   readonly done: (outcome: ChangeOutcome) => void;
@@ -78,7 +78,7 @@ export class MemberChanges {
   /**
    * Tries to start the waiting change. The change must wait for a new leader's own configuration
    * update, and for any change that the previous leader began. It never waits for another
-   * operator's change, because concurrent requests are rejected.
+   * operator's change, because `begin` rejects a request while an earlier request is in progress.
    */
   #tryHeld(): boolean {
     const held = this.#held;
@@ -122,9 +122,9 @@ export class MemberChanges {
     const { raft } = this.#parts;
     const { committed, term: present } = raft.status();
     if (committed < pending.index) return;
-    // If the index was committed in the term in which this node proposed the change, the entry at
-    // that index is this node's entry. Otherwise look up the entry's term. That term is unknown if
-    // a snapshot from a later leader has replaced the entry.
+    // Find out whether the committed entry at this index is the proposed change. It must be if the
+    // term has not changed since the proposal. Otherwise compare the entry's term, which is unknown
+    // if a snapshot from a later leader has replaced the entry.
     const term = present === pending.term ? present : raft.termAt(pending.index);
     if (term === null) {
       this.#end({ ok: false, refusal: "unknown" });
@@ -140,8 +140,8 @@ export class MemberChanges {
     if (this.#held !== null) this.#held.ticksLeft -= ticks;
     const pending = this.#pending;
     if (pending === null) return;
-    // If this node has become the leader again in a later term, the change may have been truncated
-    // from its log. The log may then never reach the index of the change.
+    // Count down even if this node has become the leader again in a later term. The change may have
+    // been truncated from the log in between, and the log may then never reach the change's index.
     const { role, term } = this.#parts.raft.status();
     if (role === "leader" && term === pending.term) return;
     pending.ticksLeft -= ticks;
@@ -190,7 +190,8 @@ export class MemberChanges {
     if (change.kind === "update") return planUpdate(member, change.peerUrls, members);
     if (change.kind === "remove") return { membership: { remove: [member.id] }, member: member.id };
     if (member.role !== MEMBER_ROLE.learner) return "not-a-learner";
-    // A learner that has never started is not yet bound to a data directory.
+    // A learner that has never started cannot be promoted, because it is not yet bound to a data
+    // directory.
     if (member.incarnation === "") return "learner-behind";
     const remove = change.replacing === null ? [] : [change.replacing];
     return { membership: { promote: [member.id], remove }, member: member.id };

@@ -1,6 +1,6 @@
 /**
- * Opens the log in a directory. It recovers the existing data, or initialises the directory if it
- * is empty, and then determines this node's identity. Existing data takes precedence over the
+ * Opens the log in a directory. Opening recovers the existing data, or initialises the directory if
+ * it is empty, and then determines this node's identity. Existing data takes precedence over the
  * flags, which apply only until the log contains a configuration. Called once, when the embedded
  * log starts.
  */
@@ -218,9 +218,9 @@ function mismatch(
 }
 
 /**
- * Checks this node's name against its directory. A member's name never changes once it is set. A
- * node that was started on another member's directory would vote in that member's place, possibly
- * while that member is running.
+ * Checks that this node's name matches the name stored in its directory. A member's name never
+ * changes once it is set, so a different name means that the directory belongs to another member.
+ * This node would then vote in that member's place, possibly while that member is running.
  */
 function misnamed(
   { directory, name }: EmbeddedLogOptions,
@@ -236,9 +236,9 @@ function misnamed(
 }
 
 /**
- * Returns the configuration that applied before the first recovered entry. If there is no snapshot,
- * this should be the initial cluster. The first configuration in the log is returned in its place,
- * because it has the same voters.
+ * Returns the configuration that applied before the first recovered entry. Without a snapshot, that
+ * configuration is the initial cluster, which is not stored. The first configuration in the log is
+ * returned instead, because it has the same voters.
  */
 function recoveredConfiguration({ snapshot, entries }: Recovered): Configuration | null {
   if (snapshot !== null) return snapshot.configuration;

@@ -22,11 +22,12 @@ export interface LogLimits {
    */
   readonly sliceEntries: number;
   readonly sliceBytes: number;
-  /** `append` is rejected while more than this many bytes wait for this node's disk. */
+  /** `append` is rejected while more than this many bytes are waiting for this node's disk. */
   readonly maxPendingBytes: number;
   /**
-   * A leader transfers leadership if its disk lags behind the majority by more than this. When the
-   * stored values are large, even disks of equal speed can be 20 MiB apart.
+   * A leader transfers leadership if its disk lags behind the majority by more than this many
+   * bytes. The limit must be generous, because with large values even disks of equal speed can be
+   * 20 MiB apart.
    */
   readonly maxDiskLagBytes: number;
   /**
@@ -40,8 +41,8 @@ export interface LogLimits {
    */
   readonly snapshotPatienceTicks: number;
   /**
-   * How long a follower keeps a partial snapshot. This is longer than `snapshotPatienceTicks`,
-   * because the next leader may resume the transfer.
+   * How long a follower keeps a partial snapshot. This time is longer than `snapshotPatienceTicks`,
+   * so that the next leader can resume a transfer that the previous sender gave up.
    */
   readonly snapshotKeptTicks: number;
 }
@@ -82,15 +83,15 @@ export interface EmbeddedLogOptions {
   readonly endOfTurn: EndOfTurn;
   /** The addresses on which this node listens for peers. There must be at least one. */
   readonly listen: readonly Address[];
-  /** This node's name. With an empty directory, it must appear in the initial cluster. */
+  /** This node's name. If the directory is empty, the name must appear in the initial cluster. */
   readonly name: string;
-  /** The URLs at which clients connect to this node. They are sent to the other members. */
+  /** The URLs at which clients connect to this node. The URLs are sent to the other members. */
   readonly clientUrls: readonly string[];
   /** The initial members, used only until the log contains a configuration. */
   readonly initialCluster: readonly InitialMember[];
   /**
-   * `existing` means that this node was added to a running cluster. If its directory is empty, it
-   * asks the other members in `initialCluster` for its identity.
+   * `existing` means that this node was added to a running cluster. If the node's directory is
+   * empty, the node asks the other members in `initialCluster` for its identity.
    */
   readonly initialState: "new" | "existing";
   readonly token: string;

@@ -24,7 +24,10 @@ export class PeerAddresses {
    */
   readonly #former = new Map<NodeId, readonly string[]>();
 
-  /** `flags` is the initial cluster. If the node has existing data, only its addresses are used. */
+  /**
+   * `flags` is the initial cluster. If the node has existing data, `flags` serves only as a source
+   * of addresses and does not affect the membership.
+   */
   constructor(flags: readonly InitialMember[]) {
     this.#flags = flags;
   }
@@ -32,7 +35,8 @@ export class PeerAddresses {
   /** Returns the member's URLs from the flags, if they differ from the configuration. */
   now({ name, peerUrls }: Pick<Member, "name" | "peerUrls">): readonly string[] {
     const flags = this.#flags.find(member => member.name === name)?.peerUrls ?? [];
-    // A local URL in the flags is only the default value, not the member's real address.
+    // Ignore local URLs in the flags if the configuration has a non-local URL. The local URLs are
+    // then only the default value, not the member's real address.
     if (flags.every(isLocal) && !peerUrls.every(isLocal)) return [];
     return flags.every(url => peerUrls.includes(url)) ? [] : flags;
   }

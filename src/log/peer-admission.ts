@@ -4,11 +4,14 @@
  * knows nothing about sockets or Raft. The embedded log calls it for link events and new
  * configurations.
  *
- * To see why this is safe, suppose that X loses its data and returns as X'. A node that counted a
- * vote from X had already recorded X on disk, so it rejects X'. X' is then never accepted by all
- * members and never votes. Conversely, a node that accepts X' rejects all messages from X that are
- * still in flight. That node records X' in memory immediately, which is enough because a connection
- * from X does not survive a restart of the node. It records X' on disk before it processes any
+ * A member of a new cluster may vote only after all other members have accepted it. To see why this
+ * rule is safe, suppose that X loses its data and returns as X'. A node that counted a vote from X
+ * had already recorded X on disk, so that node rejects X'. X' is then never accepted by all members
+ * and never votes.
+ *
+ * Conversely, a node that accepts X' must reject all messages from X that are still in flight, so
+ * the node records X' in memory immediately. Memory is enough for this purpose, because a restart
+ * of the node also closes any connection from X. The node records X' on disk before processing any
  * message from X'.
  *
  * For peers that are not in this node's configuration, see
@@ -82,8 +85,8 @@ export class PeerAdmission {
   }
 
   /**
-   * Checks a peer's handshake, and returns null if it is accepted. From then on, no other
-   * incarnation of that peer is accepted.
+   * Checks a peer's handshake, and returns null if the handshake is accepted. From then on, no
+   * other incarnation of that peer is accepted.
    */
   hello(peer: NodeId, incarnation: string, name: string): Verdict {
     const verdict = this.#check(peer, incarnation);
@@ -102,7 +105,8 @@ export class PeerAdmission {
   joins({ name, incarnation, peerUrls }: JoinRequest): NodeId | Exclude<Verdict, "removed" | null> {
     const added = this.#configuration.members.filter(({ since }) => since !== 0);
     const isAccepted = ({ id }: Member): boolean => this.#check(id, incarnation) === null;
-    // A member that is being removed may have the same name.
+    // Several members can match, because a member that is being removed may have the same name as
+    // its replacement.
     const named = added.filter(one => one.name === name);
     const found = named.find(isAccepted);
     if (found !== undefined) return found.id;
@@ -157,7 +161,9 @@ export class PeerAdmission {
     this.#peerUrls.set(peer, peerUrls);
   }
 
-  /** Forgets what a disconnected peer announced, because it may return with different URLs. */
+  /**
+   * Forgets what a disconnected peer announced, because the peer may return with different URLs.
+   */
   left(peer: NodeId): void {
     this.#names.delete(peer);
     this.#clientUrls.delete(peer);
@@ -171,8 +177,8 @@ export class PeerAdmission {
   configured(configuration: Configuration): boolean {
     this.#configuration = configuration;
     this.#learn(configuration);
-    // Forget a member's new address once it is in the log, so that an operator can change the URLs
-    // again.
+    // Forget a member's announced address once that address is in the log. Otherwise the announced
+    // address would overwrite the URLs that an operator sets later.
     for (const { id, peerUrls } of configuration.members)
       if (sameTexts(this.#peerUrls.get(id) ?? [], peerUrls)) this.#peerUrls.delete(id);
     const own = configuration.members.find(({ id }) => id === this.#start.self);
@@ -249,7 +255,7 @@ export class PeerAdmission {
 
   /**
    * Returns the initial members that are not recorded yet. Members that were added later do not
-   * count, because they start with a configuration from the cluster.
+   * count, because the startup rule applies only to the members that form a new cluster.
    */
   #missing(): readonly Member[] {
     const { self } = this.#start;

@@ -46,9 +46,9 @@ export class PeerSet {
   }
 
   /**
-   * The members to stay connected to. A leader that removes itself needs the other members'
-   * acknowledgements until its removal is committed, and the change may still be undone. The
-   * connection to a removed member therefore stays open until this node has applied the removal.
+   * The members to stay connected to. The connection to a removed member stays open until this node
+   * has applied the removal, for two reasons. An uncommitted removal may still be undone. Also, a
+   * leader that removes itself needs the other members' acknowledgements to commit the removal.
    */
   get peers(): Configuration {
     const { members } = this.#current;
@@ -91,7 +91,10 @@ export class PeerSet {
     failed(memberRemoved("This node was removed from its cluster"));
   }
 
-  /** Returns the applied configuration for a newly added node, if it contains that node. */
+  /**
+   * Returns the applied configuration for the newly added `node`, or null if that configuration
+   * does not contain `node`.
+   */
   configurationFor(node: NodeId): Uint8Array | null {
     const isNamed = this.#applied.members.some(({ id }) => id === node);
     return isNamed ? encodeConfiguration(this.#applied) : null;
@@ -115,8 +118,8 @@ export class PeerSet {
   }
 
   /**
-   * Notifies raft if the leader was removed. This is necessary because the connection to a removed
-   * member is closed without an event.
+   * If the leader was removed, tells raft that the link to the leader is gone. Raft would not
+   * notice otherwise, because closing the connection to a removed member raises no event.
    */
   #leaveLeader({ members }: Configuration): void {
     const { raft, wake } = this.#parts;
@@ -126,7 +129,9 @@ export class PeerSet {
     wake();
   }
 
-  /** On the leader, adds the member details that it knows to the configuration in the log. */
+  /**
+   * On the leader, adds the member details that this node knows to the configuration in the log.
+   */
   #complete(): void {
     const { raft, admission, clientUrls, wake } = this.#parts;
     const completed = admission().completed(raft.configuration, clientUrls);

@@ -1,7 +1,7 @@
 /**
  * Passes Readys to storage, and sends the messages that must wait until a Ready is durable. Storage
- * completes writes in call order, so a plain queue is enough and no closure is needed per batch.
- * Only the loop calls it.
+ * completes writes in call order, so each completion belongs to the oldest write in a plain queue,
+ * and no closure is needed per batch. Only the loop calls this class.
  */
 import { assert } from "../base/assert.js";
 import type { LogIndex, Term } from "../base/ids.js";
@@ -35,7 +35,7 @@ export interface PersistQueueEvents {
 
 /**
  * The commit index is normally stored as part of every write. After this many ticks without a
- * write, it is written separately.
+ * write, the commit index is written separately.
  */
 const QUIET_TICKS = 25;
 
@@ -44,7 +44,9 @@ export class PersistQueue {
   readonly #events: PersistQueueEvents;
   /** The Readys that are not durable yet, in the order in which they were taken. */
   readonly #waiting = new Ring<Waiting>();
-  /** Readys whose write has been deferred, which is possible because no message waits for them. */
+  /**
+   * Readys whose write has been deferred. A write can be deferred if no message is waiting for it.
+   */
   #late: Ready[] = [];
   #unanswered = 0;
   #commitIndex: LogIndex;
@@ -84,9 +86,9 @@ export class PersistQueue {
   }
 
   /**
-   * Queues a Ready for storage. A leader's write is deferred until the responses to earlier
-   * requests have been sent, because the write may block. The followers write the same entries in
-   * the meantime.
+   * Queues a Ready for storage. A write may block the thread, so a leader defers its write until
+   * the responses to earlier requests have been sent. The followers write the same entries in the
+   * meantime.
    */
   accept(ready: Ready): void {
     const isAwaited = ready.messagesAfterPersist.length > 0 || ready.hardState !== null;

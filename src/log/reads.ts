@@ -2,8 +2,8 @@
  * Tracks the waiting callers of `barrier` and `confirmLeadership`. All calls in one event-loop
  * iteration share one request to raft. An unconfirmed barrier is retried until it times out, and a
  * confirmed barrier has a separate timeout for its index to be applied. A leadership confirmation
- * is never retried, because its caller wants to learn that leadership was lost. Only the loop calls
- * this class.
+ * is never retried, because a retry would hide a loss of leadership from the caller. Only the loop
+ * calls this class.
  */
 import { assert } from "../base/assert.js";
 import type { LogIndex, Term } from "../base/ids.js";
@@ -26,15 +26,15 @@ interface Barrier {
 
 type Confirmation = (confirmedIn: Term | null) => void;
 
-/** Confirmed barriers that wait for an index to be applied. */
+/** Confirmed barriers that are waiting for an index to be applied. */
 interface WaitingReads {
   readonly index: LogIndex;
   readonly barriers: readonly Barrier[];
 }
 
 /**
- * A confirmed barrier's timeout is the normal timeout multiplied by this factor. The node is
- * catching up during that wait, so failing early and retrying would only restart the wait.
+ * A confirmed barrier's timeout is the normal timeout multiplied by this factor. A confirmed
+ * barrier waits only for this node to catch up, and a retry would have to wait for that too.
  */
 const APPLYING = 5;
 
@@ -52,7 +52,7 @@ export class Reads {
   readonly #asked = new Map<number, readonly Barrier[]>();
   readonly #confirming = new Map<number, readonly Confirmation[]>();
   #waiting: WaitingReads[] = [];
-  /** The lowest index that any barrier waits for. It is checked after each applied entry. */
+  /** The lowest index that any barrier is waiting for. It is checked after each applied entry. */
   #lowestIndex = Number.POSITIVE_INFINITY;
 
   /** `limitMs` is how long a barrier tries to find a leader before it fails. */
@@ -152,8 +152,8 @@ export class Reads {
   }
 
   /**
-   * Completes the barriers that wait for `index`. Called after each applied entry and restored
-   * snapshot.
+   * Completes the barriers that are waiting for `index`. Called after each applied entry and
+   * restored snapshot.
    */
   applied(index: LogIndex): void {
     if (index < this.#lowestIndex) return;

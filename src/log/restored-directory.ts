@@ -24,7 +24,7 @@ export interface InitialState {
 
 export interface RestoredDirectoryOptions {
   readonly disk: Disk;
-  /** Created if missing. It must be empty. */
+  /** The data directory, which is created if it is missing. An existing directory must be empty. */
   readonly directory: string;
   readonly clock: Clock;
   readonly bytes: Bytes;
@@ -95,7 +95,8 @@ const refused = (message: string): LogFailure => ({ code: LOG_FAILURE.configurat
 
 /**
  * Writes the state as a snapshot. The directory becomes usable only when the snapshot is renamed to
- * its final name. Until then, the directory's cluster id does not match the flags.
+ * its final name. A node that finds no snapshot derives the cluster id from its flags. That id
+ * differs from the restored cluster's id (see `token`), so the node refuses to start.
  */
 function writeState(
   storage: Storage,

@@ -72,7 +72,8 @@ export class RunningLog {
     failed: (failure: LogFailure) => void,
   ) {
     this.#options = options;
-    // Raft owns the entries and drops them once they are applied, so no closure may retain them.
+    // Keep no reference to the recovered entries. Raft drops them once they are applied, and a
+    // reference here would keep them in memory.
     this.#opened = { ...opened, recovered: { ...opened.recovered, entries: [] } };
     this.#links = links;
     this.#host = host;

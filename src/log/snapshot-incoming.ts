@@ -1,7 +1,7 @@
 /**
  * Receives snapshots. A snapshot is first written alongside the current data. It is installed once
- * raft and storage have the same log, and is then reported to raft. Only one stream runs at a time.
- * Other offers are declined, and their senders retry.
+ * storage has written everything in raft's log, and is then reported to raft. Only one stream runs
+ * at a time. Offers that arrive during a stream are declined, and their senders retry.
  *
  * If the stream breaks, the partial snapshot is kept for a while. The next offer of the same
  * content, from any node, resumes the transfer. An offer of different content replaces the partial
@@ -38,7 +38,7 @@ export interface IncomingEvents {
   freeze(drained: () => void): void;
   /**
    * Resumes raft. `installed` is the snapshot that was installed and made durable, or null. Raft
-   * must process it before any other input.
+   * must process that snapshot before any other input.
    */
   thaw(installed: Snapshot | null): void;
 }
@@ -114,7 +114,9 @@ export class IncomingSnapshots {
   }
 }
 
-/** One snapshot that is being received. It takes several streams if a stream breaks. */
+/**
+ * One snapshot that is being received. If a stream breaks, another stream continues the transfer.
+ */
 class Incoming {
   offer: SnapshotOffer;
   /** Ticks since the last stream ended. */
@@ -154,7 +156,10 @@ class Incoming {
     this.#waiting.push(callback);
   }
 
-  /** Returns the sink for a new stream of the same content, which may come from any node. */
+  /**
+   * Returns the sink for a new stream of this snapshot's content. The stream may come from any
+   * node.
+   */
   attach(offer: SnapshotOffer): BulkSink {
     this.offer = offer;
     this.idleTicks = 0;

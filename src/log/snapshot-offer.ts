@@ -47,8 +47,8 @@ export function isSameContent(a: SnapshotContent, b: SnapshotContent): boolean {
 }
 
 /**
- * True if both offers describe the same snapshot, so that one transfer can resume the other. The
- * senders may differ.
+ * True if both offers describe the same snapshot, in which case one transfer can resume the other.
+ * The senders may differ.
  */
 export function isSameSnapshot(a: SnapshotOffer, b: SnapshotOffer): boolean {
   const [one, other] = [a.message.metadata, b.message.metadata];

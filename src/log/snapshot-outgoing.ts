@@ -1,10 +1,12 @@
 /**
  * Sends snapshots to lagging followers. When raft requests a snapshot, the newest durable snapshot
- * is streamed over a bulk connection, and the outcome is reported to raft. A broken stream is
- * resumed from the same file, at the offset that the receiver requests. A newer snapshot does not
- * replace a transfer in progress, so a slow transfer still completes. If the newest snapshot is too
- * old for the log in raft's memory, the host is first asked for a new snapshot. Each receiver has
- * its own reader.
+ * is streamed over a bulk connection, and the outcome is reported to raft. If that snapshot ends
+ * before the log in raft's memory begins, the host is first asked for a new snapshot. Each receiver
+ * has its own reader.
+ *
+ * A broken stream is resumed from the same file, at the offset that the receiver requests. A newer
+ * snapshot does not restart a transfer in progress, because a slow transfer might then never
+ * complete.
  */
 import type { NodeId } from "../base/ids.js";
 import type { Cancel } from "../base/ports.js";
@@ -63,8 +65,8 @@ export class OutgoingSnapshots {
   }
 
   /**
-   * Handles a request from raft. It replaces any earlier request for the same follower, and one
-   * outcome is reported for both requests.
+   * Handles a request from raft. The request replaces any earlier request for the same follower,
+   * and one outcome is reported for both requests.
    */
   request(request: SnapshotRequest): void {
     const transfer = this.#sending.get(request.to);
@@ -106,7 +108,10 @@ export class OutgoingSnapshots {
     }
   }
 
-  /** Fails all transfers after this node has lost leadership. The next leader sends snapshots. */
+  /**
+   * Fails all transfers after this node has lost leadership. The next leader sends its own
+   * snapshots.
+   */
   abandon(): void {
     for (const peer of [...this.#waiting.keys(), ...this.#sending.keys()]) this.#end(peer, false);
   }
@@ -157,7 +162,10 @@ export class OutgoingSnapshots {
   }
 }
 
-/** One snapshot that is being sent to one follower. It takes several streams if a stream breaks. */
+/**
+ * One snapshot that is being sent to one follower. If a stream breaks, another stream continues the
+ * transfer.
+ */
 class Transfer {
   request: SnapshotRequest;
   source: FileSource | null = null;

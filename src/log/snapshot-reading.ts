@@ -29,7 +29,9 @@ export class FileSource implements SnapshotSource {
   readonly #reader: SnapshotReader;
   readonly #failed: (failure: StorageFailure) => void;
   #offset = 0;
-  /** Counts the seeks, to drop data that was read for an earlier position. */
+  /**
+   * Counts the seeks, so that a read that began before the last seek can be recognised and dropped.
+   */
   #seeks = 0;
   #wanted: ((slice: Uint8Array | null) => void) | null = null;
   #isReading = false;

@@ -44,8 +44,8 @@ export class LogSnapshots {
   /** The size of the log that followed the newest snapshot on disk when this process started. */
   #recoveredBytes: number;
   /**
-   * The total bytes that had been written to the log when the newest durable snapshot began. The
-   * next field holds the same figure for the snapshot in progress.
+   * The total bytes that had been written to the log when the newest durable snapshot began.
+   * `#writtenAtBegin` holds the corresponding total for the snapshot in progress.
    */
   #writtenAtSnapshot = 0;
   #writtenAtBegin = 0;
@@ -103,7 +103,7 @@ export class LogSnapshots {
     return this.#recoveredBytes + writtenBytes - this.#writtenAtSnapshot;
   }
 
-  /** Begins a snapshot of this node's state, which must be at `index`. */
+  /** Begins a snapshot of this node's state. `index` must be the last applied index. */
   begin(index: LogIndex): SnapshotSink | null {
     const { applyQueue, opened } = this.#parts;
     if (applyQueue.restoring) return null;

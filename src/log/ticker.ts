@@ -1,8 +1,8 @@
 /**
  * Converts time into raft ticks. A gap between timer events counts as at most one heartbeat
- * interval. A node that was paused or whose event loop stalled therefore does not start an election
- * when it resumes. The timer only schedules a pass of the loop. That pass collects the ticks at the
- * end of the iteration, after pending input has been handled.
+ * interval. A pause or an event-loop stall therefore cannot use up the election timeout, and the
+ * node does not start an election when it resumes. The timer only schedules a pass of the loop.
+ * That pass collects the ticks at the end of the iteration, after pending input has been handled.
  */
 import type { Cancel, Clock } from "../base/ports.js";
 

@@ -27,8 +27,8 @@ const HEADER_MAGIC = 0x31424648; // "HFB1"
 const TRAILER_MAGIC = 0x31454648; // "HFE1": never zero
 const HEADER_CRC_OFFSET = 36;
 /**
- * The flags in a batch header. Masking exists because a sector of zeros would look as if it had
- * never been written.
+ * The flags in a batch header. Both concern masking, which prevents sectors of zeros. Such a sector
+ * would look as if it had never been written.
  */
 const FLAGS = {
   plain: 0,
@@ -131,7 +131,8 @@ export class BatchEncoder {
 
   /**
    * Pads the batch, and adds the header and trailer. The checksums are seeded with the segment's
-   * `salt`, so that a payload cannot be mistaken for a batch.
+   * `salt`. A payload that imitates a batch lacks the salt, so it cannot pass for a real batch
+   * during recovery.
    */
   seal(number: number, previousCrc: number, salt: number): void {
     this.length = batchBytes(this.#recordBytes);
@@ -186,8 +187,9 @@ export class BatchEncoder {
 
   /**
    * Computes the batch's CRC, which covers everything except the trailer and the header's own
-   * checksum. That checksum is excluded because the CRC of any data followed by its own CRC is a
-   * constant. Including it would make the result independent of the header.
+   * checksum. The header's checksum is excluded because the CRC of any data followed by its own CRC
+   * is a constant. With that checksum included, every header would contribute the same value to the
+   * batch's CRC.
    */
   #batchCrc(headerCrc: number, trailerAt: number): number {
     const last = this.parts.length - 1;
@@ -284,8 +286,8 @@ export function readWholeBatch(
 }
 
 /**
- * Returns the unmasked records of a complete batch. Read them immediately, because the result may
- * be a view into the input.
+ * Returns the unmasked records of a complete batch. The result may be a view into the input, so
+ * read the records before the input is modified.
  */
 export function batchRecords(
   bytes: Uint8Array,

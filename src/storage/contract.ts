@@ -7,7 +7,7 @@ import type { LogIndex, NodeId, Term } from "../base/ids.js";
 import type { Bytes, Checksum, Clock, Random } from "../base/ports.js";
 import type { Entry, HardState, SnapshotMetadata } from "../raft/message/entry.js";
 
-/** The identity of this data directory. It never changes, and every file contains it. */
+/** The identity of this data directory. The identity never changes, and every file contains it. */
 export interface Identity {
   /** 16 lowercase hex digits. */
   readonly clusterId: string;
@@ -48,14 +48,14 @@ export type StorageDone = (failure: StorageFailure | null) => void;
 
 export interface StorageLimits {
   /**
-   * The size of a preallocated segment, a multiple of 512. A larger batch gets its own, larger
-   * segment.
+   * The size of a preallocated segment, a multiple of 512. A batch that exceeds this size gets its
+   * own, larger segment.
    */
   readonly segmentBytes: number;
   /**
-   * The next segment is created when this fraction (0 to 1) of the current segment is full. It is
-   * not created at startup, because zero-filling takes longer than the rest of startup and many
-   * nodes never write enough between restarts to need it.
+   * The next segment is created when this fraction (0 to 1) of the current segment is full.
+   * Creating it at startup would be wasteful. Zero-filling takes longer than the rest of startup,
+   * and many nodes never write enough between restarts to need another segment.
    */
   readonly nextAtShare: number;
   /** A batch collects appends up to this many bytes. A larger append forms its own batch. */
@@ -63,14 +63,18 @@ export interface StorageLimits {
   /**
    * On an idle log, a batch of at most this size is written synchronously, which saves four thread
    * switches. The default of 0 disables synchronous writes, because a stalled disk would block the
-   * event loop. That would also block keep-alives, which otherwise do not depend on the disk.
+   * event loop. A blocked loop cannot even answer keep-alives, which normally do not depend on the
+   * disk.
    */
   readonly synchronousBytes: number;
   /** If a synchronous write takes longer than this, the next batches are written asynchronously. */
   readonly synchronousMs: number;
   /** Zero-filling and snapshots are written in synced pieces of this size, a multiple of 512. */
   readonly pieceBytes: number;
-  /** The pause between two pieces. It is skipped if the log is idle or will soon need the space. */
+  /**
+   * The pause between two pieces. The pause is skipped if the log is idle or will soon need the
+   * segment that is being zero-filled.
+   */
   readonly pauseMs: number;
   /**
    * The piece size for writes without pauses, a multiple of 512. It applies at startup, while a
@@ -119,8 +123,8 @@ export interface StorageOptions {
 /** The content of the directory. Everything in it is durable by the time it is returned. */
 export interface Recovered {
   /**
-   * The directory's identity, or null if the directory is empty. If it is null, all other fields
-   * are empty too, and `initialize` must be called before anything else.
+   * The directory's identity, or null if the directory is empty. For an empty directory, all other
+   * fields are empty too, and `initialize` must be called before anything else.
    */
   readonly identity: Identity | null;
   readonly hardState: HardState;
@@ -131,13 +135,15 @@ export interface Recovered {
    * payloads are copies.
    */
   readonly entries: readonly Entry[];
-  /** The size of these entries on disk, including all other data that was written between them. */
+  /**
+   * The size of `entries` on disk, including all other data that was written between the entries.
+   */
   readonly logBytes: number;
   /** The recorded incarnation of each peer, by node id. */
   readonly peers: ReadonlyMap<NodeId, string>;
   /**
-   * The last entry that was known to be committed when the log was last written. It is at least the
-   * snapshot's index.
+   * The index of the last entry that was known to be committed when the log was last written. It is
+   * at least the snapshot's index.
    */
   readonly committed: LogIndex;
   /**
@@ -151,7 +157,9 @@ export type OpenResult =
   | { readonly ok: true; readonly storage: Storage; readonly recovered: Recovered }
   | { readonly ok: false; readonly failure: StorageFailure };
 
-/** The data for one append. All of it is durable when the append completes without a failure. */
+/**
+ * The data for one append. All of the data is durable when the append completes without a failure.
+ */
 export interface AppendRequest {
   readonly hardState?: HardState;
   /** Drops the entries from this index on, before `entries` are added. */
@@ -214,9 +222,9 @@ export interface Storage {
   /**
    * Writes a snapshot received from the leader. `metadata.index` must be above the newest
    * snapshot's index. When `finish` completes, the received snapshot is the newest snapshot and the
-   * log continues after it. Later entries are kept if the log contains an entry with the snapshot's
-   * index and term. Otherwise the whole log is dropped. Nothing may be appended while `finish` is
-   * in progress.
+   * log continues after it. If the log contains an entry with the snapshot's index and term, the
+   * entries after that index are kept. Otherwise the whole log is dropped. Nothing may be appended
+   * while `finish` is in progress.
    */
   installSnapshot(metadata: SnapshotMetadata): SnapshotSink;
 

@@ -57,7 +57,8 @@ export class DataDirectory {
   }
 
   /**
-   * Reports a failure. Only the first failure is reported, because it causes the later failures.
+   * Reports a failure. Only the first failure is reported, because any later failures are its
+   * consequences.
    */
   fail(failure: StorageFailure): void {
     if (this.failure !== null) return;
@@ -113,7 +114,8 @@ export class DataDirectory {
   }
 
   /**
-   * Performs one background write when the pacer allows it. With `hurried`, no pause follows it.
+   * Performs one background write when the pacer allows it. With `hurried`, no pause follows the
+   * write.
    * @throws StorageError when the storage has stopped
    */
   *turn<T>(urgent: boolean, write: Coroutine<T>, hurried = false): Coroutine<T> {

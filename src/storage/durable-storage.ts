@@ -262,9 +262,9 @@ export class DurableStorage implements Storage {
   }
 
   /**
-   * Removes the files that recovery can never need. It keeps the last two snapshots, and the log
-   * from the older of those snapshots on. If a cleanup is already running, no second cleanup is
-   * started, because the first continues until nothing is left to remove.
+   * Removes the files that recovery can never need. The last two snapshots are kept, together with
+   * the log that follows the older of the two. If a cleanup is already running, no second cleanup
+   * is started, because the first continues until nothing is left to remove.
    */
   #retain(): void {
     if (this.#isRetaining || this.#directory.failure !== null) return;
@@ -290,8 +290,8 @@ export class DurableStorage implements Storage {
       const older = this.#snapshots[SNAPSHOTS_KEPT - 1];
       const oldest = older === undefined ? null : this.#log.oldestBelow(older.index);
       if (older === undefined || oldest === null) return;
-      // Remove one file at a time and make each removal durable before the next, so that a crash
-      // cannot leave a gap in the log.
+      // Make each removal durable before starting the next. Otherwise a crash could undo the
+      // removal of an older segment but not of a newer segment, which would leave a gap in the log.
       yield* directory.turn(
         false,
         done(end => disk.remove(oldest.path, end)),

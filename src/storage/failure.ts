@@ -25,7 +25,8 @@ const ALLOW_MORE =
 
 const REMEDIES: Readonly<Partial<Record<DiskErrorCode, string>>> = {
   [DISK_ERROR_CODE.descriptors]: ALLOW_MORE,
-  // The directory was removed. At its next start, the node would create an empty directory.
+  // The directory was removed, so the usual advice to restart is wrong. The node would start on a
+  // new, empty directory.
   [DISK_ERROR_CODE.notFound]: REPLACE,
 };
 

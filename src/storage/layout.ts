@@ -91,8 +91,9 @@ export function sealHead(head: Uint8Array, checksum: Checksum): void {
 }
 
 /**
- * Checks a header and returns a view of it. The version has its own checksum, at an offset that is
- * the same in every version, so that a newer format is not mistaken for a flipped bit.
+ * Checks a header and returns a view of it. The format version has its own checksum, at an offset
+ * that is the same in every version. That checksum distinguishes a newer format from a flipped bit
+ * in the version field.
  * @throws StorageError DAMAGED or FORMAT_TOO_NEW
  */
 export function readHead(

@@ -1,7 +1,7 @@
 /**
  * Records how far the log reached at the last graceful shutdown, so that recovery can detect an
  * incompletely copied directory. Without this record, a file that was truncated between two batches
- * would look like a complete log, and a single node has no other member to compare with.
+ * would look like a complete log. In a single-node cluster, no other member could reveal the loss.
  * durable-storage.ts writes the record, and recovery checks it.
  */
 import type { DiskFile } from "../base/disk.js";

@@ -1,6 +1,7 @@
 /**
- * Reads all segments in order into a Replay. It also applies the part of the torn-batch rule that
- * spans segments. If a bad batch is followed by a good batch in any segment, the log is damaged.
+ * Reads all segments in order into a Replay. This file also applies the part of the torn-batch rule
+ * that spans segments. A crash can tear only the last batch, so if a bad batch is followed by a
+ * good batch in any segment, the log is damaged.
  */
 import { type LogIndex, logIndex } from "../base/ids.js";
 import { BATCH_HEADER_BYTES, type BatchHeader, batchRecords } from "./batch.js";
@@ -46,8 +47,8 @@ export interface RecoveredLog {
    */
   readonly keptBytes: number;
   /**
-   * The last segment in `places`, or the first segment if no segment contains a good batch. Its
-   * content is valid up to `end`.
+   * The last segment in `places`, or the first segment if no segment contains a good batch. The
+   * segment's content is valid up to `end`.
    */
   readonly last: LastSegment;
   readonly notes: readonly string[];
@@ -139,7 +140,10 @@ class LogReader {
     };
   }
 
-  /** If the gap is at the start of a segment, the end of the previous segment is missing. */
+  /**
+   * Creates the error for a gap in the log. A gap at the start of a segment means that the end of
+   * the previous segment is missing, so the error then names the previous segment.
+   */
   #gap(path: string, at: number, why: string): StorageError {
     const last = this.#last;
     if (at > HEAD_BYTES || last === null) return new StorageError(damaged(path, at, why));
@@ -148,8 +152,8 @@ class LogReader {
   }
 
   /**
-   * Checks that this segment was never written, which must be true because the log ended in an
-   * earlier segment.
+   * Checks a segment that comes after a torn batch. The log ends at the torn batch, so the segment
+   * must never have been written.
    */
   #checkBehindTorn(segment: LoadedSegment): void {
     const { bytes, path, salt } = segment;

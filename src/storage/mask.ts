@@ -32,8 +32,8 @@ export function hasSectorOf(parts: readonly Uint8Array[], value: number): boolea
 
 /**
  * Returns the smallest mask that produces no zero sector. A sector becomes zero only if all of its
- * bytes equal the mask. Returns `NO_MASK` if no mask works, which can happen only with at least 256
- * deliberately crafted sectors.
+ * bytes equal the mask, so each sector rules out at most one mask. Returns `NO_MASK` if no mask
+ * works, which can happen only with at least 256 deliberately crafted sectors.
  */
 export function freeMask(parts: readonly Uint8Array[]): number {
   for (let mask = 1; mask <= LAST_MASK; mask += 1) if (!hasSectorOf(parts, mask)) return mask;

@@ -57,7 +57,8 @@ function recoveredFrom(state: RecoveredState | null): Recovered {
   }
   const { entries, identity, logBytes, notes, snapshot, start } = state;
   const { hardState, peers } = start;
-  // The log may end before the recorded commit index if it was damaged or replaced by a snapshot.
+  // Clamp the recorded commit index to the recovered log. The log may end before that index if the
+  // log was damaged or replaced by a snapshot.
   const from = snapshot?.index ?? 0;
   const committed = logIndex(Math.max(from, Math.min(start.committed, from + entries.length)));
   return { identity, hardState, snapshot, entries, logBytes, peers, committed, notes };

@@ -1,7 +1,7 @@
 /**
- * Schedules background writes: zero-filling, snapshots and log compaction. Only one write runs at a
- * time. While the log is in use, the pacer pauses between these writes, so that the log's syncs do
- * not have to queue behind them. The pacer itself writes nothing.
+ * Schedules background writes: zero-filling, snapshots and log compaction. Only one background
+ * write runs at a time. While the log is in use, the pacer pauses between these writes, so that the
+ * log's syncs do not have to queue behind them. The pacer itself writes nothing.
  */
 import { assert } from "../base/assert.js";
 import type { Cancel, Clock } from "../base/ports.js";

@@ -16,7 +16,7 @@ export const RECORD_TYPE = {
   peer: 4,
   /** The first record of every segment, which identifies the last entry before the segment. */
   position: 5,
-  /** The whole log is dropped. It continues after the snapshot at this index. */
+  /** The whole log is dropped. The log then continues after the snapshot at this index. */
   reset: 6,
 } as const;
 type RecordType = (typeof RECORD_TYPE)[keyof typeof RECORD_TYPE];

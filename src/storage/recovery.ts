@@ -1,6 +1,6 @@
 /**
- * Recovers a locked directory. It reads and verifies everything before it changes anything, and
- * then makes the result durable. Only open.ts calls it.
+ * Recovers a locked directory. Recovery reads and verifies everything before changing anything, and
+ * then makes the result durable. Only open.ts calls this code.
  */
 import type { Entry, SnapshotMetadata } from "../raft/message/entry.js";
 import type { Identity } from "./contract.js";
@@ -31,7 +31,10 @@ export interface RecoveredState {
   /** The size on disk of the log after the snapshot. */
   readonly logBytes: number;
   readonly start: WalStart;
-  /** True if the log ends before the snapshot or contradicts it, and must be reset before use. */
+  /**
+   * True if the log must be reset before use, because it ends before the snapshot or contradicts
+   * the snapshot.
+   */
   readonly needsReset: boolean;
   readonly notes: readonly string[];
 }
@@ -91,7 +94,7 @@ interface SnapshotChoice {
   readonly snapshots: readonly SnapshotName[];
   /**
    * A newer snapshot that was skipped because it is damaged. The log must contain the entries
-   * between the two snapshots, or recovery fails with `damage`.
+   * between `snapshot` and the skipped snapshot, or recovery fails with `damage`.
    */
   readonly passedOver: SnapshotName | null;
   readonly damage: StorageError | null;
@@ -99,8 +102,8 @@ interface SnapshotChoice {
 }
 
 /**
- * Verifies and chooses the newest snapshot. If it is damaged, chooses the previous snapshot, which
- * is usable only if the log reaches back to it.
+ * Verifies and chooses the newest snapshot. If that snapshot is damaged, chooses the previous
+ * snapshot, which is usable only if the log still contains the entries that follow it.
  */
 function* chooseSnapshot(
   directory: DataDirectory,
@@ -137,9 +140,9 @@ function* verifySnapshot(
 
 /**
  * Checks that the log and the snapshot are consistent. Returns true if the log must be reset,
- * because it ends before the snapshot or has a different term at the snapshot's index. That can
- * happen after a snapshot from the leader was installed. It can also happen after this node took a
- * snapshot of entries that were durable only on other nodes.
+ * because the log ends before the snapshot or has a different term at the snapshot's index. Such a
+ * mismatch can arise after a snapshot from the leader was installed. It can also arise after this
+ * node took a snapshot of entries that were durable only on other nodes.
  */
 function reconcile(directory: DataDirectory, log: RecoveredLog, choice: SnapshotChoice): boolean {
   const { firstPlace, runs } = log.replay;

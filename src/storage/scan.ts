@@ -1,7 +1,7 @@
 /**
  * Scans one segment for its chain of good batches, and classifies whatever follows the chain. A
- * crash can leave a torn batch, but a crash cannot cause damage. The scan has no side effects, and
- * recovery checks the later segments.
+ * torn batch is a normal result of a crash, whereas damage is anything that a crash cannot explain.
+ * The scan has no side effects, and recovery checks the later segments.
  */
 import type { Checksum } from "../base/ports.js";
 import {

@@ -22,7 +22,10 @@ import {
 import { PART_SUFFIX, segmentName } from "./names.js";
 
 const SALT_OFFSET = HEAD_FIELDS_OFFSET + 8;
-/** The copied segment gets only this many zero-filled pieces, to keep startup fast. */
+/**
+ * The copy of the last segment that recovery makes gets only this many zero-filled pieces, to keep
+ * startup fast.
+ */
 const SPARE_PIECES = 8;
 
 export interface Segment {
@@ -36,8 +39,8 @@ export interface Segment {
 }
 
 /**
- * Reports how urgently the log needs a segment that is being created. It is checked before each
- * piece is written.
+ * Reports how urgently the log needs a segment that is being created. The urgency is checked before
+ * each piece is written.
  */
 export interface Haste {
   /** True if the segment is needed soon. Its pieces then take priority and have no pauses. */
@@ -79,8 +82,8 @@ export function* createNextSegment(
 
 /**
  * Creates a segment and makes its name durable. The segment is shortened if the log is waiting for
- * it. That can happen because large appends fill segments faster than small pieces can zero-fill
- * new segments.
+ * it. The log may have to wait because large appends can fill a segment faster than the next
+ * segment is zero-filled in small pieces.
  */
 export function* createSegment(
   directory: DataDirectory,
@@ -151,9 +154,10 @@ function* fill(
   let zeros = directory.bytes.allocate(0);
   let at = from;
   while (at < to) {
-    // Use large pieces for an urgent segment, because on a busy machine each piece has a start-up
-    // delay regardless of its size. A shortened segment leaves little time to prepare the next
-    // segment. With small pieces, that next segment would have to be shortened too.
+    // Use large pieces for an urgent segment. They fill the segment sooner, because on a busy
+    // machine each piece has a start-up delay regardless of its size. Small pieces could cause a
+    // chain of shortened segments, since each shortened segment leaves even less time to prepare
+    // the next.
     let end = Math.min(to, at + (haste.isUrgent() ? limits.installPieceBytes : limits.pieceBytes));
     if (haste.isAwaited()) {
       if (at >= least) return at;

@@ -105,8 +105,8 @@ export class FileSnapshotSink implements SnapshotSink {
   }
 
   /**
-   * Aborts the snapshot to free space for the log. Calls `done` when the file has been removed, or
-   * if it already has its final name.
+   * Aborts the snapshot to free space for the log. Calls `done` once the file has been removed or
+   * has its final name.
    */
   makeRoom(done: () => void): void {
     if (this.#isSettled) {

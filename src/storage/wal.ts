@@ -79,8 +79,8 @@ export class Wal {
   readonly #encoder: BatchEncoder;
   readonly #places: SegmentPlace[];
   /**
-   * The peers' incarnations as of the last batch. They are written again at the start of the next
-   * segment.
+   * The peers' incarnations as of the last batch. The incarnations are written again at the start
+   * of the next segment.
    */
   readonly #peers: Map<NodeId, string>;
   #hardState: HardState;
@@ -262,7 +262,8 @@ export class Wal {
 
   /**
    * Starts writing the next batch. `isIdle` is true if no other write is in progress or running its
-   * callbacks. Only then can the batch complete synchronously without breaking the order.
+   * callbacks. Only then may the batch be written synchronously, because its callbacks could
+   * otherwise run before those of an earlier append.
    */
   #startBatch(isIdle: boolean): void {
     const taken = this.#take();
@@ -314,7 +315,7 @@ export class Wal {
     const { failure } = this.#directory;
     if (error !== null && failure === null) {
       this.#directory.fail(diskFailure({ ...error, path: this.#segment.path }));
-      // `close` waits for this batch, even if it fails.
+      // Notify `close`, which may be waiting for this batch even though the batch has failed.
       this.#idle();
       return;
     }
@@ -333,7 +334,8 @@ export class Wal {
     const batch = this.#flying;
     this.#flying = [];
     for (const pending of batch) this.pendingBytes -= pending.recordBytes;
-    // Start the next batch before running the callbacks, so that the disk does not wait for them.
+    // Start the next batch before running the callbacks, so that the disk is not idle while they
+    // run.
     if (this.#gathering.length > 0) this.#startBatch(false);
     else this.#busy = false;
     this.#isAnswering = true;
@@ -365,8 +367,8 @@ export class Wal {
   }
 
   /**
-   * The size of the records that begin every segment: position, hard state and peers. Repeating
-   * these records allows earlier segments to be removed.
+   * The size of the records that begin every segment: position, hard state and peers. Because each
+   * segment repeats these records, they are not lost when earlier segments are removed.
    */
   #carryBytes(): number {
     return RECORD_HEAD_BYTES * (2 + this.#peers.size) + NOTE_BYTES;
@@ -392,8 +394,8 @@ export class Wal {
   }
 
   /**
-   * Adds the commit index once per batch, after the entries that it refers to. The first batch of a
-   * new segment repeats the last commit index.
+   * Adds the commit index once per batch, after the entries that the index refers to. The first
+   * batch of a new segment repeats the last commit index.
    */
   #noteCommitted(batch: readonly Pending[]): void {
     let committed: number = this.#committed;

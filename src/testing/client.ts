@@ -22,7 +22,10 @@ import type { VirtualEventLoop } from "./virtual-loop.js";
 
 /** The client's default timeout. */
 const TIMEOUT_MS = 10_000;
-/** How long after a call's timeout the caller may still be waiting to be notified. */
+/**
+ * A margin that is added to a call's timeout, because the caller may be notified of the timeout
+ * slightly late.
+ */
 const SLACK_MS = 1_000;
 const DIAL_WITHIN_MS = 20_000;
 

@@ -36,8 +36,9 @@ export interface TestCluster extends AsyncDisposable {
    */
   until<T>(promise: PromiseLike<T>, limitMs?: number): Promise<T>;
   /**
-   * Pauses the client, like SIGSTOP. Its clocks keep running, but no timer fires and no message is
-   * sent or received. Calls that are made during the pause wait until the client is resumed.
+   * Pauses the client, like SIGSTOP. The client's clocks keep running, but no timer fires and no
+   * message is sent or received. Calls that are made during the pause wait until the client is
+   * resumed.
    */
   pause(client: Client): void;
   /**
@@ -222,7 +223,10 @@ class Cluster implements TestCluster {
     return this.#nodes.find(({ serves }) => serves);
   }
 
-  /** Returns whether the leader is serving requests and all other nodes have caught up with it. */
+  /**
+   * Returns whether the leader is serving requests and all other nodes have caught up with the
+   * leader.
+   */
   #isWell(): boolean {
     const leader = this.#leader;
     if (leader === undefined) return false;

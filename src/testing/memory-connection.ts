@@ -1,6 +1,6 @@
 /**
- * One side of an in-memory connection. Sent data stays in a queue until the other side receives it,
- * so the queue models both the network and the kernel's buffers. MemoryNetwork creates both sides.
+ * One side of an in-memory connection. Sent data stays in a queue until the other side receives it.
+ * The queue models both the network and the kernel's buffers. MemoryNetwork creates both sides.
  */
 import { assert } from "../base/assert.js";
 import type { Address, CloseReason, Connection, ConnectionEvents } from "../base/network.js";
@@ -212,7 +212,9 @@ export class MemoryConnection implements Connection {
     }
   }
 
-  /** Drops the packets in transit. If this side is closed, also removes it from the network. */
+  /**
+   * Drops the packets in transit. If this side is closed, also removes this side from the network.
+   */
   #drop(): void {
     this.#queue.length = 0;
     if (this.#over) this.#network.gone(this);

@@ -39,7 +39,8 @@ export interface MemoryDiskOptions {
   readonly random: Random;
   /**
    * Schedules the completion of an operation, and thus determines the disk's speed and the order of
-   * completions. It must call `complete` in a later event-loop iteration, never synchronously.
+   * completions. The function must call `complete` in a later event-loop iteration, never
+   * synchronously.
    */
   readonly schedule: (operation: DiskOperation, complete: () => void) => void;
 }
@@ -51,7 +52,9 @@ export interface NameChange {
   readonly inode: MemoryInode | null;
 }
 
-/** The callbacks for the possible outcomes of an operation. At most one of them is called. */
+/**
+ * The callbacks for the possible outcomes of an operation. At most one of the callbacks is called.
+ */
 export interface Outcomes {
   readonly perform: () => void;
   readonly failed: (error: DiskError) => void;

@@ -1,6 +1,6 @@
 /**
  * A file's content, stored twice: as programs see it (the page cache) and as it is on disk. Only a
- * sync guarantees that the cache reaches the disk. After a crash, any subset of the unsynced
+ * sync guarantees that the cached data reaches the disk. After a crash, any subset of the unsynced
  * sectors may survive.
  */
 import type { Random } from "../base/ports.js";

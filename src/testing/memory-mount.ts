@@ -170,8 +170,8 @@ class MemoryFile implements DiskFile {
   }
 
   /**
-   * Copies the bytes only when the write completes. This reveals callers that modify their buffers
-   * too early.
+   * Copies the bytes only when the write completes. A caller that modifies its buffer too early
+   * therefore writes wrong data, which a test can detect.
    */
   writeAndSync(parts: readonly Uint8Array[], position: number, done: DiskDone): void {
     const length = parts.reduce((sum, part) => sum + part.length, 0);

@@ -1,8 +1,8 @@
 /**
  * An in-memory implementation of the Network port for any number of hosts in one thread. It can
  * inject delays, one-way packet loss, broken connections and host failures. As with TCP, bytes
- * arrive in order or not at all. If a `Random` is given, they arrive in pieces of random size. Time
- * comes from the given event loop, so runs are reproducible.
+ * arrive in order or not at all. If a `Random` is given, the bytes arrive in pieces of random size.
+ * All timing comes from the given event loop, so runs on a virtual loop are reproducible.
  */
 import type { Address, Connection, Listener, Network, NetworkError } from "../base/network.js";
 import { NETWORK_ERROR_CODE } from "../base/network.js";

@@ -181,7 +181,8 @@ function accept(connection: Connection, process: Process, coordinator: Coordinat
     close: () => connection.close(),
   });
   connection.start({
-    // Frames arrive complete: this network delivers data as it was written.
+    // Each chunk is one complete frame, because this network delivers data exactly as it was
+    // written.
     received: frame => session.receive(decodeMsgpack(frame)),
     drained: () => session.drained(),
     closed: () => session.closed(),

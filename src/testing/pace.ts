@@ -14,8 +14,8 @@ import type { VirtualEventLoop } from "./virtual-loop.js";
 /** Yield to the real event loop after this many iterations in which only nodes ran. */
 const MAX_TURNS = 2_000;
 
-// Use the real `setImmediate`, so that fake timers in a test do not stop the cluster. Jest may
-// replace the global function before this module is loaded.
+// Use the real `setImmediate`, so that fake timers in a test do not stop the cluster. Take it from
+// `node:timers`, because Jest may replace the global function before this module is loaded.
 const { setImmediate } = timers;
 
 const macrotask = (): Promise<void> =>
@@ -53,7 +53,10 @@ export class Pace {
     this.#onIdle = onIdle;
   }
 
-  /** Records that a client ran, so that its promise callbacks run before the next iteration. */
+  /**
+   * Records that a client ran, so that the promise callbacks that it triggered can run before the
+   * next iteration.
+   */
   ran(): void {
     this.#hasRun = true;
   }

@@ -1,8 +1,8 @@
 /**
  * Observes one client's frames to decide whether the clock should advance automatically. The clock
  * should advance if the client is waiting for a response that a healthy cluster would send
- * immediately. Lock waits and keep-alives do not count, because tests advance the clock explicitly
- * for them.
+ * immediately. Lock waits and keep-alives do not count, because a test must advance the clock
+ * explicitly for those.
  */
 import { isOperationName, isTransient, OPERATION_KINDS } from "holdfast-protocol";
 
@@ -27,8 +27,8 @@ interface Pending {
 
 export class Traffic {
   /**
-   * How long after its first request a call still counts as pending. After this time, the client
-   * has given up on the call.
+   * How long a call counts as pending, measured from the call's first request. After this time, the
+   * client has given up on the call.
    */
   readonly #timeoutMs: number;
   readonly #pending = new Map<number, Pending>();

@@ -116,9 +116,9 @@ export class VirtualEventLoop implements Clock, EndOfTurn {
 
 /**
  * A binary heap of timers, ordered by due time and then by sequence number. Unlike
- * base/deadline-heap.ts, it keeps no index by ID. An index would be costly, because a simulation
- * creates a timer for nearly every event. It is also unnecessary, because a cancelled timer can
- * stay in the heap until it is due.
+ * base/deadline-heap.ts, it keeps no index for removing a timer by ID. Such an index would be
+ * costly, because a simulation creates a timer for nearly every event. The index is also
+ * unnecessary, because a cancelled timer can stay in the heap until the timer is due.
  */
 class TimerHeap {
   readonly #timers: Timer[] = [];

@@ -81,7 +81,8 @@ async function findOut(): Promise<void> {
     };
   } catch (error) {
     if (codeOf(error) === "NOT_AUTHENTICATED") needsLogin.value = true;
-    // There is no leader or the node is restarting. No changes are possible now, so retry later.
+    // There is no leader or the node is restarting. Try again later. The user cannot make changes
+    // in the meantime anyway.
     else if (client === hf()) setTimeout(() => void findOut(), 2_000);
   }
 }

@@ -67,7 +67,8 @@ export function knowMembers(urls: readonly string[]): void {
 export async function login(user: string, password: string): Promise<void> {
   const ask = () => client.call("auth.login", { user, password });
   const { token } = await ask().catch(async error => {
-    // After a wrong password, the node makes the next login wait. The delay is short at first.
+    // After a wrong password, the node rejects logins for a while. That delay is short at first, so
+    // wait and retry once.
     if (codeOf(error) !== "TOO_MANY_LOGINS") throw error;
     await new Promise(resolve => setTimeout(resolve, AGAIN_MS));
     return ask();

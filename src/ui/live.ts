@@ -42,7 +42,8 @@ let wake = (): void => {};
 
 /** Restarts the poll after the set of reads has changed. */
 function changed(): void {
-  // Defer to the next task, because a view change removes and adds several reads together.
+  // Defer the restart to the next task. A view change removes and adds several reads together, and
+  // one restart then covers them all.
   setTimeout(() => {
     current?.abort();
     wake();
@@ -129,7 +130,10 @@ export async function keepUpToDate(): Promise<never> {
   }
 }
 
-/** The error from the last failed poll. It is shown only where data has not loaded yet. */
+/**
+ * The error from the last failed poll. The error is shown only in places whose data has not loaded
+ * yet.
+ */
 export const lastError = signal("");
 
 /** The current time, which is updated every second while the tab is visible. */

@@ -53,7 +53,10 @@ export function commandText(...words: readonly Text[]): string | null {
   return `holdfast ${typed.join(" ")}`;
 }
 
-/** The start of the year 2000. Smaller slots are assumed not to be timestamps. */
+/**
+ * The start of the year 2000. A job run's slot that is smaller than this value is assumed not to be
+ * a timestamp.
+ */
 const EARLIEST_MS = 946_684_800_000;
 
 /** Formats a run's slot, which is normally its scheduled time. */

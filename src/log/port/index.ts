@@ -14,7 +14,7 @@ export interface Leadership {
   /** The leader's id, or null while no leader is known. */
   readonly leader: NodeId | null;
   /**
-   * True if this node is the leader and can serve requests. That is the case once the first entry
+   * True if this node is the leader and can serve requests. A leader can serve once the first entry
    * of its own term is committed and applied.
    */
   readonly serving: boolean;
@@ -62,7 +62,7 @@ export interface LogHost {
   /**
    * Replaces the whole state with this snapshot. Called at startup if a snapshot exists, and
    * whenever this node has fallen too far behind. The log does not call `committed` until the host
-   * has called `done`. It then continues with entry `source.index + 1`.
+   * has called `done`. The log then continues with entry `source.index + 1`.
    */
   restore(source: SnapshotSource, done: () => void): void;
   /**
@@ -74,8 +74,8 @@ export interface LogHost {
   committed(index: LogIndex, term: Term, payload: Uint8Array): void;
   /**
    * Called before each entry is applied, including during startup, and possibly several times for
-   * the same entry. If it returns false, that entry and all later entries wait until the next tick
-   * or `resumeApplying`. Replication and requests continue in the meantime. A leader that is
+   * the same entry. If the host returns false, that entry and all later entries wait until the next
+   * tick or `resumeApplying`. Replication and requests continue in the meantime. A leader that is
    * blocked for several seconds transfers leadership.
    */
   mayApply?(index: LogIndex): boolean;
@@ -137,9 +137,9 @@ export type MemberChange =
   | {
       readonly kind: "add";
       /**
-       * If the name is empty, the member is identified by its peer URLs and takes the name that its
-       * process is started with. Members that run version 0.2.0 cannot read an empty name or
-       * `becomesVoter`.
+       * The member's name. If it is empty, the member is identified by its peer URLs and takes the
+       * name that its process is started with. Members that run version 0.2.0 cannot read a
+       * configuration that contains an empty name or `becomesVoter`.
        */
       readonly name: string;
       readonly peerUrls: readonly string[];
@@ -162,7 +162,7 @@ export type ChangeRefusal =
   | "change-pending"
   /** The name is too long, or a peer URL is invalid. */
   | "bad-member"
-  /** A member already uses that name or one of these peer URLs. */
+  /** An existing member already uses the requested name or one of the requested peer URLs. */
   | "member-exists"
   | "no-such-member"
   /** The member is already a voter. */
@@ -219,10 +219,10 @@ export interface LogStatus {
 
 export interface ReplicatedLog {
   /**
-   * Starts the log. It recovers from disk, restores the host's state, and then joins the cluster.
-   * The host receives a `committed` call for each entry that this node knew to be committed when it
-   * stopped. After that, `started` is called with null to report success. Later entries follow as
-   * the cluster confirms them.
+   * Starts the log, which recovers from disk, restores the host's state, and then joins the
+   * cluster. The host receives a `committed` call for each entry that this node knew to be
+   * committed when the node last stopped. After that, `started` is called with null to report
+   * success. Later entries follow as the cluster confirms them.
    */
   start(host: LogHost, started: (failure: LogFailure | null) => void): void;
   /**
@@ -230,9 +230,10 @@ export interface ReplicatedLog {
    * between 1 byte and the entry limit. With `onlyInTerm`, the append is rejected unless this node
    * is the leader in exactly that term.
    *
-   * An `ok` result does not guarantee that the entry will be committed. The entry is committed when
-   * the host receives its index and term. The entry is lost for good if the host receives an entry
-   * of another term at `index`, or an entry of a later term at or before `index`.
+   * An `ok` result contains the entry's index and term, but does not guarantee that the entry will
+   * be committed. The entry is committed when the host receives a `committed` call with that index
+   * and term. The entry is lost for good if the host receives an entry of another term at `index`,
+   * or an entry of a later term at or before `index`.
    */
   append(payload: Uint8Array, onlyInTerm: Term | null): AppendOutcome;
   /**
@@ -249,7 +250,7 @@ export interface ReplicatedLog {
    */
   confirmLeadership(done: (confirmedIn: Term | null) => void): void;
   leadership(): Leadership;
-  /** Offers the host the entry that `mayApply` declined again. */
+  /** Offers the host the entry that `mayApply` declined, so that the host can now accept it. */
   resumeApplying?(): void;
   /**
    * Sends a request to `node`, which may be this node. Calls `done` with the response, or with null

@@ -1,4 +1,4 @@
-/** An action changes the cluster's state. A dialog explains its effects before it runs. */
+/** An action changes the cluster's state. Before an action runs, a dialog explains its effects. */
 import { signal } from "@preact/signals";
 import type { Text } from "../words.js";
 
@@ -41,8 +41,8 @@ export interface Action {
 export const proposed = signal<Action | null>(null);
 
 /**
- * Whether the user has unlocked the actions. This guards against accidental changes. The user
- * unlocks the actions with a click, and they lock again automatically.
+ * Whether the user has unlocked the actions. Actions are locked by default to guard against
+ * accidental changes. The user unlocks them with a click, and they lock again automatically.
  */
 export const isUnlocked = signal(false);
 const UNLOCKED_MS = 15 * 60_000;

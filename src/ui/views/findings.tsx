@@ -44,7 +44,7 @@ const SEVERITIES = { critical: "Urgent", warning: "Needs attention", notice: "No
 
 const FindingRow = ({ finding, isOwnPage }: { readonly finding: Finding; isOwnPage: boolean }) => {
   const { severity, kind, name, cause, advice, command } = finding;
-  // The lock view already shows these buttons next to the holder.
+  // Omit these buttons in the lock view, which already shows them next to the holder.
   const isTwice = isOwnPage && (finding.action === "break" || finding.action === "yield");
   const offered = isTwice ? null : actionOf(finding);
   return (

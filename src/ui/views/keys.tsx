@@ -26,8 +26,9 @@ function useKeys(prefix: string): { readonly range: Range | null; readonly failu
   });
   const readMs = useRef(0);
   const login = logins.value;
-  // Do not discard a response in flight when the revision changes. Otherwise, the keys of a busy
-  // cluster would never be shown.
+  // Discard a response only if the login or the prefix has changed. On a busy cluster the revision
+  // changes during almost every read, so discarding on a new revision would mean that the keys are
+  // never shown.
   const wanted = useRef("");
   wanted.current = `${login} ${prefix}`;
   useEffect(() => {

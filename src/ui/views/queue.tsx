@@ -18,7 +18,10 @@ import { Explained, Title } from "./title.js";
 type Queue = WireResultOf<"queue.inspect">;
 type Item = WireResultOf<"queue.items">["items"][number];
 
-/** More items are read than shown, because dead items are filtered out of the result. */
+/**
+ * More items are read than shown, because the list of next items omits any dead items in the
+ * result.
+ */
 const ITEMS_READ = 50;
 const ITEMS_SHOWN = 15;
 const SHOWN_LETTERS = 300;
