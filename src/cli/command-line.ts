@@ -32,8 +32,8 @@ const WATCH_VALUES: ReadonlySet<string> = new Set([
 const RUNNERS: ReadonlySet<string | undefined> = new Set(["lock", "elect", "once"]);
 
 /**
- * Moves options that come before the command name to after it, so that `--endpoints URL member
- * list` works as it does in etcdctl.
+ * Moves any options that precede the command name to after the name, so that `--endpoints URL
+ * member list` works as it does in etcdctl.
  */
 export function withOptionsLast(argv: readonly string[]): readonly string[] {
   const path: string[] = [];

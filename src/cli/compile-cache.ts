@@ -3,8 +3,8 @@
  * of its time compiling the bundle.
  *
  * Node runs whatever code it finds in the cache. The default cache directory is in /tmp, where
- * another user could create it first. The cache is therefore used only in a directory that no other
- * user can modify.
+ * another user could create the directory first and plant code in it. The cache is therefore used
+ * only in a directory that no other user can modify.
  */
 import { existsSync, mkdirSync, realpathSync, statSync } from "node:fs";
 import Module from "node:module";
@@ -25,7 +25,10 @@ function isPrivate(directory: string, uid: number): boolean {
   return true;
 }
 
-/** Creates the cache directory of the user `uid`. Returns null if there is no safe place for it. */
+/**
+ * Creates the cache directory of the user `uid`. Returns null if there is no safe place for the
+ * directory.
+ */
 export function cacheDirectory(variables: NodeJS.ProcessEnv, uid: number): string | null {
   const { XDG_CACHE_HOME: cacheHome, HOME: home = "" } = variables;
   let directory = cacheHome || home;
@@ -47,7 +50,10 @@ export function cacheDirectory(variables: NodeJS.ProcessEnv, uid: number): strin
   }
 }
 
-/** Enables the cache. If NODE_COMPILE_CACHE is set, it takes precedence and Node handles it. */
+/**
+ * Enables the cache. If NODE_COMPILE_CACHE is set, that variable takes precedence and Node enables
+ * the cache itself.
+ */
 export function enableCompileCache(): void {
   const { enableCompileCache: enable } = Module as { enableCompileCache?: (path: string) => void };
   const { NODE_COMPILE_CACHE: chosen, NODE_DISABLE_COMPILE_CACHE: disabled } = process.env;

@@ -1,6 +1,6 @@
 /**
- * The context that all commands share. It creates a client for the given endpoints, prints output,
- * and converts each error to a message on stderr and an exit code.
+ * The context that all commands share. This module creates a client for the given endpoints, prints
+ * output, and converts each error to a message on stderr and an exit code.
  */
 import { type Client, type ConnectOptions, connect, HoldfastError } from "holdfast-client";
 import { EXIT, exitCodeOf } from "./output/exit-codes.js";
@@ -84,8 +84,8 @@ const pauseMs = (ms: number): Promise<void> => new Promise(resolve => setTimeout
 
 /**
  * Waits up to `limitMs` for the cluster to be ready. The client may give up earlier, for example if
- * every node refuses connections. This function then tries again, because a cluster that is
- * restarting also refuses connections.
+ * every node refuses connections. This function then tries again, because the cluster may only be
+ * restarting.
  */
 async function readyWithin(client: Client, limitMs: number): Promise<void> {
   const endsAtMs = performance.now() + limitMs;
@@ -145,8 +145,8 @@ async function hasLeader(client: Client, manner: Manner): Promise<boolean> {
 }
 
 /**
- * Runs `act`, falling back to the last known state if there is no quorum. Because `act` may run
- * twice, it must not print until it has read everything.
+ * Runs `act`. If there is no quorum, falls back to running `act` on the last known state. Because
+ * `act` may run twice, it must not print until it has read everything.
  */
 async function orLastKnown(
   context: Context,

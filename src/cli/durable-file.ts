@@ -26,7 +26,8 @@ export async function writeDurably<Result>(
   write: (into: Writable) => Promise<Result>,
 ): Promise<Result> {
   await removeAbandoned(path).catch(() => {});
-  // Use a unique name, because several hosts may write the same file in a shared directory.
+  // Give the temporary file a unique name, because several hosts may be writing to `path` in a
+  // shared directory.
   const part = `${path}.${randomBytes(4).toString("hex")}.part`;
   try {
     const result = await write(createWriteStream(part, { mode: 0o600, flush: true }));

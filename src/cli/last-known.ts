@@ -1,6 +1,6 @@
 /**
- * Lock queries that also work without a quorum. In that case they return the last known state of
- * one node, which helps an operator to investigate an outage.
+ * Lock queries that also work without a quorum. If there is no quorum, the queries return the last
+ * known state of one node, which helps an operator to investigate an outage.
  */
 import type { Client, Holder, LockInfo, LockSummary } from "holdfast-client";
 import type { WireResultOf } from "holdfast-protocol";

@@ -1,7 +1,7 @@
 /**
  * Fetches the status of another member. Passwords and tokens are sent only to endpoints that the
- * user specified. Addresses that the cluster reports are not trusted with credentials, because they
- * may use plain HTTP. If the user connects through a tunnel, such an address may even lead to an
+ * user specified, and never to addresses that only the cluster reported. A reported address may use
+ * plain HTTP. If the user connects through a tunnel, a reported address may even lead to an
  * unrelated service on this machine.
  */
 import { type Client, type ClusterStatus, connect, HoldfastError } from "holdfast-client";

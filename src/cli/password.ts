@@ -1,6 +1,6 @@
 /**
- * Reads passwords from a pipe, or from a terminal without echoing them. Also validates the other
- * kinds of credentials.
+ * Reads passwords from a pipe, or from a terminal without echoing them. Also validates token files
+ * and client certificates.
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -52,7 +52,10 @@ function readHidden(question: string): Promise<string> {
 const noPassword = (message: string): HoldfastError =>
   new HoldfastError({ code: "INVALID_PARAMETER", message, details: { parameter: "password" } });
 
-/** Reads a new password. At a terminal it must be typed twice, because it is not echoed. */
+/**
+ * Reads a new password. At a terminal the password is not echoed, so it must be typed twice to
+ * catch typing errors.
+ */
 export async function newPassword(user: string): Promise<string> {
   const password = await readHidden(`New password for ${user}: `);
   if (password === "") throw noPassword("a password cannot be empty");
@@ -122,8 +125,8 @@ export async function completeLogin(): Promise<void> {
 }
 
 /**
- * Returns a hint for a NOT_AUTHENTICATED error. The error's own message reports a wrong password,
- * even if no password was given.
+ * Returns a hint for a NOT_AUTHENTICATED error. The hint is needed because the error's own message
+ * reports a wrong password, even if no password was given.
  */
 export function hintOfLogin({ code }: HoldfastError): string {
   const { HOLDFAST_USER: user, HOLDFAST_PASSWORD: password } = process.env;

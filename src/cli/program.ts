@@ -80,8 +80,8 @@ function writeMisuse({ code, message }: CommanderError, isRunner: boolean): void
 
 /**
  * Makes usage errors of `command` exit with the right code. `isRunner` is true for a command that
- * runs CMD. The stdout of such a command belongs to CMD, so with --json it writes JSON lines to
- * stderr.
+ * runs CMD. The stdout of such a command belongs to CMD, so with --json its errors are written to
+ * stderr as JSON lines.
  */
 export function withUsageCode(command: Command, isRunner = false): Command {
   const isJson = isJsonAsked();
@@ -120,8 +120,9 @@ const PROOFS = [
 
 /**
  * Adds the credential options, which set environment variables. The client library reads those
- * variables, so they apply to every node that a command connects to. In `break`, `--key` names a
- * lock request, so the TLS key can be set only through its variable.
+ * variables, so the credentials apply to every node that a command connects to. In `break`, `--key`
+ * already names a lock request, so that command takes the TLS key only from the environment
+ * variable.
  */
 function withProofs(command: Command): Command {
   const proofs = PROOFS.filter(([flag]) => flag !== "key" || command.name() !== "break");

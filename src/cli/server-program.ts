@@ -1,6 +1,7 @@
 /**
- * The path of the server program. `dev` starts it in separate processes. `serve` runs it in this
- * process, so that signals and the exit code belong to the node itself.
+ * The path of the server program. `dev` starts the program in separate processes. `serve` runs the
+ * program in this process, so that the node receives signals directly and sets the exit code
+ * itself.
  */
 import Module from "node:module";
 import { fileURLToPath } from "node:url";
@@ -8,8 +9,8 @@ import { fileURLToPath } from "node:url";
 export const SERVER_PROGRAM = fileURLToPath(new URL("../server/main.js", import.meta.url));
 
 /**
- * The program that implements the commands for a node's files. It is part of the server, because
- * the server knows the file formats.
+ * The program that implements the commands that work on a node's files. This program is part of the
+ * server, because the server knows the file formats.
  */
 const OFFLINE_PROGRAM = fileURLToPath(new URL("../server/offline/main.js", import.meta.url));
 

@@ -1,13 +1,14 @@
 /**
  * Handles the signals that terminate a command. `nohup` makes a program ignore SIGHUP, but Node
- * resets all signal handling at startup. `nohup` therefore has to be detected by its other effects.
+ * resets all signal handling at startup. This module therefore detects `nohup` indirectly, for
+ * example from the environment and from standard input.
  */
 import { readFileSync } from "node:fs";
 import { constants } from "node:os";
 
 /**
- * The environment variable in which a shell stores the program that it started. It still names
- * `nohup` after `nohup` has replaced itself with its command.
+ * The environment variable in which a shell stores the path of the program that it started. The
+ * variable still names `nohup` after `nohup` has replaced itself with the command to run.
  */
 const STARTED = "_";
 const HANGUP_BIT = 1n << BigInt(constants.signals.SIGHUP - 1);
@@ -22,7 +23,10 @@ function fieldOf(path: string, field: RegExp): string | undefined {
   }
 }
 
-/** Returns whether standard input is write-only. `nohup` replaces a terminal with such an input. */
+/**
+ * Returns whether standard input is write-only, which is a sign of `nohup`. If standard input is a
+ * terminal, `nohup` replaces it with a write-only descriptor.
+ */
 function isInputUnreadable(): boolean {
   const flags = fieldOf("/proc/self/fdinfo/0", /^flags:\s*([0-7]+)/m);
   return flags !== undefined && (Number.parseInt(flags, 8) & ACCESS_MODE) === WRITE_ONLY;
@@ -40,8 +44,9 @@ function isIgnoredByParent(): boolean {
 let isIgnored: boolean | null = null;
 
 /**
- * Returns whether this process was started with SIGHUP ignored. Make the first call while the
- * parent is still alive, because the parent may exit when the terminal closes.
+ * Returns whether this process was started with SIGHUP ignored. The first call inspects the parent
+ * process, and its result is cached. Make that call early, because the parent may exit when the
+ * terminal closes.
  */
 export function isHangupIgnored(): boolean {
   isIgnored ??=

@@ -29,8 +29,8 @@ export interface ListenAddress {
 
 /**
  * Returns the addresses to listen on, grouped by endpoint. `localhost` stands for 127.0.0.1 and, on
- * most machines, also for ::1. Each address gets its own listener, so that the connection limit
- * covers both addresses.
+ * most machines, also for ::1. Each address gets its own listener. Given `localhost`, Fastify would
+ * open a second server internally, and the connection limit would not cover that server.
  */
 export async function listenAddresses(
   endpoints: readonly Endpoint[],

@@ -1,8 +1,8 @@
 /**
  * Records in the data directory how far this member has applied the log. A command may crash the
  * member during a later replay, for example after an upgrade. The record then shows whether the
- * command was applied before. If it was, acknowledged writes may depend on the command, so it must
- * not be skipped.
+ * command was applied before. If it was, acknowledged writes may depend on the command, so the
+ * command must not be skipped.
  *
  * The record only needs to be a lower bound. It is therefore written in the background and never
  * synced.

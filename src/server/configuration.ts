@@ -16,8 +16,8 @@ export { ConfigurationError };
 /** An address to listen on or to connect to. */
 export interface Endpoint {
   /**
-   * If true, unauthenticated clients can reach the endpoint, so it serves remote clients only while
-   * access control is enabled.
+   * If true, the endpoint serves remote clients only while access control is enabled. This is set
+   * for an endpoint that other machines can reach without a client certificate.
    */
   readonly requiresAccessControl?: boolean;
   readonly url: string;
@@ -184,8 +184,8 @@ function checkTls(
   const secure = listen.find(isSecure);
   if (settings === null && secure !== undefined)
     refuse("listen-client-urls", `${secure.url} needs --cert-file and --key-file, or --auto-tls`);
-  // Allowing every origin is unsafe with client certificates, because a browser presents its
-  // certificate regardless of which site makes the request.
+  // Allowing every origin is unsafe with client certificates. A browser presents its certificate
+  // regardless of which site makes the request, so any site could act as the user.
   if (settings?.trustedCaFile != null && origins.includes("*"))
     refuse(
       "allowed-origins",
@@ -252,8 +252,10 @@ const reachable = ({ host, port, url }: Endpoint): string => {
 };
 
 /**
- * Returns the URLs at which the other members connect to this member. They come from the flag if it
- * is set, and otherwise from the initial cluster. The last fallback is the listen addresses.
+ * Returns the URLs at which the other members connect to this member. The URLs come from
+ * `--initial-advertise-peer-urls` if that flag is set. Otherwise, if the node listens on a wildcard
+ * address, they come from its entry in `--initial-cluster`. The last fallback is the listen
+ * addresses.
  */
 function advertisedPeerUrls(flags: Flags, name: string, listen: readonly Endpoint[]) {
   const { initialAdvertisePeerUrls: given, initialCluster: cluster } = flags;
@@ -265,8 +267,8 @@ function advertisedPeerUrls(flags: Flags, name: string, listen: readonly Endpoin
 }
 
 /**
- * Returns the client URLs that the cluster reports for this member. Clients use no other addresses
- * for it.
+ * Returns the client URLs that the cluster reports for this member. Clients that discover the
+ * member use only these URLs.
  */
 function advertisedClientUrls(flags: Flags, listen: readonly Endpoint[]): readonly string[] {
   const { advertiseClientUrls: given } = flags;

@@ -1,6 +1,7 @@
 /**
  * Derives the limit on client connections from the limit on file descriptors. Each connection uses
- * a descriptor, and the node stops if it cannot open the next log file.
+ * a descriptor. If clients used up all descriptors, the node could not open its next log file and
+ * would stop.
  *
  * Node raises the soft limit to the hard limit at startup, so the value read here is final. The
  * value is read from /proc, so connections are limited in this way only on Linux.

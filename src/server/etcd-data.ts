@@ -18,7 +18,8 @@ const isEtcdData = (directory: string): boolean =>
  */
 export function rejectEtcdData({ name, dataDirectory }: Configuration): void {
   if (existsSync(join(dataDirectory, IDENTITY_NAME))) return;
-  // Without --data-dir, Holdfast and etcd use different default directories, so check etcd's too.
+  // Without --data-dir, Holdfast and etcd use different default directories, so check etcd's
+  // default directory too.
   const etcdDefault = dataDirectory === `${name}.holdfast` ? [`${name}.etcd`] : [];
   const found = [dataDirectory, ...etcdDefault].find(isEtcdData);
   if (found === undefined) return;

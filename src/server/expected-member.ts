@@ -2,9 +2,9 @@
  * Guards against a member that has lost its disk and is restarted with flags that list only itself.
  * Such a member would form a separate cluster and grant locks that are already held.
  *
- * The other members still try to connect to its address at least once a second. Before its first
- * start on an empty directory, a node therefore listens briefly on its peer port. If a member of an
- * existing cluster connects, the node fails to start.
+ * The other members still try to connect to that member's address at least once a second. Before
+ * its first start on an empty directory, a node therefore listens briefly on its peer port. If a
+ * member of an existing cluster connects, the node fails to start.
  */
 import { DecodeError } from "../base/codec.js";
 import type { Address, Connection, Listener, Network } from "../base/network.js";
@@ -15,8 +15,8 @@ import { type Configuration, ConfigurationError, isLoopback } from "./configurat
 import { nodeBytes, nodeChecksum } from "./ports/index.js";
 
 /**
- * How long to listen. Members wait up to a second for a connection, and another second between
- * attempts.
+ * How long to listen. This must cover one full retry cycle of a member, which waits up to a second
+ * for a connection and another second before the next attempt.
  */
 const LISTEN_MS = 2_500;
 
@@ -57,8 +57,8 @@ export function expectedBy(
     };
     for (const address of addresses)
       network.listen(address, accepted, (_error, listener) => {
-        // Ignore a port that is in use. The replicated log fails on the same port later, with an
-        // error that names the process using it.
+        // Ignore a port that is in use. The replicated log later fails to listen on this port too,
+        // with an error that names the process using the port.
         if (listener === null) return;
         if (isOver) listener.close(() => {});
         else listeners.push(listener);
@@ -104,8 +104,8 @@ export async function refuseIfExpected(
   holdsMember: boolean,
 ): Promise<void> {
   const { name, dataDirectory, initialCluster, initialClusterState, listenPeer } = configuration;
-  // Check only addresses that other machines can reach, because remote members cannot be using any
-  // other address.
+  // Check only fixed addresses that other machines can reach. A remote member cannot be dialling a
+  // loopback address or a port that is chosen at startup.
   const open = listenPeer.filter(({ host, port }) => !isLoopback(host) && port !== 0);
   const isAlone = initialCluster.length === 1 && initialClusterState === "new";
   if (holdsMember || !isAlone || open.length === 0) return;

@@ -1,11 +1,12 @@
 /**
- * Limits `--force-new-cluster` to one start. An operator may forget the flag in a systemd unit or
- * Compose file, and at the next restart it would remove all members that were added in the
- * meantime. The first start with the flag therefore creates a marker file, and the flag is ignored
- * while that file exists. A start without the flag removes the file.
+ * Limits `--force-new-cluster` to one start. An operator may leave the flag in a systemd unit or
+ * Compose file by mistake. At the next restart, the flag would then remove all members that were
+ * added in the meantime. The first start with the flag therefore creates a marker file, and the
+ * flag is ignored while that file exists. A start without the flag removes the file.
  *
  * The file is written after this member has become the only member, and before other members can be
- * added. If the node crashes before the file is written, applying the flag again is harmless.
+ * added. If the node crashes before the file is written, there are no new members to lose, so
+ * applying the flag again is harmless.
  */
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";

@@ -16,18 +16,20 @@ function optionMib(name: string, options: string): number {
 }
 
 /**
- * Estimates the default size of a V8 semi-space, which V8 does not report. V8 derives the size from
- * the machine's memory. The maximum is 16 MiB up to Node 22, 64 MiB in Node 24 and 32 MiB in Node
- * 26. The estimate is the largest possible size, capped at a 16th of the heap limit, because the
- * semi-spaces and the heap limit both shrink on machines with less memory.
+ * Estimates the default size of a V8 semi-space, which V8 does not report. The size is at most 16
+ * MiB up to Node 22, 64 MiB in Node 24, and 32 MiB in Node 26.
+ *
+ * The estimate is 16 MiB up to Node 22. For later versions it is 64 MiB, but at most a 16th of the
+ * heap limit. The cap accounts for machines with little memory, on which V8 reduces both the
+ * semi-spaces and the heap limit.
  */
 const defaultSemiSpaceBytes = (limitBytes: number, nodeMajor: number): number =>
   nodeMajor <= 22 ? 16 * MIB : Math.min(64 * MIB, limitBytes / 16);
 
 /**
- * Returns the size of V8's old generation, which holds the state. This is less than V8's heap
- * limit, which also includes three semi-spaces for new objects. `options` contains Node's options
- * in ascending order of precedence.
+ * Returns the size of V8's old generation, which holds the state. The old generation is smaller
+ * than V8's heap limit, because the limit also includes three semi-spaces for new objects.
+ * `options` contains Node's options in ascending order of precedence.
  */
 export function heapForState(limitBytes: number, options: string, nodeMajor: number): number {
   const oldSpace = optionMib("max-old-space-size", options) * MIB;

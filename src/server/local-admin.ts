@@ -1,8 +1,8 @@
 /**
- * Gives the operator of a node administrator access, so that recovering from a lost password needs
- * no restart. A token is generated at each start and stored in the data directory, readable only by
- * the node's user. The token permits all operations, but only on this node. It does not weaken
- * security, because anyone who can read the token could also change the data files.
+ * Gives a node's operator administrator access, so that recovering from a lost password needs no
+ * restart. A token is generated at each start and stored in the data directory, readable only by
+ * the node's user. The token permits all operations, but only on this node. The token does not
+ * weaken security, because anyone who can read it could also change the data files.
  */
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,7 +1,7 @@
 /**
- * Writes lines to a file descriptor without blocking the process. It is used for the log on stdout
- * and for the final message on stderr. If a pipe is not being read, a disk is full or a terminal is
- * stopped, lines are buffered up to a limit, and further lines are dropped and counted.
+ * Writes lines to a file descriptor without blocking the process. This module is used for the log
+ * on stdout and for the final message on stderr. If a pipe is not being read, a disk is full or a
+ * terminal is stopped, lines are buffered up to a limit. Further lines are dropped and counted.
  *
  * Writes to a regular file always block, and even a write to the page cache waits for a stalled
  * disk. Lines for a file therefore go through the thread pool, and only `flush` writes them on the
@@ -102,8 +102,9 @@ export class LogWriter {
     const writeLater = this.#writeLater;
     if (writeLater === null) this.flush();
     else if (!this.#isScheduled && !this.#isWriting) {
-      // Defer the write, so that `flush` keeps the lines in order if the process exits in this
-      // iteration.
+      // Defer the background write to the end of this event-loop iteration. If the process exits in
+      // this iteration, `flush` writes the last lines on the main thread, and those lines could
+      // overtake a background write that had already started.
       this.#isScheduled = true;
       setImmediate(() => this.#writeInBackground(writeLater));
     }
@@ -202,9 +203,10 @@ export class LogWriter {
  * Returns a non-blocking writer for stdout or stderr.
  *
  * A pipe or terminal is reopened through /proc if possible, because setting O_NONBLOCK on the
- * inherited descriptor would affect other processes that share it. For a socket or another user's
- * pipe, Node's stream sets O_NONBLOCK and resets it at exit, as in any Node program. Another user's
- * terminal is left unchanged, so writes to it may block.
+ * inherited descriptor would affect other processes that share the descriptor. A socket or another
+ * user's pipe cannot be reopened. For those, Node's stream sets O_NONBLOCK and resets the flag at
+ * exit, as in any Node program. Another user's terminal is left unchanged, so writes to that
+ * terminal may block.
  */
 export function writerTo(fd: 1 | 2): WriteNow {
   const to = fs.fstatSync(fd).isFile() ? fd : openedAnew(fd);

@@ -50,8 +50,8 @@ export function rejectLostSettings(sources: Sources): void {
 
 /**
  * Throws ConfigurationError if `ETCD_*` variables would move an existing member to an empty
- * directory. This can happen after an upgrade, because releases before 0.4.0 ignored those
- * variables.
+ * directory. This can happen after an upgrade. Releases before 0.4.0 ignored those variables, so
+ * the member's data may be in a different directory from the one that the variables select.
  */
 export function rejectMovedDirectory(
   { flags, withoutEtcdVariables }: Sources,

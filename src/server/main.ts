@@ -1,7 +1,7 @@
 /**
  * The entry point of a node. Process 1 of a container receives only the signals for which it has a
- * handler. Loading the program takes a while, so this file handles any signal that arrives during
- * loading. program.ts then installs its own handlers.
+ * handler, so a SIGTERM that arrived while the program was loading would be lost. This file
+ * therefore installs a temporary handler first, which program.ts later replaces.
  */
 process.on("SIGTERM", () => process.exit(0));
 void import("./program.js");

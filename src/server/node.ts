@@ -216,8 +216,8 @@ function taken(flag: string, url: string, owner: string): ConfigurationError {
 }
 
 /**
- * Prepares the client certificates and the peer network. Rejects if an existing cluster expects a
- * different member at this address.
+ * Prepares the certificates of the client port, and the peer network. Rejects if this node would
+ * start a new cluster at an address where an existing cluster expects a member.
  */
 async function openNetworks(configuration: Configuration, logger: NodeLogger) {
   const certificates = clientCertificates(configuration, logger);
@@ -402,8 +402,8 @@ async function listenersOf({ listenClient, listenMetrics = [] }: Configuration) 
 }
 
 /**
- * The final snapshot is written while requests are still being served. The API is closed after the
- * replica, so that the last results still reach their callers.
+ * Stops the replica and the API. The final snapshot is written while requests are still being
+ * served. The API is closed after the replica, so that the last results still reach their callers.
  */
 async function stopInOrder(api: Api, replica: Replica): Promise<void> {
   await new Promise<void>(resolve => replica.prepareStop(resolve));

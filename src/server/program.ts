@@ -103,8 +103,8 @@ const codeOf = ({ code }: NodeFailure): number =>
   REFUSED.includes(code) ? EXIT.refused : EXIT.cannotGoOn;
 
 /**
- * Installs the signal handlers. `running` returns null until the node has started, and until then
- * there is no leadership to transfer.
+ * Installs the signal handlers. `running` returns null until the node has started. A signal before
+ * that point exits the process without stopping the node, which has no leadership to transfer yet.
  */
 function stopOnSignals(running: () => RunningNode | null, supervised: boolean): void {
   let isStopping = false;
@@ -138,7 +138,8 @@ async function run(sources: Sources): Promise<void> {
   let node: RunningNode | null = null;
   stopOnSignals(() => node, given.supervised === true);
   rejectMovedDirectory(sources, holdsMember);
-  // Discovery waits until all members have registered.
+  // Discovery needs its own logger, because it waits for all members to register and runs before
+  // the main logger is created.
   const early = pino({ base: { node: given.name ?? "default" } }, log);
   const note: Joining["note"] = (level, message) => early[level](message);
   const flags = await discovered(given, { holdsMember, note });
@@ -177,8 +178,8 @@ async function run(sources: Sources): Promise<void> {
 }
 
 /**
- * Exits synchronously if a command has failed, because the state may be partly changed and must not
- * be served to clients. Other uncaught errors are left to Node.
+ * Exits synchronously if applying a log command has thrown an error. The state may be partly
+ * changed, and must not be served to clients. Other uncaught errors are left to Node.
  */
 function endOnCommandFailure(error: Error): void {
   if (!(error instanceof CommandFailure)) return;

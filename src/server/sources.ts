@@ -44,7 +44,8 @@ const withoutMembers = (flags: Flags): Flags =>
  * ConfigurationError.
  */
 export function readSources(given: Flags, variables: Variables = process.env): Sources {
-  // The nodes of `holdfast dev` must not become members of the machine's real cluster.
+  // Ignore `ETCD_*` variables in the nodes of `holdfast dev`. The variables could otherwise make
+  // those nodes join the machine's real cluster.
   const etcd = readEtcdVariables(given.supervised === true ? {} : variables);
   const file = given.configFile ?? etcd.flags.configFile;
   const ofFile = file === undefined ? {} : flagsFromFile(file);

@@ -27,8 +27,9 @@ const OF_CLIENTS: readonly string[] = [
 ].map(name => `HOLDFAST_${name}`);
 
 /**
- * Returns whether the name is a Kubernetes service variable. Kubernetes sets these in each pod for
- * every service, including a service named holdfast or etcd.
+ * Returns whether the name is a Kubernetes service variable. Kubernetes sets these variables in
+ * each pod for every service. For a service named holdfast or etcd, the variables start with
+ * `HOLDFAST_` or `ETCD_` and look like settings.
  */
 export const isServiceLink = (name: string): boolean =>
   /_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT(_\d+_(TCP|UDP|SCTP)\w*)?)$/.test(name);

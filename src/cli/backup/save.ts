@@ -1,7 +1,7 @@
 /**
- * Downloads a backup from the first node that provides one. A regular file appears under its final
- * name only when it is complete. A device or pipe is written directly, because a rename would
- * replace it with a regular file.
+ * Downloads a backup from the first node that provides one. A regular file is written under a
+ * temporary name and renamed when it is complete. A device or pipe is written directly, because a
+ * rename would replace the device or pipe with a regular file.
  */
 import { createWriteStream } from "node:fs";
 import { realpath, stat } from "node:fs/promises";
@@ -177,7 +177,8 @@ async function save(
 
 /**
  * Resolves with the number of bytes copied. Rejects with FileError if trying another node cannot
- * help: either the file cannot be written, or part of a backup has already gone into a pipe.
+ * help: either the file cannot be written, or part of a backup has already gone into a pipe and
+ * cannot be taken back.
  */
 async function copied(
   response: http.IncomingMessage,

@@ -1,6 +1,6 @@
 /**
  * `backup save` writes the cluster's state to a file. `backup verify` and `backup restore` need no
- * cluster and are implemented by the server (see server-program.ts). Those two commands are
+ * cluster and are implemented by the server (see server-program.ts). `verify` and `restore` are
  * declared here only so that they appear in the help.
  */
 import { Command } from "commander";

@@ -48,7 +48,7 @@ function ofMember(member: ClusterMember, status: ClusterStatus): ClusterStatus |
   return new HoldfastError({ code: "UNAVAILABLE", message, details: { nodeId: status.nodeId } });
 }
 
-/** Returns "leader" or "follower" for a voter. For any other member, returns the member's role. */
+/** Returns "leader" or "follower" for a voter, and the member's role for a non-voter. */
 function placeOf({ role }: ClusterMember, status: ClusterStatus): string {
   if (status.leader === status.nodeId) return "leader";
   return role === "voter" ? "follower" : role;
@@ -110,7 +110,8 @@ function colourOf(member: MemberStatus | undefined): Colour | null {
 
 /**
  * Returns a warning if one more failure would make the cluster lose its quorum. Returns "" for a
- * single-node cluster. Also returns "" if the quorum is already lost, because the table shows that.
+ * single-node cluster. Also returns "" if the quorum is already lost, because the status table
+ * already shows the loss.
  */
 export function reserve(voters: number, serving: number): string {
   const majority = Math.floor(voters / 2) + 1;
@@ -128,7 +129,7 @@ async function describeLoss(client: Client): Promise<string> {
     if (list.cluster.hasLeader) return "";
     const found = list.findings.find(({ kind }) => kind === "cluster");
     // The node reports a finding only after the cluster has had no leader for longer than an
-    // election takes.
+    // election takes. Until there is a finding, show the cluster summary instead.
     const says = found === undefined ? describeCluster(list) : `${found.cause} ${found.advice}`;
     return `\n\n${wrap(printable(says), terminalColumns())}`;
   } catch (error) {

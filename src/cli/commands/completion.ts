@@ -32,7 +32,7 @@ const all = (root: Completed): readonly Completed[] => [root, ...root.commands.f
 const lastWord = (path: string): string => path.slice(path.lastIndexOf(" ") + 1);
 
 /**
- * Generates the Bash script. The arguments after `--` are a different command, which the shell
+ * Generates the Bash script. The arguments after `--` form a separate command, which the shell
  * completes as usual.
  */
 function forBash(root: Completed): string {
@@ -40,8 +40,8 @@ function forBash(root: Completed): string {
     [...commands.map(({ path }) => lastWord(path)), ...options.map(({ flag }) => flag)].join(" ");
   const known = all(root);
   const cases = known.map(one => `    "${one.path}") words="${words(one)}" ;;`);
-  // A few options take a value only in some commands. They are treated as plain flags everywhere,
-  // which at worst causes a wrong suggestion.
+  // A few options take a value in some commands but not in others. The script treats these options
+  // as taking no value in all commands, which at worst causes a wrong suggestion.
   const plain = new Set(
     known.flatMap(one => one.options.map(({ flag }) => flag).filter(f => !one.valued.includes(f))),
   );

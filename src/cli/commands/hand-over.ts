@@ -10,7 +10,10 @@ import { printable } from "../output/table.js";
 import { action, clusterCommand, graceMs, wholeNumber } from "../program.js";
 import { describeEnd } from "./who.js";
 
-/** Converts a key to the form that the client library returns, so that the two can be compared. */
+/**
+ * Converts a key to the form in which the client library returns keys, so that it can be compared
+ * with the library's keys.
+ */
 const keyText = (key: string | Uint8Array): string =>
   typeof key === "string" ? key : new TextDecoder().decode(key);
 
@@ -47,13 +50,14 @@ function nobodyHolds({ json, say, printJson }: Context, name: string): number {
 type AskedOne =
   | Holder
   | (Transition & { readonly handedOver: true })
-  /** The holder has released the lock and is no longer in the lock's history. */
+  /** The holder has released the lock and no longer appears in the lock's history. */
   | { readonly key: string; readonly handedOver: true };
 
 /**
- * Returns the current state of exactly the holders in `keys`. The lock's current holders cannot be
- * used instead, because some of the asked holders may have released the lock, and other clients may
- * have sent requests to other holders.
+ * Returns the current state of each holder in `keys`, which lists the holders that this command
+ * asked to release the lock. The lock's list of current holders is not a substitute for `keys`.
+ * That list omits holders that have already released the lock, and it may include holders that were
+ * asked by another client.
  */
 export function askedHolders(
   keys: readonly string[],

@@ -126,8 +126,9 @@ function timeoutOf(options: QueueingOptions): number {
 
 /**
  * Returns the time limit for releasing the lock. If `isRecorded` is true, the release also records
- * the outcome of a run, so it is worth retrying until the claim expires. A plain lock uses the
- * normal timeout, because the lock expires after its TTL even if the release fails.
+ * the outcome of a run. A failed release would lose that outcome, so the limit is at least the
+ * claim's TTL. A plain lock uses the normal timeout, because the lock expires after its TTL even if
+ * the release fails.
  */
 export function giveBackWithinMs({ timeout, ttl }: HeldOptions, isRecorded: boolean): number {
   const usualMs = timeout ?? PATIENCE_MS;

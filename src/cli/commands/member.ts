@@ -63,8 +63,8 @@ function urls(text: string): readonly string[] {
 }
 
 /**
- * Parses peer URLs. The scheme is normalized to http, because each member's own flags decide
- * whether it uses TLS.
+ * Parses peer URLs and normalizes their scheme to http. The scheme has no effect, because each
+ * member's own flags decide whether the member uses TLS.
  */
 const peerUrls = (text: string): readonly string[] =>
   urls(text).map(url => url.replace(/^https:/, "http:"));
@@ -92,8 +92,8 @@ async function persist<T>(
 }
 
 /**
- * Describes how far a learner has caught up with the log. Only the learner itself has this
- * information.
+ * Describes how far a learner has caught up with the log. The learner itself is queried, because a
+ * node reports only its own applied index.
  */
 async function progress(
   { client }: Context,
@@ -170,7 +170,9 @@ async function addAsVoter(
   }
 }
 
-/** Waits until the member is a voter. The cluster may promote it before this command does. */
+/**
+ * Waits until the member is a voter. The cluster may promote the member before this command does.
+ */
 async function becomesVoter(
   context: Context,
   member: string,

@@ -112,9 +112,11 @@ function warnOfClocks(announce: Announce, { every, tz, at }: OnceOptions): void 
 }
 
 /**
- * Returns a warning if another host has run a tick that lies in the future, and "" otherwise. After
- * 1,024 runs of future ticks, all earlier ticks would count as finished, and the job would silently
- * stop running.
+ * Returns a warning if another host has run a tick that lies in the future, and "" otherwise.
+ *
+ * The cluster remembers only a job's 1,024 latest ticks, and treats all earlier ticks as finished.
+ * After 1,024 runs of future ticks, the current tick would therefore count as finished, and the job
+ * would silently stop running.
  */
 async function whyAhead(client: Client, job: string, { every }: OnceOptions): Promise<string> {
   // The warning is only advice, so an error here must not change the exit code. The call can fail
@@ -132,7 +134,7 @@ async function whyAhead(client: Client, job: string, { every }: OnceOptions): Pr
 
 /**
  * Reports that the run could not be claimed, and returns the exit code. If this host merely lost
- * the race to another host, it exits silently with 0, so that cron sends no email.
+ * the race to another host, nothing is printed and the exit code is 0, so that cron sends no email.
  */
 async function reportTaken(
   { client, announce, json }: Acquisition,
@@ -172,8 +174,9 @@ function scheduleOf(client: Client, job: string, { onAbandon, late, retry }: Onc
 }
 
 /**
- * Returns the remaining quiet time of a restored cluster, or null if the error has another reason.
- * The client retries until its timeout, and then reports the last rejection as the error's cause.
+ * If `error` was caused by a restored cluster that grants no locks yet, returns the remaining quiet
+ * time. Otherwise returns null. The quiet time is found in the error's cause, because the client
+ * retries until its timeout and then reports the last rejection as the cause.
  */
 function quietTimeIn(error: unknown): number | null {
   const refusal = error instanceof HoldfastError ? error.cause : null;

@@ -61,9 +61,9 @@ const described = (lines: readonly Line[]): string =>
   `line ${lines[0]?.number}${lines.length > 1 ? ` and ${lines.length - 1} more` : ""}`;
 
 /**
- * Splits the input into items. Comment lines are skipped only if all other lines are JSON objects
- * or arrays, so in plain text `#general` is an ordinary item. Throws if the input appears to be
- * UTF-16 but cannot be decoded.
+ * Splits the input into items. Lines that start with `#` or `//` are skipped as comments only if
+ * all other lines are JSON objects or arrays. In plain text, a line such as `#general` is therefore
+ * an ordinary item. Throws if the input appears to be UTF-16 but cannot be decoded.
  */
 export function itemsIn(input: Uint8Array): Lines {
   const bytes = withoutEncoding(input);

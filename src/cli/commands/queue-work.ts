@@ -95,7 +95,8 @@ async function workOn(
       // Read the getter for its side effect, which is to abort the signal if the claim has expired.
       // This process may have been suspended, so its timers may not have detected the expiry yet.
       void item.remainingMs;
-      // CMD was stopped instead of exiting on its own, so its exit does not count as a failure.
+      // If the signal is aborted, CMD was stopped instead of exiting on its own, so its exit does
+      // not count as a failure.
       if (item.signal.aborted) throw item.signal.reason;
       const error = wasEnded ? UNCERTAIN : `CMD exited with ${code}`;
       const { id, attempt } = item;

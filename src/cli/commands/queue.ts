@@ -378,7 +378,7 @@ function seq(): Command {
     .option("--list", "list all sequences");
   return action<SeqOptions>(command, async ([name], options) => {
     const { count, peek, set, drop } = options;
-    // Listing requires --list. A script that accidentally omits the name then fails, instead of
+    // Listing requires --list, so that a script that accidentally omits the name fails instead of
     // receiving a table as its result.
     if ((name === undefined) !== (options.list === true))
       return complain("specify either a sequence name or --list", options);

@@ -73,8 +73,8 @@ export const COMMAND_MODULES: readonly CommandModule[] = [
     load: async () => (await import("./access.js")).accessCommands,
   },
   {
-    // Completion needs every command. Its name is left out here, because a name that is not listed
-    // causes all modules to be loaded.
+    // The `completion` command needs all modules to be loaded. Its name is deliberately left out,
+    // because `commandsFor` loads all modules for a name that no module lists.
     names: [],
     group: OTHERS,
     load: async () => [(await import("./completion.js")).completionCommand],

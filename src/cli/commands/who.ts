@@ -50,7 +50,10 @@ export function headline(info: LockInfo): string {
   return `${shown} is held${line}`;
 }
 
-/** Returns the name of the chosen successor, or the successor's key if it is no longer waiting. */
+/**
+ * Returns the name of the chosen successor, or the successor's key if the successor is no longer
+ * waiting.
+ */
 function successor(key: string, waiters: readonly Holder[]): string {
   const chosen = waiters.find(one => one.key === key);
   return chosen === undefined ? printable(key) : `${holderName(chosen)} (token ${chosen.token})`;
@@ -109,7 +112,8 @@ const REMARK_INDENT = " ".repeat(7);
 type Row = readonly [place: string, one: Holder, remarks: readonly string[]];
 
 /**
- * Formats the requests as a table. The columns for labels and modes are omitted if they are empty.
+ * Formats the requests as a table. The LABELS column appears only if a request has labels, and the
+ * MODE column only if a request is shared.
  */
 function requestTable(rows: readonly Row[]): string {
   const isLabelled = rows.some(([, one]) => labels(one) !== "");
@@ -274,8 +278,8 @@ const isUnused = ({ holderCount, waiterCount, recent, ignored, quietForMs }: Loc
 type Explained = WireResultOf<"diagnosis.explain">;
 
 /**
- * Looks up other resources that have this name or a similar name. Returns null if the request
- * fails.
+ * Looks up other resources that are called `name` or have a similar name. Returns null if the
+ * request fails.
  */
 async function otherUses(client: Client, name: string): Promise<Explained | null> {
   try {

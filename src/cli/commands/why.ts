@@ -23,7 +23,10 @@ const COLOURS = { critical: "red", warning: "yellow", notice: "green" } as const
 const commandLine = (command: string | undefined): string =>
   command === undefined ? "" : `\n${INDENT}${printable(command)}`;
 
-/** Formats a finding. The suggested command gets its own line, so that it can be copied. */
+/**
+ * Formats a finding. The suggested command is printed on a separate line, so that it is easy to
+ * copy.
+ */
 function describeFinding(finding: Finding, columns: number): string {
   const { severity, kind, name, cause, advice, command } = finding;
   const subject = kind === "cluster" ? "" : ` ${kind} ${printable(textOf(name))}`;

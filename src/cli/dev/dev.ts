@@ -159,8 +159,8 @@ class Dev {
   async run(): Promise<boolean> {
     const taken = await firstTaken(this.#layout);
     // If a port is in use, start only the node that needs the port. That node fails with an error
-    // that names the process using the port. Skip the readiness check, because the other process
-    // might respond to `/readyz`.
+    // that names the process using the port. Skip the readiness check, because the process on that
+    // port might respond to `/readyz` and be mistaken for the node.
     const started = this.#nodes.filter(node => taken === null || node.name === taken.name);
     for (const node of started) node.start();
     if (taken === null) await this.#becomeReady();

@@ -26,7 +26,7 @@ export class BadLayout extends Error {
 
 export const urlOf = (port: number): string => `http://127.0.0.1:${port}`;
 
-/** Whether these are the ports that clients use by default. */
+/** Whether the nodes have the ports that clients use by default. */
 export const isUsual = (all: readonly Layout[]): boolean =>
   all.every(({ clientPort }, at) => clientPort === USUAL_CLIENT_PORTS[at]);
 

@@ -18,7 +18,10 @@ export interface NodePlan {
 }
 
 export interface NodeEvents {
-  /** The node exited unexpectedly or was killed. `why` is the reason that it printed on stderr. */
+  /**
+   * The node exited unexpectedly or was killed. `why` is the reason that the node printed on
+   * stderr.
+   */
   died(name: string, how: string, why: string): void;
   restarted(name: string, pid: number): void;
   /** The node was removed from the cluster and will not be restarted. */

@@ -1,5 +1,6 @@
 /**
- * Starts CMD with the grant in its environment, forwards signals to it, and reports its exit code.
+ * Starts CMD with the grant in its environment, forwards signals to CMD, and reports CMD's exit
+ * code.
  */
 import { type ChildProcess, type SpawnOptions, spawn } from "node:child_process";
 import { constants } from "node:os";
@@ -53,8 +54,8 @@ const LATE_SIGNAL_MS = 1_000;
 
 export function cannotStart(command: string, error: NodeJS.ErrnoException): CannotStart {
   if (error.code === "ENOENT") {
-    // The script itself may exist. If its `#!` line ends in CR, it is the interpreter that cannot
-    // be found.
+    // The missing file may be the script's interpreter rather than the script. If the `#!` line
+    // ends in CR, the CR becomes part of the interpreter's path.
     if (problemOfCommand(command) !== null) {
       const message = `${command}: the interpreter in the script's #! line was not found`;
       return new CannotStart(message, HELD_EXIT.notExecutable);
@@ -69,14 +70,14 @@ export function cannotStart(command: string, error: NodeJS.ErrnoException): Cann
 
 /**
  * Catches signals and forwards them to CMD. The handlers are installed before CMD starts, because
- * another process can see CMD and send a signal before `spawn` returns. Node delivers signals as
- * events, so the handlers run only after CMD's process ID is known.
+ * another process can see that CMD is running and signal `holdfast` before `spawn` returns. Node
+ * delivers signals as events, so the handlers run only after `spawn` has returned CMD's process ID.
  */
 class Passing {
   readonly #removals: readonly (() => void)[];
   /**
-   * Detects signals from the terminal. It is needed if CMD is in this process group, because a
-   * terminal signals the whole group.
+   * Detects signals from the terminal. If CMD is in this process group, the terminal signals CMD
+   * directly, so those signals must not be forwarded as well.
    */
   readonly #senders: SenderDetection | null;
   readonly #refused: (signal: NodeJS.Signals) => void;
@@ -184,8 +185,8 @@ export function startChild(
   const terminal = hasTerminal();
   const passing = new Passing(terminal, refused);
   const env = { ...process.env, ...environment };
-  // When the terminal closes, it sends SIGHUP directly to CMD. If this process ignores SIGHUP, CMD
-  // must therefore ignore it too.
+  // A terminal that closes sends SIGHUP directly to CMD, bypassing this process. If this process
+  // was started with SIGHUP ignored, CMD must therefore be started with SIGHUP ignored too.
   const isWrapped = terminal && isHangupIgnored();
   const [program, words] = isWrapped
     ? ["sh", [...HANGUP_IGNORED, command, ...args]]

@@ -114,8 +114,9 @@ export class Guard {
 
   /**
    * Sends new deadlines to the watchdog periodically, until the returned function is called. When
-   * the current deadline is close, an update is sent on every check. This is necessary because,
-   * after an outage, the lease may be renewed just before the deadline.
+   * the current deadline is close, an update is sent on every check. After an outage, the lease may
+   * be renewed just before the deadline, and a late update would let the watchdog stop CMD
+   * needlessly.
    */
   keepProving(held: Pick<Held, "remainingMs">, ttlMs: number): () => void {
     this.prove(held);
@@ -131,9 +132,11 @@ export class Guard {
   }
 
   /**
-   * Sends new deadlines, based on how much longer the client can prove that it holds the lock. The
-   * clock is read before the remaining time, so a pause between the two readings can only make the
-   * deadlines earlier. If no time is left, the old deadlines stay in effect.
+   * Sends new deadlines, based on how much longer the client can prove that it holds the lock. If
+   * no time is left, the old deadlines stay in effect.
+   *
+   * The deadlines are computed from the clock plus the remaining time. The clock is read first, so
+   * that a pause between the two readings can only make the deadlines earlier, never later.
    */
   prove(held: Pick<Held, "remainingMs">): void {
     const slept = { sleepClockMs: sleepClockMs() };
@@ -240,7 +243,7 @@ export class Guards {
   }
 
   /**
-   * Returns a watchdog to the pool. Call this only if its CMD exited while the item was still
+   * Returns a watchdog to the pool. The watchdog's CMD must have exited while the item was still
    * claimed.
    */
   giveBack(guard: Guard): void {

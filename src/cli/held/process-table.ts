@@ -56,7 +56,10 @@ function fromPsLine(line: string): readonly ProcessEntry[] {
   return [{ ...ids, startedAt, name: name.slice(name.lastIndexOf("/") + 1) }];
 }
 
-/** Loads node:child_process lazily, because every watchdog imports this file at startup. */
+/**
+ * Loads node:child_process lazily. Every watchdog imports this file, so a static import would slow
+ * down every watchdog's start.
+ */
 const childProcess = (): typeof import("node:child_process") =>
   createRequire(import.meta.url)("node:child_process") as typeof import("node:child_process");
 
@@ -84,7 +87,7 @@ export function processTable(): readonly ProcessEntry[] | null {
   } catch {
     names = [];
   }
-  // If /proc does not even list this process, it is unusable, so fall back to `ps`.
+  // A working /proc lists at least this process. If the list is empty, fall back to `ps`.
   if (names.length === 0) return fromPs();
   return names.flatMap(pid => fromProc(pid) ?? []);
 }

@@ -1,8 +1,9 @@
 /**
  * Stops a process and all its descendants. If the process leads a process group, the whole group is
- * signalled. In a terminal, the process shares our own group instead, so its descendants are looked
- * up in the process table. They are remembered, because an orphan is reparented to init and could
- * not be found again.
+ * signalled. In a terminal, the process shares the group of `holdfast` instead, so its descendants
+ * are looked up in the process table and signalled individually. The descendants are remembered
+ * between lookups, because a process whose parent exits is reparented to init and could not be
+ * found again.
  */
 import { readFileSync } from "node:fs";
 import { type ProcessEntry, processTable } from "./process-table.js";
@@ -18,7 +19,8 @@ export type Member = Pick<ProcessEntry, "pid" | "name">;
 
 /**
  * The result of sending a signal. `denied` means that the process runs as another user (through
- * `sudo` or a setuid program). It must not be mistaken for `gone`.
+ * `sudo` or a setuid program). Such a process is still running, so `denied` must not be treated as
+ * `gone`.
  */
 export type Sent = "sent" | "gone" | "denied";
 
@@ -58,7 +60,7 @@ export class ProcessTree {
     return this.members().length > 0;
   }
 
-  /** Returns the running processes that this process is not permitted to signal. */
+  /** Returns the running processes of the tree that the current user is not permitted to signal. */
   denied(): readonly Member[] {
     return this.members().filter(({ pid }) => trySignal(pid, 0) === "denied");
   }
@@ -92,8 +94,8 @@ export class ProcessTree {
       const parent = found[at]?.pid;
       found.push(...all.filter(one => one.parent === parent && !found.includes(one)));
     }
-    // Forget processes that have exited, because CMD may run for years and keep starting new
-    // processes.
+    // Forget processes that have exited. The map would otherwise grow without limit, because CMD
+    // may run for years and keep starting new processes.
     this.#remembered = new Map(found.map(identity));
     return found;
   }

@@ -6,8 +6,9 @@ import { cannotStart, inEnvironment, spawnCommand } from "./child.js";
 import type { Guards } from "./guard.js";
 
 /**
- * How long CMD has to exit after SIGTERM when the worker shuts down. The client returns its items
- * to the queue after 5 s, and other workers may then claim them.
+ * How long CMD has to exit after SIGTERM when the worker shuts down. This must be less than 5 s,
+ * because the client returns its items to the queue after 5 s, and other workers may then claim the
+ * items.
  */
 const STOP_WITHIN_MS = 4_000;
 
@@ -30,7 +31,7 @@ export interface ItemRun {
 
 /**
  * Runs CMD until it exits, or rejects with CannotStart. CMD leads its own process group, so Ctrl-C
- * in a terminal does not interrupt it, and its children can be stopped together with it. If the
+ * in a terminal does not interrupt CMD, and CMD can be stopped together with its children. If the
  * claim on the item is lost, a watchdog stops the group, even if this process has died.
  */
 export async function runForItem(

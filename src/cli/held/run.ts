@@ -29,8 +29,9 @@ export interface GiveBack {
 }
 
 /**
- * The time allowed for releasing the lock or recording the outcome. By then CMD has already done
- * its work, so a cluster restart must not cause another host to repeat that work.
+ * The time allowed for releasing the lock or recording the outcome. The time is long enough to
+ * outlast a cluster restart. CMD has already done its work at this point, and another host might
+ * repeat the work if the outcome were not recorded.
  */
 export interface Patience {
   readonly timeoutMs: number;
@@ -135,7 +136,7 @@ export interface HeldRun {
   readonly environment?: Readonly<Record<string, string>>;
   /** The signal to send to CMD when another client asks for the lock, if any. */
   readonly yieldSignal?: NodeJS.Signals;
-  /** If given, this is used instead of a plain release of the lock. */
+  /** If given, this action replaces the plain release of the lock. */
   readonly giveBack?: GiveBack;
 }
 

@@ -9,8 +9,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
 
 /**
- * The helper shell's script. If a signal is pending when the input is closed, its trap runs before
- * `exit 0`.
+ * The helper shell's script. If a signal is pending when the shell's input is closed, the signal's
+ * trap runs before `exit 0`.
  */
 const SCRIPT = `
 trap '' HUP TERM USR1 USR2
@@ -27,7 +27,8 @@ function start(): Shell {
   const shell = spawn("sh", ["-c", SCRIPT], { stdio: ["pipe", "ignore", "ignore"] });
   shell.stdin?.on("error", () => {}); // The "exit" handler below deals with a dead shell.
   const gotSignal = new Promise<boolean>(resolve => {
-    // The exit code is null if the signal arrived before the shell had set its traps.
+    // Any exit code other than 0 means that the shell received the signal. The code is null if the
+    // signal arrived before the shell had set its traps.
     shell.once("exit", code => resolve(code !== 0));
     // If in doubt, forward the signal. A duplicate signal does less harm than a lost signal.
     shell.once("error", () => resolve(false));

@@ -79,8 +79,8 @@ const GRAIN_MS = 100;
 
 /**
  * Suspended time is measured only on Linux, and only if /proc is available. Without /proc, Linux
- * reports the uptime in whole seconds. Other systems either include suspended time in the monotonic
- * clock or have no suitable clock.
+ * reports the uptime in whole seconds, which is too coarse. Other systems either include suspended
+ * time in the monotonic clock or have no suitable clock.
  */
 const isKnown = process.platform === "linux" && existsSync("/proc/uptime");
 
@@ -88,8 +88,9 @@ const isKnown = process.platform === "linux" && existsSync("/proc/uptime");
  * Returns the total time for which the machine has been suspended. Only the difference between two
  * results is meaningful.
  *
- * On Linux, the monotonic clock stops while the machine is suspended, so deadlines would be late
- * although leases keep expiring. The uptime includes suspended time and, unlike the wall clock,
+ * On Linux, the monotonic clock stops while the machine is suspended, but leases keep expiring in
+ * the cluster. Deadlines on that clock alone would therefore pass too late. Suspended time is
+ * measured with the uptime, which keeps counting during a suspension and, unlike the wall clock,
  * cannot be adjusted.
  */
 export const sleepClockMs = (): number =>

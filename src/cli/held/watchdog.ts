@@ -1,6 +1,6 @@
 /**
  * The watchdog is a separate process that stops CMD when the client can no longer prove that it
- * holds the lock. This works even if `holdfast` itself was killed or suspended.
+ * holds the lock. The watchdog works even if `holdfast` itself was killed or suspended.
  *
  * The watchdog reads messages (see watchdog-protocol.ts) from standard input. If the input closes
  * without a `finished` message, either `holdfast` has died or the lock is lost. The remaining
@@ -15,7 +15,10 @@ import { GAVE_UP, sleptMs, type WatchdogOrder, type WatchdogReport } from "./wat
  */
 const LOOK_MS = 20;
 const LOOK_SHARE = 10;
-/** Timers do not count time in which the machine was suspended, so check at least this often. */
+/**
+ * The longest interval between two checks of the deadline. Timers do not count time in which the
+ * machine is suspended, so one long timer would fire too late after a suspension.
+ */
 const LONGEST_MS = 1_000;
 /**
  * A process in a system call may survive SIGKILL briefly. The watchdog gives up after this long.
@@ -78,7 +81,8 @@ function carryOut(next: WatchdogOrder): void {
   const { pid, ownGroup } = order;
   if (tree === null && pid !== undefined) {
     tree = new ProcessTree({ pid, ownGroup: ownGroup === true });
-    // Remember the descendants now, in case the root process exits before them.
+    // Remember the descendants now, because they can no longer be found once the root process has
+    // exited.
     if (ownGroup !== true) tree.members();
     census(tree, FIRST_CENSUS_MS);
   }
@@ -123,7 +127,8 @@ function seek(now: bigint): ProcessTree | null {
 function end(target: ProcessTree, now: bigint, hardNs: bigint): void {
   if (now >= hardNs) {
     target.signal("SIGKILL");
-    // The first SIGKILL can be sent long after `hardNs` if the machine was suspended.
+    // Measure the time until giving up from the first SIGKILL, not from `hardNs`. If the machine
+    // was suspended, the first SIGKILL can be sent long after `hardNs`.
     firstKillNs ??= now;
     giveUpOn(target, now >= firstKillNs + GIVE_UP_NS);
   } else if (askedNs === null) target.signal("SIGTERM");
@@ -152,7 +157,7 @@ lines.on("close", () => {
   orphaned = true;
   check();
 });
-// A write error means that the parent has exited. That also closes stdin, so the error can be
-// ignored.
+// A write error means that the parent has exited. The error can be ignored, because the parent's
+// exit also closes stdin, and the watchdog reacts to that event.
 process.stdout.on("error", () => {});
 report({ ready: true });

@@ -1,5 +1,5 @@
 /**
- * `del` deletes a key, or all keys with a prefix. It deletes the keys of locks only if --locks is
+ * `del` deletes a key, or all keys with a prefix. The keys of locks are deleted only if --locks is
  * given.
  */
 import { type CommonOptions, type Context, complain, withContext } from "../context.js";

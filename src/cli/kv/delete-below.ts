@@ -96,8 +96,9 @@ async function inSteps(client: Client, what: DeleteBelow): Promise<Deleted> {
   let after: Key | undefined;
   for (;;) {
     try {
-      // Each page is read at the current revision, because these deletes may push an older revision
-      // out of the history.
+      // Read each page at the current revision instead of at a fixed revision. The deletes add to
+      // the history, and could push a fixed revision out of the history before the last page is
+      // read.
       const place = after === undefined ? {} : { after };
       const { records, more } = await client.call("kv.range", { ...page, ...place });
       const lockNames = records.map(record => (locks ? null : lockOf(record)));

@@ -22,8 +22,8 @@ function misuse(text: string | undefined, { file, lease, ttl }: PutOptions): str
 }
 
 /**
- * Prints a hint if the value looks like `@FILE`, which reads a file in curl. Here `@FILE` is a
- * valid literal value, so it is not rejected.
+ * Prints a hint if the value looks like `@FILE`, which is curl's syntax for reading a file. For
+ * `put`, `@FILE` is a valid literal value, so it is not rejected.
  */
 function hintAtFile(key: string, text: string): void {
   const file = text.slice(1);

@@ -30,12 +30,13 @@ async function follow(
 ): Promise<number> {
   warnOfScript((_event, message) => say(message), command);
   for await (const change of client.kv.watch(what)) {
-    // Skip buffered changes that arrive after the signal. A later run can get them with --from.
+    // Once the signal is aborted, skip any changes that are still buffered. A later run can get
+    // those changes with --from.
     if (what.signal.aborted) break;
     if (command.length > 0) {
       const code = await runForChange(command, change, what.signal);
-      // A signal that was sent before CMD exited may reach this process slightly later, so give its
-      // handler a chance to run.
+      // A signal that was sent before CMD exited may reach this process slightly later. Let the
+      // signal handler run first, so that an interrupted CMD is not reported as a failure.
       await setImmediate();
       if (code !== 0 && !what.signal.aborted)
         say(`CMD exited with ${code} for ${printable(change.key)} at revision ${change.revision}`);

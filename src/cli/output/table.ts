@@ -89,7 +89,10 @@ function widthsWithin(wanted: readonly number[], columns: number, mayShrink: boo
   return [...others, Math.min(ofLast, Math.max(left(), NARROWEST))];
 }
 
-/** A cell is wrapped after one of these characters, unless that leaves half of the line empty. */
+/**
+ * A cell is wrapped after one of these characters, unless wrapping there would leave half of the
+ * line empty.
+ */
 const BREAK = /[ ,/@-](?!.*[ ,/@-])/;
 
 /** Splits `text` into lines of at most `width` characters. */

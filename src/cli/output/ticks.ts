@@ -15,8 +15,8 @@ export const runName = (job: string, slot: number): string =>
   `${job}/${String(slot).padStart(20, "0")}`;
 
 /**
- * Returns the prefix that all run names of a job share. It ends in four zeros, because a slot is
- * padded to twenty digits and never has more than sixteen.
+ * Returns the prefix that all run names of a job share. The prefix ends in four zeros, because a
+ * slot has at most sixteen digits and is padded with zeros to twenty.
  */
 export const runPrefix = (job: string): string => `${job}/0000`;
 
@@ -42,7 +42,8 @@ const SHIFTS_MS = [0, -60, -30, 30, 60].map(minutes => minutes * MINUTE_MS);
 
 /**
  * Returns whether a daylight saving change in the next two weeks will cause the run at this local
- * time to be skipped. Runs can be skipped because ticks are counted in UTC.
+ * time to be skipped. Ticks are counted in UTC, while cron uses local time. When the clocks are set
+ * forward, two consecutive runs can therefore fall into one tick, and the second run is skipped.
  */
 export function willBeMissed(nowMs: number, everyMs: number, zone: string): boolean {
   const clock = new Intl.DateTimeFormat("en-US", {

@@ -17,8 +17,8 @@ const FIRST_PAUSE_MS = 1_000;
 const LONGEST_PAUSE_MS = 30_000;
 
 /**
- * Builds this node's registration. It is the same at every start, so that a restart does not
- * register the node twice.
+ * Builds this node's registration. The registration is identical at every start, so that a restart
+ * does not register the node twice.
  */
 export function registrationOf(name: string, peerUrls: readonly string[]): Registration {
   const text = peerUrls.map(url => `${name}=${url}`).join(",");

@@ -20,9 +20,9 @@ import { NodeFile } from "./node-file.js";
 const { O_CREAT, O_DSYNC, O_RDONLY, O_RDWR, O_TRUNC } = fs.constants;
 
 /**
- * The file systems (ext4 and XFS) on which a write with `O_DSYNC` is as durable as `fdatasync`. The
- * flag is not used elsewhere, because some user-space file systems ignore it, and on macOS it does
- * not flush the drive's cache.
+ * The file systems (ext4 and XFS) on which a write with `O_DSYNC` is as durable as `fdatasync`.
+ * `O_DSYNC` is not used on other file systems. Some user-space file systems ignore the flag, and on
+ * macOS the flag does not flush the drive's cache.
  */
 const SYNCED_BY_FLAG: ReadonlySet<number> = new Set([0xef53, 0x5846_5342]);
 
@@ -91,8 +91,8 @@ function makeDirectory(path: string, done: DiskDone): void {
 function makeOne(path: string, done: DiskDone): void {
   fs.mkdir(path, { mode: 0o700 }, error => {
     if (error === null) {
-      // The process may have permission to create entries in the parent directory but not to open
-      // that directory for syncing.
+      // Ignore a permission error from the sync. The process may be allowed to create entries in
+      // the parent directory but not to open that directory.
       syncDirectory(dirname(path), failed => {
         done(failed?.code === DISK_ERROR_CODE.denied ? null : failed);
       });

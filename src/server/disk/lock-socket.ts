@@ -6,8 +6,10 @@
  *
  * Each process binds a unique name before it checks for other sockets. If two processes start
  * together, at least one of them therefore finds the other. Names are never reused, so a dead
- * owner's socket can be removed without a race. An owner on another host looks the same as a dead
- * owner, so two hosts that share a network file system do not detect each other.
+ * owner's socket can be removed without a race.
+ *
+ * A socket whose owner runs on another host also refuses connections, so that owner appears to be
+ * dead. Two hosts that share a network file system therefore do not detect each other.
  */
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";

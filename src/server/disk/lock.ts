@@ -1,6 +1,6 @@
 /**
  * Locks a data directory with two sockets. Both locks persist while the process is suspended and
- * are released when it dies.
+ * are released when the process dies.
  *
  * - The first is an abstract socket that is named after the directory's device and inode. It exists
  *   only on Linux and works only within one network namespace, but it also keeps earlier Holdfast

@@ -69,9 +69,9 @@ export class SocketConnection implements Connection {
   }
 
   /**
-   * Ends a TLS connection and waits for the other side to close it. With TLS there may be unread
-   * input, and closing the socket from this side would then reset the connection and lose written
-   * data.
+   * Ends a TLS connection and waits for the other side to close it. With TLS, the socket may still
+   * have unread input. Closing a socket with unread input resets the connection, which can discard
+   * data that was already written.
    */
   #endTls(): void {
     const timer = setTimeout(() => this.#socket.destroy(), END_WITHIN_MS);

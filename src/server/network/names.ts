@@ -1,7 +1,9 @@
 /**
  * Resolves host names. DNS may be slow or unavailable while the cluster is healthy, so the last
- * result is cached and used if a lookup takes too long. Only one lookup per name runs at a time.
- * Each lookup occupies one of Node's four pool threads, and log writes need those threads too.
+ * result is cached and used if a lookup takes too long.
+ *
+ * Only one lookup per name runs at a time. Each lookup occupies one of Node's four pool threads, so
+ * several slow lookups could leave no thread for log writes.
  */
 import { type LookupAddress, lookup } from "node:dns";
 import type { Cancel } from "../../base/ports.js";

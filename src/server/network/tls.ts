@@ -29,8 +29,8 @@ export interface PeerTls {
 }
 
 /**
- * The first bytes of a TLS handshake. They cannot be confused with a plain frame, because such a
- * frame would exceed the maximum length.
+ * The first bytes of a TLS handshake. A plain frame cannot start with these bytes, because they
+ * would encode a frame length above the maximum.
  */
 const HANDSHAKE = Buffer.of(0x16, 0x03, 0x01);
 const WITHIN_MS = 3_000;
@@ -100,7 +100,7 @@ export class PeerHandshakes {
       ...withoutTickets(this.#certificates),
       handshakeTimeout: WITHIN_MS,
       requestCert: true,
-      // `#check` verifies the certificate instead of Node, so that the log can name the rejected
+      // The certificate is verified by `#check`, not by Node, so that the log can name the rejected
       // peer and the reason.
       rejectUnauthorized: false,
     });

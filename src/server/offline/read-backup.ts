@@ -51,8 +51,8 @@ export async function readBackup(file: string): Promise<Backup> {
     file === "-" ? process.stdin : createReadStream(file, { highWaterMark: READ_BYTES });
   let fileBytes = 0;
   try {
-    // Pass a plain Uint8Array, because `Uint8Array.slice` makes a copy while `Buffer.slice` returns
-    // a view.
+    // Pass the decoder a plain Uint8Array instead of a Buffer. `Uint8Array.slice` makes a copy,
+    // whereas `Buffer.slice` would return a view of the input.
     for await (const part of parts as AsyncIterable<Buffer>) {
       if (fileBytes === 0) rejectText(file, part);
       decoder.add(new Uint8Array(part.buffer, part.byteOffset, part.length));

@@ -117,8 +117,9 @@ export async function restore(
 }
 
 /**
- * Adds everything that determines the restored state to the cluster token, and thus to the cluster
- * ID. This prevents members with different states from forming a cluster.
+ * Adds everything that determines the restored state to the cluster token, from which the cluster
+ * ID is derived. Members that were restored to different states thus get different cluster IDs and
+ * cannot form a cluster.
  */
 function tokenWith(token: string, { crc32, sizeBytes }: Backup, options: RestoreOptions): string {
   return JSON.stringify([token, crc32, sizeBytes, options.quietMs, options.keepsSequences]);

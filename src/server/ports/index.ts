@@ -55,9 +55,9 @@ export const nodeChecksum: Checksum = {
 };
 
 /**
- * Node measures a timer in whole milliseconds from the start of the event-loop iteration, so the
- * timer may fire early. The Clock port forbids early timers. Adding one millisecond usually avoids
- * having to set a second timer.
+ * Added to each timer's delay. Node measures a timer in whole milliseconds from the start of the
+ * event-loop iteration, so the timer may fire early. The Clock port forbids firing early, so an
+ * early timer has to be set again. The extra millisecond usually avoids that second timer.
  */
 const EARLY_MS = 1;
 /** The longest delay that Node supports. A timer with a longer delay fires immediately. */
@@ -98,9 +98,9 @@ function endTurn(): void {
 
 /**
  * Runs callbacks in Node's check phase. That phase follows the handling of all sockets and files
- * that were ready in this event-loop iteration, so all resulting data is sent in one write. A
- * single `setImmediate` call runs all callbacks, because each call is expensive and there is one
- * callback per connection.
+ * that were ready in this event-loop iteration, so a connection can send all its output from the
+ * iteration in one write. All callbacks share a single `setImmediate` call, because `setImmediate`
+ * is expensive and there is one callback per connection.
  */
 export const nodeEndOfTurn: EndOfTurn = {
   schedule(callback: () => void, stage: TurnStage = STAGE.requests): void {

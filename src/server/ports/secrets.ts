@@ -1,7 +1,8 @@
 /**
  * Implements the Secrets port with node:crypto. Passwords are hashed with scrypt, which
  * deliberately takes 32 MiB of memory and a fraction of a second of CPU time. Hashing runs in
- * libuv's thread pool. The same pool also syncs files, so only one hash is computed at a time.
+ * libuv's thread pool, which also syncs files. Only one hash is computed at a time, so that hashing
+ * cannot occupy all threads and delay the syncs.
  */
 import { createHash, randomBytes, scrypt, timingSafeEqual } from "node:crypto";
 import type { Secrets } from "../../base/ports.js";

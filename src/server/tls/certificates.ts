@@ -16,8 +16,9 @@ export interface CertificateFiles extends TlsSettings {
 }
 
 /**
- * Files are polled instead of watched, because Kubernetes updates them by replacing a symbolic link
- * in a parent directory.
+ * The interval at which the files are polled. They are not watched, because Kubernetes updates them
+ * by replacing a symbolic link in a parent directory, and a watch on the file would miss that
+ * change.
  */
 const LOOK_EVERY_MS = 10_000;
 const DAY_MS = 86_400_000;
@@ -65,7 +66,8 @@ function parsed<T>(path: string, parse: () => T): T {
 function revocationLists(path: string): readonly string[] {
   const content = readBytes(path);
   if (content[0] !== DER_SEQUENCE) return blocks(path, "X509 CRL");
-  // Avoid an empty line at the end, because OpenSSL would treat everything before it as a header.
+  // Avoid an empty line at the end, because OpenSSL would treat everything before an empty line as
+  // a header.
   const lines = content.toString("base64").match(/.{1,64}/g) ?? [];
   return [["-----BEGIN X509 CRL-----", ...lines, "-----END X509 CRL-----"].join("\n")];
 }

@@ -14,16 +14,17 @@ import type { TlsSettings } from "./settings.js";
 
 const DAY_MS = 86_400_000;
 /**
- * The CA is valid at all times. Clients keep a copy of the CA, so it must never have to be
- * replaced, even if the clock was wrong at the first start. RFC 5280, section 4.1.2.5, defines this
- * end date as "no expiry".
+ * The CA is valid at all times. Clients keep a copy of the CA, so the CA must never need replacing,
+ * even if the clock was wrong at the first start. RFC 5280, section 4.1.2.5, defines this end date
+ * as "no expiry".
  */
 const ALWAYS = { from: new Date(0), until: new Date("9999-12-31T23:59:59Z") };
 const CERTIFICATE_DAYS = 365;
 const RENEW_DAYS = 120;
 /**
  * How often to check whether the certificate needs renewal. The interval is short, because a
- * machine without a hardware clock learns the time only after it has booted.
+ * machine without a hardware clock learns the time only after it has booted. A certificate that was
+ * created before then has wrong dates and must be replaced quickly.
  */
 const RENEW_EVERY_MS = 60_000;
 /** Certificates are backdated, because the clocks of clients may be behind. */
@@ -92,8 +93,8 @@ function isGood(certificate: X509Certificate, ca: X509Certificate, hosts: readon
 }
 
 /**
- * Reads a file of the CA. A damaged CA is not replaced automatically, because clients trust only
- * their existing copy of it.
+ * Reads one of the CA's files. A damaged CA is not replaced automatically, because clients would
+ * not trust a new CA.
  */
 function readCa<T>(file: string, parse: (content: Buffer) => T): T {
   const content = readFileSync(file);
