@@ -9,9 +9,9 @@ function below(bound: number): number {
 }
 
 /**
- * Browsers throttle timers in hidden pages. Chromium rounds them to whole seconds and runs nested
+ * Browsers throttle timers in hidden pages. Chromium rounds delays to whole seconds and runs nested
  * timers only once a minute, which would let leases expire. Each callback therefore runs in its own
- * task, so that the timers it sets do not count as nested.
+ * task, so that the timers that the callback sets do not count as nested.
  */
 function after(delayMs: number, callback: () => void): Cancel {
   let isCancelled = false;

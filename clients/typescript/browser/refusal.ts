@@ -39,16 +39,17 @@ const request = (url: string, mode: RequestMode): Promise<Response> =>
   });
 
 function messageOf({ error }: ErrorResponse): string {
-  // This error is the node's normal response to a request without an upgrade header. The node would
-  // therefore have accepted an upgrade request.
+  // `INVALID_REQUEST` is the node's normal response to a request without an upgrade header. The
+  // request has therefore passed the node's other checks, which an upgrade request would pass too.
   if (error?.code === "INVALID_REQUEST")
     return "the node responds over HTTP, but the WebSocket failed";
   return `${String(error?.code)}: ${String(error?.message)}`;
 }
 
 /**
- * A node also rejects unknown host names, to prevent DNS rebinding, and it checks the host name
- * before the origin. The message therefore mentions the flags for both checks.
+ * Explains that the node rejected the page's origin. A node also rejects unknown host names, to
+ * prevent DNS rebinding. The page cannot read the response to see which check failed, so the
+ * message also mentions `--allowed-hosts` if the URL contains a host name.
  */
 function closedToThisPage(url: string): string {
   const { hostname } = new URL(url);

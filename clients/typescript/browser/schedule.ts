@@ -2,8 +2,9 @@
  * Schedules callbacks for the end of an event-loop iteration by posting a message. Browsers
  * throttle timers, but they do not throttle messages.
  *
- * There is no further iteration after `pagehide`, so from then on callbacks run within that event.
- * A client that is closed in a `pagehide` handler can thus still notify its node.
+ * The event loop does not run again after `pagehide`, so once that event fires, callbacks run
+ * within the event itself. A client that is closed in a `pagehide` handler can thus still notify
+ * its node.
  */
 
 type Callback = () => void;
@@ -16,16 +17,16 @@ class IterationEnd {
   constructor() {
     const next = (): void => this.#waiting.shift()?.();
     if (typeof MessageChannel === "undefined") {
-      // jsdom and React Native have no MessageChannel. A timer works there, because they do not
-      // throttle timers.
+      // jsdom and React Native have no MessageChannel. A timer is sufficient, because these
+      // environments do not throttle timers.
       this.#ring = () => void setTimeout(next, 0);
     } else {
       const { port1, port2 } = new MessageChannel();
       port1.onmessage = next;
       this.#ring = () => port2.postMessage(null);
     }
-    // Workers never receive these events and are terminated without notice. `addEventListener` is
-    // missing in Node, where this client runs in front-end tests.
+    // Workers never receive `pagehide` or `pageshow`, and are terminated without notice.
+    // `addEventListener` is missing in Node, where this client runs in front-end tests.
     globalThis.addEventListener?.("pagehide", () => {
       this.#isLeaving = true;
       for (const callback of this.#waiting.splice(0)) queueMicrotask(callback);

@@ -229,7 +229,7 @@ class ClientImpl implements Client {
 
   async ready(options?: CallOptions): Promise<void> {
     while (this.state !== "ready") {
-      // This is the smallest request that needs a quorum.
+      // `election.leader` is the smallest request that needs a quorum.
       const params = { name: "holdfast/ready" };
       const response = this.#context.request("election.leader", params, options, () => undefined);
       // An authentication or permission error also shows that the node has a quorum.
@@ -267,7 +267,7 @@ class ClientImpl implements Client {
     this.#requests.closing();
     const revoked = closeLeases(this.#context, leases, "the client was closed", closed);
     const requesting = [...this.#context.requesting].map(close => close());
-    // The last releases may still have to be sent.
+    // Wait before closing the connection, because the last releases may still have to be sent.
     await Promise.all([this.#session.close(), ...requesting, revoked]);
     this.#context.released();
     this.#keepAlive.stop();

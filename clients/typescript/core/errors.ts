@@ -112,10 +112,13 @@ export class LockLostError extends HoldfastError {
  */
 export class YieldAsked extends Error {
   override readonly name: string = "YieldAsked";
-  /** The name and the reason that the requesting client gave for its request. */
+  /** The name and the reason that the requesting client gave when it asked for the lock. */
   declare readonly by?: string | undefined;
   declare readonly why?: string | undefined;
-  /** How long the requesting client intends to wait, measured from the arrival of this event. */
+  /**
+   * How long the requesting client intends to wait, measured from the arrival of its request at
+   * this client.
+   */
   readonly graceMs: number;
 
   constructor(lock: string, request: Readonly<Record<string, unknown>>) {

@@ -62,8 +62,8 @@ export interface CallOptions {
 export interface Coordination {
   /**
    * Returns a handle for the lock with this name, without sending a request. With several names,
-   * the locks are granted all together or not at all, with one token. Two such requests never
-   * deadlock with each other.
+   * the locks are granted all together or not at all, with one token. Two requests for several
+   * names never deadlock with each other.
    */
   lock(name: string | readonly string[], options?: LockOptions): Lock;
   /**

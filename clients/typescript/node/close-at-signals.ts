@@ -6,8 +6,8 @@ const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 type EndingSignal = (typeof SIGNALS)[number];
 
 /**
- * All copies of this package share one listener. Otherwise each copy would assume that another copy
- * handles the signal.
+ * All copies of this package share one listener. With separate listeners, each copy would mistake
+ * the other copy's listener for the program's own handler, and no copy would terminate the process.
  */
 const SHARED = Symbol.for("holdfast-client.signals");
 
@@ -54,8 +54,9 @@ class ClientsOfProcess {
       this.#end(signal);
       return;
     }
-    // If the program handles the signal itself, the program may still need its locks. This listener
-    // runs first, so the count still includes listeners that were added with `once`.
+    // If the program handles the signal itself, the program may still need its locks. A listener
+    // that was added with `once` is removed when it runs. This listener runs first, so the count
+    // still includes such listeners.
     if (this.#source.listenerCount(signal) > 1 + listenersOfSignalExit()) return;
     this.#isClosing = true;
     const closed = [...this.#open].map(client => client.close());
@@ -65,8 +66,8 @@ class ClientsOfProcess {
   #end(signal: EndingSignal): void {
     this.#isClosing = false;
     this.#stopListening();
-    // Linux discards unhandled signals for PID 1, which is common in containers. The process would
-    // then continue its work without its locks, so exit explicitly.
+    // In containers the process is often PID 1, for which Linux discards unhandled signals. The
+    // process would then continue its work without its locks, so exit explicitly.
     if (this.#source.pid === 1) this.#source.exit(128 + constants.signals[signal]);
     else this.#source.kill(this.#source.pid, signal);
   }
@@ -78,9 +79,9 @@ class ClientsOfProcess {
 
 /**
  * Counts the listeners of the widely used package `signal-exit`. Like this module, that package
- * terminates the process only if there is no other listener. If its listeners were not excluded,
- * each side would leave the signal to the other. Version 3 publishes its count on `process`, and
- * version 4 publishes it on `globalThis`.
+ * terminates the process only if there is no other listener. If this module counted the package's
+ * listeners as the program's own, neither would terminate the process. Version 3 of the package
+ * publishes its count on `process`, and version 4 publishes its count on `globalThis`.
  */
 function listenersOfSignalExit(): number {
   const places = [

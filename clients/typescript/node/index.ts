@@ -18,9 +18,9 @@ export interface ConnectOptions extends PlainOptions {
    */
   readonly tls?: TlsOptions;
   /**
-   * On SIGINT, SIGTERM or SIGHUP, closes the client and then terminates the process. Its locks are
-   * released immediately instead of when their lease expires. Has no effect if the program handles
-   * the signal itself. Default: false.
+   * On SIGINT, SIGTERM or SIGHUP, closes the client and then terminates the process. The client's
+   * locks are released immediately instead of when their lease expires. Has no effect if the
+   * program handles the signal itself. Default: false.
    */
   readonly closeOnSignal?: boolean;
 }

@@ -19,7 +19,7 @@ export class BothHold<L extends RedisLock> implements Hold {
   #lock: L;
   /**
    * The lock's expiry in Redis, as a `Date.now()` value. The value is copied because redlock's lock
-   * object reports 0 once `extend` has replaced the object.
+   * object reports an expiry of 0 once `extend` has replaced the object.
    */
   #untilMs: number;
   /**

@@ -3,10 +3,10 @@
  * it is held in both Redis and Holdfast. docs/guides/migrating-from-redlock.md explains which
  * programs may run together.
  *
- * The Holdfast lock is acquired first, because it is renewed automatically. A Redis lock would
- * expire while the client waits for the Holdfast lock. All clients use this order, so they cannot
- * deadlock. The locks are released in reverse order, so that the next holder finds the Redis lock
- * free.
+ * The Holdfast lock is acquired first, because it is renewed automatically. If the Redis lock were
+ * acquired first, it could expire while the client is waiting for the Holdfast lock. All clients
+ * use the same order, so they cannot deadlock. The locks are released in reverse order, so that the
+ * next holder of the Holdfast lock finds the Redis lock free.
  */
 import { BothHold } from "./both-hold.js";
 import { asError, ExecutionError, invalid } from "./errors.js";
@@ -32,7 +32,8 @@ export function both<L extends RedisLock>(redis: RedisRedlock<L>, ours: Redlock)
 
 /**
  * Rejects an instance of redlock 4. In that version, `acquire` takes a callback as the third
- * argument and locks have no `attempts`. Using it would take Redis locks that are never released.
+ * argument and locks have no `attempts`. Using such an instance would acquire Redis locks that are
+ * never released.
  */
 function checkVersion(redis: object): void {
   if (!("lockWithOptions" in redis)) return;

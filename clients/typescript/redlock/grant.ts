@@ -1,7 +1,7 @@
 /**
  * A redlock lock backed by a Holdfast grant. The TTL of the grant's lease is the lock's duration.
- * Because the session keeps the lease alive, a local timer is needed to expire a lock that is not
- * extended.
+ * The session keeps the lease alive, so the lease never expires while the process is running. A
+ * local timer therefore expires a lock that is not extended.
  */
 import { performance } from "node:perf_hooks";
 import { type Held, HoldfastError, LockLostError, WaitTimeoutError } from "../core/index.js";

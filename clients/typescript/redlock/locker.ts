@@ -59,8 +59,8 @@ export abstract class Locker extends EventEmitter {
 
   /**
    * Releases the lock. `lock` may be an object that `extend` has replaced. Rejects with an
-   * `ExecutionError` if the lock was already lost, expired or released, or if no node responds. In
-   * the last case, `outcome` shows whether the lock may still be held, and the client keeps
+   * `ExecutionError` if the lock was already lost, expired or released, or if no node responds. If
+   * no node responds, `outcome` shows whether the lock may still be held, and the client keeps
    * retrying until the lease expires.
    */
   async release(lock: Lock, settings?: Partial<Settings>): Promise<ExecutionResult> {

@@ -1,6 +1,6 @@
 /**
- * Acquires the Redis part of a combined lock, and declares the parts of the npm package `redlock`
- * that are needed to do so.
+ * Acquires the Redis part of a combined lock, and declares the types of the npm package `redlock`
+ * that this module uses.
  */
 import { setTimeout as pauseMs } from "node:timers/promises";
 import { asError, ExecutionError } from "./errors.js";

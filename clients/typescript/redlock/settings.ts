@@ -47,7 +47,7 @@ export function waitMsOf(settings: Settings): number | null {
   const { retryCount, retryDelay, retryJitter } = settings;
   if (retryCount === -1) return null;
   const waitMs = retryCount * (retryDelay + retryJitter);
-  // With 0 retries the delay may be infinite.
+  // With 0 retries and an infinite delay, the product would be NaN.
   if (retryCount === 0) return 0;
   return waitMs <= LONGEST_WAIT_MS ? waitMs : null;
 }

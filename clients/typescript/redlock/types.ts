@@ -28,7 +28,7 @@ export interface Settings {
   /** See `retryCount`. Default 100. */
   readonly retryJitter: number;
   /**
-   * In `using`, how long before the lease can expire the signal fires. The effective value is
+   * In `using`, the signal fires this long before the lease can expire. The effective value is
    * capped at a fifth of the duration. Must be at least 100 ms less than the duration. Default:
    * 500.
    */

@@ -120,7 +120,8 @@ class Holds(Generic[G]):
 def _choose(holds: dict[Hold[G], bool], owner: object) -> Hold[G] | None:
     """Returns the caller's newest grant.
 
-    If the caller has no grant, returns the oldest grant, so that a lost grant is released first.
+    If the caller has no grant, returns the oldest grant. A lost grant is older than the grant that
+    replaced it, so the lost grant is released first.
     """
     everyone = list(holds)
     own = [hold for hold in everyone if hold.owner is owner]
@@ -166,8 +167,8 @@ class Block:
         """Releases the grant if the interpreter discards this block before its exit has completed.
 
         A signal handler can raise on entry to the exit method, before any `try` is in effect. A
-        `__del__` method would be unsuitable for this cleanup. It would run for every block, and
-        Python discards an interrupt that arrives during a finalizer.
+        `__del__` method would be unsuitable for this cleanup. Python discards an interrupt that
+        arrives during a finalizer, and `__del__` would run for every block.
         """
 
         def dropped(_block: object) -> None:

@@ -1,8 +1,9 @@
 """Threads and waiting, with or without gevent's monkey patching.
 
-After patching, a `threading.Thread` is a greenlet. The client's event loop needs an operating
-system thread, because asyncio records the running loop per thread, and Django rejects database
-queries in any thread that has a running loop. The application's own code must stay in greenlets.
+After patching, a `threading.Thread` is a greenlet. The client's event loop needs its own operating
+system thread. asyncio records the running loop per thread, so a loop in a greenlet would appear to
+be running in all greenlets of that thread. Django would then reject their database queries. The
+application's own code must stay in greenlets.
 """
 
 from __future__ import annotations
@@ -52,8 +53,8 @@ def start_native(target: Callable[[], None], name: str) -> None:
 def starter() -> Callable[[Callable[[], None], str], None]:
     """Returns a function that starts a thread for application code.
 
-    The function can be called from any thread. Under gevent, it starts greenlets in the thread that
-    called `starter`.
+    The function can be called from any thread. Under gevent, the function starts greenlets in the
+    thread that called `starter`.
     """
     gevent = _gevent("threading")
     if gevent is None:

@@ -42,15 +42,16 @@ class SharedListener {
 export function onAbort(signal: AbortSignal, callback: Callback): () => void {
   const shared = listenersOf.get(signal) ?? new SharedListener(signal);
   listenersOf.set(signal, shared);
-  // Wrap the callback, so that the same callback can be added several times.
+  // Wrap the callback in a new function, because the listener's set would otherwise store a
+  // callback only once even if it is added several times.
   const own = (): void => callback();
   shared.add(own);
   return () => shared.remove(own);
 }
 
 /**
- * Invokes a user-supplied callback. An exception is rethrown as an uncaught error of the program,
- * so that it cannot disrupt the client.
+ * Invokes a user-supplied callback. If the callback throws, the exception is rethrown separately as
+ * an uncaught error, so that it cannot interrupt the client's own code.
  */
 export function notify<T>(callback: (value: T) => void, value: T): void {
   try {

@@ -1,6 +1,7 @@
 /**
  * A single timer that serves many deadlines. The timer fires at the earliest deadline, and its
- * owner then checks all deadlines. Obsolete deadlines therefore do not need to be removed.
+ * owner then checks all deadlines. An obsolete deadline causes only an extra check, so it does not
+ * need to be removed.
  */
 import type { Cancel, Platform } from "../platform.js";
 

@@ -82,13 +82,13 @@ export interface Cluster {
   status(options?: CallOptions): Promise<ClusterStatus>;
   members(options?: CallOptions): Promise<ClusterMembers>;
   /**
-   * Adds a member as a learner, which receives the log but does not vote. Afterwards, start its
-   * process with an empty data directory and `--initial-cluster-state existing`. `name` is its
-   * `--name`. `peerUrls` are 1 to 16 URLs at which the other members reach it, such as
-   * `http://10.0.0.4:2380`.
+   * Adds a member as a learner, which receives the log but does not vote. Afterwards, start the
+   * member's process with an empty data directory and `--initial-cluster-state existing`. `name` is
+   * the member's `--name`. `peerUrls` are 1 to 16 URLs at which the other members reach the new
+   * member, such as `http://10.0.0.4:2380`.
    *
-   * Rejects with `MEMBER_EXISTS` if a member already uses the name or one of the URLs. The error's
-   * `details` contain that member's id.
+   * Rejects with `MEMBER_EXISTS` if an existing member already uses the name or one of the URLs.
+   * The error's `details` contain the existing member's id.
    */
   add(member: NewMember, options?: CallOptions): Promise<MembersChanged>;
   /**

@@ -1,7 +1,7 @@
 /**
- * One attempt to connect to one endpoint. It dials, sends a hello, and hands over the connection
- * when the node's welcome arrives. `Link` decides which attempts to make and which connection to
- * use.
+ * One attempt to connect to one endpoint. The attempt dials the endpoint, sends a hello message,
+ * and hands over the connection when the node's welcome message arrives. `Link` decides which
+ * attempts to make and which connection to use.
  */
 import { type HelloMessage, PROTOCOL_VERSION, type WelcomeMessage } from "holdfast-protocol";
 import { errorFrom, type HoldfastError } from "../errors.js";

@@ -1,7 +1,7 @@
 /**
- * Detects a dead connection. While only streams and waiting requests are in flight, the client
- * expects no response, so it would not notice a dead connection. The client therefore sends a small
- * request periodically, and replaces the connection if that request gets no response.
+ * Detects a dead connection. While only streams and waiting requests are in flight, no response is
+ * due, so the client would not notice a dead connection. The client therefore sends a small request
+ * periodically, and replaces the connection if that request gets no response.
  */
 
 import type { Cancel, Platform } from "../platform.js";

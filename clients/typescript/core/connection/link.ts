@@ -75,13 +75,13 @@ const LEADER_WELCOME_WITHIN_MS = 500;
  */
 const NEXT_BESIDE_MS = 300;
 /**
- * The delay before the next endpoint is dialled in parallel, if a connection is already open and
- * its welcome message must report the status of leases.
+ * The delay before the next endpoint is dialled in parallel, if an attempt has already opened its
+ * connection and the node must report the status of leases in its welcome message.
  */
 const NEXT_BESIDE_LEASES_MS = 1200;
 /**
- * The delay before the next endpoint is dialled in parallel, if a connection is already open and
- * its node must check a password.
+ * The delay before the next endpoint is dialled in parallel, if an attempt has already opened its
+ * connection and the node must check a password.
  */
 const NEXT_BESIDE_PASSWORD_MS = 3000;
 /** A connection that breaks within this time counts as a failed connection attempt. */
@@ -93,8 +93,8 @@ const LONGEST_PAUSE_MS = 2000;
 /** After this long without progress, an incomplete frame is not expected to complete. */
 const STALLED_MS = 2000;
 /**
- * An incomplete frame up to this size does not count as a response in transit. The bytes may belong
- * to a ping, or may have been read together with the previous frame.
+ * An incomplete frame up to this size does not count as a response in transit. So few bytes may
+ * belong to a ping, or may have been read together with the previous frame.
  */
 const SMALL_BYTES = 1024;
 
@@ -132,8 +132,9 @@ export class Link {
   #wire: Wire | null = null;
   #timer: Cancel | null = null;
   /**
-   * True while switching to the leader. The next node to send a welcome is used even if it is not
-   * the leader, so that the search terminates.
+   * True while the client is switching to the leader. The next node to send a welcome is then used
+   * even if it is not the leader. Otherwise the client could be redirected from node to node
+   * forever.
    */
   #seeksLeader = false;
   /**
@@ -417,7 +418,8 @@ export class Link {
     if (this.#state !== "open") return;
     if (this.#current !== null) this.#failures.set(endpointOf(this.#current), reason);
     this.#drop();
-    // This state prevents new connection attempts until the code below has decided what to do next.
+    // The state "pausing" prevents new connection attempts until the code below has decided what to
+    // do next.
     this.#state = "pausing";
     this.#sinceMs = this.#platform.monotonicMs();
     const hasLasted = this.#sinceMs - this.#openedAtMs >= LASTING_MS;

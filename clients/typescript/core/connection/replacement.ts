@@ -190,8 +190,9 @@ class Candidate {
     if (this.#isStopped) return;
     this.#timer?.();
     if (!attempt.coversAllLeases) {
-      // A lease was granted on the old connection in the meantime. The candidate's hello did not
-      // list that lease, so the node would not report its lost locks on this connection.
+      // A lease was granted on the old connection in the meantime, and the candidate's hello did
+      // not list that lease. A node sends events only for listed leases, so the client would not
+      // learn on this connection that a lock on the new lease was lost.
       attempt.drop();
       this.dial();
       return;

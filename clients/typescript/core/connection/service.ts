@@ -1,6 +1,6 @@
 /**
  * Tracks the client's state: connecting, ready, no quorum, or closed. While the node has no quorum,
- * the client polls its status, and looks for another node if the quorum does not return.
+ * the client polls the node's status, and looks for another node if the quorum does not return.
  */
 
 import { notify } from "../base/callbacks.js";

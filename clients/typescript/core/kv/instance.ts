@@ -139,7 +139,10 @@ export class Instance<T> implements Registration<T> {
     return this.#registering;
   }
 
-  /** Retries after any error, because even a revoked permission may be restored. */
+  /**
+   * Retries the registration after any error. Even a permission error may be temporary, because an
+   * operator may restore the permission.
+   */
   async #tryAgain(): Promise<AbortSignal | null> {
     while (!this.signal.aborted) {
       try {
@@ -168,7 +171,8 @@ export class Instance<T> implements Registration<T> {
       } catch (error) {
         const { code } = error as HoldfastError;
         if (signal.aborted || this.#context.closing !== null) return;
-        // Without read permission, a takeover is only detected by the next write.
+        // Without read permission the key cannot be watched, so a takeover is detected only by the
+        // next write.
         if (code === "PERMISSION_DENIED") return;
         if (code === "HISTORY_GONE") await this.#registerAgain();
         else await this.#pause();

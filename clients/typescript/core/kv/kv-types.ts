@@ -56,9 +56,9 @@ export interface Kv {
   ): Promise<{ readonly key: string; readonly revision: number }>;
   /**
    * Lists all keys with a prefix, in order, at a single revision. Pages are fetched automatically,
-   * up to 20,000 entries ahead of the consumer. If the list is longer and is consumed slowly, its
-   * revision may be compacted out of the history, and the iteration throws `HISTORY_GONE`. To avoid
-   * this error, collect the entries before processing them.
+   * up to 20,000 entries ahead of the consumer. If the list has more entries than that and is
+   * consumed slowly, its revision may be compacted out of the history. The iteration then throws
+   * `HISTORY_GONE`. To avoid this error, collect the entries before processing them.
    */
   list(options: ListOptions): EntryList;
   /**

@@ -125,8 +125,9 @@ export class KvImpl implements Kv {
   }
 
   /**
-   * Sends the request synchronously, so that calls keep their order. The request is delayed only if
-   * the session must first obtain a lease.
+   * Calls `send` with the lease of the `session` option, if there is a session. `send` is called
+   * synchronously, because a later call could otherwise overtake this request. The request is
+   * delayed only if the session must first obtain a lease.
    */
   #onLease<T>(
     options: (CallOptions & { readonly session?: Session }) | undefined,

@@ -1,7 +1,7 @@
 /**
  * An automatically updated map of all keys with a prefix. The map is first filled by listing the
- * keys at one revision. A watch then reports the changes of each later revision together. The map
- * applies these changes in one step, so a transaction is never partly visible.
+ * keys at one revision. A watch then reports later changes, grouped by revision. The map applies
+ * all changes of a revision in one step, so a transaction is never partly visible.
  */
 import { callOptions, checkOptions, checkText } from "../arguments.js";
 import { notify, onAbort } from "../base/callbacks.js";
@@ -173,8 +173,8 @@ export class LiveMapImpl implements LiveMap {
   }
 
   /**
-   * Reloads the map. This is necessary if the client missed changes while it was disconnected and
-   * the history no longer contains them.
+   * Reloads the map. A reload is necessary if the client missed changes while it was disconnected
+   * and the history no longer contains those changes.
    */
   async #readAgain(): Promise<void> {
     while (!this.signal.aborted) {
@@ -203,8 +203,8 @@ export class LiveMapImpl implements LiveMap {
     this.#revision = list.revision;
     const names = [...new Set([...before.keys(), ...entries.keys()])].filter(name => {
       const [was, is] = [before.get(name), entries.get(name)];
-      // Compare the value too, because another cluster may have a different value at the same
-      // revision.
+      // Compare the value too, because the endpoints may now belong to a different cluster, which
+      // may have a different value at the same revision.
       return was?.modRevision !== is?.modRevision || was?.value !== is?.value;
     });
     if (names.length > 0) this.#notify(names);

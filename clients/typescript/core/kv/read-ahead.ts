@@ -1,7 +1,7 @@
 /**
  * Fetches the pages of a list before the consumer needs them. All pages are read at one revision,
- * which is eventually compacted out of the history. Without read-ahead, a slow consumer might never
- * reach the end of the list.
+ * which is eventually compacted out of the history. Without read-ahead, the compaction could happen
+ * before a slow consumer has reached the last page.
  */
 
 import { copyOf } from "../request/for-caller.js";

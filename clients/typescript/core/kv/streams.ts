@@ -23,7 +23,9 @@ const MAX_UNREAD = 4096;
 const FEW_UNREAD = 512;
 /**
  * The buffer is also limited by size, because 4,096 values of maximum size would exhaust memory.
- * The limit is several times the cluster's default history size, so that a burst is not lost.
+ * The limit is several times the cluster's default history size. A stream that paused during a
+ * large burst of writes could miss changes, because they may leave the history before the stream
+ * resumes.
  */
 const MAX_UNREAD_LENGTH = 256 * 1024 * 1024;
 const LITTLE_UNREAD_LENGTH = MAX_UNREAD_LENGTH / 8;
@@ -81,7 +83,8 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
   #last: { readonly item: Item } | null = null;
   #beganAnew = false;
   /**
-   * When to stop delivering items in this event-loop iteration, or 0 if none has been delivered.
+   * The time at which to stop delivering items in this event-loop iteration, or 0 if no item has
+   * been delivered in this iteration.
    */
   #turnEndMs = 0;
   #restart: Cancel | null = null;
@@ -159,8 +162,9 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
   }
 
   /**
-   * Fails the stream, because the client is now connected to a different cluster. A resumed stream
-   * would miss all changes until that cluster reaches the stream's revision.
+   * Fails the stream, because the client is now connected to a different cluster, whose revisions
+   * are unrelated. A resumed stream would miss all changes until the new cluster reached the
+   * stream's revision.
    */
   onOtherCluster(error: HoldfastError): void {
     if (this.#state === "live" && this.#next > 0) this.#broken(error);
@@ -270,7 +274,10 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
     return this.#plan.isSame !== undefined && this.#plan.from === undefined && this.#next > 0;
   }
 
-  /** The first item after a restart may have been delivered before. */
+  /**
+   * Returns whether `item` is a duplicate. The first item after a restart may have been delivered
+   * before the restart.
+   */
   #isRepeated(item: Item): boolean {
     const { isSame } = this.#plan;
     if (isSame === undefined) return false;

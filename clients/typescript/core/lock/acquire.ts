@@ -126,7 +126,8 @@ export class AcquireFlow<H extends HeldGrant> {
 
   #detach(lease: Lease): void {
     lease.waits -= 1;
-    // Defer the cleanup until the new grant has been attached to the lease.
+    // Defer the cleanup until the new grant has been attached to the lease. Until then the lease
+    // looks unused, and the cleanup would revoke it.
     if (lease.isOrphan) this.#context.platform.schedule(() => this.#context.keepAlive.tidy(lease));
   }
 
@@ -248,8 +249,8 @@ function wrongWait(options: WaitOptions | undefined): HoldfastError | null {
 
 /**
  * Returns whether `call` failed because its lease ended. This includes the case in which the lock
- * was granted, the response was lost, and the lease then ended. Also marks the lease as ended,
- * because the client may not have been notified yet.
+ * was granted, the response was lost, and the lease then ended. If the lease has ended, also marks
+ * it as ended locally, because the client may not have been notified yet.
  */
 export function endedWithLease(
   { keepAlive }: ClientContext,

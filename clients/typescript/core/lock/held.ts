@@ -269,8 +269,8 @@ export class HeldGrant implements Held, LeasedGrant {
   };
 
   /**
-   * The lock was granted to this client, so `NO_SUCH_GRANT` means that the node no longer has a
-   * record of the grant.
+   * Handles `NO_SUCH_GRANT` in response to a release. The grant did exist, so the error means that
+   * the grant has ended and the node no longer has a record of it.
    */
   readonly #forgotten = (error: HoldfastError, call: Call): boolean => {
     if (error.code !== "NO_SUCH_GRANT") return false;
@@ -354,8 +354,8 @@ export class HeldClaim extends HeldGrant implements Claim {
   }
 
   /**
-   * A release would count as an abandoned run, so a release is used only as a fallback for older
-   * nodes.
+   * Finishes the run as unused. A plain release would count as an abandoned run, so a release is
+   * used only as a fallback for older nodes.
    */
   override giveBackUnused(): void {
     this.#finish("unused", undefined, undefined).catch(() => this.abandon());

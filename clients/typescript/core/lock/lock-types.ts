@@ -119,7 +119,7 @@ export interface Lock {
    * With `force`, the lock is broken immediately and the usual timeout applies. Without `force`,
    * the call rejects with `UnavailableError` unless a node responds within the client's
    * `timeoutMs`. After that first response, the call waits indefinitely, even through outages. A
-   * `timeoutMs` passed here limits the whole call but does not cancel the break.
+   * `timeoutMs` in `options` limits the whole call but does not cancel the break.
    */
   break(options: BreakOptions): Promise<void>;
 }
@@ -141,8 +141,8 @@ export interface YieldOptions extends CallOptions {
 
 /**
  * Identifies the grant to break by its token or key, as shown by `inspect`. Concurrent readers
- * share a token, so identify a reader by its key. Passing a shared token fails with
- * `AMBIGUOUS_GRANT`.
+ * share a token, so identify a reader by its key. Passing a token that several readers share fails
+ * with `AMBIGUOUS_GRANT`.
  */
 export type BreakOptions = ({ readonly token: number } | { readonly key: string }) &
   CallOptions & {
@@ -171,14 +171,14 @@ export interface Held extends AsyncDisposable {
    */
   readonly signal: AbortSignal;
   /**
-   * Fires with a `YieldAsked` when another client asks for the lock. The lock is still held: finish
-   * any urgent work and then release it.
+   * Fires with a `YieldAsked` when another client asks for the lock. The lock is still held. Finish
+   * any urgent work and then release the lock.
    */
   readonly yieldSignal: AbortSignal;
   /**
    * Calls `listener` for every request to release the lock. In contrast, `yieldSignal` fires only
-   * once. Such requests come from `askToYield`, from `break` without `force`, and from the cluster
-   * when the holder's permission for the lock is revoked.
+   * once. Requests to release the lock come from `askToYield`, from `break` without `force`, and
+   * from the cluster when the holder's permission for the lock is revoked.
    *
    * If a request arrived before the listener was added, the listener is soon called with the most
    * recent request. The listener is not called after the lock is lost or released. Returns a
@@ -197,7 +197,8 @@ export interface Held extends AsyncDisposable {
   assertHeld(): void;
   /**
    * Asks the cluster whether the lock is still held, and rejects with `LockLostError` if the lock
-   * was lost. This check is no substitute for fencing.
+   * was lost. This check is no substitute for fencing, because the lock can be lost right after the
+   * check.
    */
   confirm(options?: CallOptions): Promise<void>;
   /**
@@ -336,8 +337,9 @@ export interface Schedule {
    * with a note.
    *
    * If `fn` throws, the run is marked as failed with the error's message, and the error is
-   * rethrown. If the signal had fired by then, the run counts as abandoned instead (see
-   * `onAbandon`). If the claim was lost and `fn` did not throw, rejects with `LockLostError`.
+   * rethrown. If the claim had been lost or the `signal` option had fired by then, the run counts
+   * as abandoned instead (see `onAbandon`). If the claim was lost and `fn` did not throw, rejects
+   * with `LockLostError`.
    */
   run<T>(
     slot: Date | number,
@@ -365,9 +367,9 @@ export interface Election {
    * of any length.
    *
    * Resolves when the client or the election's session is closed. Leadership is then lost, and `fn`
-   * should stop. The `signal` option takes effect only between terms. During a term, `fn` must
-   * react to the signal itself. If the election uses a session created with `session()`, the call
-   * also finishes when that session is lost.
+   * should stop. The `signal` option takes effect only between terms. During a term, `fn` is
+   * responsible for reacting to that signal. If the election uses a session created with
+   * `session()`, the call also finishes when that session is lost.
    */
   runWhileLeading(
     value: Value,

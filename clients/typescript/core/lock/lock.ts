@@ -147,7 +147,8 @@ export async function runHolding<H extends HeldGrant, T>(
  * wait for the release of a lost lock, which could take the full timeout during an outage.
  */
 async function end(held: HeldGrant): Promise<HeldGrant["loss"]> {
-  void held.remainingMs; // Reading this property checks the clocks.
+  // Reading `remainingMs` checks the clocks, and marks the lock as lost if its deadline has passed.
+  void held.remainingMs;
   if (held.loss === null) await held.releaseAfterWork();
   else held.abandon();
   return held.loss;

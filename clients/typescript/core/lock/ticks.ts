@@ -90,8 +90,8 @@ export function willBeSkipped(
 
 /**
  * Returns whether `nowMs` falls into an earlier UTC tick only because the clocks of `zone` were set
- * forward. With the previous UTC offset, the same local time would be in the next tick. This shift
- * affects a daily cron job that is scheduled in the first hour of the UTC day.
+ * forward. With the previous UTC offset, the current local time would be in the next tick. This
+ * shift affects a daily cron job that is scheduled in the first hour of the UTC day.
  */
 export function isSkippedByClocks(nowMs: number, everyMs: number, zone: string): boolean {
   const tick = tickAt(nowMs, everyMs);

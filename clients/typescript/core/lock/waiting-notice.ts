@@ -1,7 +1,7 @@
 /**
  * While the program is waiting for a lock, prints one line to the terminal that names the holder.
- * After a restart, the holder is often the program's previous process. A killed process keeps its
- * locks until its lease expires.
+ * After a restart, the holder is often the program's previous process, because a killed process
+ * keeps its locks until its lease expires.
  */
 import type { ClientContext } from "../context.js";
 import { holdersOf } from "../protocol/parse.js";

@@ -57,7 +57,8 @@ export class ParameterError extends Error {
 }
 
 /**
- * A node accepts 64 levels of nesting, including the frame and the message around the parameters.
+ * A node accepts 64 levels of nesting. This limit is lower because the frame and the message around
+ * the parameters count as levels too.
  */
 const MAX_PARAMETER_DEPTH = 60;
 
@@ -67,7 +68,8 @@ const MAX_PARAMETER_DEPTH = 60;
  * If no field changes, which is the usual case, `params` itself is returned.
  *
  * Throws {@link ParameterError} for values that msgpack would encode as an extension. A node
- * rejects extensions by closing the connection, which would affect all other calls.
+ * rejects extensions by closing the connection, which would affect all other calls on that
+ * connection.
  */
 export function packable(params: Readonly<Record<string, unknown>>): object {
   let copy: Record<string, unknown> | null = null;

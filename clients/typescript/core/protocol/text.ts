@@ -1,6 +1,6 @@
 /**
  * Converts keys, values and names between their protocol form and the form that the caller uses.
- * The protocol carries them as text, or as bytes if they are not valid UTF-8.
+ * The protocol carries valid UTF-8 as text, and anything else as bytes.
  */
 let encoder: TextEncoder | undefined;
 let decoder: TextDecoder | undefined;
@@ -32,7 +32,7 @@ export function textOf(wire: unknown): string {
 
 /** Truncates `text` to at most `bytes` bytes of UTF-8, at a character boundary. */
 export function textWithin(text: string, bytes: number): string {
-  // A code unit takes at most three bytes.
+  // A UTF-16 code unit takes at most three bytes in UTF-8.
   if (text.length * 3 <= bytes) return text;
   // Count the bytes manually, because `encodeInto` in Node 26 may omit a character that fits
   // exactly.

@@ -132,7 +132,8 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
     try {
       await this.#sent(op, params, options);
     } catch (error) {
-      // After any other rejection, such as an oversized result, the item is still claimed.
+      // After a rejection other than `NOT_CLAIMED`, for example because the result is too large,
+      // the item is still claimed.
       const isRefused = error instanceof HoldfastError && error.outcome === "not-applied";
       if (isRefused && error.code !== "NOT_CLAIMED") {
         this.isSettled = false;
@@ -159,7 +160,10 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
   }
 }
 
-/** Returns whether the earlier request `before` includes all effects of this request. */
+/**
+ * Returns whether the earlier request `before` includes all effects of the new request that `op`
+ * and `params` describe.
+ */
 function isCovered(op: OperationName, params: Fields, before: Call): boolean {
   // Every acknowledgement includes the effect of a plain `ack`.
   if (op === "queue.ack" && params.put === undefined && before.op !== "queue.nack") return true;

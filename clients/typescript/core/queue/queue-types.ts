@@ -26,8 +26,9 @@ export interface PushOptions {
   readonly delayMs?: number;
   /**
    * A key that prevents duplicates. While the key is reserved, another push with the same key adds
-   * no item. Use the key for one-off work such as "send order 7". Combine it with `dedupeMs: 0` for
-   * work such as "synchronise customer 7", which must run again after each later change.
+   * no item. Use the key for one-off work such as "send order 7". For work that must run again
+   * after each later change, such as "synchronise customer 7", combine the key with `dedupeMs: 0`.
+   * The key is then reserved only until a worker claims the item.
    */
   readonly dedupeKey?: string;
   /**
@@ -59,8 +60,8 @@ export interface WorkOptions<T = unknown> {
    */
   readonly signal?: AbortSignal;
   /**
-   * Stops the worker when no item is claimable and none of its handlers is running. Delayed items
-   * and items that are waiting for a retry stay in the queue.
+   * Stops the worker when no item is claimable and no handler of this worker is running. Delayed
+   * items and items that are waiting for a retry stay in the queue.
    */
   readonly untilEmpty?: boolean;
   /**

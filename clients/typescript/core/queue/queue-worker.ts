@@ -22,8 +22,8 @@ const WARN_EVERY_MS = 10_000;
 const STOP_WITHIN_MS = 5_000;
 
 /**
- * The errors that are temporary, because the lease is being replaced or because the cluster will
- * have free space again.
+ * The errors that are temporary, for example because the lease is being replaced or the cluster is
+ * out of space for now.
  */
 const PASSING: ReadonlySet<string> = new Set([
   "STATE_FULL",
@@ -49,7 +49,10 @@ export class QueueWorker<T> {
   readonly #fn: (item: Item<T>) => unknown;
   readonly #options: WorkOptions<T>;
   readonly #running = new Set<ClaimedItem<T>>();
-  /** The number of acknowledgements in flight. They do not count towards the concurrency limit. */
+  /**
+   * The number of acknowledgements in flight. These acknowledgements do not count towards the
+   * concurrency limit.
+   */
   #settling = 0;
   /** How often `#running` or `#settling` has decreased. */
   #changes = 0;
@@ -120,7 +123,8 @@ export class QueueWorker<T> {
         const changes = this.#changes;
         const items = await this.#claims.claim(hold.session, free, waitMs, options);
         for (const item of items) void this.#runOne(item, hold);
-        // An item that finished during the claim may have unblocked the next item of its group.
+        // If an item finished while the claim request was in flight, the next item of its group may
+        // have become claimable, so claim again.
         if (items.length > 0 || !untilEmpty || changes !== this.#changes) continue;
         if (this.#running.size + this.#settling === 0) return;
         await this.#changed(Number.POSITIVE_INFINITY);
@@ -155,6 +159,7 @@ export class QueueWorker<T> {
     } catch (error) {
       this.#report(error, item);
       // The item may still be claimed, and would stay claimed for as long as the session lives.
+      // Replacing the session frees the item.
       const isOver = error instanceof HoldfastError && error.code === "NOT_CLAIMED";
       if (!isOver && hold === this.#hold) this.#replaceSession();
     }

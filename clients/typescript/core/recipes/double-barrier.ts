@@ -103,7 +103,8 @@ export function doubleBarrier(hf: Client, name: string, count: number): DoubleBa
       let map: LiveMap | null = null;
       try {
         const { revision } = await hf.kv.put(own, "", { ...options, session: hf });
-        // The map is not tied to `signal`, which applies only to entering.
+        // Do not pass `signal` to the map. The signal applies only to entering, and the map is
+        // needed until the member leaves.
         map = await hf.kv.live({ prefix: `${name}/` });
         for (;;) {
           const seen = map.revision;
@@ -117,7 +118,8 @@ export function doubleBarrier(hf: Client, name: string, count: number): DoubleBa
         }
       } catch (error) {
         map?.close();
-        // An aborted put may still take effect, and is then applied before this delete.
+        // An aborted put may still take effect, so always delete the key. The put is applied before
+        // this delete.
         remove(own).catch(() => {}); // If this fails, the key still expires with the session.
         throw error;
       }

@@ -2,9 +2,10 @@
  * The calls in progress, indexed by request id and kept in the order in which they started.
  *
  * This table is not a Map, for performance reasons. When a Map grows, V8 links the old hash table
- * to the new hash table. Once such a table is in the old generation, every entry inserted later
- * survives until the next full garbage collection. That behaviour cost a quarter of a busy client's
- * CPU time. In this table, each call contains its own links, which are cleared on removal.
+ * to the new hash table. Once an old hash table is in the garbage collector's old generation, this
+ * link keeps every entry that is inserted later alive until the next full garbage collection. That
+ * behaviour cost a quarter of a busy client's CPU time. In this table, each call contains its own
+ * links, which are cleared on removal.
  */
 import type { Call } from "./call.js";
 

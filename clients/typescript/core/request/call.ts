@@ -1,6 +1,6 @@
 /**
  * The state of one request, from the call to its final outcome. A `Call` holds only data and list
- * links; `Requests` sends it.
+ * links; `Requests` sends the request.
  */
 import { isDoneAnew, isOfNode, OPERATION_KINDS, type OperationName } from "holdfast-protocol";
 import { onAbort } from "../base/callbacks.js";
@@ -42,9 +42,11 @@ export const RELEASE: CallPolicy = {
   outlivesDenial: true,
 };
 /**
- * The policy for `ack` and `nack`. If the request is rejected, the caller decides what to do. These
- * requests must not be applied twice. They therefore count towards the in-flight limit, so that the
- * node still has their stored responses after a reconnect.
+ * The policy for `ack` and `nack`. If the request is rejected, the caller decides what to do.
+ *
+ * These requests must not be applied twice. A node recognises a resent request by its stored
+ * response, but stores only a limited number of responses. These requests therefore count towards
+ * the in-flight limit, which is below that number.
  */
 export const SETTLE: CallPolicy = { untilAnswered: true };
 /**
@@ -135,7 +137,10 @@ export class Call {
    * while the lease is being closed.
    */
   bringsItems = false;
-  /** If true, a caller that retries after a timeout gets the outcome of this same request. */
+  /**
+   * If true, a caller that retries after a timeout gets the outcome of this request instead of
+   * sending a new request.
+   */
   keepsOutcome = false;
   /**
    * The outcome of this request, kept for a caller that retries. Set when the first caller gives
@@ -192,12 +197,18 @@ export class Call {
     return OPERATION_KINDS[this.op] === "write";
   }
 
-  /** Whether the call must never be resent, because nodes do not store its response. */
+  /**
+   * Whether the call must never be resent. Nodes do not store the response to such a call, so they
+   * could not recognise a duplicate.
+   */
   get goesOnce(): boolean {
     return isDoneAnew(this.op);
   }
 
-  /** Whether a response shows that the cluster has a quorum. */
+  /**
+   * Whether the call needs a quorum, in which case a successful response shows that the cluster has
+   * a quorum.
+   */
   get needsQuorum(): boolean {
     return !isOfNode(this.op) && this.params.consistency !== "serializable";
   }

@@ -25,7 +25,8 @@ export function outOfTime(call: Call, linkFailure: string): HoldfastError {
   if (call.mayHaveTakenEffect) return outcomeUnknown(call, reason);
   if (last?.code === "NOT_AUTHENTICATED") return last;
   const message = `${call.op}: ${reason}; nothing was applied, try again later`;
-  // Every attempt of the call was rejected, so the call had no effect, whatever the error code.
+  // Calls that may have taken effect were handled above, so this call had no effect, whatever the
+  // error code.
   const outcome = "not-applied";
   return new UnavailableError({
     code: transientCodeOf(call),
@@ -48,7 +49,10 @@ function continues(call: Call, why: string, cause: HoldfastError | null): Outcom
   });
 }
 
-/** Returns the error for `call` when no endpoint is reachable. The call may still be retried. */
+/**
+ * Returns the error for `call` when no endpoint is reachable. If the client keeps retrying the call
+ * in the background, the error says so.
+ */
 export const unreachableFor = (call: Call, error: HoldfastError): HoldfastError =>
   call.policy.untilAnswered === true ? continues(call, error.message, error) : error;
 
@@ -134,7 +138,7 @@ export function waitOver(call: Call): WaitTimeoutError {
 
 /**
  * Creates the error for a request that exceeds the limit on waiting requests. A request without
- * `waitMs` fails instead of being held back, because it might never be sent.
+ * `waitMs` fails instead of being held back, because it could otherwise be held back forever.
  */
 export function tooManyWaits(call: Call, limit: number): UnavailableError {
   const message =

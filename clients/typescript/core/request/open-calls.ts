@@ -9,11 +9,12 @@ import { CallTable } from "./call-table.js";
 
 /**
  * The maximum number of requests in flight. A node stores at least the last 768 responses to a
- * client's writes, so it can normally deduplicate a request that is resent after a reconnect.
+ * client's writes. This limit is lower, so the node can normally deduplicate a request that is
+ * resent after a reconnect.
  *
- * Waiting requests and requests that bypass the limit are not counted here. If there are many
- * uncounted requests, a resent request may fail with `REQUEST_EXPIRED`, and its outcome is then
- * unknown.
+ * Waiting requests and requests that bypass the limit are not counted. If there are many uncounted
+ * requests, their responses may displace other stored responses. A resent request may then fail
+ * with `REQUEST_EXPIRED`, and its outcome is unknown.
  */
 const MAX_CALLS_IN_FLIGHT = 700;
 /**

@@ -1,8 +1,9 @@
 /**
  * Holds requests back while no node can serve them, for example because there is no quorum. The
  * held requests are resent in the order of their ids, and new calls wait behind them. The first
- * request is sent alone, and the others follow when it succeeds. If all requests were sent
- * together, the first might be rejected while a later request is applied.
+ * request is sent alone, and the other requests follow when it succeeds. If all requests were sent
+ * together, the outage might end between two of them. The first request would then be rejected and
+ * a later request applied, which would change their order.
  *
  * A node may also reject a single operation with `UNAVAILABLE`, for example during an upgrade.
  * Other requests must not wait for that operation. When the node reports that it is ready, all
@@ -31,7 +32,7 @@ const OF_ALL: ReadonlySet<string> = new Set([
 
 /**
  * If a node rejects a request within this time after reporting that it is ready, the rejection is
- * assumed to affect only that operation.
+ * assumed to affect only the operation of that request.
  */
 const RECENTLY_MS = 1000;
 
@@ -123,9 +124,10 @@ export class Outage {
   }
 
   /**
-   * A write that was sent before the first rejection may still get an unknown outcome and be
-   * resent. Until the response to that write arrives, the write counts as the request that was sent
-   * ahead, and later requests wait for it.
+   * Returns whether the held-back requests must wait for an earlier write that is still in flight.
+   * Such a write may still get an unknown outcome and be resent, and later requests must not
+   * overtake it. Until its response arrives, the write therefore counts as the request that was
+   * sent ahead.
    */
   #waitsForEarlier(served: Call | null = null): boolean {
     for (const call of this.#calls.numbered()) {
@@ -148,8 +150,9 @@ export class Outage {
 
   /**
    * Called after connecting to a node that knows no leader. Such a node buffers requests for a few
-   * seconds, even if their connection has closed. Sending several requests at once could therefore
-   * reorder them.
+   * seconds, even if their connection has closed. Buffered requests could therefore be applied out
+   * of order with the requests that the client resends on its next connection. To prevent this,
+   * only the first request is sent.
    */
   connectedWithoutLeader(): void {
     const message = "the connected node knows no leader";
@@ -180,7 +183,8 @@ export class Outage {
   }
 
   /**
-   * Sends the first held-back request. A waiting request gets no prompt response, so this method
+   * Sends the first held-back request, to test whether the outage is over. A request that waits at
+   * the cluster gets no prompt response, so it cannot serve as the test. This method therefore
    * keeps sending until it has sent a request that does not wait.
    */
   #sendFirst(): void {

@@ -3,8 +3,8 @@
  *
  * The unanswered requests may total at most {@link MAX_BYTES_IN_FLIGHT}. Keep-alives bypass this
  * limit, because a lease must not expire while a large value is being sent. A request that waits at
- * the cluster counts towards the limit only until it has reached the node. Otherwise the waiting
- * request would hold back other requests, possibly including the release that it is waiting for.
+ * the cluster counts towards the limit only until it has reached the node. If the waiting request
+ * counted until its response, it could hold back the very release that it is waiting for.
  */
 import { LIMITS } from "holdfast-protocol";
 import type { Link } from "../connection/link.js";
@@ -34,8 +34,9 @@ export interface OutboxOwner {
   /** Called if the request with this id does not fit into a frame. */
   onUnsendable(id: number, failure: HoldfastError): void;
   /**
-   * Called when requests are held back only because waiting requests may still be in transit. Any
-   * response proves that the waiting requests have arrived, so the owner must send a small request.
+   * Called when requests are held back only because waiting requests may still be in transit. The
+   * owner must then send a small request, whose response proves that the waiting requests have
+   * arrived.
    */
   onResponseNeeded(): void;
 }
@@ -152,8 +153,8 @@ export class Outbox {
     if (this.#bytesInTransfer - bytesBefore < LARGE_BYTES) {
       this.#send(calls, cancels);
     } else {
-      // A node processes only complete frames, so priority requests must not share a frame with a
-      // large value.
+      // A node processes only complete frames, so a large value delays every request in its frame.
+      // Send the priority requests first, in a separate frame.
       this.#send(
         calls.filter(call => call.policy.overtakes === true),
         [],

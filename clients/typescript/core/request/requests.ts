@@ -136,8 +136,8 @@ export class Requests {
   }
 
   /**
-   * Returns whether `error` rejected the token and a new token may become available, in which case
-   * a retry may succeed.
+   * Returns whether `error` is a rejection of the token and a new token may become available, in
+   * which case a retry may succeed.
    */
   mayGetToken(error: HoldfastError): boolean {
     return this.#responses.mayGetToken(error);
@@ -178,7 +178,10 @@ export class Requests {
     this.#dispatcher.sinks.remove(sink);
   }
 
-  /** Drops the pending releases on `lease`. They are unnecessary because the lease has ended. */
+  /**
+   * Drops the pending releases on `lease`. The releases are unnecessary because the lease has
+   * ended.
+   */
   forgetLease(lease: string): void {
     for (const call of this.#dispatcher.calls.all()) {
       if (call.lease !== lease || call.bringsItems) continue;

@@ -10,8 +10,8 @@ import { errorFor, outcomeUnknown } from "./failures.js";
 import { pauseMs } from "./outage.js";
 
 /**
- * The retry delay after a token was rejected. The delay is constant so that requests keep their
- * order.
+ * The retry delay after a token was rejected. The delay is constant, because with random delays a
+ * later request could be resent before an earlier request.
  */
 const DENIED_PAUSE_MS = 500;
 
@@ -75,8 +75,8 @@ export class Responses {
   }
 
   /**
-   * Returns whether `error` rejected the token and a new token may become available, in which case
-   * a retry may succeed.
+   * Returns whether `error` is a rejection of the token and a new token may become available, in
+   * which case a retry may succeed.
    */
   mayGetToken({ code, message }: HoldfastError): boolean {
     if (code !== "NOT_AUTHENTICATED" || !this.#tokens.mayCome()) return false;

@@ -56,8 +56,9 @@ function checkCall(dispatcher: Dispatcher, call: Call, nowMs: number): number {
 }
 
 /**
- * A large response may need more time on a slow connection. If the platform does not report partial
- * frames, the read gets a longer timeout on the next connection.
+ * Gives an overdue read a longer timeout on the next connection if the platform does not report
+ * partial frames. On such a platform, a large response that is arriving slowly looks like a dead
+ * connection.
  */
 function allowLongerAnswer({ link }: Dispatcher, call: Call): void {
   if (!call.isWrite && !link.seesPartialFrames)
@@ -65,8 +66,8 @@ function allowLongerAnswer({ link }: Dispatcher, call: Call): void {
 }
 
 /**
- * Returns whether a frame is still arriving. That frame may contain the overdue response or may be
- * delaying it.
+ * Returns whether a frame is still arriving. That frame may contain the overdue response, or the
+ * response may be queued behind the frame.
  */
 const isStillComing = ({ link }: Dispatcher, call: Call, nowMs: number): boolean =>
   nowMs < call.sentAtMs + call.longestAnswerMs && link.isReceiving(nowMs);

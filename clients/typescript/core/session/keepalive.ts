@@ -2,7 +2,8 @@
  * Renews the client's leases after a third of their TTL, with one keep-alive for all leases that
  * are due. This module also fires the signals of leases that reach their deadline, and handles
  * losses that the cluster reports. A lease that missed its deadline is renewed only while requests
- * still wait on it. Otherwise the lease is revoked once its safety margin has passed.
+ * are still waiting on it. If no request is waiting, the lease is revoked once its safety margin
+ * has passed.
  */
 import { LIMITS } from "holdfast-protocol";
 import { DeadlineTimer } from "../base/deadline-timer.js";
@@ -246,7 +247,7 @@ export class LeaseKeepAlive {
     // another connection.
     call.longestAnswerMs = Math.max(leftMs * 0.7, call.answerWithinMs);
     // Accept the response for as long as it can renew a lease, even after the next keep-alive was
-    // sent. While the client is disconnected, the next keep-alive replaces this keep-alive.
+    // sent. If the client is disconnected, drop this keep-alive when the next keep-alive is due.
     const longestMs = Math.max(...leases.map(lease => lease.ttlMs));
     const timeoutMs = this.#requests.isConnected ? longestMs : shortestMs / 3;
     // Stop retrying when the next keep-alive is due, because the next keep-alive extends the leases
@@ -271,7 +272,8 @@ export class LeaseKeepAlive {
     if (lease === undefined || this.#endedIf(status)) return;
     const ttlMs = status.ttlMs;
     if (typeof status.remainingMs !== "number") {
-      // An entry that expires the lease is already in the log, and may or may not take effect.
+      // A log entry that expires the lease has been proposed, and may or may not take effect. Ask
+      // again soon.
       this.#retrySoon(lease, sending);
       return;
     }

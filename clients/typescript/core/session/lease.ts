@@ -245,7 +245,8 @@ export class Lease {
   /**
    * Returns whether the machine was suspended since the last successful keep-alive was first sent.
    * A jump of the wall clock is a cheap indicator, but the wall clock also jumps when it is
-   * corrected. If the platform provides `sleptMs`, that value is used to tell the two cases apart.
+   * corrected. If the platform provides `sleptMs`, that value distinguishes a suspension from a
+   * correction.
    */
   #hasSlept(): boolean {
     if (!this.#ranAhead()) return false;

@@ -172,7 +172,8 @@ export class SessionImpl implements Session {
       this.#controller = null;
     }
     lease.onLost = error => this.#onLost(lease, error);
-    // Add the lease last, because `add` reads the clocks and may call `onLost`.
+    // Add the lease to the keep-alive last, because `add` reads the clocks and may call `onLost`,
+    // which needs the fields that are set above.
     this.#context.keepAlive.add(lease);
   }
 

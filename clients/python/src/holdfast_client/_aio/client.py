@@ -118,7 +118,8 @@ class Client:
     def _close_with_loop(self, context: Context, session: Session) -> None:
         """Releases the locks of a client that is still open when `asyncio.run` returns.
 
-        asyncio has no shutdown hook, but it closes suspended async generators after all tasks.
+        asyncio has no shutdown hook, but it closes suspended async generators after all tasks have
+        finished. This method therefore starts a generator whose `finally` block closes the client.
         """
 
         async def guard() -> AsyncGenerator[None, None]:
@@ -202,7 +203,8 @@ class Client:
     def semaphore(self, name: str, permits: int, *, wait: Duration | None = None) -> Lock:
         """Returns a semaphore that allows up to `permits` holders at a time.
 
-        A semaphore's tokens cannot be used for fencing. Guard writes with `held_by` instead.
+        Several holders are active at once, so a semaphore's tokens cannot be used for fencing.
+        Guard writes with `held_by` instead.
         """
         return semaphore_on(self._open()[1], name, permits, wait)
 
@@ -222,8 +224,8 @@ class Client:
     ) -> Schedule:
         """Returns the schedule of a job.
 
-        When the schedule is used as a decorator, it runs the function once in each interval of
-        length `every`, which is called a tick.
+        When the schedule is used as a decorator, it runs the function once per tick. A tick is an
+        interval of length `every`.
 
         Only one process performs each run. Ticks are counted in UTC or in the time zone `tz`, so a
         daily tick begins at midnight in that zone. A run that is overdue by more than `late` is

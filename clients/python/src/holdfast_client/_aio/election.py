@@ -99,8 +99,8 @@ class Election:
         """Yields each new leader or value, and None when there is no leader. Use `async for`.
 
         By default, the stream begins with the current leader. With `start`, the stream yields every
-        change from that revision on. It raises ``HISTORY_GONE`` if the cluster no longer has those
-        changes.
+        change from that revision on. The stream raises ``HISTORY_GONE`` if the cluster no longer
+        has those changes.
         """
         return Reader(
             self._session.context,

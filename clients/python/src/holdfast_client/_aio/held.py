@@ -114,7 +114,8 @@ class Held(Tenancy):
     async def confirm(self, timeout: Duration | None = None) -> None:
         """Checks with the cluster that the lock is still held.
 
-        Raises :class:`LockLost` if the lock was lost. This check does not replace a fencing token.
+        Raises :class:`LockLost` if the lock was lost. This check does not replace a fencing token,
+        because the lock can be lost right after the check.
         """
         self.check()
         try:

@@ -69,7 +69,8 @@ class Item(Tenancy, Generic[V]):
         """Acknowledges the item, atomically with the writes in `put` and the steps in `also`.
 
         The steps have the same form as in ``kv.txn``. If no response arrives in time, the outcome
-        is unknown and the request continues in the background, so do not reassign the work.
+        is unknown and the request continues in the background, so the item may still be
+        acknowledged. Do not reassign the work in that case.
         """
         claim = {"name": self.queue, "token": self.token}
         steps = [{"put": {"key": key, "value": value}} for key, value in (put or {}).items()]
@@ -122,7 +123,8 @@ class Item(Tenancy, Generic[V]):
     def _leave_soon(self) -> None:
         """Stops counting the request on the lease after two event-loop iterations.
 
-        By then, an item whose `ack` or `nack` was rejected has been attached to its lease again.
+        If the `ack` or `nack` was rejected, the delay lets `_settle` attach the item to its lease
+        again. Without the delay, the lease could look unused and be revoked.
         """
         self._context.loop.call_soon(self._context.loop.call_soon, self._leave)
 
@@ -144,7 +146,7 @@ class Item(Tenancy, Generic[V]):
         try:
             await self._context.run(call, self._context.timeout_ms(timeout), nothing)
         except HoldfastError as error:
-            # After any other rejection, such as an oversized result, the item is still claimed.
+            # Unless the rejection is NOT_CLAIMED, the item is still claimed.
             if error.outcome == "not-applied" and error.code != "NOT_CLAIMED" and not self.loss:
                 self._is_given_back = False
                 self._lease.items[self.token] = (self.queue, self)

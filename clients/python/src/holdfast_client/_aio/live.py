@@ -91,8 +91,8 @@ class LiveMap(Mapping[str, str]):
     def differences(self, other: LiveMap) -> list[str]:
         """Returns the names whose entries differ between the two maps.
 
-        Call this method only in the event loop. It does not take the mutex, because a fork may have
-        left the mutex locked.
+        Call this method only in the event loop. The method does not take the mutex, because a fork
+        may have left the mutex locked.
         """
         return _differences(self._entries, other._entries)
 

@@ -172,7 +172,7 @@ class Lock:
     async def ask_to_yield(
         self, why: str | None = None, grace: Duration = 0, timeout: Duration | None = None
     ) -> None:
-        """Asks the holders to release the lock. They are free to ignore the request."""
+        """Asks the holders to release the lock. The holders may ignore the request."""
         grace_ms = int(ms_of("grace", grace))
         for name in self.names:
             params = {"name": name, "graceMs": grace_ms, "why": why, "by": self._by()}

@@ -44,7 +44,7 @@ class AsyncioPlatform:
 
     @cached_property
     def loop(self) -> asyncio.AbstractEventLoop:
-        """The event loop. It is bound at first use, so locks can be created before it runs."""
+        """The event loop. It is bound at first use, so locks can be created before a loop runs."""
         loop = asyncio.get_running_loop()
         self.is_bound = True
         for callback in self.on_bound:
@@ -121,8 +121,9 @@ class AsyncioPlatform:
     def forget_sockets(self) -> None:
         """Drops a forked process's copies of the sockets without sending anything to the nodes.
 
-        The file descriptor numbers must stay allocated, because the objects of the old event loop
-        will eventually close those descriptors.
+        The descriptors are redirected to the null device instead of being closed. The objects of
+        the old event loop will eventually close these descriptors, and would close an unrelated
+        file if a descriptor number had been reused.
         """
         nothing = os.open(os.devnull, os.O_RDWR)
         for socket in self._sockets:

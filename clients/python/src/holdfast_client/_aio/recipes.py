@@ -42,7 +42,7 @@ class _Recipe:
 def _is_zero(timeout: Duration | None) -> bool:
     """Returns True if `timeout` is zero.
 
-    A wait with a zero timeout checks the condition once. The time that this request takes does not
+    A wait with a zero timeout checks the condition once. The time that the check takes does not
     count as waiting.
     """
     return timeout is not None and ms_of("timeout", timeout) == 0

@@ -51,8 +51,8 @@ class Registry:
         """Registers an instance for as long as this process runs.
 
         `value`, such as the instance's address, is stored as JSON. If another process is registered
-        under the same `id`, its registration is replaced. In that process, `is_replaced` becomes
-        true and the key is no longer written.
+        under the same `id`, that process's registration is replaced. In the replaced process,
+        `is_replaced` becomes true and the key is no longer written.
         """
         name = secrets.token_hex(8) if id is None else id
         if not name or "/" in name:

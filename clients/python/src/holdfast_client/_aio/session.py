@@ -85,7 +85,7 @@ class Session:
     def _wait_longer(self, within_ms: float) -> None:
         """Extends the shared lease request so that it outlasts all its callers.
 
-        Each caller can then report its own timeout.
+        Each caller then fails with its own timeout instead of the shared request's timeout.
         """
         self._patience = max(self._patience, within_ms)
         end = self.context.now() + within_ms + 1000
@@ -143,7 +143,7 @@ class Session:
         """Stops using `lease`, because a request with an unknown outcome may hold a lock on it.
 
         The lease is revoked once its known grants and waiting requests have finished. The
-        revocation releases any lock that the uncertain request acquired.
+        revocation releases any lock that the request with the unknown outcome acquired.
         """
         lease.is_orphan = True
         if self._lease is lease:

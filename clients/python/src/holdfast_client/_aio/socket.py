@@ -76,7 +76,8 @@ class Socket(asyncio.Protocol):
     def _dialled(self, task: asyncio.Task[None]) -> None:
         """Handles the end of the dialling task.
 
-        This code runs outside the task, because the task may be cancelled before it starts.
+        This code runs outside the task, because a task that is cancelled before it starts runs none
+        of its own code.
         """
         if task.cancelled():
             self._end("cancelled", None)

@@ -32,8 +32,8 @@ class Tenancy:
     def lost(self) -> bool:
         """True if the lock or item is lost.
 
-        The value becomes true before another client can take over. Reading it only checks the
-        clock, so it is cheap.
+        The value becomes true before another client can take over. Reading this property is cheap,
+        because it only checks the clock.
         """
         return self.loss is not None or (not self._is_given_back and not self._lease.is_proven)
 

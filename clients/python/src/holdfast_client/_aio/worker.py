@@ -189,7 +189,8 @@ class Worker:
     def _patience(self) -> float:
         """The timeout for an `ack` or `nack`.
 
-        The timeout is long so that an outage does not cause duplicate work.
+        The timeout is long enough to outlast an outage. If the worker gave up, another worker could
+        process the finished item again.
         """
         return 3600.0
 

@@ -229,8 +229,8 @@ class Call:
     def shorten_wait(self, now: float) -> None:
         """Reduces the wait of a delayed request to the remaining time, but not to 0.
 
-        A lock request that may already be queued is not changed, because the cluster measures its
-        wait from the first attempt.
+        A lock request that may already be queued is not changed, because the cluster measures the
+        wait from the request's first attempt.
         """
         if self.wait_end < FOREVER and (not self.doubt or self.op == "queue.claim"):
             self.params = {**self.params, "waitMs": max(int(self.wait_end - now), 1)}

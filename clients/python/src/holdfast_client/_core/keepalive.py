@@ -1,7 +1,7 @@
 """Renews a client's leases after a third of their TTL, with one keep-alive for all due leases.
 
 A lease is reported as lost when it reaches its deadline, or when the cluster reports that it has
-ended. A lease that missed its deadline is renewed only while requests still wait on it.
+ended. A lease that missed its deadline is renewed only while requests are still waiting on it.
 """
 
 from __future__ import annotations

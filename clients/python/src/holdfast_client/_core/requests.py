@@ -279,8 +279,10 @@ class Requests:
     def _waits_for_token(self, call: Call) -> bool:
         """Decides whether to retry with a new token.
 
-        The node stores the rejection under the old request id, so the retry needs a new id. If an
-        earlier attempt may have taken effect, the call keeps its id, unless the call is a release.
+        The node stores the rejection under the old request id, so the retry needs a new id.
+        However, if an earlier attempt may have taken effect, the call keeps its id, because a new
+        id could apply the call twice. A release always gets a new id, because a duplicate release
+        is harmless.
         """
         now = self._platform.now()
         call.denied_at = min(call.denied_at, now)
@@ -372,8 +374,8 @@ class Requests:
     def _retry(self) -> None:
         """Resends the calls that are waiting for a retry, in id order.
 
-        While the cluster accepts no writes, only the first write is sent, so that the writes stay
-        in order.
+        While the cluster accepts no writes, only the first write is sent. If all writes were sent,
+        the cluster might reject the first write, recover, and apply a later write out of order.
         """
         now = self._platform.now()
         for call in self._calls.numbered():

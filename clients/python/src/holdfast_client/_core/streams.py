@@ -167,7 +167,8 @@ class Stream:
     def on_other_cluster(self) -> None:
         """Fails the stream, because the client is now connected to a different cluster.
 
-        A resumed stream would miss all events until that cluster reached the stream's revision.
+        The new cluster's revisions are unrelated, so a resumed stream would miss all events until
+        the new cluster reached the stream's revision.
         """
         if self.next > 0:
             self._broken(history_gone("the endpoints now belong to a different cluster"))

@@ -1,7 +1,7 @@
 """Connects the objects of the threaded client to their asyncio counterparts.
 
-Each object stores a factory for its counterpart instead of the counterpart itself. The object
-therefore still works in a forked process, which has a different asyncio client.
+Each object stores a factory for its counterpart instead of the counterpart itself. A forked process
+has a different asyncio client, for which the factory creates a new counterpart.
 """
 
 from __future__ import annotations

@@ -120,7 +120,8 @@ class Client(Connection):
     def semaphore(self, name: str, permits: int, *, wait: Duration | None = None) -> Lock:
         """Returns a semaphore that allows up to `permits` holders at a time.
 
-        A semaphore's tokens cannot be used for fencing. Guard writes with `held_by` instead.
+        Several holders are active at once, so a semaphore's tokens cannot be used for fencing.
+        Guard writes with `held_by` instead.
         """
         return Lock(self, lambda hf: hf.semaphore(name, permits, wait=wait), name)
 
@@ -140,8 +141,8 @@ class Client(Connection):
     ) -> Schedule:
         """Returns the schedule of a job.
 
-        When the schedule is used as a decorator, it runs the function once in each interval of
-        length `every`, which is called a tick.
+        When the schedule is used as a decorator, it runs the function once per tick. A tick is an
+        interval of length `every`.
 
         Only one process performs each run, in a separate thread. Ticks are counted in UTC or in the
         time zone `tz`, so a daily tick begins at midnight in that zone. A run that is overdue by
@@ -221,7 +222,8 @@ class Client(Connection):
     def run_forever(self, stop: Event | None = None) -> None:
         """Blocks until `stop` is set, the client is closed, or Ctrl-C is pressed.
 
-        Scheduled jobs do not keep the process alive. Call this in a program that only runs jobs.
+        Scheduled jobs do not keep the process alive. Call this method in a program that only runs
+        jobs.
         """
         self.unattended.clear()
         while self.is_open and not (stop is not None and stop.is_set()):

@@ -60,8 +60,8 @@ class Holding(Generic[A]):
     def lost(self) -> bool:
         """True if the lock or item is lost.
 
-        The value becomes true before another client can take over. Reading it only checks the
-        clock, so it is cheap.
+        The value becomes true before another client can take over. Reading this property is cheap,
+        because it only checks the clock.
         """
         return not self.is_own or self._inner.lost
 
@@ -154,7 +154,8 @@ class Held(Holding[AioHeld]):
     def confirm(self, timeout: Duration | None = None) -> None:
         """Checks with the cluster that the lock is still held.
 
-        Raises :class:`LockLost` if the lock was lost. This check does not replace a fencing token.
+        Raises :class:`LockLost` if the lock was lost. This check does not replace a fencing token,
+        because the lock can be lost right after the check.
         """
         self._run(self._inner.confirm(timeout))
 
@@ -254,7 +255,8 @@ class Item(Holding[AioItem[V]]):
         """Acknowledges the item, atomically with the writes in `put` and the steps in `also`.
 
         The steps have the same form as in ``kv.txn``. If no response arrives in time, the outcome
-        is unknown and the request continues in the background, so do not reassign the work.
+        is unknown and the request continues in the background, so the item may still be
+        acknowledged. Do not reassign the work in that case.
         """
         self._run(self._inner.ack(put, also=also, timeout=timeout))
 

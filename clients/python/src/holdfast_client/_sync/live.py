@@ -66,7 +66,7 @@ class Following(Generic[A]):
             self._catch_up(before, inner)
 
     async def _resume(self, hf: AioClient) -> None:
-        """Restarts the listeners in a forked process, which may never read the view itself."""
+        """Reopens the view right after a fork, so that listeners are called even without a read."""
         while self._client.is_open and not self._is_closed:
             try:
                 await self._reopen(hf)

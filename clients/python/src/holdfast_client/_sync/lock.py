@@ -136,7 +136,7 @@ class Lock(Bridge[AioLock]):
     def ask_to_yield(
         self, why: str | None = None, grace: Duration = 0, timeout: Duration | None = None
     ) -> None:
-        """Asks the holders to release the lock. They are free to ignore the request."""
+        """Asks the holders to release the lock. The holders may ignore the request."""
         self._run(lambda lock: lock.ask_to_yield(why, grace, timeout))
 
     def break_(
@@ -210,7 +210,7 @@ class Election(Bridge[AioElection]):
         """Yields each new leader or value, and None when there is no leader.
 
         By default, the stream begins with the current leader. With `start`, the stream yields every
-        change from that revision on. It raises ``HISTORY_GONE`` if the cluster no longer has those
-        changes.
+        change from that revision on. The stream raises ``HISTORY_GONE`` if the cluster no longer
+        has those changes.
         """
         return self.each(lambda election: election.observe(start=start))

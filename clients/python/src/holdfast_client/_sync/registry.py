@@ -26,7 +26,7 @@ class Registry(Bridge[AioRegistry]):
         """Registers an instance for as long as this process runs.
 
         `value`, such as the instance's address, is stored as JSON. If another process is registered
-        under the same `id`, its registration is replaced.
+        under the same `id`, that process's registration is replaced.
         """
         inner = self._run(lambda one: one.register(value, id=id, ttl=ttl, timeout=timeout))
         return Registration(self._client, inner)
