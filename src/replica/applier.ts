@@ -1,8 +1,8 @@
 /**
  * Distributes the output of `apply`. Results go to this process's proposals, and changes go to
- * watch streams. New and ended grants go to lease timers, connections and waits. This code runs
- * while an entry is applied, so it calls nothing outside this module. Callbacks to other modules
- * are queued in the outbox, which runs them at the end of the event-loop iteration.
+ * watch streams. New and ended grants go to lease timers, connections and waits. This code runs in
+ * the middle of applying an entry, so it must not call anything outside this module. Callbacks to
+ * other modules are queued in the outbox, which runs them at the end of the event-loop iteration.
  */
 import type {
   Change,
@@ -64,7 +64,7 @@ export class Applier implements MachineOutput {
 
   grantEnded(end: RequestEnd): void {
     const { audit, log } = this.#core;
-    // Only the leader logs the denial, so that it appears in exactly one audit log.
+    // Only the leader logs the denial, so that the denial appears in exactly one audit log.
     if (end.isDenied === true && log.leadership().serving) audit.denied(end);
     this.#core.subscriptions.grantEnded(end);
     this.#core.grantEnds.ended(end.key, end.reason);

@@ -1,6 +1,6 @@
 /**
- * The resources that a connection owns, in order of creation. The connection closes them when it
- * closes. This is an intrusive linked list instead of a Set, for the reason given in
+ * The resources that a connection owns, in order of creation. When the connection closes, it closes
+ * these resources. The list is an intrusive linked list instead of a Set, for the reason given in
  * base/number-map.ts. Only connection.ts uses the list.
  */
 

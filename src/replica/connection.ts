@@ -1,6 +1,7 @@
 /**
- * One client connection. It counts its calls in progress, forwards events to the client, and
- * terminates its streams and waits when it closes. It does not interpret the operations.
+ * One client connection. The connection counts its calls in progress and forwards events to the
+ * client. When the connection closes, it terminates its streams and waits. It does not interpret
+ * the operations.
  */
 import {
   OPERATION_TABLE,
@@ -35,7 +36,7 @@ export interface CallRequest<Name extends OperationName> {
 
 /** Serves the calls of connections; see operations/dispatcher.ts. */
 export interface Dispatcher {
-  /** If `failure` is set, the call fails with it instead of being started. */
+  /** If `failure` is set, the call is not started and fails with that failure. */
   serve<Name extends OperationName>(
     request: CallRequest<Name>,
     connection: ClientConnection,
@@ -98,8 +99,8 @@ export class ClientConnection implements Connection, Listener {
   }
 
   /**
-   * The lease that determines how long this client's responses are stored. It is the first attached
-   * lease that is still live.
+   * The first attached lease that is still live. This lease determines how long the client's
+   * responses are stored.
    */
   get sessionLease(): string | null {
     return this.#session;
@@ -134,8 +135,8 @@ export class ClientConnection implements Connection, Listener {
     return this.#serve(operation, params, numbered, outcome => {
       numbers.answered(identity);
       const isFull = !outcome.ok && outcome.failure.code === "REQUESTS_FULL";
-      // The client did not ask for a request identity and the call had no effect, so retry the call
-      // without an identity.
+      // After `REQUESTS_FULL`, the call has had no effect. The client did not ask for a request
+      // identity, so retry the call without an identity.
       if (isFull) this.#serve(operation, params, context, done);
       else done(outcome);
     });
@@ -168,7 +169,7 @@ export class ClientConnection implements Connection, Listener {
   /**
    * Returns a failure if using this lease, or creating a lease, would exceed the connection's limit
    * on leases. Calls that are already in progress attach their leases even beyond the limit. The
-   * excess is bounded, because the number of calls is limited too.
+   * excess is bounded, because the number of calls in progress is limited too.
    */
   leaseLimitFailure(lease?: string): Failure | null {
     if (!this.takesEvents) return null;
@@ -199,7 +200,7 @@ export class ClientConnection implements Connection, Listener {
     }
   }
 
-  /** Whether the lease exists in this node's state. The state treats an unknown lease as absent. */
+  /** Whether the lease exists in this node's state. */
   #lives(lease: string): boolean {
     return this.#core.machine.state.leases.get(lease) !== undefined;
   }
@@ -222,8 +223,8 @@ export class ClientConnection implements Connection, Listener {
   }
 
   /**
-   * Detaches a lease that had already ended when it was attached. No event would ever remove such a
-   * lease.
+   * Detaches a lease that had already ended when it was attached. A lease is normally detached by
+   * the event that reports its end, but no such event will arrive for this lease.
    */
   #drop(lease: string): void {
     this.#core.subscriptions.detach(lease, this);
@@ -275,9 +276,9 @@ export class ClientConnection implements Connection, Listener {
   }
 
   /**
-   * Runs `read` once all earlier writes of this connection have been applied or have failed. This
-   * lets a call see those writes without waiting for their responses. A connection that is shared
-   * by many callers does not guarantee this order.
+   * Runs `read` once all earlier writes of this connection have been applied or have failed. A call
+   * can therefore see those writes even if the client did not wait for their responses. A
+   * connection that is shared by many callers does not guarantee this order.
    */
   afterWrites(read: () => void): void {
     if (this.takesEvents) this.#core.proposals.afterSettled(this.lastProposal, read);

@@ -108,9 +108,10 @@ export class ReplicaCore extends IndependentParts {
   readonly longPolls = new LongPolls();
   machine: StateMachine;
   /**
-   * The lease that was just created, or that just received a lock, in the command being applied. It
-   * is "" between commands. It is not set for a stored response from the deduplication table,
-   * because that lease's TTL has been running since the original request.
+   * The lease that the command being applied has just created, or to which the command has just
+   * granted a lock. The field is "" between commands. The field is not set if the response comes
+   * from the deduplication table, because the lease's TTL has then been running since the original
+   * request.
    */
   justGranted = "";
 
@@ -175,7 +176,8 @@ export class ReplicaCore extends IndependentParts {
     } catch (error) {
       // Nothing has changed yet, so fail the call instead of crashing. After a crash, the client
       // would retry on the other nodes, and one request would crash them all. A command without a
-      // caller does crash the node, because the node itself needs that command.
+      // caller does crash the node, because such a command is the node's own and the node cannot
+      // work without it.
       if (proposer.caller === undefined || !(error instanceof AssertionError)) throw error;
       return invalidCommand(command.kind, error.message);
     }
@@ -186,15 +188,16 @@ export class ReplicaCore extends IndependentParts {
   }
 
   /**
-   * Returns the failure for a command that needs a newer entry format. Until a leader is known, the
-   * cause may be that this node has not yet learned which format all members support.
+   * Returns the failure for a command that needs a newer entry format. While no leader is known,
+   * the failure is `UNAVAILABLE`, because this node may not have learned yet which format all
+   * members support.
    */
   #notYet(command: Command, newer: string): Failure {
     if (this.log.leadership().leader === null) return unavailable(newer, null);
     return newer === command.kind ? notUpgradedFor(newer) : notUpgraded(newer);
   }
 
-  /** Logs the command if it would be denied with access control enforced. */
+  /** Logs the command if enforced access control would deny the command. */
   #report(command: Command, caller: Caller): void {
     const refused = checkPermission(this.machine.state, caller, command);
     if (refused === null) return;
@@ -203,10 +206,12 @@ export class ReplicaCore extends IndependentParts {
   }
 
   /**
-   * Generates a lease id of 53 random bits. etcd clients receive the id as a number, and most JSON
-   * parsers lose precision on larger numbers. Very rarely, the id collides with a new lease that
-   * this node does not know yet. The caller then gets `LEASE_EXISTS` and must send a new request,
-   * because a retry would receive the stored result.
+   * Generates a lease id of 53 random bits. The size is limited because etcd clients receive it as
+   * a number, and most JSON parsers lose precision beyond 53 bits.
+   *
+   * Very rarely, the id collides with a new lease that this node does not know yet. The caller then
+   * gets `LEASE_EXISTS` and must send a new request, because a retry would receive the stored
+   * `LEASE_EXISTS` again.
    */
   drawLease(): string {
     const { random } = this;

@@ -65,8 +65,8 @@ export const notUpgraded = (parameter: string): Failure => ({
 });
 
 /**
- * Like `notUpgraded`, but for a whole operation. This failure is retryable, because a new cluster
- * agrees on its entry format within moments.
+ * Like `notUpgraded`, but for a whole operation. This failure is retryable, because it can also
+ * occur in a new cluster, whose members agree on an entry format within moments.
  */
 export const notUpgradedFor = (operation: string): Failure => ({
   code: "UNAVAILABLE",

@@ -3,8 +3,9 @@
  *
  * The state counts its own bytes, but the heap used per counted byte varies: 1.0 for ordinary keys,
  * 1.4 for locks (1.8 on the leader, which has lease timers), and 2.5 for work queue groups with one
- * item each. The limit therefore starts as an estimate. Once the heap is fairly full, the limit is
- * derived from the amount of heap that remains free after a full garbage collection.
+ * item each. The limit on the state size therefore starts as an estimate. Once the heap is fairly
+ * full, the limit is derived from the amount of heap that remains free after a full garbage
+ * collection.
  */
 import { STATE_LIMITS } from "../state/index.js";
 
@@ -12,8 +13,8 @@ const MIB = 1024 * 1024;
 /** The estimated heap usage per counted byte of state, including the indexes. */
 const HEAP_PER_BYTE = 1.3;
 /**
- * The heap reserved for connections, waits, watches and copies. If the heap is small, a quarter of
- * it is reserved instead.
+ * The amount of heap reserved for connections, waits, watches and copies. If a quarter of the heap
+ * is less than this amount, only a quarter is reserved.
  */
 const MAX_BESIDE_BYTES = 512 * MIB;
 /** The heap usage of an idle node. */
@@ -22,9 +23,9 @@ const MIN_BYTES = 4 * MIB;
 /** A state that exceeds the estimate may still grow by a tenth. */
 const HEADROOM = 1.1;
 /**
- * Once this share of the heap is in use, measurements replace the estimate. V8 runs the next
- * collection before half of the free heap is used, so the next measurement arrives before the heap
- * is full.
+ * Once this share of the heap is in use, measurements replace the estimate. The heap is measured
+ * after each full garbage collection. V8 runs the next collection before half of the free heap is
+ * used, so the next measurement arrives before the heap is full.
  */
 const MEASURED_FROM = 0.65;
 /** The state may grow until this share of the heap is in use. */

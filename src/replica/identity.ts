@@ -37,8 +37,8 @@ function canonical(value: unknown): string {
 }
 
 /**
- * Returns a 64-bit hash in hex. The hash only guards against mistakes, since a deliberate collision
- * harms only the client that sends it.
+ * Returns a 64-bit hash in hex. The hash needs to guard only against mistakes, since a deliberate
+ * collision harms only the client that causes the collision.
  */
 function fingerprint(text: string): string {
   let a = 0x811c9dc5;

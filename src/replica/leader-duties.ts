@@ -103,11 +103,12 @@ export class LeaderDuties {
 
   /**
    * Appends an empty entry to advance cluster time when a deadline is due and no other entry is
-   * about to be appended. While a deadline is pending, the leader also appends such entries
-   * periodically, because the next leader continues from the newest time in the log.
+   * about to be appended. While a deadline is pending, the leader also appends empty entries
+   * periodically. The next leader's clock continues from the newest time in the log, so any time
+   * since the last entry would be lost.
    *
    * For example, a reminder is set at 20:00 for 8:00, nothing else is written, and the leader
-   * changes at 6:00. Without these entries the new leader's clock would read 20:00, and the
+   * changes at 6:00. Without the periodic entries, the new leader's clock would read 20:00, and the
    * reminder would fire at 18:00.
    */
   #bringTime(): void {

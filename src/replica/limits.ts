@@ -26,8 +26,8 @@ export const REPLICA_LIMITS = {
   maxPendingProposals: 100_000,
   maxPendingProposalBytes: 64 * 1024 * 1024,
   /**
-   * Limited because an entry is applied without interruption. The slowest common commands take 25
-   * µs each.
+   * An entry is applied without interruption, so a large entry would block the node. The slowest
+   * common commands take 25 µs each.
    */
   maxCommandsPerEntry: 512,
   maxEntryBytes: SHARED_LIMITS.maxEntryBytes as number,
@@ -39,8 +39,8 @@ export const REPLICA_LIMITS = {
   maxCallsPerConnection: LIMITS.outstandingRequests as number,
   maxLeasesPerConnection: LIMITS.leasesPerMessage as number,
   /**
-   * The maximum number of waiting lock requests from this node's callers. The same limit applies to
-   * calls that wait for a grant to end.
+   * The maximum number of waiting lock requests from this node's callers. This limit also applies
+   * to calls that are waiting for a grant to end.
    */
   maxPlaces: 200_000,
   positionEventMs: 1_000,
@@ -57,8 +57,8 @@ export const REPLICA_LIMITS = {
    */
   watchTurnEvents: 40_000,
   /**
-   * The number of bytes sent to live streams per iteration, measured as in the history. Lagging
-   * streams have a separate budget of the same size.
+   * The number of bytes sent to live streams per iteration, measured in the way that the history
+   * measures its size. Lagging streams have a separate budget of equal size.
    */
   watchTurnBytes: 4 * 1024 * 1024,
   /**

@@ -1,16 +1,16 @@
 /**
  * Lock metrics: how long requests waited, how long grants were held, and how grants ended, grouped
- * by the first segment of the lock's name. Only the leader updates the metrics when it applies an
- * entry, so sums over all nodes are correct. The counts are lost when the process exits. The number
- * of groups is limited.
+ * by the first segment of the lock's name. Every node applies each entry, but only the leader
+ * updates the metrics, so a sum over all nodes counts each event once. The counts are lost when the
+ * process exits. The number of groups is limited.
  */
 import type { EndReason, Grant, RequestEnd } from "../state/index.js";
 import type { Histogram, LockGroupMetrics } from "./coordinator/index.js";
 import { endReason } from "./views.js";
 
 /**
- * The maximum number of groups. Names can have any first segment, so all further segments share one
- * overflow group.
+ * The maximum number of groups. The number of distinct first segments is unbounded, so all segments
+ * beyond this limit share one overflow group.
  */
 const MAX_GROUPS = 100;
 

@@ -1,7 +1,7 @@
 /**
  * Queues results and events for delivery, in the order in which they occurred. The outbox is
- * emptied at the end of an event-loop iteration, so nothing is delivered inside the call that
- * caused it. A caller can therefore safely make another call from its callback.
+ * emptied at the end of an event-loop iteration, so a result or event is never delivered inside the
+ * call that caused it. A caller can therefore safely make another call from its callback.
  */
 import type { FlushScheduler } from "./flush-scheduler.js";
 

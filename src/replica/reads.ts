@@ -33,9 +33,9 @@ const SLICE_MS = 10;
 /** After a long read, any other calls get priority for this multiple of the read's duration. */
 const OTHERS_SHARE = 3;
 /**
- * After this many iterations without a call, assume that no other client needs the thread. The
- * value is greater than 1 because Node accepts one connection per iteration and reads the
- * connection's request in a later iteration.
+ * After this many iterations without a call, assume that no other client needs the thread. One
+ * quiet iteration is not enough, because Node accepts one connection per iteration and reads the
+ * connection's request only in a later iteration.
  */
 const QUIET_ITERATIONS = 3;
 
@@ -66,7 +66,8 @@ class PendingRead implements Timed {
   }
 
   /**
-   * Returns the task and drops the reference to it. Returns null if the read was already answered.
+   * Returns the task and drops the reference to the task. Returns null if the read was already
+   * answered.
    */
   take(): ReadTask | null {
     const task = this.#task;
@@ -246,7 +247,8 @@ export class Reads {
   #admissionFailure(isLong: boolean): Failure | null {
     const { maxPendingReads, readTimeoutMs } = this.#limits;
     if (this.#stopping) return shuttingDown();
-    // Reject the read now instead of letting it fail at its time limit.
+    // If the queued long reads would take longer than the time limit, reject this read now instead
+    // of letting it time out.
     const isTooLate = isLong && this.#longPending * this.#longMs > readTimeoutMs;
     if (this.#pending < maxPendingReads && !isTooLate) return null;
     // If most reads are waiting for a leader, as on a partitioned node, the node is not overloaded.

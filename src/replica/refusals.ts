@@ -109,7 +109,7 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
     const who = d.user === undefined ? "an unauthenticated caller" : `user ${shown(d, "user")}`;
     if (d.role !== undefined) return `${who} does not have the role ${shown(d, "role")}`;
     if (d.lease !== undefined) return `lease ${shown(d, "lease")} belongs to another user`;
-    // Mention the prefix, because a permission for the single key with this name is not enough.
+    // Mention the prefix `name/`, because a permission for only the key `name` is not enough.
     const range = d.name === undefined ? "" : ` for the prefix ${shown(d, "name")}/`;
     return `${who} does not have the "${shown(d, "verb")}" permission for ${whereOf(d)}; an administrator can grant it${range}`;
   },

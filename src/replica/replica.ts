@@ -260,8 +260,9 @@ class Running implements Replica, Coordinator, LogHost {
         this.#core.machine = machine;
         this.#stateLimits.loaded();
         this.#core.clusterTime.applied(machine.clusterTimeMs);
-        // A node that installs a snapshot is not the leader, so fail the current batch before its
-        // commands are requeued.
+        // A node that installs a snapshot is not the leader, so this append is rejected and the
+        // current batch is emptied. That must happen before the batch's commands are requeued
+        // below.
         this.#batcher.appendNow();
         this.#core.proposals.restored();
         // Recheck before anything is sent, because the skipped entries may have revoked
@@ -312,12 +313,14 @@ class Running implements Replica, Coordinator, LogHost {
   }
 
   turnEnded(): void {
-    // Share the log's tick, so that an idle node wakes up only once.
+    // Run the replica's tick together with the log's tick, so that an idle node wakes up only once
+    // per tick interval.
     const sinceMs = this.#clock.monotonicMs() - this.#tickedMs;
     const isDue = sinceMs >= this.#core.limits.tickMs * EARLIEST_TICK;
     if (isDue && !this.#failed) this.#tick();
     this.#applyBudget.renew();
-    // Append any batch that was waiting for these commits before answering the callers.
+    // Before answering the callers, append any batch that was held back until earlier entries were
+    // committed.
     this.#batcher.flushHeld();
     this.#core.watches.flush();
     this.#core.outbox.flush();

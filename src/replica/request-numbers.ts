@@ -8,8 +8,8 @@ import { STATE_LIMITS } from "../state/index.js";
 import type { RequestIdentity } from "./coordinator/index.js";
 
 /**
- * The limit on concurrent requests. The state would not store the responses of any further
- * requests.
+ * The limit on concurrent requests. The state stores only a limited number of responses per client,
+ * and this limit stays below that number.
  */
 const MAX_OPEN = STATE_LIMITS.requestWindowPerClient / 2;
 

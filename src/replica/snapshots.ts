@@ -30,8 +30,9 @@ export class Snapshots {
   bytes = 0;
 
   /**
-   * `isCrowded` returns true if the heap is nearly full. The snapshot is then abandoned and retried
-   * later, because data that changes during a snapshot is held in memory twice.
+   * `isCrowded` returns true if the heap is nearly full. A snapshot in progress is then abandoned
+   * and retried later. Abandoning the snapshot frees memory, because data that changes during a
+   * snapshot is held in memory twice.
    */
   constructor(
     log: ReplicatedLog,

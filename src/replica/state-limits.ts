@@ -75,14 +75,14 @@ export class StateLimits {
   }
 
   /**
-   * Called while a snapshot is being loaded. The heap then holds more data than the current state,
-   * which may be empty.
+   * Called while a snapshot is being loaded. The heap then also holds the partly loaded state, so
+   * heap measurements do not reflect the size of the current state.
    */
   loading(): void {
     this.#isLoading = true;
   }
 
-  /** Called when the snapshot's state is in use. Earlier measurements no longer apply. */
+  /** Called when the snapshot's state is in use. Earlier heap measurements no longer apply. */
   loaded(): void {
     const { machine, limits } = this.#core;
     this.#isLoading = false;

@@ -34,8 +34,8 @@ const SHOWN_TEXTS: ReadonlySet<string> = new Set([
 
 /**
  * Selects the parameters to log. Numbers and booleans are settings and are always logged. Strings
- * are logged only if they are known to be names. The names in a command are nested in its grant or
- * range.
+ * are logged only if they are known to be names. In a command, the names are nested inside the
+ * command's grant or range.
  */
 function subjectOf(params: object): AuditEvent["subject"] {
   const { grant, span, change } = params as Readonly<Record<string, object | undefined>>;
@@ -88,7 +88,9 @@ export class Audit {
       });
   }
 
-  /** Records that a lock was broken because its user lost the permission to hold it. */
+  /**
+   * Records that a lock was broken because the holder's user lost the permission to hold the lock.
+   */
   denied({ key, blame }: RequestEnd): void {
     const subject = { key, why: blame?.why ?? "" };
     this.#sink({ operation: "lock.break", caller: OF_CLUSTER, subject, result: "done" });

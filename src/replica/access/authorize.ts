@@ -1,7 +1,8 @@
 /**
  * Decides whether a call may be served. Reads and streams are authorized against the state that
- * they read, in the same step as the read. Before this node denies a call, it applies all committed
- * entries and checks again, because the permission may just have been granted through another node.
+ * they read, in the same step as the read. Before this node denies a call, the node applies all
+ * committed entries and checks again, because the permission may just have been granted through
+ * another node.
  */
 import { OPERATION_TABLE, type OperationName } from "holdfast-protocol";
 import {
@@ -43,8 +44,8 @@ export function denialOfCall(call: CheckedCall): Failure | null {
 
 /**
  * Clients that were connected before access control was enabled get a minute to log in or to finish
- * their work. Without this grace period, enabling access control too early would make all their
- * leases expire.
+ * their work. Without this grace period, enabling access control too early would deny their
+ * keep-alives, and all their leases would expire.
  */
 function keepsFromBefore({ core, caller, operation, params }: CheckedCall): boolean {
   const { machine } = core;

@@ -136,8 +136,8 @@ export class Identification {
   }
 
   /**
-   * Looks up a credential. A credential that this node does not know may just have been created
-   * through another node.
+   * Looks up a credential. If the credential is unknown, this node may have to catch up and look
+   * again, because the credential may just have been created through another node.
    */
   #find(find: () => Caller | null, nobody: Caller, done: Done): void {
     const core = this.#core;

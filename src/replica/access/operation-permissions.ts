@@ -65,8 +65,8 @@ export const eachLease = (params: object, permissions: Permissions): Refusal | n
 
 /**
  * True for calls whose permission is checked only once: membership changes, and keep-alives for
- * leases that this node does not know yet. The node must apply all committed entries before it
- * checks such a call.
+ * leases that this node does not know yet. No later check would correct a decision based on
+ * outdated state, so the node must apply all committed entries before it checks such a call.
  */
 export function isCheckedOnlyOnce(
   operation: OperationName,

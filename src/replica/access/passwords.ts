@@ -5,7 +5,8 @@
  * memory only, so that later logins are cheap.
  *
  * After a wrong password, the user must wait one second before trying again from the same address.
- * The delay doubles with each failure. No user is locked out by another client's mistakes.
+ * The delay doubles with each failure. Failures from one address never lock the user out at another
+ * address.
  */
 import type { Secrets } from "../../base/ports.js";
 import type { Access, User } from "../../state/index.js";
@@ -15,7 +16,7 @@ const KNOWN_FOR_MS = 300_000;
 const MAX_KNOWN = 10_000;
 const MAX_OF_ADDRESS = 4;
 const MAX_OPEN_CHECKS = 256;
-/** The maximum number of logins that share a check with other logins. */
+/** The maximum number of logins that have joined the check of an identical login. */
 const MAX_SHARING = 20_000;
 const FIRST_PAUSE_MS = 1_000;
 const LONGEST_PAUSE_MS = 60_000;
@@ -69,7 +70,9 @@ const tooMany = (message: string, retryAfterMs: number): Failure => ({
 
 export class Passwords {
   readonly #ports: PasswordPorts;
-  /** Each process generates its own salt, so cached digests are useless elsewhere. */
+  /**
+   * Each process generates its own salt, so the cached digests are useless outside this process.
+   */
   readonly #salt: string;
   /** The expiry time of each cached login, keyed by the digest of user, password and salt. */
   readonly #known = new Map<string, number>();
@@ -165,8 +168,8 @@ export class Passwords {
         this.#failed(check);
       } else {
         const tried = user?.passwordId;
-        // A later login may use a password that was set after the barrier, so later logins must not
-        // join this check.
+        // Stop further logins from joining this check. Such a login could use a password that was
+        // set after the barrier below, and the check would wrongly reject that password.
         this.#close(check);
         barrier(
           () => {

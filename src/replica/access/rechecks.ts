@@ -1,8 +1,11 @@
 /**
  * Streams and waits can last for hours, and their callers may lose permissions in that time. When a
- * user or token loses a permission, its open calls are checked again. The checks run in batches at
- * the end of each event-loop iteration, since one user may have 100,000 watches. A stream calls
- * `isDue` before it sends anything, so it never sends data after the permission is revoked.
+ * user or token loses a permission, the open calls of that user or token are checked again. The
+ * checks run in batches at the end of each event-loop iteration, since one user may have 100,000
+ * watches.
+ *
+ * A stream may have data to send before its batch runs. The stream therefore calls `isDue` before
+ * it sends anything, and is checked immediately if a check is outstanding.
  */
 import type { Caller } from "../coordinator/index.js";
 
@@ -67,7 +70,8 @@ export class Rechecks {
       const open = this.#open.get(number);
       if (open === undefined) continue;
       const round = this.#rounds.get(number);
-      // A round in progress continues from its position, so that no call is skipped forever.
+      // A round in progress continues from its current position. If the round restarted on every
+      // revocation, the calls at the end of the set might never be checked.
       if (round !== undefined) round.left = open.size;
       else this.#rounds.set(number, { next: open.values(), left: open.size });
     }

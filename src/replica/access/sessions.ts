@@ -1,7 +1,7 @@
 /**
  * Caches the sessions that this node has opened. Some clients log in for every connection and
- * stream. Such clients receive the same token each time, until the token is about to expire. The
- * tokens are kept in memory only.
+ * stream. Such a client receives the cached token on each login, until the token is about to
+ * expire. The tokens are kept in memory only.
  */
 import type { Access, User } from "../../state/index.js";
 import type { Failure } from "../coordinator/index.js";

@@ -68,8 +68,8 @@ export interface CallContext {
    */
   readonly id?: number;
   /**
-   * True if the caller splits large `watch` events into several messages. An event may then contain
-   * more previous records.
+   * True if the caller splits large `watch` events into several messages. A higher limit then
+   * applies to the total size of the previous records in one event.
    */
   readonly splitsEvents?: boolean;
   /** If absent, the write is never retried, and a lost response is `OUTCOME_UNKNOWN`. */
@@ -138,9 +138,9 @@ export interface Connection {
     done: (standings: readonly LeaseStatus[] | null) => void,
   ): void;
   /**
-   * Call this when the connection has too much unsent data. Its streams (`watch`, `observe`) pause
-   * at no cost, and continue from the history after `resumeStreams`. Results and other events are
-   * still delivered.
+   * Call this when the connection has too much unsent data. The connection's streams (`watch`,
+   * `observe`) pause at no cost, and continue from the history after `resumeStreams`. Results and
+   * events that do not belong to a stream are still delivered.
    */
   holdStreams(): void;
   resumeStreams(): void;
@@ -156,9 +156,9 @@ export interface Connection {
    *
    * `abandon` means that the caller disconnected before the response, as with an aborted HTTP
    * request. The caller's queued lock requests are then cancelled, regardless of their lease. A
-   * grant is released if its response was not delivered. On a connection without events, only
-   * `close(false)` marks a response as delivered. The lease is not revoked, and anything that was
-   * requested with an Idempotency-Key is kept.
+   * grant is released if the response that contains the grant was not delivered. On a connection
+   * without events, only `close(false)` marks a response as delivered. No lease is revoked, and
+   * anything that was requested with an Idempotency-Key is kept.
    *
    * Without `abandon`, lock requests stay queued until their lease expires.
    */
@@ -183,7 +183,7 @@ export interface CoordinatorStatus extends LogStatus {
   readonly counters: Readonly<Record<string, number>>;
 }
 
-/** The part of the status that is included in every response and is free to compute. */
+/** The part of the status that is included in every response and costs nothing to compute. */
 export interface Position {
   /** The keyspace's revision on this node. */
   readonly revision: number;
@@ -202,8 +202,8 @@ export interface Histogram {
 }
 
 /**
- * Metrics for all locks whose names have the same first segment. They are collected only while this
- * node is the leader.
+ * Metrics for all locks whose names have the same first segment. The metrics are collected only
+ * while this node is the leader.
  */
 export interface LockGroupMetrics {
   /**
@@ -220,9 +220,9 @@ export interface LockGroupMetrics {
 
 export interface ConnectOptions {
   /**
-   * If true, the node adds a request identity to each write that lacks one, so that the write can
-   * be proposed again after a leader change. Use this option only for a connection that belongs to
-   * a single client.
+   * If true, the node adds a request identity to each write that has no identity, so that the write
+   * can be proposed again after a leader change. Use this option only for a connection that belongs
+   * to a single client.
    */
   readonly numbersRequests?: boolean;
 }
@@ -273,8 +273,8 @@ export interface KeyspaceCopy {
   /** The keyspace's revision when the copy was taken. */
   readonly presentRevision: number;
   /**
-   * Delivers the next chunk of bytes, which may be empty, or null at the end. Each step runs as a
-   * long read, so it does not delay other calls. The bytes are identical on all nodes.
+   * Delivers the next chunk of bytes, which may be empty, or null at the end. Each chunk is read as
+   * a long read, which gives priority to other calls. The bytes are identical on all nodes.
    */
   next(done: (part: Uint8Array | Failure | null) => void): void;
 }
@@ -283,14 +283,15 @@ export interface Coordinator {
   /**
    * Opens a connection. If `onEvent` is null, the connection receives no events and does not belong
    * to a single client. Such a connection is either shared by many callers for short calls, or
-   * closed after one HTTP call. No lease can be attached to it, and it has no limits of its own on
-   * calls and leases. The caller must limit each of its clients. Node-wide limits still apply to
-   * commands, reads, lease requests and waits.
+   * closed after one HTTP call. No lease can be attached to such a connection, and it has no limits
+   * of its own on calls and leases. The code that opens the connection must therefore enforce
+   * limits for each client. Node-wide limits still apply to commands, reads, lease requests and
+   * waits.
    */
   connect(onEvent: ((event: PushedEvent) => void) | null, options?: ConnectOptions): Connection;
   /**
-   * Identifies the client at this address. Calls `done` once, synchronously unless it must wait for
-   * a read barrier or a password check.
+   * Identifies the client at this address. Calls `done` once. The call is synchronous unless
+   * identification must wait for a read barrier or a password check.
    */
   identify(proof: Proof | null, address: string, done: (caller: Caller) => void): void;
   /** Whether the caller must be identified again, because its credentials may now be valid. */

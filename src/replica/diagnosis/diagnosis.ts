@@ -151,7 +151,7 @@ export class Diagnosis {
     return clusterFindings(this.moment(), this.cluster()).sort(byUrgency);
   }
 
-  /** If this node has no leader, returns how long it has been without a leader. */
+  /** If this node has no leader, returns how long the node has been without a leader. */
   lastKnown(): { readonly lastKnown?: { readonly sinceMs: number } } {
     const sinceMs = this.#members.leaderlessMs(this.#core.time.nowMs());
     return sinceMs === 0 ? {} : { lastKnown: { sinceMs } };

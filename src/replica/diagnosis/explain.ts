@@ -1,6 +1,7 @@
 /**
- * Explains why the lock, election, queue or job with a given name is not making progress: what it
- * is, its current state, what is wrong, and which command to run next.
+ * Explains why the lock, election, queue or job with a given name is not making progress. The
+ * explanation says what the name refers to, what state that object is in, what is wrong, and which
+ * command to run next.
  */
 import { formatDuration, type ResultOf } from "holdfast-protocol";
 import {
@@ -92,8 +93,8 @@ function usesOf(
 }
 
 /**
- * Detects a job whose claims all ended without an outcome. The locks of its runs are the only trace
- * of such a job.
+ * Detects a job whose claims all ended without an outcome. The only trace of such a job is the
+ * locks that were created for its runs.
  */
 function returnedRun(machine: StateMachine, name: string): Use | null {
   let isJob = false;
@@ -131,7 +132,10 @@ function ownFindings(
   ];
 }
 
-/** Detects a holder that is itself waiting for another lock. The other lock is then the cause. */
+/**
+ * Detects a holder that is itself waiting for a second lock. The second lock is then the reason why
+ * the holder is not making progress.
+ */
 function waitsItself(
   machine: StateMachine,
   moment: Moment,

@@ -51,8 +51,8 @@ function failedRun(moment: Moment, name: string, [last]: readonly SlotRun[]): Fi
 }
 
 /**
- * Returns the longest interval between recent runs. Using the longest interval keeps weekends from
- * counting as missed runs.
+ * Returns the longest interval between recent runs. Using the longest interval keeps a regular
+ * break, such as a weekend, from counting as missed runs.
  */
 export function usualGapMs(runs: readonly SlotRun[]): number | null {
   if (runs.length < FEWEST_RUNS || !runs.every(({ slot }) => isTime(slot))) return null;

@@ -20,7 +20,10 @@ const STUCK_ALONE_MS = 60 * MINUTE;
 export const isElection = ({ holder, waiter }: Pick<LockFacts, "holder" | "waiter">): boolean =>
   ((holder ?? waiter)?.value ?? "") !== "";
 
-/** Each run of a job has its own lock, but users know the job by name, so report the job's name. */
+/**
+ * Each run of a job has its own lock. Users know the job's name and not the lock's name, so report
+ * the job's name.
+ */
 function named(facts: LockFacts) {
   const claim = facts.holder?.request?.extra.claim ?? null;
   if (claim !== null) return { kind: "job", name: claim.job } as const;
@@ -48,7 +51,7 @@ function subject({ bytes, nowMs }: Moment, facts: Held) {
 
 /**
  * Identifies the grant, so that the suggested command cannot break another holder's grant. The
- * token is not always enough, because readers may share a token.
+ * token does not always identify the grant, because readers may share a token.
  */
 const grantOf = ({ holder }: Held): readonly [option: string, value: string] =>
   holder.request?.mode === "shared"

@@ -7,7 +7,10 @@ interface LongPoll {
 }
 
 const MAX_LONG_POLLS = 2_000;
-/** The interval grows with the number of polls, so that their total cost stays constant. */
+/**
+ * The interval between checks grows with the number of polls, so that the total cost of the checks
+ * stays constant.
+ */
 const FASTEST_MS = 300;
 const PER_POLL_MS = 10;
 /**

@@ -1,6 +1,6 @@
 /**
  * Tracks how long members have been unreachable and how long there has been no leader, as seen by
- * this node. The log reports only the current situation.
+ * this node. The log reports only the current situation, not its duration.
  */
 import type { NodeId } from "../../base/ids.js";
 import type { ReplicatedLog } from "../../log/port/index.js";

@@ -43,8 +43,8 @@ export function similarNames(survey: Survey, wrong: string, sees: Sees): Match[]
     const name = match.name.slice(0, LONGEST_COMPARED).toLowerCase();
     const isPart = wanted.length > 2 && (name.includes(wanted) || wanted.includes(name));
     const isAlike = compared < MAX_COMPARED && Math.abs(name.length - wanted.length) <= bound;
-    // Hidden names must not count towards the limit on comparisons, or the result would depend on
-    // names that the caller may not see.
+    // Names that the caller may not see must not count towards the limit on comparisons. Otherwise
+    // the suggestions would depend on those hidden names.
     if (!(isPart || isAlike) || !sees(match)) continue;
     if (!isPart) compared++;
     const far = isPart ? 0 : editDistance(wanted, name, bound);

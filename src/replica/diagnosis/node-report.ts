@@ -1,7 +1,7 @@
 /**
- * The report that a node sends to the other members for the diagnosis. It contains the node's
- * progress in the log, resources that are about to run out, and the workers that are waiting for
- * items on that node.
+ * The report that a node sends to the other members for the diagnosis. The report contains the
+ * node's progress in the log, resources that are about to run out, and the workers that are waiting
+ * for items on that node.
  */
 import type { Reader, Writer } from "../../base/codec.js";
 import type { Method } from "../rpc/method.js";
@@ -17,7 +17,7 @@ export interface NodeHealth {
   readonly heapLimitBytes?: number;
 }
 
-/** A worker that waits for an item. */
+/** A worker that is waiting for an item. */
 export interface WaitingWorker {
   readonly queue: string;
   /** Empty if the worker has no lease yet. */
@@ -29,8 +29,8 @@ export interface NodeReport extends NodeHealth {
   /** The index of the last entry that the node has applied. */
   readonly appliedIndex: number;
   /**
-   * How long the leader has not been accepting the node's commands. It is 0 if the leader accepts
-   * them or if the duration is unknown.
+   * How long the leader has not been accepting the node's commands. The value is 0 if the leader is
+   * accepting them or if the duration is unknown.
    */
   readonly blockedMs: number;
   /** The first `MAX_WORKERS` waiting workers. */

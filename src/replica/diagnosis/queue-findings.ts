@@ -4,7 +4,10 @@ import type { QueueItem, WorkQueueView } from "../../state/index.js";
 import { command, type Finding, type Moment } from "./finding.js";
 import { plural, shownText, waiting } from "./words.js";
 
-/** A waiting worker claims an item immediately, so a longer wait means that there is no worker. */
+/**
+ * A waiting worker claims an item immediately. If an item has waited longer than this, no worker is
+ * waiting.
+ */
 const NO_WORKER_MS = 10_000;
 
 /** `blocking` is a dead item that blocks its group. */

@@ -29,7 +29,9 @@ const PASSING = new Set([
 const SENTENCES = new Set(["cause", "state", "answer"]);
 const DURATION = /\d+ (?:ms|s|min|h|d)\b/g;
 
-/** Returns the same version for results that look the same. */
+/**
+ * Returns a version for the result. Two results that look the same to a viewer get equal versions.
+ */
 export function resultVersion(result: object): string {
   let high = 0x811c9dc5;
   let low = 0x1b873593;

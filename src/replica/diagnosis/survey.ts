@@ -1,7 +1,7 @@
 /**
  * Examines all locks, work queues and jobs in small steps. Examining 10,000 locks takes a few
  * milliseconds, spread over many event-loop iterations. Lists, findings and searches use the
- * resulting survey, and all requests within one second share the same survey.
+ * resulting survey. All requests within one second share a single survey.
  */
 import {
   holdingsOf,

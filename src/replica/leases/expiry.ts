@@ -1,6 +1,6 @@
 /**
- * Proposes the command that expires leases. The command is valid only in the term of the leader
- * whose timers fired.
+ * Proposes the command that expires leases. The command is valid only in the term in which the
+ * leader's lease timers fired.
  */
 
 import { OF_CLUSTER } from "../access/caller.js";

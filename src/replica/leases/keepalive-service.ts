@@ -2,12 +2,13 @@
  * The leader's side of keep-alives. All keep-alives that arrive in one event-loop iteration,
  * whether local or forwarded, wait for one heartbeat round that begins after their arrival. The
  * leases are extended and the keep-alives are answered only if that round confirms the leadership
- * in the current term. If the log never completes a round, expiries are delayed only briefly.
+ * in the current term. A lease cannot expire while its keep-alive is waiting. The wait has a time
+ * limit, so a round that never completes delays expiries only briefly.
  *
- * A lease is never extended once its expiry has been proposed. The lease is reported as expired
- * immediately, so that the other leases in the request do not wait for the log. That reply is
- * provisional, because the requesting node verifies every reported lease end against its own state
- * (lease-rpc.ts). Nodes that run 0.3.0 perform the same check.
+ * A lease is never extended once its expiry has been proposed. The reply reports such a lease as
+ * expired immediately, so that the other leases in the request need not wait for the expiry to
+ * commit. That reply is only provisional. The requesting node verifies every reported lease end
+ * against its own state (lease-rpc.ts). Nodes that run 0.3.0 also perform this verification.
  */
 import type { ReplicatedLog } from "../../log/port/index.js";
 import type { EndReason } from "../../state/index.js";
@@ -24,7 +25,10 @@ interface Round {
   readonly heard: readonly Heard[];
 }
 
-/** One request to the log to confirm leadership, with the keep-alives that are waiting for it. */
+/**
+ * One request to the log to confirm leadership, with the keep-alives that are waiting for the
+ * confirmation.
+ */
 interface Confirmation {
   readonly rounds: readonly Round[];
   /** Measured on the lease clock, which hardly advances while this node is paused. */
@@ -96,7 +100,8 @@ export class KeepAliveService {
   }
 
   /**
-   * Drops keep-alives that the log has not confirmed in time, since their senders have given up.
+   * Drops the keep-alives for which the log has not confirmed leadership in time. Their senders
+   * have already given up.
    */
   tick(): void {
     for (const confirmation of this.#underWay) {

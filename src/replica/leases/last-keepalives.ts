@@ -1,7 +1,7 @@
 /**
- * Reports when each lease was last renewed. Only the leader has the timers, so other nodes ask the
- * leader. The result is for display only. Requests are therefore not retried, and the time is
- * reported as unknown if the reply is late.
+ * Reports when each lease was last renewed. Only the leader has the lease timers, so other nodes
+ * ask the leader. The result is for display only. Requests are therefore not retried, and the time
+ * is reported as unknown if the reply is late.
  */
 import type { Reader, Writer } from "../../base/codec.js";
 import type { Clock } from "../../base/ports.js";
@@ -109,7 +109,8 @@ export interface LastKeepAlivesParts {
 }
 
 /**
- * The first entry format in which all members support these requests. Older members never reply.
+ * The first entry format in which all members support requests for last keep-alives. Older members
+ * never reply.
  */
 export const ASKS_SINCE_FORMAT = 4;
 

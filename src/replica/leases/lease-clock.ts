@@ -1,7 +1,8 @@
 /**
  * The timers of all leases. The timers exist only in the memory of the serving leader. They use
- * special clocks (paces.ts), so that a leader that was paused does not expire all leases when it
- * resumes. This file only proposes expiries. An expiry takes effect through the log.
+ * clocks that count little of a long pause (paces.ts), so that a leader that was paused does not
+ * expire all leases when it resumes. This file only proposes expiries. An expiry takes effect
+ * through the log.
  */
 import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
@@ -33,8 +34,8 @@ class LeaseTimer implements Heard {
   /** When the lease was last granted or renewed, on the fastest clock. */
   aliveAtMs: number;
   /**
-   * False until this leader hears from the client. While it is false, `aliveAtMs` is the time at
-   * which this leader began to serve.
+   * False until this leader hears from the client. While this field is false, `aliveAtMs` is the
+   * time at which this leader began to serve.
    */
   isAliveKnown: boolean;
 
@@ -58,8 +59,8 @@ export interface LastKeepAlive {
 }
 
 /**
- * Counts the pending keep-alives of one lease. If the lease ends and the same id is granted again,
- * the new lease gets a separate counter.
+ * Counts the pending keep-alives of one lease. If the lease ends and its id is granted again, the
+ * new lease gets a separate counter.
  */
 export interface Heard {
   heard: number;
@@ -84,8 +85,9 @@ export class LeaseClock {
   readonly #isPostponed: (lease: string) => boolean;
   readonly #timers = new Map<string, LeaseTimer>();
   /**
-   * Ordered by the fastest clock, so a lease is never checked later than its deadline. A lease can
-   * be checked too early if it uses a slower clock or has been extended, and is then reinserted.
+   * The deadlines in the heap are on the fastest clock, so a lease is never checked later than its
+   * real deadline. A lease can be checked too early if it uses a slower clock or has been extended.
+   * Such a lease is reinserted into the heap.
    */
   readonly #heap = new DeadlineHeap<string>();
   /** The term in which this node is the serving leader, or null if it is not serving. */
@@ -232,8 +234,8 @@ export class LeaseClock {
   }
 
   /**
-   * Visits all leases that have a timer. Leases may change during the iteration, so the caller can
-   * spread it over several steps.
+   * Visits all leases that have a timer. Leases are allowed to change during the iteration, so the
+   * caller can spread the iteration over several steps.
    */
   *lastKeepAlives(): Generator<readonly [id: string, sign: LastKeepAlive], void, undefined> {
     for (const [id, timer] of this.#timers) yield [id, this.#lastKeepAliveOf(timer)];
@@ -290,7 +292,8 @@ export class LeaseClock {
    */
   expireDue(): boolean {
     if (this.#term === null) return true;
-    // Yield only once, since a busy leader may be late on every tick.
+    // Skip at most one call in a row. A busy leader may be late on every tick, and would otherwise
+    // never expire a lease.
     this.#hasGivenWay = this.#wasLate && !this.#hasGivenWay;
     if (this.#hasGivenWay) return false;
     this.#wasLate = false;
@@ -331,9 +334,10 @@ export class LeaseClock {
   /**
    * Handles the outcome of a proposed expiry. If the lease expired, its timer has already been
    * removed. If the lease still exists, for example because it did not fit in the command, the
-   * expiry is retried. There are two exceptions. An expiry that may still be in the log is not
-   * retried, because it will take effect if this term continues. A lease whose TTL has restarted
-   * already has a new deadline in the heap.
+   * expiry is retried, except in two cases:
+   *
+   * - The expiry may still be in the log. It will then take effect if this term continues.
+   * - The lease's TTL has restarted. The lease then already has a new deadline in the heap.
    */
   #decided(id: string, fate: "applied" | "not-applied" | "unknown"): void {
     const timer = this.#timers.get(id);

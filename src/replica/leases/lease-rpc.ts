@@ -181,9 +181,9 @@ export class LeaseRpc {
   }
 
   /**
-   * Handles a group in which some leases were renewed and all other leases have an expiry that is
-   * still pending in the log, as far as this node knows. Returns the outcomes of such a group, and
-   * null for any other group.
+   * Returns the outcomes of a group in which some leases were renewed and all remaining leases are
+   * undecided. A lease is undecided if, as far as this node knows, its expiry is still pending in
+   * the log. Returns null if the group does not meet this condition.
    */
   #besideUndecided(group: Group, replies: readonly LeaseReply[]): LeaseOutcomes {
     const outcomes = this.#withUndecided(group, replies);
@@ -198,10 +198,11 @@ export class LeaseRpc {
   }
 
   /**
-   * Verifies the leader's reports that leases have ended. A busy leader applies entries later than
-   * its followers, so it may not know a new lease that the client already has. The leader also
-   * reports expiries that are proposed but not committed. This node therefore applies all committed
-   * entries, and reports a lease as ended only if the lease is missing here too.
+   * Verifies the leader's reports that leases have ended. Such a report can be wrong in two ways. A
+   * busy leader applies entries later than its followers do, so the leader may not know a new lease
+   * that the client already has. The leader also reports expiries that are proposed but not
+   * committed. This node therefore applies all committed entries, and reports a lease as ended only
+   * if the lease is also missing from this node's state.
    */
   #verify(unconfirmed: readonly Unconfirmed[]): void {
     this.#local.barrier(confirmed => {

@@ -1,7 +1,7 @@
 /**
  * Tracks which connections are notified about which leases, and when each lease was last renewed as
- * far as this node knows. A connection is notified when a grant or lease ends, unless the
- * connection ended it.
+ * far as this node knows. A connection is notified when a grant or lease ends, unless that
+ * connection's own command caused the end.
  */
 import type { PushedEvent } from "holdfast-protocol";
 import {
@@ -78,8 +78,9 @@ export class LeaseSubscriptions {
 
   /**
    * Reports the end of a grant. The report of a released grant is held back until the command is
-   * answered, because only then is the releasing connection known. The released grant is still
-   * reported before the grants that ended with its lease.
+   * answered. The connection that released the grant must not be notified, and that connection is
+   * known only when the command is answered. The released grant is still reported before any grants
+   * that ended together with its lease.
    */
   grantEnded(end: RequestEnd): void {
     const attachment = this.#byLease.get(end.lease);
@@ -104,7 +105,7 @@ export class LeaseSubscriptions {
     return this.#released !== null;
   }
 
-  /** Reports the grant that the current command released to every listener except `releaser`. */
+  /** Notifies every listener except `releaser` of the grant that the current command released. */
   releasedBy(releaser: Listener | null): void {
     const released = this.#released;
     this.#released = null;
@@ -117,11 +118,13 @@ export class LeaseSubscriptions {
 
   /**
    * Reports what happened to grants, claims, leases and yield requests after a snapshot replaced
-   * the state. The snapshot skipped their events, so nothing else would report these changes.
+   * the state. The snapshot skipped the entries that caused these changes, so nothing else would
+   * report them.
    *
-   * A lease that is in neither the old nor the new state may have been granted after the snapshot
-   * was taken. A client that reconnects from another node can name such a lease before this node
-   * knows it. The response to the client's hello waits until this node has caught up.
+   * A lease that is missing from the old state is not reported as ended, because the lease may have
+   * been granted after the snapshot was taken. A client that reconnects from another node can name
+   * such a lease before this node knows the lease. The response to the client's hello waits until
+   * this node has caught up.
    */
   restored(before: StateMachine, machine: StateMachine): void {
     for (const lease of [...this.#byLease.keys()].sort()) {

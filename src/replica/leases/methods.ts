@@ -11,7 +11,10 @@ import { RPC } from "../rpc/wire.js";
 /** The remaining time of a lease in milliseconds, or the reason why the lease ended. */
 export type LeaseReply = number | EndReason;
 
-/** Every reason needs a code, because a reason without a code would crash the node that replies. */
+/**
+ * Every end reason must have a code. Encoding a reason without a code would crash the node that
+ * replies.
+ */
 const CODES: Readonly<Record<EndReason, number>> = {
   released: 0,
   cancelled: 1,

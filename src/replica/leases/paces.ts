@@ -2,16 +2,17 @@
  * Determines how far lease time advances after a long gap between two clock readings on the leader.
  * A gap has two possible causes, which the leader cannot distinguish:
  *
- * - The node was busy. For example, sorting many records repeatedly blocks its thread for 0.5 s.
+ * - The node was busy. For example, each sort of many records blocks the node's thread for 0.5 s.
  *   All of that time must count, or a dead holder's 5 s lease would last for minutes on a busy
  *   leader.
  * - The node was paused, for example on a suspended machine. Almost none of that time may count, or
  *   the leader would expire all leases when it resumes, although their keep-alives are waiting in
  *   its sockets.
  *
- * A gap therefore counts in full up to a fifth of the lease's TTL or 1 s, whichever is less. The
- * rest of the gap counts as at most `maxLeaseGapMs`. If a client sends a keep-alive every third of
- * the TTL, a keep-alive is answered before the lease expires, however long the leader was paused.
+ * As a compromise, a gap counts in full up to a fifth of the lease's TTL or 1 s, whichever is less.
+ * The rest of the gap counts as at most `maxLeaseGapMs`. If a client sends a keep-alive every third
+ * of the TTL, a keep-alive is answered before the lease expires, however long the leader was
+ * paused.
  */
 
 /**

@@ -35,7 +35,8 @@ export function* lostGrants(
   for (const key of leaseKeysOf(before.state, lease, STATE_LIMITS.maxKeysPerLease)) {
     const was = requestStatus(before.state, key);
     if (was.kind !== "granted") continue;
-    // A key whose suffix is the lease id may be reused by a later grant with a different token.
+    // A key whose suffix is the lease id may be reused by a later grant, so the tokens must be
+    // compared too.
     const { token } = was.grant;
     const standing = checkGrant(now.state, { key });
     if (standing.held) {
@@ -69,8 +70,8 @@ const isAsked = (was: LockRequestView, { token, asked }: LockRequestView): boole
   was.token === token && was.asked?.untilMs === asked?.untilMs && was.asked?.by === asked?.by;
 
 /**
- * Yields the claims that the lease has lost. An item may also be missing because its worker
- * finished it, in which case the worker ignores the event.
+ * Yields the claims that the lease has lost. A claim may also be missing because the worker
+ * finished the item. In that case, the worker ignores the event.
  */
 export function* lostClaims(
   lease: string,

@@ -1,6 +1,7 @@
 /**
- * Fetches the status of another member over the peer link. A client therefore talks only to the
- * node that it trusts, and never sends its password to an address supplied by the cluster.
+ * Fetches the status of another member over the peer link, on behalf of a client. The client
+ * therefore talks only to the node that it trusts, and never sends its password to an address
+ * supplied by the cluster.
  */
 import type { ResultOf } from "holdfast-protocol";
 import type { Reader, Writer } from "../../base/codec.js";

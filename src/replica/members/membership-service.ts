@@ -1,7 +1,8 @@
 /**
  * Runs membership changes and leadership transfers. The leader passes them to the log, which
- * carries them out. Any other node sends a single request to the leader. The responses are not
- * stored, so a request is never retried and a lost response is reported as OUTCOME_UNKNOWN.
+ * carries them out. A node that is not the leader sends a single request to the leader. The
+ * responses are not stored, so a retry could take effect twice. A request is therefore never
+ * retried, and a lost response is reported as OUTCOME_UNKNOWN.
  */
 import { formatNodeId, type NodeId } from "../../base/ids.js";
 import { SHARED_LIMITS } from "../../base/limits.js";
@@ -31,8 +32,9 @@ const WHAT: Readonly<Record<MemberRequest["kind"], string>> = {
 };
 
 /**
- * The maximum number of concurrent requests from this node's callers. Only one request runs at a
- * time. The others are rejected immediately or wait for the same transfer.
+ * The maximum number of pending requests from this node's callers. Many requests can be pending
+ * although the leader runs only one change or transfer at a time. For example, several requests can
+ * be waiting for one leadership transfer to finish.
  */
 const MAX_UNDER_WAY = 1_000;
 
@@ -83,7 +85,7 @@ export class MembershipService {
    * Determines the outcome of a change that removes the leader itself. The connection to the leader
    * closes as soon as the removal is committed, often before the response arrives. By then, this
    * node's log contains a configuration without the leader. That configuration is written only
-   * after the joint configuration is committed, so the outcome is known.
+   * after the joint configuration is committed, so its presence proves that the removal succeeded.
    */
   #resultOfOwnRemoval(leader: NodeId, request: MemberRequest): () => MemberReply | null {
     if (request.kind === "add" || request.kind === "transfer") return () => null;

@@ -44,7 +44,7 @@ export type MemberReply =
 export const shownName = ({ name, peerUrls }: LogMember, bytes: Bytes): string =>
   bytes.utf8Encode(name || (peerUrls[0] ?? ""));
 
-/** The log stores names as text, so they are converted to byte strings. */
+/** The log stores names as text, so this function converts the names to byte strings. */
 export function viewOf(member: LogMember, bytes: Bytes): MemberView {
   const { id, name, role, peerUrls, clientUrls } = member;
   return {

@@ -31,9 +31,9 @@ type AnyCall = Pick<
 > & { readonly operation: OperationName };
 
 /**
- * Makes one change through the log. Responses are not stored, because each attempt generates a new
- * salt or token and is therefore a different command. `isRepeatable` means that the change is
- * idempotent.
+ * Makes one change through the log. The response is not stored for retries, because each attempt
+ * generates a new salt or token and is therefore a different command. `isRepeatable` means that the
+ * change is idempotent.
  */
 function change(
   call: AnyCall,
@@ -81,7 +81,7 @@ export const configure: Handler<"auth.configure"> = (call, { mode }) =>
     call.succeed({ mode, changed }),
   );
 
-/** The password is hashed here, so that the log never contains it. */
+/** The password is hashed here, so that the log never contains the plain password. */
 const withPassword =
   <Name extends "user.add" | "user.password">(kind: Name): Handler<Name> =>
   (call, params) => {
@@ -155,7 +155,10 @@ export const createToken: Handler<"token.create"> = (call, params) => {
   change(call, wanted, true, ({ id }) => call.succeed({ id, user, token, endsInMs: ttlMs }));
 };
 
-/** Exchanges a password for a session. For a while, repeated logins receive the same session. */
+/**
+ * Exchanges a password for a session. For a while, repeated logins receive the session of the first
+ * login.
+ */
 export const login: Handler<"auth.login"> = (call, { user, password }) => {
   const { core, caller } = call;
   const { passwords, sessions } = core.identification;

@@ -186,7 +186,8 @@ type Place = Pick<QueuePosition, "revision" | "sub">;
 
 const FIRST: Place = { revision: 0, sub: 0 };
 /**
- * A position cursor starts with a letter that is not a hex digit, and is no longer than a lease id.
+ * A position cursor starts with a letter that is not a hex digit, which distinguishes the cursor
+ * from a lease id. The cursor is no longer than a lease id.
  */
 const PLACE = /^p([0-9a-z]{1,11})\.([0-9a-z]{1,3})$/;
 

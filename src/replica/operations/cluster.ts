@@ -130,7 +130,10 @@ const changeUrls = changing<"cluster.update">(({ member, peerUrls }) => ({
   peerUrls,
 }));
 
-/** A leader that runs the first release does not know this request and would never answer. */
+/**
+ * Requires entry format 3, because a leader that runs the first release does not know this request
+ * and would never answer.
+ */
 export const update: Handler<"cluster.update"> = (call, params) => {
   if (call.core.machine.entryFormat < 3) call.fail(notUpgraded("cluster.update"));
   else changeUrls(call, params);

@@ -70,7 +70,7 @@ const asLongRead = (call: AnyCall, read: () => void): void =>
 
 /**
  * Passes a survey to `use`. The callback runs as a long read, because it may search all names in
- * the survey and any number of calls may have been waiting for the same survey.
+ * the survey, and because any number of calls may have been waiting for that survey.
  */
 export function withSurvey(call: AnyCall, use: (diagnosed: Diagnosed) => void): void {
   call.core.diagnosis.latest(diagnosed => {
@@ -96,8 +96,8 @@ export const list: Handler<"diagnosis.list"> = (call, { limit = DEFAULT_SHOWN })
 export const explainName: Handler<"diagnosis.explain"> = (call, { name }) =>
   withSurvey(call, diagnosed => {
     const { core } = call;
-    // The leader's replies for many calls may arrive together, so queue the search as a long read
-    // again.
+    // The leader's replies for many calls may arrive together. Queue the search as a long read
+    // again, so that those searches do not all run in one event-loop iteration.
     core.lastKeepAlives.of(leasesOf(call, name), lastKeepAlives =>
       asLongRead(call, () => {
         const found = explain(core, { name, diagnosed, lastKeepAlives, sees: seenBy(call) });

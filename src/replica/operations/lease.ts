@@ -80,7 +80,7 @@ class LeaseGrant implements Proposer {
     }
     const { lease, ttlMs } = result;
     // On a retry, the lease may already have ended. Do not attach an ended lease, because no event
-    // would report its end.
+    // would ever report the end and detach the lease.
     if (call.core.machine.state.leases.get(lease) !== undefined) call.connection.attach(lease);
     if (call.core.justGranted === lease) {
       call.core.subscriptions.extended(lease, this.#arrivedMs);

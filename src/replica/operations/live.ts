@@ -1,8 +1,8 @@
 /**
  * `live.next` combines several reads in one long poll, which keeps the web UI up to date. The poll
- * responds when a result differs from the caller's version. It also responds after a few seconds
- * without a change, because remaining times keep decreasing. The web UI therefore always has one
- * call in progress, can use any node, and has no state to resume.
+ * responds when a result differs from the caller's version. The poll also responds after a few
+ * seconds without a change, to refresh the remaining times that the web UI shows. With this design,
+ * the web UI always has one call in progress, can use any node, and has no state to resume.
  *
  * The first call has no versions and returns all results immediately. A call with versions returns
  * after a third of a second at the earliest.

@@ -216,7 +216,9 @@ function waitingOf(core: ReplicaCore, { name, waiterCount }: ListedQueue) {
   return enteredMs == null ? {} : { waitingMs: Math.max(0, core.clusterNowMs() - enteredMs) };
 }
 
-/** Lists only the locks that the caller may see, so the order reveals nothing about other locks. */
+/**
+ * Lists only the locks that the caller may see, so the order reveals nothing about hidden locks.
+ */
 function listByWait(call: PendingCall<"lock.list">, params: ParamsOf<"lock.list">): void {
   const { prefix = "", search = "", skip = 0, limit = SHORT_PAGE } = params;
   const wanted = search.toLowerCase();

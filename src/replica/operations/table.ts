@@ -16,7 +16,8 @@ import { txn } from "./txn.js";
 
 export const OPERATIONS: { readonly [Name in OperationName]: Operation<Name> } = {
   ...KV_OPERATIONS,
-  // A read-only transaction is not a command, but its permissions are checked in the same way.
+  // A read-only transaction is not a command, but its permissions are checked like those of a
+  // command.
   "kv.txn": inLog(txn),
   ...LEASE_OPERATIONS,
   ...LOCK_OPERATIONS,

@@ -95,8 +95,8 @@ const isOneKey = ({ prefix, rangeEnd, toEnd }: SpanFields): boolean =>
 type LeaseSource = Pick<ReplicaCore, "drawLease">;
 
 function commandOf(params: ParamsOf<"kv.txn">, core: LeaseSource): TxnCommand | Failure {
-  // Reject the transaction here, or every member would decode hundreds of thousands of steps only
-  // to reject them.
+  // Reject an oversized transaction before it enters the log. Otherwise every member might decode
+  // hundreds of thousands of steps only to reject them.
   if (stepsIn(params) > MAX_TXN_STEPS)
     return invalid(
       "success",

@@ -50,9 +50,9 @@ export function visiblePage<Item extends { readonly name: string }>(
 }
 
 /**
- * Returns the first names that a permission for a key range starting at `from` may make visible. A
- * name is checked against the keys under `name/`. A permission for `team/` therefore also covers
- * the name `team`, which sorts before `team/`.
+ * Returns the first names that may be visible with a permission for a key range that starts at
+ * `from`. A name is checked against the keys under `name/`. A permission for `team/` therefore also
+ * covers the name `team`, which sorts before `team/`.
  */
 function firstNames(from: string): string[] {
   const names = [from];

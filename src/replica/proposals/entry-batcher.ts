@@ -1,15 +1,15 @@
 /**
  * Group commit on the leader. All local and forwarded commands that arrive in one event-loop
- * iteration become one log entry, in order of arrival. They are split into several entries if a
- * single entry would exceed the limits. Forwarded commands are not decoded. After an append is
- * rejected, no more commands are accepted in that iteration, so that no command overtakes an
- * earlier command.
+ * iteration become one log entry, in order of arrival. The commands are split into several entries
+ * if a single entry would exceed the limits. Forwarded commands are not decoded. After an append is
+ * rejected, no more commands are accepted in that iteration. A later command could otherwise enter
+ * the log ahead of a rejected command that is retried.
  *
- * Each entry costs every node a write, a sync and several system calls, however many commands it
- * contains. Under load, an entry is therefore held back to collect more commands. The entry is
- * appended once it contains at least as many commands as the uncommitted entries do, or at the
- * latest when those entries commit. A single command never waits. See
- * docs/internals/adr/0002-group-commit.md.
+ * Each entry costs every node a write, a sync and several system calls, however many commands the
+ * entry contains. Under load, an entry is therefore held back to collect more commands. The entry
+ * is appended once it contains at least as many commands as the uncommitted entries do, or at the
+ * latest when those entries commit. A lone client that sends one command at a time is never
+ * delayed. See docs/internals/adr/0002-group-commit.md.
  */
 import { assert } from "../../base/assert.js";
 import type { LogIndex, Term } from "../../base/ids.js";
@@ -18,7 +18,10 @@ import type { AppendRefusal, ReplicatedLog } from "../../log/port/index.js";
 import type { EntryBuilder } from "../../state/index.js";
 import type { ReplicaLimits } from "../limits.js";
 
-/** A source of commands. It is notified once for each entry, in order. */
+/**
+ * A source of commands. The source is notified once for each entry that contains its commands, in
+ * order.
+ */
 export interface BatchSource {
   /**
    * Called when the source's next `count` commands have been appended in order in the requested
@@ -42,8 +45,8 @@ interface UnderWay {
 }
 
 /**
- * An entry of this size accepts no more commands. The size is limited because all commands in an
- * entry are committed together.
+ * An entry of this size accepts no more commands. All commands in an entry are committed together,
+ * so a larger entry would delay each of its commands.
  */
 const FULL_BYTES = 512 * 1024;
 /**
@@ -83,8 +86,9 @@ export class EntryBatcher {
 
   /**
    * Adds a command to an entry of `term`, in which this node must be the serving leader. Returns
-   * false if the command is rejected immediately. Otherwise the source is notified no later than
-   * the flush at the end of this event-loop iteration. The caller must schedule that flush.
+   * false if the command is rejected immediately. Otherwise the source is notified when the entry
+   * is appended. Unless the entry is held back, that happens no later than the flush at the end of
+   * this event-loop iteration. The caller must schedule that flush.
    */
   add(term: Term, command: Uint8Array, contributor: BatchSource): boolean {
     if (this.#term !== term) this.#open(term);
@@ -113,7 +117,8 @@ export class EntryBatcher {
   }
 
   /**
-   * Called after entries may have been committed. Appends the entry that was held back until then.
+   * Called after entries may have been committed. Appends the entry that was held back, unless that
+   * entry still has to wait.
    */
   flushHeld(): void {
     if (this.#held) this.flush();

@@ -8,8 +8,9 @@
  * same, a broken connection therefore causes neither reordering nor unknown outcomes. If the leader
  * is deposed, the terms in the log determine the outcomes (see proposals.ts).
  *
- * No rejection is treated as final while the leader stays the same. A leader that runs 0.3.0
- * answers "not the leader" while it replays its log at startup, and then serves in the same term.
+ * No rejection is treated as final while the leader stays the same. The reason is that a leader
+ * that runs 0.3.0 answers "not the leader" while it replays its log at startup, and then serves
+ * without a new term.
  */
 import { Reader, Writer } from "../../base/codec.js";
 import type { NodeId } from "../../base/ids.js";
@@ -24,7 +25,10 @@ import { TAKEN, writeStreamHead } from "./streams.js";
 export interface ForwardingOutcome {
   /** The commands in the stream from `offset` on are not in the leader's log and never will be. */
   notTaken(stream: number, offset: number): void;
-  /** The other node is not the serving leader of that term, and did not accept these proposals. */
+  /**
+   * The receiving node is not the serving leader of the requested term, and did not accept these
+   * proposals.
+   */
   refused(proposals: readonly Proposal[]): void;
   /** Called when commands can be submitted again. */
   ready(): void;
@@ -77,7 +81,8 @@ export class ForwardingClient {
    */
   follow(now: Leadership): void {
     if (now.term === this.#term && now.leader === this.#leader) return;
-    // If the leader and the term are unchanged, continue with the same stream.
+    // If this node lost track of the leader and finds it again within one term, the current stream
+    // continues.
     const returned = now.term === this.#term && now.leader !== null && this.#leader === null;
     if (now.term !== this.#term) {
       this.#stream = 1;
@@ -114,8 +119,8 @@ export class ForwardingClient {
 
   /** Opens the next stream if the current one is broken and it is time to retry. */
   tick(nowMs: number, hasPending: boolean): void {
-    // A load balancer sends no requests to a blocked node, so the blocked state must clear even if
-    // no new command arrives.
+    // Clear the rejection if no command is pending. A load balancer sends no requests to a blocked
+    // node, so there may never be a new command whose success would clear the rejection.
     if (!hasPending) this.#isRejected = false;
     const isBlocked = this.#leader !== null && (this.#channel !== "open" || this.#isRejected);
     this.#blockedSinceMs = isBlocked ? (this.#blockedSinceMs ?? nowMs) : null;
@@ -152,7 +157,8 @@ export class ForwardingClient {
     proposals: readonly Proposal[],
     answer: Uint8Array | null,
   ): void {
-    // Opening a later stream has settled these proposals, and they may have been sent again.
+    // Ignore a reply for an old stream or term. The outcome of these proposals is determined
+    // without this reply, and they may already have been sent again.
     if (term !== this.#term || stream !== this.#stream) return;
     const taken = answer === null ? TAKEN.broken : this.#read(answer).taken;
     this.#isRejected = taken !== TAKEN.all;

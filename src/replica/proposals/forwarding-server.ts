@@ -1,10 +1,10 @@
 /**
  * The leader's side of forwarding-client.ts. Adds commands from other nodes to the leader's entries
- * without decoding them. Commands are accepted only if this node is the serving leader in exactly
- * the term that the request specifies, and only if the stream has no gap.
+ * without decoding the commands. Commands are accepted only if this node is the serving leader in
+ * exactly the term that the request specifies, and only if the stream has no gap.
  *
- * Requests that arrive before this node serves are queued, even while it replays its log at
- * startup. Requests that arrive after it has lost leadership are rejected.
+ * Requests that arrive before this node serves are queued, even while the node is replaying its log
+ * at startup. Requests that arrive after the node has lost leadership are rejected.
  */
 import { assert } from "../../base/assert.js";
 import { Reader, Writer } from "../../base/codec.js";
@@ -168,8 +168,8 @@ export class ForwardingServer {
     }
     let session = this.#sessions.get(boot);
     if (session === undefined) {
-      // Evicting a session could cause a wrong reply to that origin's next `openStream`. At the
-      // limit, reject new origins instead.
+      // At the limit, reject new origins instead of evicting a session. Without the session, the
+      // leader could not tell the origin how much of its stream is in the log.
       if (this.#sessions.size >= MAX_SESSIONS) return null;
       session = { stream: 1, next: 0, taken: 0, broken: false, takenBefore: 0 };
       this.#sessions.set(boot, session);

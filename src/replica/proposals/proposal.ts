@@ -1,6 +1,7 @@
 /**
- * A proposal tracks one command from the call at this node (its origin) until this node has applied
- * it. The proposal table holds all proposals in the order in which they were made.
+ * A proposal tracks one command from the call at this node (the command's origin) until this node
+ * has applied the command. The proposal table holds all proposals in the order in which they were
+ * made.
  */
 import { assert } from "../../base/assert.js";
 import { Ring } from "../../base/ring.js";
@@ -38,8 +39,8 @@ export class Proposal {
   readonly number: number;
   proposer: Proposer;
   /**
-   * True if the command has a request identity, so it can be proposed again even if it may already
-   * have taken effect.
+   * True if the command has a request identity or is safe to apply twice. Such a command can be
+   * proposed again even if it may already have taken effect.
    */
   readonly repeatable: boolean;
   /** If set, only this node may append the command, as the leader of this term. */

@@ -1,8 +1,8 @@
 /**
  * Tracks the commands of this node's clients from the call to the response. Each command is encoded
- * once and submitted once. It is submitted to this node's own log if this node is the serving
- * leader, and to the leader otherwise. A command is settled when this node applies it, or when the
- * log proves that it will never be applied:
+ * once and is normally submitted once. A command is submitted to this node's own log if this node
+ * is the serving leader, and to the leader otherwise. A command is settled when this node applies
+ * the command, or when the log proves that the command will never be applied:
  *
  * - A command is submitted for one term only. Once this node applies an entry of a later term, any
  *   unapplied command from an earlier term is not in the log and never will be. Such a command is
@@ -183,8 +183,8 @@ export class Proposals implements BatchSource, ForwardingOutcome {
     const proposal = this.#table.get(number);
     // A duplicate, or a command that has already failed with an unknown outcome.
     if (proposal === undefined || proposal.stage === STAGE.settled) return;
-    // `REQUEST_EXPIRED` for a second copy of the command says nothing about the first copy, which
-    // may have taken effect.
+    // The command was proposed again after a snapshot. `REQUEST_EXPIRED` for this second copy says
+    // nothing about the first copy, which may have taken effect.
     if (proposal.mayBeApplied && isWithoutAnswer(result)) {
       this.#failUnknown(
         proposal,
@@ -212,9 +212,9 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   }
 
   /**
-   * Fails the commands that are bound to this term, because this node has stopped serving. Their
-   * callers can no longer use the results, and the later term that would settle the commands may be
-   * a long time away.
+   * Fails the commands that are bound to this term, because this node has stopped serving. The
+   * callers can no longer use the results. Without this step, the commands would be settled only by
+   * an entry of a later term, which may take a long time.
    */
   #giveUpBound(): void {
     this.#eachHanded(proposal => {
@@ -305,8 +305,8 @@ export class Proposals implements BatchSource, ForwardingOutcome {
 
   /**
    * Returns whether the waiting proposal can be submitted in this term. Fails the proposal if it is
-   * bound to an earlier term or its deadline has passed. The deadline is checked here because,
-   * after a pause, this method may run before the first tick.
+   * bound to an earlier term or its deadline has passed. Deadlines are normally checked in `tick`,
+   * but after the process was paused, this method may run before the next tick.
    */
   #canSubmit(proposal: Proposal, term: Term, nowMs: number): boolean {
     if (proposal.stage !== STAGE.waiting) return false;
@@ -355,8 +355,9 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   }
 
   /**
-   * Fails a waiting proposal. `failure` states that the command had no effect, so it is used only
-   * if no skipped entry can contain the command.
+   * Fails a waiting proposal. `failure` states that the command had no effect. If a snapshot
+   * skipped entries that may contain the command, the proposal fails with `OUTCOME_UNKNOWN`
+   * instead.
    */
   #failWaiting(proposal: Proposal, failure: Failure): void {
     if (!proposal.mayBeApplied) this.#fail(proposal, failure);
@@ -378,7 +379,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
 
   /**
    * Marks the proposal as settled and returns its proposer. A settled proposal may stay in the
-   * table for a while, so it must not keep other objects in memory.
+   * table for a while, so the proposal must not keep other objects in memory.
    */
   #settle(proposal: Proposal): Proposer {
     const { proposer, followers } = proposal;
@@ -396,6 +397,9 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   }
 }
 
-/** True if the deduplication table has dropped the response, or had no space to search for it. */
+/**
+ * True if the deduplication table has dropped the stored response, or was too full to handle the
+ * request.
+ */
 const isWithoutAnswer = (result: CommandResult): boolean =>
   result.kind === "refused" && WITHOUT_ANSWER.includes(result.code);

@@ -2,9 +2,12 @@
 import type { Reader, Writer } from "../../base/codec.js";
 
 export const TAKEN = {
-  /** All commands of the request are in the log of this term's leader. */
+  /** All commands of the request are in the log of the requested term's leader. */
   all: 0,
-  /** The receiver is not the serving leader of that term, and accepted none of the commands. */
+  /**
+   * The receiver is not the serving leader of the requested term, and accepted none of the
+   * commands.
+   */
   notLeader: 1,
   /**
    * The request was out of order or only partly accepted. The sender must open a new stream to

@@ -1,6 +1,6 @@
 /**
  * The messages that a member prints before it exits because its state would differ from the
- * cluster's. Operators follow these messages literally, so each message must be safe in every
+ * cluster's state. Operators follow these messages literally, so each message must be safe in every
  * situation in which it is printed. In particular, members that run 0.3.0 obey `--skip-command`
  * without any check, so no message may recommend that flag for a member that is still running.
  */
@@ -21,8 +21,8 @@ export const skipRejected = (id: string, verdict: Verdict): LogFailure => ({
 });
 
 /**
- * The advice for a command that crashes this member although the member applied it before a
- * restart.
+ * The advice for a command that crashes this member now, although the member applied the command
+ * successfully before a restart.
  */
 export const APPLIED_BEFORE: string =
   "This member has applied the command before, and acknowledged writes may depend on it, so it " +

@@ -1,8 +1,8 @@
 /** What a member must remember about skipping across restarts. */
 
 /**
- * - `failed`: the command crashed this member the last time that it tried to apply it.
- * - `skipped`: this member skips the command, and must do so in every replay of its log.
+ * - `failed`: the command crashed this member the last time that the member tried to apply it.
+ * - `skipped`: this member skips the command, and must do so in every replay of the log.
  * - `disputed`: this member has exited because it disagreed with the cluster about the command.
  */
 export type RecordKind = "failed" | "skipped" | "disputed";

@@ -26,7 +26,7 @@ export type Stance = "skipped" | "applied" | "failed" | "open";
 
 export const entryOf = (id: string): number => entryOfSkipped(id) ?? 0;
 
-/** An id with a suffix supersedes the plain id of the same command. */
+/** An id with a suffix supersedes the id without the suffix, which refers to the same command. */
 export const covers = (ids: readonly string[], id: string): boolean =>
   ids.some(one => one === id || withoutSkipSuffix(one) === id);
 
@@ -79,8 +79,8 @@ export const LEGACY_REPORT: Method<"report", SkipReport> = {
   writeRequest: () => {},
   readRequest: () => "report",
   writeReply: (to, report) => {
-    // Send an empty reply, which counts as lost. A leader that is not serving yet may still skip a
-    // command.
+    // A leader that is not serving yet may still skip a command, so its report is not final. Unless
+    // this node is the serving leader, send an empty reply, which counts as lost.
     if (!report.isServingLeader) return;
     to.count(report.appliedIndex);
     writeIds(to, report.skipped);

@@ -2,11 +2,13 @@
  * Keeps members from applying different histories when a command is skipped
  * (`src/state/skipping.ts`). The log calls `mayApply` before each entry, and waits in two cases:
  *
- * - The next command is listed in this member's `--skip-command` flags, or another member skips it.
- *   The log waits until the members' reports decide whether to skip the command (verdicts.ts).
+ * - The next command is listed in this member's `--skip-command` flags, or another member skips the
+ *   command. The log waits until the members' reports decide whether to skip the command
+ *   (verdicts.ts).
  * - There is a new leader. The log waits until the leader or a majority confirms having skipped the
- *   same commands as this member. Members must restart to skip a command, so a new decision always
- *   comes with a new leader. The reports are exchanged while the leader commits its first entry.
+ *   same commands as this member. A new decision to skip always comes with a new leader, because
+ *   members must restart to skip a command. The reports are exchanged while the leader commits its
+ *   first entry.
  */
 import type { Cancel, Clock } from "../../base/ports.js";
 import type { Leadership, LogFailure, ReplicatedLog } from "../../log/port/index.js";
@@ -138,8 +140,8 @@ export class SkippedCommands {
   }
 
   mayApply(index: number): boolean {
-    // Check the leadership now, because the log reports a new leader only after it has offered that
-    // leader's entries.
+    // Check for a new leader now, because the log calls `mayApply` for a new leader's entries
+    // before it reports the leadership change.
     this.leadershipChanged();
     const mayApply = this.#isConfirmed() && this.#isDecided(index);
     const beginsToWait = !mayApply && !this.#isWaiting;
@@ -249,7 +251,8 @@ export class SkippedCommands {
     const comparison = compare(evidence);
     if (comparison.kind === "differs") {
       const { id } = comparison;
-      // If a leader serves in this entry format, a majority has already confirmed its history.
+      // From this entry format on, a leader serves only after a majority has confirmed the leader's
+      // history. The leader's report alone is then certain.
       const isCertain = comparison.verdict.isCertain || machine().entryFormat >= ALL_REPORT_FORMAT;
       const verdict = { ...comparison.verdict, isCertain };
       this.#exit(id, stateDiffers(id, verdict, entryOf(id) <= log.status().snapshotIndex));

@@ -73,7 +73,10 @@ export class Survey {
     return { own, members };
   }
 
-  /** A lagging member's configuration may not list the leader yet. */
+  /**
+   * Returns the members, including the leader. If this member is lagging, its configuration may not
+   * list the leader yet.
+   */
   #members(): readonly { readonly id: NodeId; readonly name: string; readonly role: string }[] {
     const { log } = this.#ports;
     const members = log.members();

@@ -4,9 +4,9 @@
  *
  * Skipping a command that other members have applied rewrites history, because later revisions,
  * conditions and lock tokens change. A command is therefore skipped only if it has crashed a
- * majority of the voters and no reachable member has applied it. Any majority then includes a
- * member that knows about the decision. A member that was absent thus learns about the decision
- * before it applies the command.
+ * majority of the voters and no reachable member has applied it. Any two majorities overlap, so
+ * every later majority includes a member that knows about the decision. A member that was absent
+ * thus learns about the decision before it applies the command.
  */
 import { type SkipReport, type Stance, stanceOf } from "./reports.js";
 
@@ -27,8 +27,8 @@ export interface Evidence {
 /** Members that are started together are connected within this time. */
 export const CONNECT_WITHIN_MS = 2_000;
 /**
- * How long a member waits for absent members. If the command crashed them too, they could complete
- * a majority.
+ * How long a member waits for absent members. If the command has crashed the absent members too,
+ * their reports could complete a majority for skipping.
  */
 export const ABSENT_AFTER_MS = 5_000;
 
@@ -64,7 +64,7 @@ function verdictOf(evidence: Evidence, id: string, outcome: Verdict["outcome"]):
 
 /**
  * Followers that run 0.3.0 do not send reports, but they exit within a second if they disagree with
- * their leader. The leader's report therefore also applies to those that stay connected.
+ * their leader. The leader's report therefore also applies to the followers that stay connected.
  */
 function withLegacyFollowers(evidence: Evidence): Evidence {
   const report = evidence.members.find(one => one.report?.isLegacy === true)?.report ?? null;
@@ -111,7 +111,8 @@ export type Comparison =
   | { readonly kind: "differs"; readonly id: string; readonly verdict: Verdict };
 
 /**
- * Checks whether this member skipped the same commands so far as the serving leader or a majority.
+ * Checks whether this member has so far skipped the same commands as the serving leader or a
+ * majority.
  */
 export function compare(evidence: Evidence): Comparison {
   const { own, members } = evidence;
@@ -123,8 +124,8 @@ export function compare(evidence: Evidence): Comparison {
     const opposed = taking(evidence, id, outcome);
     if (isMajority(evidence, opposed) || opposed.some(isLeader))
       return { kind: "differs", id, verdict: verdictOf(evidence, id, outcome) };
-    // Another member may be waiting to skip a command that this member applied, and may yet skip
-    // it.
+    // A member that crashed on a command that this member applied may still skip the command. Such
+    // a member does not count as agreeing.
     const waiting = stance === "applied" ? taking(evidence, id, "failed") : [];
     for (const one of [...opposed, ...waiting]) doubters.add(one);
   }

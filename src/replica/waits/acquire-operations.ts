@@ -32,8 +32,8 @@ function propose(call: AcquireCall, params: AcquireParams, proposer: Proposer): 
 }
 
 /**
- * If this node already knows the request, no read barrier is needed. The request may have been made
- * on this node a moment ago.
+ * Reads the status of a lock request. If this node already knows the request, for example because
+ * the request was made on this node a moment ago, no read barrier is needed.
  */
 function find(core: ReplicaCore, key: string, proposer: Proposer): void {
   const { machine } = core;

@@ -268,7 +268,8 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
       case "granted":
       case "answered":
         this.#phase = DONE;
-        // A retry of the request may have received the grant over another connection.
+        // Keep the grant if the request has an identity, because a retry of the request may have
+        // received the grant over another connection.
         if (isUnwanted && request === undefined) this.#call.core.waits.release(phase.grant.key);
         break;
       case "queued":
@@ -300,8 +301,9 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
     const { core, connection, context } = this.#call;
     const { key, lease } = result;
     const cancel = this.#phase.at === "proposed" ? this.#phase.cancel : null;
-    // The wait is counted from the first attempt, which may have used another connection. It is
-    // measured in the state's cluster time, because this node's estimate may be far ahead.
+    // The wait is counted from the first attempt, which may have used another connection. The
+    // elapsed time is measured in the state's cluster time, because this node's estimate of the
+    // cluster time may be far ahead.
     const waitedMs = Math.max(0, core.machine.clusterTimeMs - result.enteredMs);
     const nowMs = core.time.nowMs();
     this.#waitUntilMs = Math.min(this.#waitUntilMs, nowMs + this.#waitMs - waitedMs);
@@ -358,8 +360,8 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
   #askRemaining(grant: Grant): void {
     const onRemaining = (remainingMs: number): void => {
       if (this.#phase.at !== "granted") return;
-      // Fetching the remaining time takes a while. If the grant ended in the meantime, its loss has
-      // already been reported, so do not return the grant.
+      // Fetching the remaining time takes a while. If the grant ended in the meantime, do not
+      // return the grant. Its loss has already been reported and would not be reported again.
       const status = requestStatus(this.#call.core.machine.state, grant.key);
       if (status.kind === "entryEnded") this.ended(status.reason, true);
       else if (remainingMs >= this.#enoughMs) this.#answer(grant, remainingMs);
@@ -369,8 +371,8 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
   }
 
   /**
-   * Releases the lock and only then fails the call, because the lock is not free for other clients
-   * until the release is applied.
+   * Releases the lock, and fails the call only after the release is applied. Until then, the lock
+   * is not free for other clients.
    */
   #releaseUnused(grant: Grant, remainingMs: number): void {
     this.#finish();
@@ -393,8 +395,9 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
 
   /**
    * Returns the failure for a cancelled request. If this call did not cancel the request, an
-   * earlier attempt on another connection cancelled it before the client reconnected here. No
-   * client is waiting for that attempt any more, so this call simply reports a timeout.
+   * earlier attempt on another connection cancelled the request before the client reconnected to
+   * this node. No client is waiting for that attempt any more, so this call reports a timeout,
+   * provided that its wait has a time limit.
    */
   #unfulfilled(position: number, holders: readonly LockRequestView[]): Failure {
     const why = this.#cancelReason;

@@ -30,7 +30,8 @@ import { endReason } from "../views.js";
 import type { GrantEndWaiter } from "./grant-end-waiters.js";
 
 /**
- * The deadline to use if this node does not know the grant. It equals the usual TTL of a session.
+ * The time until the deadline if this node's state does not show the grant as held. The value
+ * equals the usual TTL of a session.
  */
 const UNSEEN_MS = 15_000;
 
@@ -70,7 +71,7 @@ class Break implements Proposer, GrantEndWaiter, ConnectionResource, Rechecked {
 
   /**
    * Determines the deadline and proposes the break. The break is proposed even if the grant is not
-   * held, because the request may be a retry with a stored response.
+   * held, because the request may be a retry that must receive its stored response.
    */
   #measure(grant: GrantRef): void {
     const standing = checkGrant(this.#call.core.machine.state, grant);

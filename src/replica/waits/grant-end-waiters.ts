@@ -1,7 +1,7 @@
 /**
  * Tracks the `lock.break` calls that are waiting for a grant to end. The grant is ended through the
  * log, whether or not any call is waiting. A key whose suffix is a lease id may be reused by a
- * later grant, which the waiting calls ignore.
+ * later grant. The waiting calls ignore such a later grant.
  */
 import { checkGrant, type EndReason, requestStatus, type StateMachine } from "../../state/index.js";
 
@@ -10,7 +10,7 @@ export interface GrantEndWaiter {
   grantEnded(reason: EndReason): void;
 }
 
-/** All calls that wait for the end of one grant. */
+/** All calls that are waiting for the end of one grant. */
 interface Ending {
   readonly name: string;
   readonly token: number;
@@ -77,9 +77,9 @@ const byKey = ([a]: readonly [string, Ending], [b]: readonly [string, Ending]): 
   a < b ? -1 : 1;
 
 /**
- * Whether the key still refers to the grant that is being broken. A repeated break can only move
- * the deadline earlier. A later grant with the same key either is not being broken or has a later
- * deadline.
+ * Whether the key still refers to the grant that is being broken, and not to a later grant that
+ * reuses the key. The deadline distinguishes the two. A repeated break can only move the original
+ * grant's deadline earlier. A later grant either is not being broken or has a later deadline.
  */
 function isBreaking(machine: StateMachine, key: string, endsMs: number): boolean {
   const standing = checkGrant(machine.state, { key });

@@ -125,7 +125,8 @@ export class ItemWaits {
     for (let woken = 0; woken < items; woken++) {
       const waiter = this.#waiters.get(waiters.nextId() ?? 0);
       if (waiter === undefined) return;
-      // Increment the count first, so that the queue's entry is not removed in the meantime.
+      // Increment `claiming` first. Otherwise `leave` would remove the queue's entry when the last
+      // waiter leaves.
       this.#waitingFor(queue).claiming++;
       this.leave(waiter);
       waiter.wake(share);

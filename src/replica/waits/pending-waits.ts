@@ -65,7 +65,7 @@ export interface WaitsCore {
   propose(command: Command, identity: null, proposer: Proposer, repeatable: true): Failure | null;
 }
 
-/** A call that waits for a lock request. */
+/** A call that is waiting for a lock request to be granted. */
 export interface Waiter extends Rechecked {
   readonly waiterId: number;
   readonly wantsPosition: boolean;
@@ -107,7 +107,10 @@ class PendingWait implements LeaseWaiter {
     this.position = result.position;
   }
 
-  /** The leader's reply is ignored, because the log reports when the request ends. */
+  /**
+   * The leader's reply to the keep-alive is ignored. If the lease has ended, the log reports the
+   * end of the request.
+   */
   replied(): void {}
 }
 
@@ -199,7 +202,8 @@ export class PendingWaits {
   /**
    * Releases a lock whose client has disconnected, or whose grant was never delivered to
    * `connection`. That connection is not notified of the loss. If `done` is not given, the release
-   * is retried until it succeeds, because the lease may be kept alive for a long time.
+   * is retried until it succeeds. Otherwise the lock would stay held until its lease ends, and the
+   * client may keep that lease alive for a long time.
    */
   release(
     key: string,
@@ -368,7 +372,8 @@ export class PendingWaits {
   #stepOut(wait: PendingWait, waiter: Waiter): void {
     const at = wait.waiters.indexOf(waiter);
     if (at >= 0) wait.waiters.splice(at, 1);
-    // Skip the search if possible, because a closing connection may end thousands of calls.
+    // Search the remaining waiters only if this waiter wanted position updates. A closing
+    // connection may end thousands of calls, so a search for each call would be slow.
     if (!waiter.wantsPosition) return;
     if (!wait.waiters.some(({ wantsPosition }) => wantsPosition)) this.#positions.remove(wait);
   }

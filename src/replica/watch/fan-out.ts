@@ -1,13 +1,13 @@
 /**
  * Distributes applied changes to the live streams that watch them. This code runs while a log entry
- * is applied, and one delete may change 100,000 keys that thousands of streams watch. The pending
- * changes of all streams therefore share one limit. When the limit is exceeded, a stream is removed
- * from the index and falls behind. The work per iteration is thus bounded by the limit plus a few
- * steps for each stream and each change.
+ * is applied, and one delete may change 100,000 keys that thousands of streams watch. To bound that
+ * work, the pending changes of all streams share one size limit. When the limit is exceeded, a
+ * stream is removed from the index and falls behind. The work per iteration is thus bounded by the
+ * limit plus a few steps for each stream and each change.
  *
- * A stream that falls behind keeps a reference to the revision being applied, which all such
- * streams share. The stream cannot rely on the history for that revision, because a revision that
- * is larger than the history window is removed by the next write.
+ * A stream that falls behind keeps a reference to the changes of the revision being applied. All
+ * such streams share that list of changes. The stream cannot read that revision from the history
+ * later, because the next write removes a revision that is larger than the history window.
  */
 import { Ring } from "../../base/ring.js";
 import type { Change } from "../../state/index.js";
@@ -16,7 +16,8 @@ import type { WatchStream } from "./watch-stream.js";
 
 /**
  * A stream with fewer pending bytes than this stays live even if the shared limit is exceeded.
- * Otherwise each watch of a single key would have to search a large revision for its one change.
+ * Otherwise each watch of a single key would fall behind, and would have to search a large revision
+ * for the one change to that key.
  */
 const SMALL_BACKLOG_BYTES = 2 * 1024;
 /**

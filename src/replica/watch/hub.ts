@@ -1,12 +1,12 @@
 /**
- * Feeds watch streams. Live streams receive changes as they are applied. Lagging streams read from
- * the history in slices of limited size. Each lagging stream gets one slice per event-loop
- * iteration, until the iteration's budget is used up.
+ * Feeds watch streams. Live streams receive changes as the changes are applied. Lagging streams
+ * read from the history in slices of limited size. Each lagging stream gets one slice per
+ * event-loop iteration, until the iteration's budget is used up.
  *
  * A stream falls behind if its connection cannot accept events, and costs nothing until the
- * connection resumes. A stream also falls behind if it exceeds the limit in fan-out.ts. Each stream
- * receives every change once and in order, because it becomes live only between entries, at the
- * revision that it reached in the history.
+ * connection resumes. A stream also falls behind if the limit in fan-out.ts is exceeded. A lagging
+ * stream becomes live only between entries, at exactly the revision that it reached in the history.
+ * Each stream therefore receives every change once and in order.
  */
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import { Ring } from "../../base/ring.js";
@@ -28,14 +28,15 @@ import type { WatchStream } from "./watch-stream.js";
 
 const SLICES_PER_TURN = 16;
 /**
- * The maximum number of history changes that are examined per stream and per iteration, including
- * changes that do not match. A single cursor call may exceed both limits. Work is counted instead
- * of timed, so that a run is exactly reproducible.
+ * The two limits on the number of history changes that are examined, one per stream and one per
+ * iteration. Changes that do not match count too. A single cursor call may exceed both limits. Work
+ * is counted instead of timed, so that a run is exactly reproducible.
  */
 const LOOKS_PER_SLICE = 10_000;
 const LOOKS_PER_TURN = 40_000;
 /**
- * The number of changes read from the history at a time. It is small because values may be large.
+ * The number of changes read from the history at a time. The number is small because values may be
+ * large.
  */
 const STEP = 16;
 /**
@@ -63,9 +64,9 @@ export class WatchHub {
   /** Streams that have ended but are still in the indexes. */
   readonly #ended = new Ring<WatchStream>();
   /**
-   * The size of the changes sent to lagging streams, minus the budget of each iteration. A revision
-   * is always sent whole, however large it is. If it exceeds the budget, the following iterations
-   * serve other clients instead.
+   * The size of the changes sent to lagging streams, reduced by one budget in each iteration. A
+   * revision is always sent whole, however large it is. If a revision exceeds the budget, the
+   * following iterations send nothing to lagging streams until the excess is paid off.
    */
   #catchUpBytes = 0;
   #stopped: Failure | null = null;
@@ -282,7 +283,8 @@ export class WatchHub {
   /** Serves a lagging stream and returns the number of changes examined. */
   #serveLagging(stream: WatchStream): number {
     if (stream.connection.paused) {
-      // A client that does not read must not keep changes in memory. `resume` restarts the stream.
+      // Drop the pending changes, so that a client that is not reading does not keep them in
+      // memory. `resume` restarts the stream.
       this.#live.take(stream);
       return 0;
     }

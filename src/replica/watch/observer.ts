@@ -135,8 +135,9 @@ class Observer extends WatchStream {
   }
 
   /**
-   * Changes to waiting candidates are dropped immediately, because a lagging observer has to buffer
-   * every change that it keeps.
+   * Whether the change concerns a leader of this election. Changes to waiting candidates are
+   * dropped immediately, because a lagging observer would otherwise have to buffer them until it
+   * has caught up.
    */
   #concerns({ record, prev }: Change): boolean {
     return (leading(record) ?? leading(prev))?.request.name === this.#name;

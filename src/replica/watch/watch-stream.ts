@@ -53,7 +53,7 @@ export abstract class WatchStream implements ConnectionResource, Rechecked {
   pendingBytes = 0;
   /**
    * All changes of the revision in which the stream fell behind, including changes that do not
-   * match. They are processed after `pending`.
+   * match. These changes are processed after `pending`.
    */
   sharedRevision: readonly Change[] | null = null;
   sentAtMs = 0;

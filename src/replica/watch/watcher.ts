@@ -90,9 +90,9 @@ class Watcher extends WatchStream {
 
   /**
    * Returns the record that the change replaced. One command may delete thousands of large values,
-   * and all changes of a revision form one message. Previous records are therefore omitted once
-   * their total size exceeds the limit for a read response. If the caller splits messages, the
-   * limit for a connection applies instead.
+   * and all changes of a revision form one message. To bound the size of that message, previous
+   * records are omitted once their total size exceeds the limit for a read response. If the caller
+   * splits messages, the limit for a connection applies instead.
    */
   #before(prev: KvRecord | null): Pick<WatchedChange, "prev"> {
     if (!this.#prev || prev === null) return {};
