@@ -48,7 +48,10 @@ export class EtcdV3Api {
     return this.#gateway.sockets;
   }
 
-  /** Serves gRPC on a new HTTP/2 connection. If `refusal` is given, all calls fail with it. */
+  /**
+   * Serves gRPC on a new HTTP/2 connection. If `refusal` is given, every call fails with that
+   * error.
+   */
   openGrpc(client: Http2Client, refusal: Failure | null): GrpcHandler {
     return this.#grpc.open(client, refusal === null ? null : rpcError(refusal));
   }

@@ -1,8 +1,8 @@
 /**
  * A metric with its current samples. Every metric of the node is declared in this form, and
- * prom-client escapes and formats it. prom-client's own metric classes are unsuitable, because the
- * coordinator already keeps the totals and a prom-client `Histogram` cannot be filled from existing
- * buckets.
+ * prom-client is used only for escaping and formatting. prom-client's own metric classes are
+ * unsuitable, because the coordinator already keeps the totals and a prom-client `Histogram` cannot
+ * be filled from existing buckets.
  */
 import type { Counted } from "./histogram.js";
 

@@ -15,8 +15,9 @@ const SCOPE = "Reported by the leader, and grouped by the first segment of the l
  * and share the empty label.
  *
  * If a group's name is empty or not UTF-8, the label is a slash followed by the URL-encoded name.
- * For example, the lock "/a" gets "/", and the byte 0xE9 gets "/%E9". These labels are unique,
- * because a group's name never contains a slash.
+ * For example, the lock "/a" is in the group with the empty name and gets "/", and the byte 0xE9
+ * gets "/%E9". These labels cannot collide with the label of another group, because a group's name
+ * never contains a slash.
  */
 function prefixOf(group: string | null, codec: FieldCodec): string {
   if (group === null) return "";
@@ -30,8 +31,9 @@ export function lockMetrics(tallies: readonly LockGroupMetrics[], codec: FieldCo
     const series = used.map(group => [{ prefix: group.prefix }, group[field]] as const);
     return histogram(name, `${help} ${SCOPE}`, series);
   };
-  // Report the `expired` series from the start, with the value 0. Prometheus does not count a
-  // series' first sample as an increase, so it would otherwise miss the first expiry.
+  // Report the `expired` series from the start, with the value 0. Prometheus does not count the
+  // first sample of a series as an increase. If the series began with the value 1, Prometheus would
+  // miss the first expiry.
   const ends = groups.flatMap(({ prefix, ends }) =>
     [...new Map([["expired", 0], ...ends])].map(([reason, value]) => ({
       labels: { prefix, reason },

@@ -2,8 +2,8 @@
 import { collectDefaultMetrics, type Gauge, type Registry } from "prom-client";
 
 /**
- * How often Node samples the event loop. Shorter intervals would wake an idle node more often than
- * its own ticks do.
+ * How often Node samples the event loop. With a shorter interval, sampling would wake an idle node
+ * more often than the node's regular ticks do.
  */
 const SAMPLE_EVERY_MS = 100;
 

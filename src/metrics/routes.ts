@@ -10,7 +10,10 @@ import type { Metrics } from "./metrics.js";
 
 const PATHS: readonly string[] = ["/metrics", "/health", "/livez", "/readyz"];
 
-/** The error that a metrics listener returns for all other requests, including gRPC calls. */
+/**
+ * The error that a metrics listener returns for any request other than metrics and health,
+ * including gRPC calls.
+ */
 export const ONLY_METRICS: Failure = {
   code: "NOT_FOUND",
   message: `this port serves only ${PATHS.join(", ")}; use a client URL for other requests`,
@@ -31,9 +34,9 @@ export function addMetrics(app: FastifyInstance, context: ApiContext, metrics: M
 }
 
 /**
- * Sets up a listener for `--listen-metrics-urls`. Probes and scrapers reach it without a client
- * certificate, so it serves only metrics and health. It shares the limits, TLS and shutdown of the
- * client listeners.
+ * Sets up a listener for `--listen-metrics-urls`. Probes and scrapers can connect without a client
+ * certificate, so the listener serves only metrics and health. It has the same limits, TLS settings
+ * and shutdown procedure as the client listeners.
  */
 export function serveOnlyMetrics(
   app: FastifyInstance,

@@ -1,8 +1,8 @@
 /**
  * The error table, which declares every failure that a client can receive. HTTP statuses, the
  * client's error classes and docs/reference/errors.md are derived from this table, and a test
- * checks that they match it. A failed assertion stops the process and is not in this table. Any
- * other bug is reported as `INTERNAL`.
+ * checks that they match the table. A failed assertion stops the process and is not in this table.
+ * Any other bug is reported as `INTERNAL`.
  */
 
 export interface ErrorDeclaration {

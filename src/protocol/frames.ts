@@ -19,7 +19,7 @@ export interface HelloMessage {
     readonly v: typeof PROTOCOL_VERSION;
     readonly token?: string;
     /**
-     * The client process's id: 64 random bits as 16 hex digits. Without it, requests are not
+     * The client process's id: 64 random bits as 16 hex digits. Without this id, requests are not
      * deduplicated.
      */
     readonly client?: string;
@@ -57,7 +57,7 @@ export interface WelcomeMessage {
      * The id of the leader, in the same format as `nodeId`. Absent if this node knows no leader.
      */
     readonly leader?: string;
-    /** The leader's client URLs, if known. Sending writes there saves a hop. */
+    /** The leader's client URLs, if known. Sending writes directly to the leader saves a hop. */
     readonly leaderUrls?: readonly string[];
     readonly limits: Readonly<Record<keyof typeof LIMITS, number>>;
     /**
@@ -94,7 +94,7 @@ export interface LostEvent {
   readonly name: string;
   readonly token: number;
   readonly reason: EndReason;
-  /** Who broke the lock and why, as stated by that client. */
+  /** Who broke the lock and why, as stated by the client that broke it. */
   readonly by?: string;
   readonly why?: string;
 }
@@ -135,8 +135,8 @@ export interface LeaseEndedEvent {
   readonly reason: EndReason;
 }
 /**
- * Reports the queue position of a waiting request, if the request asked for updates. It is sent at
- * most once a second, and only for positions up to 100.
+ * Reports the queue position of a waiting request, if the request asked for updates. The event is
+ * sent at most once a second, and only for positions up to 100.
  */
 export interface PositionEvent {
   readonly event: "position";
@@ -184,8 +184,8 @@ export interface ObserveEvent {
   readonly leader?: Leader;
 }
 /**
- * The last event of a stream. It has no error if the client cancelled the stream, and has an error
- * if the node ended it.
+ * The last event of a stream. The event has no error if the client cancelled the stream, and has an
+ * error if the node ended the stream.
  */
 export interface EndEvent {
   readonly event: "end";

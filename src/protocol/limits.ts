@@ -7,8 +7,8 @@ export const LIMITS = {
   /** The maximum length of a key or prefix. */
   keyBytes: 4096,
   /**
-   * The maximum length of a lock name or append prefix. It leaves room in the key for `/` and 20
-   * digits.
+   * The maximum length of a lock name or append prefix. The limit leaves room in the key for `/`
+   * and 20 digits.
    */
   nameBytes: 4064,
   valueBytes: 1_572_864,
@@ -68,7 +68,9 @@ export const LIMITS = {
   numbersPerDraw: 1_000_000,
   /** The maximum number of peer URLs per member. */
   peerUrls: 16,
-  /** The maximum length of a peer URL. It leaves room for the longest host name, 253 bytes. */
+  /**
+   * The maximum length of a peer URL. The limit leaves room for the longest host name, 253 bytes.
+   */
   peerUrlBytes: 300,
   /** The maximum TTL of an API token, which is ten years. */
   tokenTtlMaxMs: 315_360_000_000,

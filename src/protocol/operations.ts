@@ -42,8 +42,8 @@ export type Immutable<T> = T extends string | number | boolean | null | undefine
 
 type ParamsByName = Immutable<typeof params>;
 type ResultsByName = Immutable<typeof results>;
-// These types are interfaces, so that compiler messages show their names instead of all their
-// fields.
+// These types are interfaces rather than aliases, so that compiler messages show a type's name
+// instead of listing all of its fields.
 export interface OperationParams extends ParamsByName {
   readonly "kv.txn": TxnParams;
 }

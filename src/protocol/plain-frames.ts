@@ -70,8 +70,8 @@ class PlainFrames {
     this.#library = library;
     stream.on("data", this.#received);
     stream.removeListener("data", library);
-    // When the stream closes, `ws` reads the remaining data itself. It must receive all earlier
-    // bytes before that.
+    // When the stream closes, `ws` reads the remaining data directly from the stream. Any bytes
+    // that are held back here must reach `ws` first, or `ws` would see the data out of order.
     stream.prependOnceListener("close", () => {
       stream.removeListener("data", this.#received);
       if (this.#start !== null) this.#pass(this.#start);

@@ -56,15 +56,16 @@ export function decodeText(bytes: Uint8Array): string {
 }
 
 /**
- * Finds the first invalid byte by decoding the input and encoding it again. The result matches the
- * input up to the first invalid sequence.
+ * Finds the first invalid byte by decoding the input and encoding it again. The re-encoded bytes
+ * match the input up to the first invalid sequence.
  */
 function firstInvalidByte(bytes: Uint8Array): number {
   const text = new TextDecoder("UTF-8", { ignoreBOM: true }).decode(bytes);
   const again = new TextEncoder().encode(text);
   let at = 0;
   while (at < bytes.length && bytes[at] === again[at]) at += 1;
-  // The invalid sequence may share its first bytes with the replacement character.
+  // The invalid sequence may begin with the same bytes as the replacement character, so the first
+  // difference can be in the middle of that character. Step back to the character's start.
   while (at > 0 && ((again[at] ?? 0) & 0xc0) === 0x80) at -= 1;
   return at;
 }

@@ -48,7 +48,7 @@ export type TxnOperation =
         readonly lease?: string;
         /** Deletes the key after this time. An alternative to `lease`. */
         readonly ttlMs?: number;
-        /** When the key's lease ends, all keys that have this key as a prefix are deleted too. */
+        /** When this key's lease ends, all keys that have this key as a prefix are deleted too. */
         readonly directory?: boolean;
         /** The cause that watchers receive with the put. */
         readonly cause?: PutCause;

@@ -1,7 +1,8 @@
 /**
  * Fully expanded versions of the types that are derived from the schemas. The compiler writes
- * inferred types in full into the declaration file, so programs that use the client's types do not
- * need TypeBox. The exported values exist only for their types and are never read.
+ * inferred types in full into the declaration file. The declarations then no longer refer to
+ * TypeBox, so programs that use the client's types do not need TypeBox. The exported values exist
+ * only for their types and are never read.
  */
 import type { Static } from "typebox";
 import type { Leader } from "./schemas/election.js";

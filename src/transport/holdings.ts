@@ -5,8 +5,8 @@
  */
 
 /**
- * Amounts below this size are not counted, to keep small calls fast. That is safe because the
- * number of calls has its own limit.
+ * Amounts below this size are not counted, to keep small calls fast. The uncounted memory stays
+ * bounded, because the number of calls has its own limit.
  */
 const COUNTED_BYTES = 4 * 1024;
 

@@ -5,7 +5,10 @@
 import type { Duplex } from "node:stream";
 import type { Pausable } from "./fairness/source.js";
 
-/** Node's server sets `_paused` while too many responses are unsent, and resumes automatically. */
+/**
+ * Node's server sets `_paused` while too many responses are unsent, and later resumes the socket
+ * automatically.
+ */
 type ServedSocket = Duplex & { readonly _paused?: boolean; readonly parser?: object | null };
 
 export class PausableSocket implements Pausable {
@@ -16,7 +19,8 @@ export class PausableSocket implements Pausable {
     this.#socket = socket;
     const { resume } = socket;
     socket.resume = () => {
-      // The server asserts that no data arrives while it has paused the socket itself.
+      // Do not resume a socket that Node's server has paused, because the server asserts that no
+      // data arrives on such a socket.
       const isPausedByServer = socket._paused === true && Boolean(socket.parser);
       return this.#isPaused || isPausedByServer ? socket : resume.call(socket);
     };
@@ -25,9 +29,10 @@ export class PausableSocket implements Pausable {
   pause(): void {
     const socket = this.#socket;
     this.#isPaused = true;
-    // The native parser bypasses the stream, and only the `pause` event stops the parser. The
-    // parser restarts when a paused stream fills its buffer. `pause()` does not emit the event on a
-    // stream that is already paused, so emit it directly.
+    // Node's native parser reads from the socket without going through the stream, and only the
+    // `pause` event stops the parser. The parser can be running even though the stream is paused,
+    // because it restarts when a paused stream refills its buffer. In that state, `pause()` would
+    // not emit the event, so emit the event directly.
     if (socket.isPaused()) socket.emit("pause");
     else socket.pause();
   }

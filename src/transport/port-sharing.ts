@@ -28,8 +28,8 @@ export interface TlsHandshakes {
 
 /**
  * Intercepts the connections of `server` and diverts HTTP/2 and TLS. `server` receives all other
- * connections, and rejects those that send nothing for `withinMs`. Returns a function that passes a
- * connection straight to `server`.
+ * connections. It also receives, and rejects, connections that send nothing for `withinMs`. Returns
+ * a function that passes a connection straight to `server`.
  */
 export function sharePort(
   server: Server,
@@ -74,8 +74,8 @@ const ignore = (): void => {};
 
 function look(socket: Socket, silent: Cancel, choice: Choice): void {
   // An error without a listener would crash the process. This listener is never removed, because
-  // the socket has no other error listener while it is handed from one protocol's server to
-  // another.
+  // the socket has no other error listener while the socket is being handed from one protocol's
+  // server to another.
   socket.on("error", ignore);
   socket.once("close", silent);
   let held: Buffer = Buffer.alloc(0);

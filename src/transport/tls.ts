@@ -1,6 +1,6 @@
 /**
  * Performs TLS handshakes on client ports. Node is configured to accept untrusted client
- * certificates, because it would otherwise close the connection without giving a reason. Instead,
+ * certificates, because Node would otherwise close the connection without giving a reason. Instead,
  * the API checks the verification result and rejects each request with an explanation.
  */
 import { constants } from "node:crypto";
@@ -18,9 +18,9 @@ export interface ApiTls {
 
 const HANDSHAKE_WITHIN_MS = 10_000;
 /**
- * Limits handshakes, because each one occupies the event loop for about a millisecond. After a
- * restart, all clients reconnect at the same time, and Raft heartbeats must not wait for the
- * handshakes.
+ * Limits the handshakes per event-loop iteration, because each handshake occupies the event loop
+ * for about a millisecond. After a restart, all clients reconnect at the same time, and Raft
+ * heartbeats must not wait for all of their handshakes.
  */
 const HANDSHAKES_PER_ITERATION = 8;
 /**
@@ -31,8 +31,8 @@ const END_OVER_MS = 10_000;
 const DAY_MS = 86_400_000;
 
 /**
- * Disables session resumption. A resumed session counts as authorized without presenting a
- * certificate, even if the certificate has since been revoked.
+ * Disables session resumption. A client that resumes a session does not present its certificate
+ * again, so it would count as authorized even if the certificate has since been revoked.
  */
 const withoutTickets = (certificates: SecureContextOptions): SecureContextOptions => ({
   ...certificates,
@@ -64,12 +64,12 @@ export class TlsAcceptor implements ClientTls {
       // Proxies written in Go offer both protocols, and can forward gRPC only over HTTP/2.
       ALPNProtocols: ["h2", "http/1.1"],
       handshakeTimeout: HANDSHAKE_WITHIN_MS,
-      // Request a client certificate only if it is required, because the request makes browsers
-      // prompt the user.
+      // Request a client certificate only if a certificate is required, because requesting one
+      // makes browsers prompt the user.
       requestCert: requiresClientCertificate,
       rejectUnauthorized: false,
     });
-    // Node reports a failed handshake but leaves the connection open, so close it here.
+    // Node reports a failed handshake but leaves the connection open, so close the connection here.
     this.#server.on("tlsClientError", (_error, socket) => socket.destroy());
     this.#server.on("secureConnection", socket => {
       this.#open.add(socket);
@@ -86,8 +86,8 @@ export class TlsAcceptor implements ClientTls {
   accept(socket: Socket): void {
     // Nothing else listens for errors while the socket is queued.
     socket.on("error", () => {});
-    // The HTTP server allows half-open sockets. Without this line, the socket of a client that
-    // disconnects during the handshake would stay open until the timeout.
+    // The HTTP server allows half-open sockets, so turn that off for the handshake. Otherwise, the
+    // socket of a client that disconnects during the handshake would stay open until the timeout.
     socket.allowHalfOpen = false;
     this.#waiting.push(socket);
     if (this.#waiting.length === 1) setImmediate(() => this.#next());

@@ -8,8 +8,8 @@ import type { Bytes } from "../../base/ports.js";
 
 /**
  * Selects the encoding of values that are not plain text. With `json`, bytes that are not UTF-8
- * become base64 in a field with the suffix `Base64`. With `msgpack`, they become binary, and
- * integers from 2^32 up become int64.
+ * become base64 in a field with the suffix `Base64`. With `msgpack`, such bytes become binary data,
+ * and integers from 2^32 up become int64.
  */
 export type Spelling = "json" | "msgpack";
 
@@ -103,7 +103,8 @@ export class FieldCodec {
 
   /**
    * Converts the strings and binary fields of decoded parameters to byte strings, in place. Throws
-   * {@link TextError}. A value of the wrong type is skipped, so that validation reports it by name.
+   * {@link TextError}. A value of the wrong type is left unchanged, so that the validation that
+   * follows can report the error with the field's name.
    */
   decode(params: Fields, depth = 0): void {
     if (depth > MAX_DEPTH) throw new TextError("", "the parameters are nested too deeply");
@@ -208,6 +209,9 @@ export class FieldCodec {
   }
 }
 
-/** msgpackr writes numbers beyond 32 bits as floats, and bigints as int64. */
+/**
+ * Converts a large integer to a bigint, which msgpackr writes as an int64. msgpackr would write a
+ * plain number beyond 32 bits as a float.
+ */
 const integer = (value: number): number | bigint =>
   Number.isSafeInteger(value) ? BigInt(value) : value;

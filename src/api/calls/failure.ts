@@ -35,7 +35,7 @@ export function wireError(failure: Failure, requestId: string, codec: FieldCodec
 
 /**
  * The failure for a read request from a client that is not consuming its responses. A read changes
- * nothing, so it can be rejected even after it has run.
+ * nothing, so the node may discard the result and send this failure even after the read has run.
  */
 export const responsesUnread = (limitBytes: number): Failure => ({
   code: "TOO_MANY_REQUESTS",

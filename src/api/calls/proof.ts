@@ -5,7 +5,8 @@ const SCHEME = /^(Basic|Bearer)[ \t]+(.*)$/i;
 
 /**
  * `authorization` is the value of the Authorization header or a bare token. It takes precedence
- * over a certificate, because browsers send certificates automatically.
+ * over a certificate, because a user chooses to send a token or password, whereas browsers send
+ * certificates automatically.
  */
 export function proofOf(authorization: string | undefined, certificate?: string): Proof | null {
   const text = authorization?.trim() ?? "";

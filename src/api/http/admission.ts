@@ -1,6 +1,6 @@
 /**
- * Decides whether a listener serves a connection. A rejected connection stays open, so that each of
- * its requests gets a response with the reason.
+ * Decides whether a listener serves a connection. A rejected connection stays open, so that each
+ * request on it gets a response that explains the rejection.
  */
 import type { Socket } from "node:net";
 import type { Failure } from "../../replica/coordinator/index.js";
@@ -12,7 +12,10 @@ export interface ConnectionRules {
   readonly requiresClientCertificate: boolean;
 }
 
-/** Returns the error that every request on this connection gets, or null if it is accepted. */
+/**
+ * Returns the error that every request on the connection gets, or null if the connection is
+ * accepted.
+ */
 export function tlsRejection(
   socket: Socket,
   { requiresTls, requiresClientCertificate }: ConnectionRules,

@@ -1,7 +1,7 @@
 /**
  * Serves `GET /v1/backup`, which returns the whole state as a file and works on any node. To avoid
- * delaying other requests, the file is sent in small pieces with a pause after each piece. It is
- * never sent faster than the client reads it.
+ * delaying other requests, the file is sent in small pieces with a pause after each piece. The node
+ * never sends faster than the client reads.
  */
 import type { ServerResponse } from "node:http";
 import { crc32 } from "node:zlib";
@@ -21,7 +21,10 @@ import { answering, sendFailure } from "./unary-calls.js";
 /** The size of each piece. Encoding a piece blocks the event loop for about half a millisecond. */
 const PIECE_BYTES = 65_536;
 const PAUSE_MS = 2;
-/** Backups are limited because each running backup keeps overwritten data in memory. */
+/**
+ * The number of concurrent backups is limited, because each running backup keeps the old values of
+ * overwritten keys in memory.
+ */
 const MAX_CONCURRENT_BACKUPS = 2;
 
 export function addBackup(
@@ -48,8 +51,8 @@ export function addBackup(
       });
       coordinator.copyState(isLocal, copied =>
         run(() => {
-          // The copy contains all keys, so check the caller's permissions again at the time of the
-          // copy.
+          // The caller may have lost the permission while the request was waiting for the copy. The
+          // copy contains all keys, so check the permission again.
           const refused = refusal();
           if (refused !== null) return sendFailure(context, reply, refused);
           if ("code" in copied) return sendFailure(context, reply, copied);
@@ -58,7 +61,10 @@ export function addBackup(
         }),
       );
     };
-    /** Permissions are checked first, so that only authorized requests count towards the limit. */
+    /**
+     * Permissions are checked first, so that only authorized requests count towards
+     * `MAX_CONCURRENT_BACKUPS`.
+     */
     const begin = (): void => {
       const refused = refusal() ?? (running.size < MAX_CONCURRENT_BACKUPS ? null : TOO_MANY);
       if (refused === null) copy();
@@ -66,8 +72,8 @@ export function addBackup(
     };
     identify(context, request, () =>
       run(() => {
-        // The permission may have just been granted through another node. Catch up with the leader
-        // before rejecting the request.
+        // The permission may have just been granted through another node, and this node may not
+        // have applied the change yet. Catch up with the leader before rejecting the request.
         if (refusal() !== null && !isLocal) coordinator.probe(() => run(begin));
         else begin();
       }),

@@ -42,7 +42,9 @@ function normalOrigin(origin: string): string {
   return /^https?:\/\//.test(lower) && URL.canParse(lower) ? new URL(lower).origin : lower;
 }
 
-/** Whether the origin matches the Host header, which has already been checked. */
+/**
+ * Whether the origin matches the Host header. The caller must have checked the Host header already.
+ */
 const isOwnPage = (origin: string, host: string | undefined): boolean =>
   host !== undefined &&
   /^https?:\/\/(.+)$/i.exec(origin)?.[1]?.toLowerCase() === host.toLowerCase();
@@ -75,8 +77,8 @@ export class Callers {
   }
 
   /**
-   * Returns null if the request is accepted. An HTTP/1.0 request may lack a Host header, which is
-   * safe because browsers always send the header.
+   * Returns null if the request is accepted. An HTTP/1.0 request without a Host header is accepted.
+   * That is safe because the Host check protects against browsers, which always send the header.
    */
   refusal(headers: IncomingHttpHeaders): Failure | null {
     const { host, origin } = headers;

@@ -4,9 +4,10 @@
  * also notifies the responses to pipelined requests.
  *
  * The unsent response data of each connection is limited. Node stops reading from a client that
- * does not consume its responses, but Node still handles the requests that it has already parsed.
- * Above the limit, read requests are rejected (unary-calls.ts). Above twice the limit, the
- * connection is closed. Event streams have a separate limit (backlog.ts).
+ * does not consume its responses. However, Node still handles the requests that it has already
+ * parsed, so more responses can pile up. Above the limit, read requests are rejected
+ * (unary-calls.ts). Above twice the limit, the connection is closed. Event streams have a separate
+ * limit (backlog.ts).
  *
  * Pipelined requests are limited in number and size, because each request stays in memory until its
  * response has been sent.
@@ -25,7 +26,8 @@ export interface InFlightLimits {
 }
 
 /**
- * Responses below this size are not counted, because the number of responses is already limited.
+ * Responses below this size are not counted as unsent data. Their total size stays bounded, because
+ * the number of responses per connection is limited.
  */
 const COUNTED_BYTES = 1_024;
 /** The memory overhead of a string. */
@@ -43,7 +45,7 @@ interface Pipeline {
   readonly responses: Set<ServerResponse>;
   /** The size of the responses that are ready but not yet sent. */
   unsentBytes: number;
-  /** The total size of the pipelined requests that arrived while an earlier one was unanswered. */
+  /** The total size of the requests that arrived while an earlier request was unanswered. */
   requestBytes: number;
   whenIdle: (() => void) | null;
 }
@@ -116,7 +118,8 @@ export class InFlightRequests {
     const { pipeline } = pending;
     pending.bytes += bytes;
     pipeline.unsentBytes += bytes;
-    // A single large response does not indicate a slow client, so it is exempt from the limit.
+    // A single large response does not indicate a slow client, so a response is exempt from the
+    // limit if the connection has no other unsent data.
     const isAlone = pipeline.unsentBytes === pending.bytes;
     if (pipeline.unsentBytes > 2 * this.#limits.maxConnectionBacklogBytes && !isAlone)
       this.#cut(pipeline);
@@ -131,7 +134,7 @@ export class InFlightRequests {
   }
 
   /**
-   * Runs `callback` when the response has been sent or the client has disconnected. If that has
+   * Runs `callback` when the response has been sent or the client has disconnected. If either has
    * already happened, `callback` runs immediately.
    */
   whenOver(response: ServerResponse, callback: () => void): void {
@@ -179,8 +182,8 @@ export class InFlightRequests {
   }
 
   /**
-   * Closes the connection and marks its requests as finished right away, so that they produce no
-   * more output while the `close` event is pending.
+   * Closes the connection and marks its requests as finished right away. Otherwise, the requests
+   * could produce more output until the socket's `close` event fires.
    */
   #cut(pipeline: Pipeline): void {
     pipeline.socket.destroy();

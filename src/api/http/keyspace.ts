@@ -43,8 +43,8 @@ const invalid = (parameter: string, message: string): RequestError =>
   new RequestError({ code: "INVALID_PARAMETER", message, details: { parameter } });
 
 /**
- * Reads the query parameters and combines `heldBy` with `token`. The fields listed in `taken` come
- * from the path or the body, so they are not allowed in the query.
+ * Reads the query parameters, and combines the parameters `heldBy` and `token`. The fields listed
+ * in `taken` come from the path or the body, so they are not allowed in the query.
  */
 function queryParams(name: OperationName, request: FastifyRequest, taken: string[]): Params {
   const query = queryOf(request.originalUrl);

@@ -15,8 +15,8 @@ type Json = Record<string, unknown>;
 export function openApi(version: string): Json {
   const paths: Record<string, Json> = resourcePaths();
   const components = new SchemaComponents();
-  // A shared type is named after the first operation that uses it. `kv.txn` is processed last, so
-  // that shared types are named after other operations.
+  // A shared type is named after the first operation that uses it. `kv.txn` shares types with other
+  // operations, and is processed last so that those types are not named after `kv.txn`.
   const byName = OPERATION_NAMES.toSorted(
     (a, b) => Number(a === "kv.txn") - Number(b === "kv.txn"),
   );
@@ -28,8 +28,8 @@ export function openApi(version: string): Json {
   for (const name of OPERATION_NAMES)
     paths[operationPath(name)] = { ...paths[operationPath(name)], ...pathItem(name) };
   const { schemas } = components;
-  // Give each request body an explicit Go name. Go generators already use the default name for the
-  // type that holds an operation's headers and query parameters.
+  // Give each request body an explicit Go name. The default name would cause a collision, because
+  // Go generators also use it for the type that holds an operation's headers and query parameters.
   for (const name of OPERATION_NAMES)
     schemas[`${name}.params`] = { ...schemas[`${name}.params`], "x-go-name": goName(name) };
   return {

@@ -1,6 +1,6 @@
 /**
  * Decodes paths and queries to byte strings, exactly once and without normalization. For example,
- * `%FF` is the byte 255. Key paths bypass the router, which would decode them as text.
+ * `%FF` is the byte 255. Key paths bypass the router, because the router would decode them as text.
  */
 import { RequestError } from "../calls/failure.js";
 
@@ -47,8 +47,8 @@ export function v2PathOf(originalUrl: string): string | null {
 }
 
 /**
- * The prefixes that etcd's JSON gateway used before version 3.4. They are rewritten to `/v3/`,
- * because registering separate routes would slow down startup.
+ * The prefixes that etcd's JSON gateway used before version 3.4. These prefixes are rewritten to
+ * `/v3/`, because registering separate routes for them would slow down startup.
  */
 const OLDER_GATEWAY = /^\/v3(?:alpha|beta)\//;
 
@@ -92,8 +92,9 @@ const DOT_SEGMENT = /(?:^|\/)\.{1,2}(?:\/|$)/;
  * Percent-encodes a byte string for use in a path. Slashes are normally left as they are.
  *
  * Keys with a `.` or `..` segment are an exception. Clients resolve such segments before they send
- * a path, even if the dots are encoded as `%2E`, so `jobs/../other` would become `other`. To
- * prevent that, the slashes in such keys are encoded as `%2F`.
+ * a path, even if the dots are encoded as `%2E`. For example, `jobs/../other` would become `other`.
+ * The slashes in such keys are therefore encoded as `%2F`, which makes the whole key a single
+ * segment.
  */
 export const encodeBytes = (bytes: string): string => {
   const path = bytes.replace(

@@ -10,9 +10,10 @@ import type { Params } from "../calls/validation.js";
 export type Form = "json" | "raw";
 
 /**
- * Returns the entity tag for a revision. The JSON and raw forms need different tags. Otherwise, a
- * cache could receive a 304 and then serve the wrong form. The raw form's tag has a leading zero,
- * so it differs from the JSON tag but parses to the same revision.
+ * Returns the entity tag for a revision. The JSON and raw forms need different tags. With equal
+ * tags, a cache that holds one form could receive a 304 for the other form, and would then serve
+ * the wrong form. The raw form's tag has a leading zero, so it differs from the JSON tag but parses
+ * to the same revision.
  */
 export const etagOf = (revision: number, form: Form = "json"): string =>
   form === "json" ? `"${revision}"` : `"0${revision}"`;

@@ -63,8 +63,9 @@ function withBase64(copy: Json, properties: Json): Json {
 
 /**
  * Lists the cases that violate the rule "exactly one of `name` and its base64 variant is present".
- * The rule is expressed with `not`, because client generators ignore that keyword. If `allOf` or
- * `oneOf` appears next to `properties`, some generators produce types without fields.
+ * The rule is expressed with `not`, which client generators safely ignore. The alternatives,
+ * `allOf` and `oneOf`, make some generators produce types without fields if they appear next to
+ * `properties`.
  */
 function notEither(name: string): Json[] {
   const either = { anyOf: [{ required: [name] }, { required: [`${name}Base64`] }] };
@@ -91,8 +92,8 @@ export class SchemaComponents {
       this.schemas[name] = this.#parts(walk(schema, refOf) as Json, name);
       return;
     }
-    // The schema is a reference to one of its own definitions, and that definition gets `name`. The
-    // definitions may also refer to each other.
+    // The schema is a reference to one of its own definitions. That definition becomes the
+    // component called `name`. The definitions may also refer to each other.
     const nameOf = (one: string): string => (one === schema["$ref"] ? name : `${name}.${one}`);
     for (const [one, definition] of Object.entries(definitions)) {
       const json = walk(definition, inner => refOf(nameOf(inner))) as Json;

@@ -36,13 +36,13 @@ import { isVisit, showWebUi } from "./web-ui.js";
 
 export interface ServerTimes {
   /**
-   * The time limit for receiving the request line and headers. It starts when the connection is
-   * opened or when the request's first byte arrives.
+   * The time limit for receiving the request line and headers. The time is measured from when the
+   * connection is opened or the request's first byte arrives.
    */
   readonly headersTimeoutMs: number;
   /**
-   * The time limit for receiving the whole request, including its body. It does not include the
-   * time spent waiting for the response.
+   * The time limit for receiving the whole request, including its body. Time spent waiting for the
+   * response does not count.
    */
   readonly requestTimeoutMs: number;
   /** How long an idle connection is kept for the next request. */
@@ -60,7 +60,9 @@ export const SERVER_TIMES: ServerTimes = {
   sweepEveryMs: 2_000,
 };
 
-/** Returns the error that every request on a connection gets, or null if it is accepted. */
+/**
+ * Returns the error that every request on a connection gets, or null if the connection is accepted.
+ */
 export type ConnectionCheck = (socket: Socket) => Failure | null;
 
 const MAX_HEADER_BYTES = 16_384;
@@ -85,7 +87,8 @@ export function makeServer(
     keepAliveTimeout: times.keepAliveTimeoutMs,
     forceCloseConnections: "idle",
     exposeHeadRoutes: false,
-    // `addChecks` rejects requests during shutdown instead, with the message from the error table.
+    // Disable fastify's own 503 response. `addChecks` rejects requests during shutdown, with the
+    // message from the error table.
     return503OnClosing: false,
     genReqId: () => context.nextRequestId(),
     rewriteUrl: request => routedUrl(request.method, request.url ?? "/"),
@@ -99,7 +102,8 @@ export function makeServer(
       headersTimeout: times.headersTimeoutMs,
       connectionsCheckingInterval: times.sweepEveryMs,
       maxHeaderSize: MAX_HEADER_BYTES,
-      // Node's own check responds with a bare 400. `hostless` does the check and adds a message.
+      // Node's own check of the Host header responds with a bare 400. `hostless` does the same
+      // check and adds a message.
       requireHostHeader: false,
       keepAlive: true,
       keepAliveInitialDelay: 15_000,
@@ -114,7 +118,8 @@ export function makeServer(
     rejectOnResponse(context, UNEXPECTED, response, sharing(callers, request.headers.origin)),
   );
   app.server.on("checkContinue", (request, response) => {
-    // A client that waits for "100 Continue" gets the error before it sends the body.
+    // If the declared body is too large, a client that is waiting for "100 Continue" gets the error
+    // before it sends the body.
     if (Number(request.headers["content-length"]) > context.limits.maxRequestBytes)
       return rejectOnResponse(
         context,
@@ -132,13 +137,14 @@ export function makeServer(
 }
 
 /**
- * A safety limit on the queued requests of one connection. Pausing normally keeps a connection far
- * below this limit, because one read of 64 KiB contains fewer than 4,000 requests. But pausing
- * depends on Node's internals, and memory must stay bounded even if those internals change.
+ * A safety limit on the queued requests of one connection. A connection normally stays far below
+ * this limit: its socket is paused as soon as a request is queued, and the 64 KiB that were already
+ * read contain fewer than 4,000 requests. But pausing depends on Node's internals, and memory must
+ * stay bounded even if those internals change.
  */
 const MAX_QUEUED_REQUESTS = 10_000;
 
-/** Passes every request through fair scheduling before any work is done for it. */
+/** Passes every request through fair scheduling before any work is done for the request. */
 function serveInShares({ input, logger }: ApiContext, server: Server): void {
   const listeners = server.listeners("request") as RequestListener[];
   // An error event without a listener would stop the process.
@@ -157,7 +163,7 @@ function serveInShares({ input, logger }: ApiContext, server: Server): void {
   });
 }
 
-/** Bodies are read as bytes, whatever their Content-Type; operations parse the JSON. */
+/** Bodies are read as bytes, whatever their Content-Type. The route handlers parse the JSON. */
 function addBodies(app: FastifyInstance): void {
   app.removeAllContentTypeParsers();
   app.addContentTypeParser("*", { parseAs: "buffer" }, (_request, body, done) => done(null, body));
@@ -173,7 +179,8 @@ function limitPieces(request: IncomingMessage): void {
   const length = request.headers["content-length"];
   if (length !== undefined && Number(length) <= MAX_BODY_PIECES) return;
   let pieces = 0;
-  // Unlike `on`, `prependListener` does not start the body stream before fastify reads it.
+  // Adding the listener with `on` would start the body stream before fastify is ready to read it.
+  // `prependListener` does not start the stream.
   request.prependListener("data", () => {
     pieces += 1;
     // If there is no error listener, fastify has already stopped collecting the body.
@@ -193,7 +200,7 @@ function addChecks(
   app.addHook("onRequest", (request, reply, done) => {
     const { headers } = request;
     const { origin } = headers;
-    // The keyspace changes, so a cached response would be outdated.
+    // Forbid caching, because the keyspace can change at any time.
     void reply.header("cache-control", "no-store").headers(sharing(callers, origin));
     const upgrade = headers.upgrade !== undefined && isUpgrade(request.raw);
     // Upgrade requests are not tracked here, because the WebSocket endpoint counts its own
@@ -210,17 +217,18 @@ function addChecks(
       hostless(request.raw) ??
       unreadable(headers, upgrade, request.url);
     if (refusal !== null) {
-      // After an upgrade request, Node leaves the socket to the handler, so close it here.
+      // Node does not manage a socket after an upgrade request, so the socket must be closed here.
       if (upgrade) reply.raw.once("finish", () => request.raw.socket.destroySoon());
       return sendFailure(context, reply, refusal);
     }
     const { method } = request;
-    // Only the native API rejects a body with these methods. etcd ignores such a body, and Patroni
-    // sends one.
+    // Only the native API rejects a body with a method in `BODYLESS`. The etcd APIs must accept
+    // such a body, because etcd ignores it and Patroni sends one.
     if (BODYLESS.has(method) && hasBody(headers) && pathOf(request.originalUrl).startsWith("/v1/"))
       return sendFailure(context, reply, bodyless(method));
     if (hasBody(headers)) limitPieces(request.raw);
-    // Fastify would reject an invalid Content-Type before it reaches the catch-all parser.
+    // Replace the Content-Type, because fastify would reject an invalid value before the body
+    // reaches the catch-all parser.
     if (request.raw.headers["content-type"] !== undefined || request.method !== "GET")
       request.raw.headers["content-type"] = "application/octet-stream";
     done();
@@ -236,8 +244,8 @@ function addChecks(
 
 /**
  * Returns the authentication challenges. Programs such as wget send credentials only after a
- * challenge. Browsers do not get the `Basic` challenge, because they would prompt the user and then
- * attach the password to requests from any page.
+ * challenge. Browsers do not get the `Basic` challenge, because a browser would prompt the user and
+ * then attach the password to requests from any page.
  */
 const challengesFor = ({ headers }: FastifyRequest): string[] => [
   ...(isFromBrowser(headers) ? [] : ['Basic realm="holdfast", charset="UTF-8"']),
@@ -250,7 +258,10 @@ const PROBES: ReadonlySet<string> = new Set(["/health", "/livez", "/readyz", "/v
 const unserved = (url: string, refusal: Failure | null): Failure | null =>
   refusal?.code === "NOT_AUTHENTICATED" && PROBES.has(pathOf(url)) ? null : refusal;
 
-/** Returns a payload's size. It underestimates non-ASCII text, which is acceptable for a limit. */
+/**
+ * Returns a payload's size. The result is too low for non-ASCII text, which is acceptable for
+ * enforcing a limit.
+ */
 const lengthOf = (payload: unknown): number =>
   typeof payload === "string" || payload instanceof Uint8Array ? payload.length : 0;
 
@@ -423,7 +434,8 @@ function rejectUnparsable(
   error: Error & { readonly code?: string; readonly rawPacket?: unknown },
   socket: Socket,
 ): void {
-  // The rest of a rejected request still arrives, and causes further parse errors.
+  // After a request is rejected, the rest of it still arrives and causes further parse errors.
+  // Respond only to the first error.
   if (wasRejected(socket)) return;
   if (error.code === "ECONNRESET" || !socket.writable) return void socket.destroy();
   const shared = sharing(callers, originIn(error.rawPacket));

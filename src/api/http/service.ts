@@ -25,8 +25,8 @@ export function addProbes(app: FastifyInstance, context: ApiContext): void {
   // quorum.
   get("/livez", (_request, reply) => sendJson(reply, 200, { live: true }));
   get("/health", (request, reply) => {
-    // Liveness probes that were written for older etcd versions, which lack /livez, use this
-    // parameter.
+    // Older etcd versions lack /livez, so liveness probes that were written for them use
+    // `serializable=true` instead.
     if (/[?&]serializable=true(&|$)/.test(request.originalUrl))
       return sendJson(reply, 200, { health: true, reason: "" });
     probe(context, confirmed => {

@@ -1,6 +1,6 @@
 /**
- * Helpers for the raw sockets underneath fastify. They identify a socket's client, and send error
- * responses for requests that Node or ws rejected before the requests reached fastify.
+ * Helpers for the raw sockets underneath fastify. The helpers identify a socket's client, and send
+ * error responses for requests that Node or ws rejected before the requests reached fastify.
  */
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
@@ -51,7 +51,7 @@ const errorBody = (context: ApiContext, failure: Failure): string =>
 
 const refused = new WeakSet<Duplex>();
 
-/** Whether {@link rejectOnSocket} has responded on the socket and will close it. */
+/** Whether {@link rejectOnSocket} has responded on the socket and will close the socket. */
 export const wasRejected = (socket: Duplex): boolean => refused.has(socket);
 
 type Headers = Readonly<Record<string, string>>;
@@ -102,8 +102,8 @@ export function rejectOnResponse(
  * close the connection, the close is delayed until the client has sent the rest of the body or the
  * request's time limit expires.
  *
- * For example, a client that uploads 20 MB reads the 413 response only after the upload. Closing
- * earlier would reset the connection and discard that response.
+ * The delay is needed because a client that is uploading, say, 20 MB reads the 413 response only
+ * after the upload. Closing earlier would reset the connection and discard that response.
  */
 export function closeWhenReceived(request: IncomingMessage): void {
   const { socket } = request;

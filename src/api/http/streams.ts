@@ -47,8 +47,8 @@ export class EventStreams {
   open(name: StreamName, params: Params, request: FastifyRequest, reply: FastifyReply): void {
     const whole = resumed(params, request);
     this.#unaryCalls.check(name, whole);
-    // Reject a stream that is pipelined behind an unanswered request, because its events would have
-    // to be buffered.
+    // Reject a stream that is pipelined behind an unanswered request, because the stream's events
+    // would have to be buffered until that request is answered.
     if (reply.raw.socket === null) throw notFirst();
     const stream = new EventStream(this.#context, name, whole, reply);
     this.#open.add(stream);
@@ -141,7 +141,7 @@ class EventStream {
 
   #answered(outcome: Outcome<StreamName>): void {
     const { clock, observe } = this.#context;
-    // A restart after a gap in the history does not count as another call.
+    // When the stream restarts after a gap in the history, the metrics do not count another call.
     if (this.#callId === 1) observe(this.#name, clock.monotonicMs() - this.#beganMs, outcome.ok);
     if (!outcome.ok) {
       this.#failed(outcome.failure);
@@ -151,8 +151,8 @@ class EventStream {
     const { from } = this.#params;
     if (!this.#begun) this.#begin();
     if (this.#callId > 1) this.#message("reset", revision, { revision });
-    // Only a watch gets an initial event id. An observer must not get an id yet, because it has not
-    // received the current leader.
+    // Only a watch gets an initial event id. An observer has not received the current leader yet,
+    // and would miss that leader if it reconnected and resumed after the id.
     else if (this.#name === "watch.start" && (from === undefined || from === 0))
       this.#write(`id: ${revision}\n\n`);
   }
@@ -172,8 +172,8 @@ class EventStream {
   }
 
   /**
-   * Releases resources immediately, because the `close` event fires only if the client reads the
-   * remaining data.
+   * Ends the stream and releases its resources immediately. Waiting for the `close` event is not
+   * enough, because that event fires only if the client reads the remaining data.
    */
   #finish(): void {
     this.#cancelKeepAlive();

@@ -113,9 +113,10 @@ export function answering(context: ApiContext, reply: FastifyReply, answer: () =
 }
 
 /**
- * Starts a call. A rejected request counts as a failed call in the metrics. A request with a body
- * goes through fair scheduling a second time, because the body arrives after the headers and is
- * slow to parse.
+ * Starts a call. A rejected request counts as a failed call in the metrics.
+ *
+ * Every request has already gone through fair scheduling when its headers arrived. A request with a
+ * body is scheduled a second time here, because the body arrives later and is slow to parse.
  */
 export function beginCall(
   context: ApiContext,
@@ -197,14 +198,14 @@ function isQueued(name: OperationName): boolean {
   return wait === "queued" || wait === "pollable";
 }
 
-/** Whether a call may wait indefinitely: until its client disconnects or a lease ends. */
+/** Whether a call may wait indefinitely, that is, until its client disconnects or a lease ends. */
 const waits = (name: OperationName): boolean =>
   isQueued(name) || OPERATION_TABLE[name].wait === "blocking";
 
 /**
  * Runs the calls that have a single response. Calls that never wait share one coordinator
- * connection. That connection needs no request limit, because `inFlight` limits each client and the
- * coordinator limits the whole node.
+ * connection. The shared connection needs no request limit, because `inFlight` already limits the
+ * requests of each client and the coordinator limits the requests of the whole node.
  */
 export class UnaryCalls {
   readonly #context: ApiContext;
@@ -269,9 +270,9 @@ export class UnaryCalls {
   }
 
   /**
-   * Like `run`, but for a response that is built from several calls. For that reason, it ignores
-   * the Idempotency-Key. The promise rejects with {@link RequestError}, and never settles if the
-   * client has disconnected.
+   * Like `run`, but for a response that is built from several calls. The Idempotency-Key is
+   * ignored, because a key can identify only one call. The promise rejects with {@link
+   * RequestError}, and never settles if the client has disconnected.
    */
   ask<Name extends OperationName>(
     name: Name,

@@ -2,8 +2,8 @@
  * Handles requests with an Upgrade header. A server may ignore the header (RFC 9110, section 7.8),
  * and clients that offer HTTP/2, such as `curl --http2` and Java's HttpClient, rely on that rule.
  * However, once an upgrade listener exists, Node stops parsing any connection that requests an
- * upgrade. This module therefore removes the header from all upgrade requests other than WebSocket
- * upgrades, and passes them back to the server.
+ * upgrade. Unless the request is for a WebSocket, this module therefore removes the header and
+ * passes the request back to the server.
  */
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { Socket } from "node:net";
@@ -21,8 +21,8 @@ const hasBody = ({ headers }: IncomingMessage): boolean =>
 /**
  * Options for Node's `createServer`. Node 26 parses the body of an upgrade request itself, so such
  * a request cannot be passed back to the server. These options make Node ignore the Upgrade header
- * instead. The drawback is that any requests pipelined after the upgrade request are lost, so the
- * options are not used with older versions of Node.
+ * instead. Their drawback is that any requests pipelined after the upgrade request are lost. The
+ * options are therefore not used with older versions of Node, which do not need them.
  */
 export const UPGRADE_OPTIONS =
   Number.parseInt(process.versions.node, 10) < 25
@@ -44,8 +44,8 @@ export function webSocketUpgrades(
 ): Server {
   const endpoint = createServer();
   server.on("upgrade", (request: IncomingMessage, socket: Socket, head: Buffer) => {
-    // Node removes its listeners only from native sockets. On other sockets, the listeners would
-    // accumulate.
+    // Node's HTTP server removes its `pause` and `resume` listeners only from native sockets. On
+    // other sockets, the listeners would accumulate with each upgrade request.
     socket.removeAllListeners("pause").removeAllListeners("resume");
     afterEarlierRequests(request, input, inFlight, () => {
       if (isForWebSocket(request)) endpoint.emit("upgrade", request, socket, head);
@@ -60,8 +60,8 @@ export function webSocketUpgrades(
 
 /**
  * Waits for earlier requests that are still queued or in flight, because the code that takes over
- * the socket does not know about them. The socket is paused during the wait, because it has no
- * reader and would otherwise lose data.
+ * the socket does not know about those requests. The socket has no reader during the wait, so it is
+ * paused to avoid losing data.
  */
 function afterEarlierRequests(
   request: IncomingMessage,

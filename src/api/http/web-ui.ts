@@ -1,7 +1,7 @@
 /**
  * Serves the web UI (src/ui) at `/ui`. The built files are read once and served from memory. They
  * contain no cluster data. The UI loads all cluster data over the WebSocket, with the permissions
- * of its user.
+ * of the person who is using the UI.
  */
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
@@ -17,8 +17,9 @@ import { sendFailure } from "./unary-calls.js";
 const PAGE = "/ui";
 
 /**
- * Maps paths to files and content types. The file names contain no content hash, because different
- * nodes serve different versions during an upgrade.
+ * Maps paths to files and content types. The file names contain no content hash. During an upgrade,
+ * different nodes serve different versions, so a hashed name from one node might not exist on
+ * another node.
  */
 const FILES: Readonly<Record<string, readonly [file: string, type: string]>> = {
   [PAGE]: ["page.html", "text/html; charset=utf-8"],
@@ -60,8 +61,9 @@ class WebUiFiles {
 }
 
 /**
- * Returns the Content Security Policy, which forbids inline code and resources from other sites. It
- * allows connections to all members, because the web UI fails over when its node is unreachable.
+ * Returns the Content Security Policy, which forbids inline code and resources from other sites.
+ * The policy allows connections to all members, because the web UI switches to another member when
+ * the current member is unreachable.
  */
 function policy({ coordinator }: ApiContext): string {
   const members = memberOrigins(coordinator.status().memberUrls ?? []).flatMap(origin => [
@@ -110,7 +112,10 @@ export function addWebUi(app: FastifyInstance, context: ApiContext): void {
   for (const url of Object.keys(FILES)) app.route({ method: ["GET", "HEAD"], url, handler: serve });
 }
 
-/** Whether a browser has opened the node's address. Other clients do not ask for HTML. */
+/**
+ * Whether the request is from a browser that has opened the node's address. A browser is recognized
+ * by the fact that it asks for HTML.
+ */
 export const isVisit = ({ method, originalUrl, headers }: FastifyRequest): boolean =>
   method === "GET" &&
   (pathOf(originalUrl) === "/" || pathOf(originalUrl) === `${PAGE}/`) &&

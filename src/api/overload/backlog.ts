@@ -1,6 +1,6 @@
 /**
  * Limits the unsent data of a WebSocket or an event stream. Above the limit, the connection is
- * "held": its owner stops encoding messages and pauses its streams until the backlog has fallen to
+ * "held": its owner stops encoding messages and pauses the streams until the backlog has fallen to
  * half of the limit.
  *
  * A slow client is only delayed. A client is disconnected only if it reads nothing for a minute

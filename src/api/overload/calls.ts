@@ -1,10 +1,10 @@
 /**
  * Passes all short calls to the coordinator. Cheap calls run immediately. Expensive calls are
- * scheduled fairly among clients, so that they mainly delay their own sender.
+ * scheduled fairly among clients, so that an expensive call mainly delays the client that sent it.
  *
- * The writes of a connection reach the log in the order in which they were sent, so later writes
- * wait behind a queued write. Keep-alives and cheap reads never wait. Read-only transactions are an
- * exception, because they must see the writes that were sent before them.
+ * The writes of a connection must reach the log in the order in which they were sent, so later
+ * writes wait behind a queued write. Keep-alives and cheap reads do not wait. The exception is a
+ * read-only transaction, which waits because it must see the writes that were sent before it.
  */
 import { OPERATION_TABLE, type OperationName, type ParamsOf } from "holdfast-protocol";
 import type { Clock } from "../../base/ports.js";
@@ -24,8 +24,8 @@ import { CallLimiter, type Ending } from "./limiter.js";
 /** How long a read may stay queued. This matches the usual client timeout. */
 const READS_WAIT_MS = 30_000;
 /**
- * How long a write may stay queued. This is shorter than the usual client timeout, so that the
- * client still receives the error and knows that nothing was written.
+ * How long a write may stay queued. This is shorter than the usual client timeout, so that a client
+ * whose write is rejected is still waiting for the response and learns that nothing was written.
  */
 const WRITES_WAIT_MS = 8_000;
 
@@ -132,7 +132,10 @@ export class FairCalls {
     });
   }
 
-  /** Records that a client has connected, which suggests that more connections are pending. */
+  /**
+   * Records that a client has connected, which suggests that more connections are waiting to be
+   * accepted.
+   */
   connected(): void {
     this.#reads.connected();
   }
@@ -161,8 +164,8 @@ export class FairCalls {
 }
 
 /**
- * Classifies an outcome for the limiter. A write with an unknown outcome counts as `done`, because
- * it ran until its timeout and its duration therefore reflects the load.
+ * Classifies an outcome for the limiter. A write with an unknown outcome counts as `done` rather
+ * than `failed`. Such a write ran until it timed out, so its duration reflects the load.
  */
 const endingOf = (outcome: Outcome): Ending =>
   outcome.ok || outcome.failure.code === "OUTCOME_UNKNOWN" ? "done" : "failed";

@@ -106,8 +106,9 @@ const searches = (params: Params): boolean =>
   params.maxModRevision !== undefined;
 
 /**
- * Whether a range read is large. The actual number of keys matters, because etcd clients list a
- * lock's whole queue when they join it, and that queue is usually short.
+ * Whether a range read is expensive. For a read that examines every key, the actual number of keys
+ * decides. etcd clients send such a read for a lock's whole queue whenever they join the queue. The
+ * queue is usually short, and the read must then count as cheap.
  */
 const isLongRange = (params: Params, keysIn: KeysIn): boolean =>
   isLongPage(params) ||

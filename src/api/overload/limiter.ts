@@ -2,7 +2,7 @@
  * Limits how many expensive calls a node runs concurrently. Further calls are queued and served
  * round-robin, so a client that sends a thousand calls delays only itself.
  *
- * The limit adapts to latency. It grows as long as calls take about as long as the fastest call. If
+ * The limit adapts to latency. It grows while calls take about as long as the fastest call. If
  * calls take much longer, they must have been waiting for each other, so the limit is halved. Two
  * examples:
  * - With 1,000 sorted reads of 25 ms each, the limit falls from 4 to 2, so a keep-alive waits for
@@ -14,27 +14,31 @@ import { FairQueue } from "../../transport/fairness/queue.js";
 import type { Source } from "../../transport/fairness/source.js";
 import { API_LIMITS } from "../limits.js";
 
-/** The upper bound of the limit. It is high because calls may be waiting for a distant leader. */
+/**
+ * The upper bound of the concurrency limit. The bound is high because a running call may spend most
+ * of its time waiting for a distant leader.
+ */
 const MAX_RUNNING = 100;
 const MAX_RUNNING_BYTES = 16 * 1024 * 1024;
 /** If a call takes this much longer than the fastest call, it was delayed by other calls. */
 const LATE_MS = 50;
 const SLIGHTLY_LATE_MS = 12;
 /**
- * How often the duration of the fastest call is measured again. It can change as the state grows or
- * the leader moves.
+ * How often the duration of the fastest call is measured again. That duration can change as the
+ * state grows or the leader moves.
  */
 const MEASURE_EVERY_MS = 30_000;
 /**
- * The memory limit for queued calls. Above it, the newest call of the client with the most queued
- * data is rejected.
+ * The memory limit for queued calls. Above the limit, the client with the most queued data has its
+ * newest call rejected.
  */
 const MAX_WAITING_BYTES = API_LIMITS.maxQueuedCallBytes;
 /** The fixed overhead that is counted for each call, in addition to the size of its values. */
 const CALL_BYTES = 4 * 1024;
 /**
  * The longest time for which expensive calls yield to new connections. Node accepts only one
- * connection per event-loop iteration, so expensive calls pause while many clients are connecting.
+ * connection per event-loop iteration, and expensive calls make each iteration slow. Expensive
+ * calls therefore pause while many clients are connecting.
  */
 const MAX_YIELD_MS = 100;
 const RECHECK_MS = 1;
@@ -98,7 +102,10 @@ export class CallLimiter {
     this.#measuredMs = this.#clock.monotonicMs();
   }
 
-  /** Records that a client has connected, which suggests that more connections are pending. */
+  /**
+   * Records that a client has connected, which suggests that more connections are waiting to be
+   * accepted.
+   */
   connected(): void {
     this.#hasNewConnection = this.#options.blocksThread;
   }
@@ -178,7 +185,8 @@ export class CallLimiter {
     const tookMs = nowMs - startedMs;
     this.#quickestMs = Math.min(this.#quickestMs, tookMs);
     const lateMs = tookMs - this.#quickestMs;
-    // Failures raise the limit, so that all queued calls fail quickly when there is no leader.
+    // Failures raise the limit too. When there is no leader, more calls then run at once, so all
+    // queued calls get their error quickly.
     if (ending === "failed" || lateMs < SLIGHTLY_LATE_MS)
       this.#maxRunning = Math.min(MAX_RUNNING, this.#maxRunning + 1);
     else if (lateMs > LATE_MS) this.#allow(Math.max(1, this.#maxRunning >> 1), nowMs);

@@ -81,8 +81,8 @@ export class WebSocketEndpoint {
       },
       // The plugin must not close the WebSockets. `stop` closes them and sends a reason.
       preClose: (done: () => void) => done(),
-      // If ws is sending a close code (1009 or 1002), terminating the socket would discard the
-      // code.
+      // If ws is already sending a close code (1009 or 1002), do not terminate the socket, because
+      // the client would never receive the code.
       errorHandler: (_error, socket) => {
         if (socket.readyState === socket.OPEN) socket.terminate();
       },
@@ -138,8 +138,8 @@ export class WebSocketEndpoint {
     const maxBytes = limits.maxFrameBytes;
     takePlainFrames(socket, stream, { isMasked: true, maxBytes, concat: Buffer.concat });
     const sink = sinkOf(socket, stream, spelling, logger, () => {
-      // A paused socket does not receive pongs. Instead, the client counts as alive as long as it
-      // keeps consuming data.
+      // A paused socket does not receive pongs. While the socket is paused, the client therefore
+      // counts as alive as long as it keeps consuming the data that the node sends.
       if (socket.isPaused) client.isAlive = true;
       session.drained();
     });
@@ -152,7 +152,7 @@ export class WebSocketEndpoint {
         this.#receive(session, data as Buffer, isBinary, spelling);
       });
     });
-    // The close is queued behind the messages that arrived before it.
+    // The close event is queued behind the messages that arrived earlier.
     socket.on("close", () =>
       input.handle(source, () => {
         this.#live.delete(session);
@@ -196,7 +196,8 @@ function sinkOf(
 ): SessionSink {
   const send = (messages: readonly ServerMessage[]): void => {
     if (spelling === "json") socket.send(JSON.stringify(messages), sent);
-    // Write the frame directly, because `ws` would write the header and the payload separately.
+    // Write the whole frame directly to the stream, because `ws` would use separate writes for the
+    // header and the payload.
     else if (socket.readyState === socket.OPEN) stream.write(encodeFrame(messages), sent);
   };
   return {
@@ -211,7 +212,8 @@ function sinkOf(
     bufferedBytes: () => socket.bufferedAmount,
     close: (code, reason) => {
       socket.close(code, reason);
-      // Skip the closing handshake, because a client that is not reading would never receive it.
+      // Skip the closing handshake, because a client that is not reading would never receive the
+      // close frame.
       if (reason === "SLOW_READER") socket.terminate();
     },
   };

@@ -7,7 +7,9 @@ import type { Cancel, Clock } from "../../base/ports.js";
 
 const SWEEP_EVERY_MS = 20_000;
 
-/** Tracks a client's activity. The caller must set `isAlive` whenever data arrives from it. */
+/**
+ * Tracks a client's activity. The caller must set `isAlive` whenever data arrives from the client.
+ */
 export interface ClientActivity {
   isAlive: boolean;
 }

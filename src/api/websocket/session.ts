@@ -1,7 +1,7 @@
 /**
  * Handles the messages of one connection: hello and welcome, requests, cancellations, responses and
- * pushed events. A session receives decoded frames and passes its messages to a sink. It is
- * independent of sockets and encodings, so tests and the simulator can run it unchanged.
+ * pushed events. A session receives decoded frames and passes its outgoing messages to a sink. A
+ * session is independent of sockets and encodings, so tests and the simulator can run it unchanged.
  * endpoint.ts creates a session for each WebSocket.
  *
  * Requests reach the coordinator in order of arrival. Messages to the client are collected and sent
@@ -119,12 +119,14 @@ export class FrameSession {
   #outBytes = 0;
   #flushScheduled = false;
   #hello: Hello | null = null;
-  /** Messages that arrived while the caller is being identified. Null at all other times. */
+  /**
+   * Holds the messages that arrive while the caller is being identified. Null at all other times.
+   */
   #early: unknown[] | null = null;
   #low = 1;
   #open = true;
   readonly #backlog: Backlog;
-  /** Frames that wait to be encoded and sent until the backlog has drained. */
+  /** Frames that are waiting for the backlog to drain before they are encoded and sent. */
   readonly #waiting = new Ring<Frame>();
   #waitingBytes = 0;
 
@@ -221,7 +223,8 @@ export class FrameSession {
       this.#identify(() => this.#onHello(hello));
       return;
     }
-    // Only one identification may run at a time. Otherwise, queued messages could be reordered.
+    // Do not start a second identification while one is running. Each identification has its own
+    // queue of messages, so two of them could release the messages out of order.
     if (this.#early === null && this.#isOutdated()) this.#identify(() => {});
     if (this.#early !== null) {
       this.#early.push(message);
@@ -301,8 +304,8 @@ export class FrameSession {
     const { name } = operation;
     const settled = (outcome: Outcome): void => this.#onOutcome(operation, id, nowMs, outcome);
     const context = this.#callContext(id);
-    // The cast is safe, because the parameters were validated against the schema that defines their
-    // type.
+    // The cast is safe, because the parameters were validated against the schema from which their
+    // type is derived.
     return this.#fairCalls.call(
       this.#source,
       this.#connection,
@@ -399,8 +402,8 @@ export class FrameSession {
       this.#outBytes = 0;
       this.#send(messages);
     } else if (this.#outBytes > EARLY_FLUSH_BYTES) {
-      // Reads are already rejected above the limit, but other messages cannot be dropped. So the
-      // connection is closed at twice the limit.
+      // Above the backlog limit, reads are rejected. Other messages cannot be dropped, so the
+      // backlog can keep growing. To bound it, the connection is closed at twice the limit.
       if (this.#unsentBytes > 2 * this.#context.limits.maxConnectionBacklogBytes) this.#cut();
       else this.#setAside();
     }

@@ -3,8 +3,8 @@
  * 2^53, and gives access to the original digits only in Node 21 and later. Long integers are
  * therefore quoted before parsing, with a marker that distinguishes them from real strings.
  *
- * A parser library is not used because it would take 20 times as long, and a 3 MB body would then
- * noticeably delay all other clients.
+ * A parser library is not used because it would take 20 times as long. Parsing a 3 MB body with a
+ * library would noticeably delay all other clients.
  */
 
 /**

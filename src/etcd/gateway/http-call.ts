@@ -134,8 +134,9 @@ export class JsonCall implements RpcStream<unknown> {
     const { raw } = this.#reply;
     const text = `${JSON.stringify(line)}\n`;
     const hasRoom = raw.write(text);
-    // A stream that is pipelined behind an unanswered request cannot send yet. Its output counts
-    // against the connection's limit, because there may be thousands of such streams.
+    // A stream that is pipelined behind an unanswered request cannot send yet, so its output is
+    // buffered. Count the output against the connection's limit, because one connection may have
+    // thousands of such streams.
     if (raw.socket === null) this.#inFlight.given(raw, text.length);
     return hasRoom;
   }

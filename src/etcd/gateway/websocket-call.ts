@@ -87,8 +87,8 @@ export class JsonSocketCall implements RpcStream<unknown> {
 
   #write(message: object): void {
     this.#socket.send(JSON.stringify(message), () => {
-      // A paused socket does not receive pongs. Instead, the client counts as alive as long as it
-      // keeps consuming data.
+      // A paused socket does not receive pongs. While the socket is paused, the client therefore
+      // counts as alive as long as it keeps consuming the data that the node sends.
       if (this.#socket.isPaused) this.#client.isAlive = true;
       this.#backlog.drained();
     });

@@ -14,8 +14,8 @@ const HEADERS: ResponseHeaders = [
 ];
 const ENCODED_HEADERS = encodeHeaders(HEADERS);
 /**
- * The response headers for a rejected call. They list the supported encodings, in case the client
- * used an unsupported compression.
+ * The response headers for a rejected call. The headers list the supported encodings, in case the
+ * call was rejected for using an unsupported compression.
  */
 const REFUSAL: ResponseHeaders = [...HEADERS, ["grpc-accept-encoding", "identity,gzip"]];
 const SUCCESS: ResponseHeaders = [["grpc-status", "0"]];
@@ -101,7 +101,8 @@ export class Http2Call implements RpcStream<unknown> {
   }
 
   /**
-   * Registers a callback that runs whenever the call may have become ready, and when it finishes.
+   * Registers a callback that runs whenever the call may have become ready, and when the call
+   * finishes.
    */
   onReady(callback: () => void): void {
     this.#whenReady = callback;

@@ -29,7 +29,10 @@ export class MessageReader {
   #more: Buffer[] = [];
   #moreBytes = 0;
 
-  /** `gzip` is true if the sender uses gzip. Other encodings have already been rejected. */
+  /**
+   * `gzip` is true if the sender uses gzip. The caller must already have rejected any other
+   * compression.
+   */
   constructor(limitBytes: number, gzip: boolean) {
     this.#limitBytes = limitBytes;
     this.#gzip = gzip;
@@ -67,7 +70,10 @@ export class MessageReader {
     this.#moreBytes += chunk.length;
   }
 
-  /** Call this after `push`, so that a small remainder does not keep a large buffer in memory. */
+  /**
+   * Copies the unread remainder if it would keep a much larger buffer in memory. Call this after
+   * `push`.
+   */
   keep(): void {
     if (this.#heldBytes === 0) this.#bytes = EMPTY;
     else if (this.#more.length > 0) this.#more.push(compact(this.#more.pop() ?? EMPTY));

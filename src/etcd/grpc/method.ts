@@ -28,7 +28,10 @@ export interface RpcCall {
   caller: Caller | null;
   /** Whether the call was answered, cancelled, timed out or disconnected. */
   readonly isOver: boolean;
-  /** Runs `callback` once, when the call finishes. Runs it immediately if the call has finished. */
+  /**
+   * Runs `callback` once, when the call finishes. If the call has already finished, `callback` runs
+   * immediately.
+   */
   whenOver(callback: () => void): void;
 }
 
@@ -39,7 +42,8 @@ export interface RpcStream<Response> extends RpcCall {
   /** Registers a callback that runs each time the unsent data has drained. */
   onDrain(callback: () => void): void;
   /**
-   * Pauses or resumes the client's requests. A few requests that already arrived may still follow.
+   * Pauses or resumes the client's requests. After a pause, the service may still receive a few
+   * requests that had already arrived.
    */
   pause(paused: boolean): void;
   /** Finishes the call with `error`, or successfully if no error is given. */
@@ -49,7 +53,7 @@ export interface RpcStream<Response> extends RpcCall {
 /** Receives the requests of a stream. */
 export interface RequestReader<Request> {
   message(request: Request): void;
-  /** Called when the client has finished sending. It can still receive responses. */
+  /** Called when the client has finished sending. The client can still receive responses. */
   end(): void;
 }
 

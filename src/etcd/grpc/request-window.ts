@@ -4,7 +4,7 @@
  */
 import type { RpcStream } from "./method.js";
 
-/** With a latency of 5 ms, this still allows 50,000 requests per second on one stream. */
+/** With a latency of 5 ms, this limit still allows 50,000 requests per second on one stream. */
 const MAX_PENDING = 256;
 
 export class RequestWindow {

@@ -1,8 +1,8 @@
 /**
  * Passes the requests of one call to its service, in order. While a request is queued, the call's
- * stream is not read, and HTTP/2 flow control stops the client. A client that sends a million
- * requests therefore occupies at most one window of memory per call. The total for all calls of a
- * connection is limited too (src/transport/http2/buffers.ts).
+ * stream is not read, and HTTP/2 flow control stops the client. Even if a client sends a million
+ * requests, each call therefore buffers at most one flow-control window of data. The total for all
+ * calls of a connection is limited too (src/transport/http2/buffers.ts).
  */
 
 import type { FairInput } from "../../transport/fairness/input.js";
@@ -59,8 +59,8 @@ export class CallRequests implements StreamReader {
     const { stream, call } = this.#options;
     const message = `limit of ${limitBytes} bytes of unfinished requests reached on this connection; send fewer large requests at a time`;
     call.end(new RpcError(STATUS.resourceExhausted, message));
-    // Detach the reader. The stream lives until the status is sent, and it must not keep the call
-    // in memory.
+    // Detach the reader. The stream lives until the status is sent, and would otherwise keep the
+    // call in memory through the reader.
     stream.reader = DISCARD;
   }
 

@@ -24,7 +24,7 @@ export interface GrpcOptions {
   readonly maxMessageBytes: number;
   readonly maxCallsPerConnection: number;
   /**
-   * Read calls are rejected while a connection has more unread response bytes than this. The
+   * Read calls are rejected while a connection's unread responses exceed this many bytes. The
    * largest response is not counted.
    */
   readonly maxUnsentBytes: number;
@@ -63,7 +63,9 @@ export class GrpcServer {
     );
   }
 
-  /** Serves the calls of a new connection. If `refusal` is given, all of them fail with it. */
+  /**
+   * Serves the calls of a new connection. If `refusal` is given, every call fails with that error.
+   */
   open({ source, connection }: Http2Client, refusal: RpcError | null): GrpcHandler {
     const session: Session = { source, connection, calls: new Set(), refusal };
     this.#sessions.add(session);
@@ -114,7 +116,8 @@ export class GrpcServer {
       if (!(error instanceof RpcError)) this.#options.onBug(error, path);
       call.fail(error);
     };
-    // Check the limit again, because many reads can start before any of them has a response.
+    // Check the limit on unread responses again. Many reads can pass the first check together,
+    // before any of them has a response.
     const answer = (response: unknown): void => {
       const unread = this.#unread(session, path);
       if (unread === null) call.answer(response);

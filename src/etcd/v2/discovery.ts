@@ -46,12 +46,14 @@ export function addDiscovery(app: FastifyInstance, context: ApiContext, calls: U
 /**
  * Rejects GET requests from web pages on other sites. An image or link on any website makes the
  * browser send a GET without an `Origin`, and each such GET would write a key. POST requests need
- * no check here, because a browser's POST always has an `Origin` that has already been checked.
+ * no check here, because a browser always sends an `Origin` with a POST and the server has already
+ * checked that header.
  */
 function rejectForeignPage({ headers }: FastifyRequest): void {
   const site = headers["sec-fetch-site"];
   if (site === "same-origin" || site === "none") return;
-  // Node's `fetch` sends Sec-Fetch-Mode but not Sec-Fetch-Site, so the mode is not checked.
+  // Sec-Fetch-Mode does not prove that a request is from a browser, because Node's `fetch` sends
+  // that header too. Node's `fetch` does not send Sec-Fetch-Site.
   const isFromPage =
     site !== undefined ||
     headers.origin !== undefined ||

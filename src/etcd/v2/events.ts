@@ -79,8 +79,8 @@ function outermostDirectories(changes: readonly WatchedChange[]): readonly strin
 }
 
 /**
- * Whether `key` is inside one of the directories. They are sorted and disjoint, so only the last
- * directory that sorts before `key` can contain it.
+ * Whether `key` is inside one of the directories. The directories must be sorted and must not be
+ * nested. With that order, only the last directory that sorts before `key` can contain `key`.
  */
 function isBelowAny(directories: readonly string[], key: string): boolean {
   let [low, high] = [0, directories.length];

@@ -1,6 +1,6 @@
 /**
- * Describes the current state of the path that a write targets. The write's transaction reads this
- * state if its comparisons fail.
+ * Describes the current state of the path that a write targets. If the comparisons of the write's
+ * transaction fail, the transaction reads this state.
  */
 import type { KeyRecord, TxnOperation, TxnStepResult } from "holdfast-protocol";
 import { directoriesAbove, directoryKey, ROOT } from "./paths.js";

@@ -35,7 +35,7 @@ export class V2Keys {
     return this.#waits.size;
   }
 
-  /** Closes all waiting requests, which their clients then retry. */
+  /** Closes all waiting requests. The clients then retry the requests. */
   stop(): void {
     for (const wait of [...this.#waits]) wait.end();
   }
@@ -54,7 +54,8 @@ export class V2Keys {
 
   #serve(request: FastifyRequest, reply: FastifyReply): void {
     void this.#answer(request, reply).catch((error: unknown) => {
-      // A failed assertion is rethrown outside the promise, so that it stops the process.
+      // A failed assertion must stop the process. It is rethrown outside the promise chain, where
+      // it becomes an uncaught exception.
       if (error instanceof AssertionError)
         queueMicrotask(() => {
           throw error;

@@ -37,7 +37,10 @@ export interface ShownRecord {
   readonly lease?: string;
 }
 
-/** The expiry fields of a v2 node. Empty if it has no TTL, or if no leader could report the TTL. */
+/**
+ * The expiry fields of a v2 node. Empty if the v2 node has no TTL, or if no leader could report the
+ * TTL.
+ */
 export type Expiration = Pick<V2Node, "expiration" | "ttl">;
 
 /** Computes the expiry fields. As in etcd, `ttl` is omitted if it is 0. */

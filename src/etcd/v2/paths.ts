@@ -1,8 +1,8 @@
 /**
  * Maps the tree of etcd's v2 API to the flat keyspace. The path `/a/b` is stored as the key `/a/b`,
  * which is also the key that v3 clients see. The directory `/a` exists if there is a key below it,
- * or if its own key `/a/` exists. No v2 path ends in a slash, so a directory's key cannot clash
- * with a file's key.
+ * or if the directory's own key `/a/` exists. No v2 path ends in a slash, so a directory's key
+ * cannot clash with a file's key.
  */
 
 export const ROOT = "/";

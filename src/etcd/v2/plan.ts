@@ -1,8 +1,8 @@
 /**
  * Plans the writes of etcd's v2 API as transactions. The first attempt assumes the common case, a
  * file in an existing directory, and verifies that assumption with comparisons. If a comparison
- * fails, the transaction returns the actual state. The write then either fails or is planned again
- * for that state.
+ * fails, the transaction returns the actual state. Depending on that state, the write either fails
+ * or is planned again.
  */
 import type { Compare, PutCause, TxnOperation } from "holdfast-protocol";
 import { V2Error } from "./errors.js";
@@ -30,7 +30,7 @@ export type Planner = (request: KeyRequest, facts: Facts | null) => Plan;
 
 const exists = (key: string): Compare => ({ key, target: "version", op: ">", to: 0 });
 const isAbsent = (key: string): Compare => ({ key, target: "version", op: "=", to: 0 });
-/** Checks that neither the directory's own key nor any key below it exists. */
+/** Checks that neither the directory's own key nor any key below the directory exists. */
 const isNoDirectory = (path: string): Compare => ({
   prefix: directoryKey(path),
   target: "version",

@@ -16,8 +16,8 @@ type Range = ResultOf<"kv.range">;
 type Consistency = Pick<ParamsOf<"kv.txn">, "consistency">;
 
 /**
- * How often a listing is attempted. All pages are read at one revision, so the listing must start
- * over if that revision is compacted.
+ * The maximum number of attempts at a listing. All pages are read at one revision, so the listing
+ * must start over if that revision is compacted.
  */
 const ATTEMPTS = 5;
 /** The page size for a non-recursive listing, which skips deeper keys between pages. */
@@ -119,7 +119,10 @@ async function fill(
   }
 }
 
-/** The first key after `last` that is not in the same subdirectory. */
+/**
+ * Returns the key at which a non-recursive listing continues after the key `last`. If `last` is in
+ * a subdirectory, the rest of that subdirectory is skipped.
+ */
 function behind(last: string, below: string): string {
   const slash = last.indexOf("/", below.length);
   return slash < 0 ? `${last}\0` : endOf(last.slice(0, slash + 1));

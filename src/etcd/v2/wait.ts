@@ -3,8 +3,9 @@
  * body. With `stream=true`, each line is one event. Blank lines keep proxies from closing an idle
  * connection.
  *
- * The changes come from two watches: one on the key, and one on the keys below it. Events are sent
- * in revision order, so an event is held back until both watches have reached its revision.
+ * The changes come from two watches: one on the key, and one on the keys below that key. Events
+ * must be sent in revision order, so an event is held back until both watches have reached the
+ * event's revision.
  */
 import type { FastifyReply } from "fastify";
 import type { ParamsOf, PushedEvent, WatchedChange } from "holdfast-protocol";
@@ -92,8 +93,8 @@ export class KeyWait {
   }
 
   /**
-   * Starts the watches sequentially, so that the second can begin at the same revision as the
-   * first.
+   * Starts the watches one after the other, because the first watch's response determines the
+   * revision at which the second watch must begin.
    */
   #watch(spans: ReturnType<typeof watchedSpans>, from: number): void {
     const [span, ...others] = spans;
@@ -158,8 +159,8 @@ export class KeyWait {
 
   /**
    * Sends the changes up to the revision that all watches have reached. Changes are sent even while
-   * the watches are still catching up, because each wait would otherwise accumulate its own copy of
-   * the history.
+   * the watches are still catching up. If they were held back until then, each waiting request
+   * would accumulate its own copy of the history.
    */
   #look(): void {
     const isBusy = this.#beganAt === null || this.#isLooking || this.#isOver;

@@ -88,7 +88,8 @@ async function enable(backend: Backend, call: RpcCall): Promise<void> {
   } catch (error) {
     const isUnready = error instanceof RpcError && error.message === ERRORS.noRootUser().message;
     if (!isUnready) throw error;
-    // If the root user exists, report that it lacks the root role. etcdctl then grants the role.
+    // etcd has separate errors for a missing root user and a root user without the root role. If
+    // the user exists, report the missing role, which makes etcdctl grant the role.
     await backend.ask(call, "user.get", { user: ROOT }).catch(() => {
       throw error;
     });
@@ -219,9 +220,9 @@ const userMethods = (backend: Backend): [string, Method][] => [
 
 /**
  * Rejects unless the caller is an administrator. Used for changes to the root role, which is built
- * in, has all permissions and cannot be removed. Setup scripts for etcd add this role, grant it
- * permissions and delete it. If an administrator sends these requests, they succeed but have no
- * effect.
+ * in, has all permissions and cannot be removed. Setup scripts for etcd nevertheless add this role,
+ * grant it permissions and delete it. If an administrator sends these requests, the requests
+ * succeed but have no effect.
  */
 async function administers(backend: Backend, call: RpcCall): Promise<void> {
   await backend.ask(call, "role.get", { role: ROOT });

@@ -33,7 +33,8 @@ const contextOf = (caller: Caller | null): CallContext => (caller === null ? {} 
 export class Backend {
   readonly context: ApiContext;
   /**
-   * Clients share these connections, so short-lived clients add nothing to the replicated state.
+   * Each connection's identity for deduplication is part of the replicated state. Clients share
+   * these connections, so that a short-lived client does not add an identity of its own.
    */
   readonly #connections: readonly Connection[];
   readonly #ofClients = new WeakMap<object, Connection>();
@@ -86,8 +87,8 @@ export class Backend {
   }
 
   /**
-   * Like `ask`, for a call that may wait. The caller supplies a dedicated connection, and closes it
-   * to cancel the call.
+   * Like `ask`, for a call that may wait. The caller supplies a dedicated connection, and can
+   * cancel the call by closing that connection.
    */
   askOn<Name extends OperationName>(
     { caller }: Pick<RpcCall, "caller">,
@@ -127,7 +128,10 @@ export class Backend {
     };
   }
 
-  /** The ids are known once the node has read its data, and are constant from then on. */
+  /**
+   * The cluster id and member id are known once the node has read its data, and never change
+   * afterwards.
+   */
   #readIdentity(): Identity {
     if (this.#identity !== null) return this.#identity;
     const { clusterId, nodeId } = this.status;
@@ -141,9 +145,10 @@ export class Backend {
 }
 
 /**
- * Converts a failure to etcd's error. A node that is still starting has executed nothing, so the Go
- * client may retry on the next node. `isStarting` is read from the failure and not from the node,
- * because the node may have finished starting in the meantime.
+ * Converts a failure to etcd's error. A node that is still starting has not executed the call, so
+ * it returns `nothingDone`, which lets the Go client retry on the next node. `isStarting` is read
+ * from the failure and not from the node, because the node may have finished starting since it
+ * rejected the call.
  */
 const errorOfCall = (failure: Failure): RpcError =>
   failure.details?.isStarting === true ? ERRORS.nothingDone() : errorOf(failure);

@@ -10,8 +10,9 @@ import { hexOf, int64, textOf } from "./values.js";
 type Member = ResultOf<"cluster.members">["members"][number];
 
 /**
- * Returns the name that etcd would report. In etcd, an added member has no name until its process
- * has started for the first time. An initial member always has a name.
+ * Returns the name that etcd would report. In etcd, a member that was added to a running cluster
+ * has no name until its process has started for the first time. A member of the initial cluster
+ * always has a name.
  */
 export const nameOfMember = ({ name, role, clientUrls }: Member): string =>
   role === "learner" && clientUrls.length === 0 ? "" : textOf(name);
@@ -30,7 +31,10 @@ const caughtUp = ({ context }: Backend): Promise<void> =>
     context.coordinator.probe(confirmed => (confirmed ? resolve() : reject(ERRORS.noLeader())));
   });
 
-/** Normalizes URLs to `http:`, because the members' flags decide whether TLS is used. */
+/**
+ * Normalizes URLs to `http:`. The scheme has no meaning here, because the members' flags decide
+ * whether TLS is used.
+ */
 export const withoutScheme = (urls: readonly string[]): readonly string[] =>
   urls.map(url => url.replace(/^https:/, "http:"));
 
@@ -49,7 +53,8 @@ async function add(
 ): Promise<Reply<"MemberAddResponse">> {
   const peerUrls = withoutScheme(peerURLs);
   if (!arePeerUrls(peerUrls)) throw ERRORS.badUrls();
-  // Every member starts as a learner, so a member that never starts does not affect the quorum.
+  // Every member is added as a learner, so a member whose process never starts does not affect the
+  // quorum.
   const added = await backend.ask(call, "cluster.add", { peerUrls, promote: !isLearner });
   const members = added.members.map(memberOf);
   const member = added.members.findIndex(({ id }) => id === added.member);

@@ -3,7 +3,8 @@
  * the status code to decide whether to retry a write.
  *
  * The status `unavailable` means that the write may have been applied, unless the error is
- * `nothingDone`. The status `deadlineExceeded` is never sent before the client's own deadline.
+ * `nothingDone`. The status `deadlineExceeded` is never sent before the client's own deadline has
+ * passed.
  */
 import type { ErrorCode } from "holdfast-protocol";
 import type { Failure } from "../../replica/coordinator/index.js";
@@ -77,8 +78,8 @@ export const ERRORS = {
   timeout: error(unavailable, "request timed out"),
   stopped: error(unavailable, "server stopped"),
   /**
-   * The only text for which the Go client retries a write on the next node. Use it only if nothing
-   * was executed.
+   * The only error text for which the Go client retries a write on the next node. Use this error
+   * only if nothing was executed.
    */
   nothingDone: (): RpcError => new RpcError(unavailable, "there is no connection available"),
 } as const;
@@ -140,15 +141,16 @@ const BY_CODE: Partial<Record<ErrorCode, () => RpcError>> = {
  */
 function notAuthenticated(reason: unknown): RpcError {
   if (reason === "missing") return ERRORS.userEmpty();
-  // With `invalidToken`, the Go client would spend seconds trying to renew a token that it does not
-  // have.
+  // A client that authenticates with a certificate has no token. If it got `invalidToken`, the Go
+  // client would spend seconds trying to renew a token anyway.
   if (reason === "certificate") return ERRORS.permissionDenied();
   return reason === "password" ? ERRORS.authFailed() : ERRORS.invalidToken();
 }
 
 /**
  * Returns the error with which to close a stream. The Go client never resumes its watches after a
- * "no leader" error, so that error is sent only to clients that ask for it (leader-required.ts).
+ * "no leader" error, so this function replaces that error with "leader changed". Only clients that
+ * ask for the "no leader" error receive it (leader-required.ts).
  */
 export function endOfStream(reason: unknown): RpcError {
   const isNamed = reason instanceof RpcError && reason.message !== ERRORS.noLeader().message;

@@ -1,7 +1,7 @@
 /**
  * Authenticates the caller before a service receives the call. gRPC clients send a token in the
  * metadata, as `token` or `authorization`. Over HTTP/1.1, the token is the `Authorization` header
- * without a scheme. Browsers send it as the second WebSocket subprotocol.
+ * without a scheme. Browsers send the token as the second WebSocket subprotocol.
  */
 
 import { proofOf } from "../../api/calls/proof.js";
@@ -51,7 +51,10 @@ function unaryOf<T extends Extract<Method, { readonly kind: "unary" }>>(
   };
 }
 
-/** Authenticates a stream. Errors pass through `endOfStream`, so that clients can resume it. */
+/**
+ * Authenticates a stream. Errors pass through `endOfStream`, which replaces the errors after which
+ * a client would not resume the stream.
+ */
 const streamOf = (method: StreamMethod<unknown, unknown>, identify: Admit): Method =>
   deferringOpen(method, (call, next, refuse) =>
     identify(call, next, error => refuse(endOfStream(error))),

@@ -40,7 +40,8 @@ export class KeyspaceHashes {
     const { coordinator } = this.#backend.context;
     const copy = await settled<KeyspaceCopy>(done => coordinator.copyKeyspace(revision, done));
     for (let hash = 0; ; ) {
-      // The call has already finished, so no client sees this error. It only stops the loop.
+      // The call has already finished, so no client sees this error. The error only serves to stop
+      // the loop.
       if (call.isOver) throw ERRORS.stopped();
       const part = await settled<Uint8Array | null>(done => this.#next(copy, call, done));
       if (part === null) return { hash, copy };
@@ -65,7 +66,10 @@ export class KeyspaceHashes {
   }
 }
 
-/** Wraps a callback API in a promise. A failure rejects it with the corresponding etcd error. */
+/**
+ * Wraps a callback API in a promise. A failure rejects the promise with the corresponding etcd
+ * error.
+ */
 const settled = <T>(start: (done: (result: T | Failure) => void) => void): Promise<T> =>
   new Promise((resolve, reject) => {
     start(result => {

@@ -2,9 +2,10 @@
  * Implements the `hasleader: true` metadata, with which a client asks to fail fast while the node
  * has no leader. Unary calls fail immediately, and streams fail after some time without a leader.
  *
- * A new stream gets the same grace period as a stream that is already open. The reason is that the
- * Go client never resumes a watch after a "no leader" error, and it typically reconnects right
- * after a restart or during an election.
+ * A new stream does not fail immediately either, but gets the same grace period as a stream that is
+ * already open. The Go client typically reconnects right after a restart or during an election,
+ * when there is briefly no leader. It never resumes a watch after a "no leader" error, so failing
+ * the new stream would end the client's watches permanently.
  */
 import type { Cancel, Clock } from "../../base/ports.js";
 import type { Method, RpcCall, Services } from "../grpc/method.js";
@@ -27,8 +28,8 @@ interface Dependent {
 }
 
 /**
- * Opens the streams that require a leader, and fails them if there is no leader for too long. Its
- * timer runs only while such streams exist.
+ * Opens the streams that require a leader, and fails those streams if there is no leader for too
+ * long. The timer runs only while such streams exist.
  */
 class LeaderWatch {
   readonly #clock: Clock;

@@ -15,8 +15,8 @@ import { streaming, unary } from "./service.js";
 import { bytesOf, hexOf, int64, numberOf } from "./values.js";
 
 /**
- * The minimum TTL in seconds. Clients check their leases only every 500 ms, so they could easily
- * lose a one-second lease.
+ * The minimum TTL in seconds. Clients check only every 500 ms whether a lease needs renewing, so a
+ * one-second lease could easily expire before it is renewed.
  */
 const SHORTEST_S = 2;
 const LONGEST_S = 9_000_000_000;
@@ -106,8 +106,8 @@ async function grant(
     try {
       return await backend.ask(call, "lease.grant", { ttlMs, lease });
     } catch (error) {
-      // Even with the maximum of a million leases, only one in 10^10 generated ids is already in
-      // use.
+      // If a generated id is already in use, retry with a new id. Retries are rare: even with the
+      // maximum of a million leases, only one in 10^10 generated ids is in use.
       const isTaken = error instanceof RpcError && error.message === ERRORS.leaseExists().message;
       if (wanted !== null || !isTaken) throw error;
     }
@@ -176,7 +176,8 @@ class KeepAlives implements RequestReader<Message<"LeaseRequest">> {
   }
 
   message({ ID }: Message<"LeaseRequest">): void {
-    // Take the header before the renewal, so that the lease was certainly alive at its revision.
+    // Take the header before the renewal. If the renewal succeeds, the lease was then certainly
+    // alive at the revision in the header.
     const header = this.#backend.headerNow();
     const lease = leaseOf(ID);
     if (lease === null) {

@@ -16,12 +16,15 @@ const CANCEL_DOWNGRADE = 2;
 const NEVER_COMPACTED = -1;
 
 const NO_SPACE = 1;
-/** The state counts as full below this much free space, because large values are then rejected. */
+/**
+ * The state counts as full if it has less than this much free space, because large values are
+ * rejected at that point.
+ */
 const ROOM_BYTES = 2 * 1024 * 1024;
 
 /**
- * Whether the NOSPACE alarm is active. It is derived from the state, so clients cannot set or clear
- * it.
+ * Whether the NOSPACE alarm is active. The alarm is derived from the state, so clients cannot set
+ * or clear it.
  */
 const isFull = (counters: Readonly<Record<string, number>>): boolean =>
   (counters["state_state_bytes"] ?? 0) + ROOM_BYTES >
@@ -50,7 +53,7 @@ export const maintenanceService = (backend: Backend): ReadonlyMap<string, Method
         const { status } = backend;
         const isLearner = await isOwnRoleLearner(backend, call);
         const { leader, commitIndex, appliedIndex, term, counters, revision } = status;
-        // The size is never 0, because etcdctl divides by it.
+        // Never report a size of 0, because etcdctl divides by the size.
         const bytes = Math.max(1, counters["state_state_bytes"] ?? 0);
         return {
           header: backend.header(revision),

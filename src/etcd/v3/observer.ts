@@ -1,4 +1,7 @@
-/** Streams an election's current leader, every value that it proclaims, and all later leaders. */
+/**
+ * Streams an election's current leader, every value that the leader proclaims, and all later
+ * leaders.
+ */
 import type { PushedEvent, ResultOf, WatchedChange } from "holdfast-protocol";
 import type { Connection } from "../../replica/coordinator/index.js";
 import type { RpcCall, RpcStream } from "../grpc/method.js";

@@ -13,8 +13,9 @@ import { completeRange, limitOf, retryingCompacted, stepParams } from "./range.j
 type Request = Message<"TxnRequest">;
 
 /**
- * No further range is read once the response is this large. A single range is limited by the size
- * of the keyspace, but without this limit a transaction could list the same keys 128 times.
+ * No further range is read once the response is this large. A single range cannot be larger than
+ * the keyspace, but a transaction can contain 128 ranges. Without this limit, one response could
+ * hold the whole keyspace 128 times.
  */
 const MAX_RESPONSE_BYTES = 64 * 1024 * 1024;
 /** The overhead that is counted for each record, in addition to its key and value. */
@@ -69,7 +70,7 @@ class RangeReader {
     this.#revision = revision;
   }
 
-  /** Returns the same result with complete ranges. */
+  /** Returns a copy of the result `decided` in which each range has all of its records. */
   async fill(request: Request, decided: TxnResult): Promise<TxnResult> {
     const operations = decided.succeeded ? request.success : request.failure;
     const results: TxnStepResult[] = [];

@@ -25,7 +25,8 @@ export function putParams(request: Request): Put {
   const put: Mutable<Put> = { key: byteString(key) };
   if (ignore_value) put.keepValue = true;
   else put.value = byteString(value);
-  // A negative id matches no lease, so the put fails, but only if its branch is executed.
+  // A negative id is passed on and matches no lease. The put then fails when it is executed, so a
+  // put in a branch that is not taken causes no error.
   if (isLease(lease)) put.lease = hexOf(lease);
   if (ignore_lease) put.keepLease = true;
   if (prev_kv) put.prev = true;

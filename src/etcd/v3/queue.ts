@@ -11,7 +11,10 @@ import { ERRORS } from "./errors.js";
 import type { Int64 } from "./messages.js";
 import { byteString, hexOf } from "./values.js";
 
-/** The TTL of the lease that is created if the caller supplies no lease. It is never renewed. */
+/**
+ * The TTL of the lease that is created if the caller supplies no lease. That lease is never
+ * renewed.
+ */
 const OWN_LEASE_MS = 60_000;
 
 /** A granted request. */
@@ -26,8 +29,8 @@ export interface Grant {
 
 /**
  * Replaces an error's status code with `unknown`, as etcd does. etcd runs the lock and election
- * services on an internal client that loses the codes. The codes `unavailable` and `unimplemented`
- * are kept.
+ * services on an internal client that loses the status codes. The codes `unavailable` and
+ * `unimplemented` are not replaced.
  */
 export function withoutCode(error: unknown): unknown {
   const isOfCaller =
@@ -38,8 +41,9 @@ export function withoutCode(error: unknown): unknown {
 }
 
 /**
- * Resolves when the request is granted. If the caller disconnects first, the request is removed
- * from the queue. If the lock had just been granted, it is released.
+ * Resolves when the lock request is granted. If the caller disconnects first, the request is
+ * removed from the queue. If the lock was granted just as the caller disconnected, the lock is
+ * released.
  */
 export async function enter(
   backend: Backend,
@@ -78,8 +82,9 @@ async function granted(backend: Backend, call: RpcCall, key: string): Promise<vo
   const connection = backend.context.coordinator.connect(null);
   let isGranted = false;
   const wait = backend.askOn(call, connection, "lock.wait", { key, waitMs: -1 });
-  // Register this callback only after the wait has started. The caller may have disconnected
-  // already, and closing the connection removes the lock request only if the wait has started.
+  // Register this callback only after the wait has started. If the caller has already disconnected,
+  // the callback runs immediately and closes the connection. Closing the connection before the wait
+  // has started would leave the lock request in the queue.
   call.whenOver(() => connection.close(!isGranted));
   try {
     await wait;

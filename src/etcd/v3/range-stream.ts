@@ -1,7 +1,7 @@
 /**
- * `RangeStream` sends a range in parts, for clients that do not want to hold all of it in memory.
- * All parts are read at one revision. The last part has the header and the count, so merging the
- * parts yields the response of `Range`.
+ * `RangeStream` sends a range in parts, for clients that do not want to hold the whole range in
+ * memory. All parts are read at one revision. The last part has the header and the count, so
+ * merging the parts yields the response that `Range` would return.
  */
 import type { ResultOf } from "holdfast-protocol";
 import { AssertionError } from "../../base/assert.js";

@@ -20,7 +20,10 @@ type ListedRecord = Page["records"][number];
 
 const SORT_BY = ["key", "version", "createRevision", "modRevision", "value"] as const;
 const DESCEND = 2;
-/** How often a read is attempted. It must start over if its revision is compacted between pages. */
+/**
+ * The maximum number of attempts at a read. A read must start over if its revision is compacted
+ * between pages.
+ */
 const ATTEMPTS = 5;
 
 /** Returns the error for an invalid request, and otherwise null. */

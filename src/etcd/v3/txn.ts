@@ -74,11 +74,11 @@ function compareOf(compare: Message<"Compare">): Compare {
 
 /**
  * Converts a numeric comparison. The node does not support negative operands, but the Go client's
- * mutex compares with -1 after it has been unlocked.
+ * mutex compares with -1 after the mutex has been unlocked.
  *
- * All versions, revisions and leases are greater than any negative number, so the outcome of such a
- * comparison is known in advance. It is replaced by a comparison that has the same outcome and uses
- * `HIGHEST`, a value that no key ever reaches.
+ * All versions, revisions and leases are greater than any negative number, so the outcome of a
+ * comparison with a negative number is known in advance. Such a comparison is replaced by one that
+ * has the same outcome and uses `HIGHEST`, a value that no key ever reaches.
  */
 function numeric(
   target: "version" | "createRevision" | "modRevision",
@@ -107,9 +107,10 @@ function operationOf(operation: Message<"RequestOp">): TxnOperation {
     range.limit = 1;
     return { range };
   }
-  // Clients assume that they get all the records that they asked for, and the transaction's writes
-  // cannot be undone afterwards. `whole` therefore makes the node reject the transaction if the
-  // range does not fit into one response.
+  // Clients assume that they get all the records that they asked for, so the range must not be
+  // truncated. Failing afterwards is not an option either, because the transaction's writes cannot
+  // be undone. `whole` makes the node reject the entire transaction if the range does not fit into
+  // one response.
   const limit = limitOf(request_range);
   range.whole = true;
   if (limit <= LIMITS.rangeRecords) range.limit = limit;

@@ -17,7 +17,8 @@ export const bytesOf = (text: string): Uint8Array => Buffer.from(text, "latin1")
 export const textOf = (text: string): string => Buffer.from(text, "latin1").toString("utf8");
 
 /**
- * Converts to a number. Above 2^53 the result is inexact, but it still exceeds every valid value.
+ * Converts to a number. Above 2^53 the result is inexact. That is harmless, because the result
+ * still exceeds every valid value.
  */
 export const numberOf = ({ high, low }: Int64): number => high * 2 ** 32 + (low >>> 0);
 

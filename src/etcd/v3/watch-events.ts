@@ -1,7 +1,7 @@
 /**
- * Batches the events of the watches on one stream. All events of a watch from one event-loop
- * iteration are sent as one message, if they fit. Batching matters because a client that is
- * catching up receives thousands of revisions at a time.
+ * Batches the events of the watches on one stream. All events that a watch receives in one
+ * event-loop iteration are sent as one message, if they fit. Batching matters because a client that
+ * is catching up receives thousands of revisions at a time.
  */
 import type { WatchedChange } from "holdfast-protocol";
 import type { Reply } from "./messages.js";
@@ -27,7 +27,10 @@ interface Batch {
   bytes: number;
 }
 
-/** Sends a batch of events. The revision is that of the last event, and clients resume after it. */
+/**
+ * Sends a batch of events. The revision is that of the last event, and clients resume after that
+ * revision.
+ */
 export type SendEvents<Watch> = (
   watch: Watch,
   revision: number,
@@ -44,7 +47,8 @@ export class EventBatches<Watch extends Receiver> {
 
   /** Adds all changes of one revision that match a watch. */
   add(watch: Watch, revision: number, changes: readonly WatchedChange[]): void {
-    // The node delivers all events of this iteration before the microtask runs.
+    // The node delivers all events of this iteration before the microtask runs, so one flush sends
+    // them all.
     if (this.#batches.size === 0) queueMicrotask(() => this.flush());
     let bytes = 0;
     for (const change of changes) bytes += sizeOf(change);

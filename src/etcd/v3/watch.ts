@@ -2,7 +2,8 @@
  * `etcdserverpb.Watch`, which multiplexes any number of watches over one stream.
  *
  * Clients resume after the revision in the last response's header. The header must therefore carry
- * the revision of the events, and never the node's newest revision.
+ * the revision of the events. If it carried the node's newest revision, a resuming client would
+ * skip the events in between.
  */
 import type { EndEvent, PushedEvent, WatchEvent } from "holdfast-protocol";
 import type { Call, Connection, Failure } from "../../replica/coordinator/index.js";
@@ -99,7 +100,8 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
   }
 
   /**
-   * The watches stay open, because over HTTP/1.1 a client sends one request and then only reads.
+   * The watches stay open after the client has finished sending, because over HTTP/1.1 a client
+   * sends one request and then only reads.
    */
   end(): void {}
 
@@ -208,8 +210,8 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
         canceled: true,
         cancel_reason: errorOf(error).message,
       });
-    // Fail the whole stream. A client does not restart a cancelled watch, but it resumes all of its
-    // watches after a stream fails.
+    // Fail the whole stream instead of cancelling this watch. A client does not restart a cancelled
+    // watch, but it resumes all of its watches after a stream fails.
     else this.#stream.end(endOfStream(isOfNode(error) ? errorOf(error) : null));
   }
 }
@@ -221,7 +223,8 @@ const created = (id: number): Reply<"WatchResponse"> => ({ created: true, ...nam
 /** Creates the response for a watch that needs changes that have been compacted. */
 function compacted(id: number, { details }: Failure): Reply<"WatchResponse"> {
   const { oldestRevision } = (details ?? {}) as { readonly oldestRevision?: number };
-  // A compact revision of 0 would look like an ordinary cancellation.
+  // Never send a compact revision of 0, because the response would look like an ordinary
+  // cancellation.
   return { ...named(id), canceled: true, compact_revision: oldestRevision ?? 1 };
 }
 

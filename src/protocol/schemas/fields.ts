@@ -1,8 +1,8 @@
 /**
  * Fields that several operations share. A string marked `x-holdfast: "bytes"` is a byte string
  * within a node, and is text or bytes on the wire. A string marked `"text"` is UTF-8 text on the
- * wire. All other strings are plain ASCII. `maxLength` counts bytes, because validation runs on
- * byte strings.
+ * wire. All other strings are plain ASCII. `maxLength` counts bytes rather than characters, because
+ * strings are converted to byte strings before they are validated.
  */
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";

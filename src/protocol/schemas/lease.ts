@@ -36,8 +36,8 @@ const OneKeptAlive = record({
   stamp: Type.Optional(Stamp),
 });
 /**
- * The result for one lease in a batch. It contains either the lease's time fields or `ended`. If it
- * contains neither, the lease was not renewed because it is already expiring.
+ * The result for one lease in a batch. The result contains either the lease's time fields or
+ * `ended`. If both are absent, the lease is already expiring and was not renewed.
  */
 const OneOfMany = record({
   lease: Lease,

@@ -1,4 +1,6 @@
-/** A long poll over several reads, which responds when the result of any of them changes. */
+/**
+ * A long poll over several reads. The poll responds when the result of any of the reads changes.
+ */
 import * as Type from "typebox";
 import * as client from "./client.js";
 import * as cluster from "./cluster.js";

@@ -1,7 +1,8 @@
 /**
  * One table of all operations with their schemas and errors. Routes, validation, the OpenAPI
  * document, the clients' types and the documentation are derived from this table. This module loads
- * TypeBox, so clients and the command line import only types from it.
+ * TypeBox, which clients and the command line must not load. They may therefore import only types
+ * from this module.
  */
 import { ADMIN_OPERATIONS } from "./admin-operations.js";
 import { DIAGNOSIS_OPERATIONS } from "./diagnosis-operations.js";

@@ -1,6 +1,6 @@
 /**
- * Scheduled runs of jobs. Only one client at a time can claim a run, and a run can be claimed until
- * it has an outcome.
+ * Scheduled runs of jobs. Only one client at a time can claim a run. A run can be claimed again as
+ * long as it has no outcome.
  */
 
 import * as Type from "typebox";

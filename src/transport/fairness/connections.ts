@@ -19,7 +19,7 @@ export class ClientShares {
 
   /**
    * Takes one unit. Returns false if no unit is left, or if only reserved units are left and the
-   * client is not eligible for them.
+   * client already uses too many units to get a reserved one.
    */
   take(client: string): boolean {
     const own = this.#taken.get(client) ?? 0;

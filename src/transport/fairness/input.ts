@@ -74,8 +74,8 @@ export class FairInput {
   }
 
   /**
-   * Queues an item and pauses the connection. The pause is repeated for each item, because the
-   * socket may have resumed reading in the meantime.
+   * Queues an item and pauses the connection. The connection is paused again for each item, because
+   * the socket may have resumed reading since the previous item.
    */
   #defer(source: ClientSource, run: () => void): void {
     this.#queue.push(source, { source, run });
@@ -114,7 +114,8 @@ export class FairInput {
       this.#run(work, this.#shares.get(work.source.connection));
       if (!this.#queue.has(work.source)) work.source.pause("input", false);
     }
-    // Reset the budget, so that new input is served immediately even if the queued input was slow.
+    // Reset the time budget again. If the queued input had used it up, new input would have to be
+    // queued too, instead of being served immediately.
     this.#tookMs = 0;
     if (this.#queue.size > 0) this.#schedule();
   }

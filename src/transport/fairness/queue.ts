@@ -101,7 +101,10 @@ export class FairQueue<Item> {
     return taken.item;
   }
 
-  /** Finds the address with the most queued bytes, and removes and returns its newest item. */
+  /**
+   * Finds the address with the most queued bytes, and removes and returns the newest item from that
+   * address.
+   */
   takeFromLargest(): Item | undefined {
     let largest: AddressQueue<Item> | undefined;
     for (const queue of this.#addresses.values())

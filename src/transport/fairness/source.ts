@@ -1,4 +1,6 @@
-/** Identifies a client connection for fair scheduling, and applies backpressure to it. */
+/**
+ * Identifies a client connection for fair scheduling, and applies backpressure to the connection.
+ */
 
 export interface Source {
   readonly address: string;
@@ -23,7 +25,7 @@ export interface Pausable {
 
 interface ClientOptions {
   readonly address: string;
-  /** The common name of the client's certificate, if a trusted CA signed it. */
+  /** The common name in the client's certificate, if a trusted CA signed the certificate. */
   readonly certificate?: string | undefined;
   readonly connection: object;
   /** The stream to pause. Absent for HTTP/2, where each stream is paused separately. */

@@ -1,7 +1,7 @@
 /**
- * A circular linked list that holds the round-robin order of clients. A `Map` would keep the same
- * order, but it retains the slots of deleted entries for a while and has to skip them. With 10,000
- * clients, finding the next client would take as long as serving it.
+ * A circular linked list that holds the round-robin order of clients. A `Map` could keep this order
+ * too, but a `Map` retains the slots of deleted entries for a while and has to skip those slots.
+ * With 10,000 clients, finding the next client in a `Map` would take as long as serving the client.
  */
 export class Turn {
   #before: this = this;

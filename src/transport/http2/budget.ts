@@ -12,8 +12,9 @@ const MORE_EACH_MS = 1;
 /** The credit that is added for each response or message. */
 const MORE_EACH_WRITE = 4;
 /**
- * Sending this many bytes earns one credit. The client needs the credit because it may acknowledge
- * each DATA frame twice: once for the stream and once for the connection.
+ * Sending this many bytes to the client earns the client one credit. The client needs the credit
+ * because it may acknowledge each DATA frame with two window updates: one for the stream and one
+ * for the connection.
  */
 const BYTES_FOR_ONE = 256;
 
@@ -43,8 +44,8 @@ export class Budget {
   }
 
   /**
-   * Adds credit as data is sent. If a large response were credited up front, the credit above
-   * `MAX_CREDIT` would be lost.
+   * Adds credit as data is sent. Credit is capped at `MAX_CREDIT`, so crediting a large response
+   * all at once would lose the part above the cap.
    */
   sent(bytes: number): void {
     this.#left = Math.min(MAX_CREDIT, this.#left + bytes / BYTES_FOR_ONE);

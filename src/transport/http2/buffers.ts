@@ -1,16 +1,19 @@
 /**
- * Limits the total memory of a connection's streams. Flow control alone is not enough. It does not
- * limit incomplete requests that the server has already read, or responses that the client has not
- * read.
+ * Limits the total memory of a connection's streams. Flow control alone is not enough, because it
+ * limits neither the incomplete requests that the server has already read nor the responses that
+ * the client has not read.
  */
 import type { EndOfTurn } from "../../base/ports.js";
 import { Holdings } from "../holdings.js";
 import { ERROR } from "./protocol.js";
 import type { Http2Stream } from "./stream.js";
 
-/** The memory overhead of each chunk of a body. It matters if a client sends one byte at a time. */
+/**
+ * The memory overhead of each chunk of a body. The overhead matters if a client sends one byte at a
+ * time.
+ */
 export const PIECE_BYTES = 256;
-/** A small chunk that is a view of a buffer larger than this is copied. */
+/** A small chunk is copied if it is a view of a buffer that is larger than this size. */
 const MAX_RETAINED_BYTES = 16 * 1024;
 
 /** Copies `chunk` if it is a view that would keep a much larger buffer in memory. */
@@ -45,8 +48,8 @@ export class StreamBuffers {
       evict: stream => {
         stream.abandon();
         // The reset is deferred, because a service does not expect its call to close during a
-        // write. The error code INTERNAL_ERROR tells clients that the outcome is unknown, and makes
-        // etcd clients resume their watches.
+        // write. The error code INTERNAL_ERROR tells clients that the outcome is unknown. It also
+        // makes etcd clients resume their watches.
         endOfTurn.schedule(() => stream.reset(ERROR.internal));
       },
     });

@@ -28,7 +28,10 @@ import {
 import { type Carrier, Sender } from "./sender.js";
 import { DISCARD, Http2Stream, type StreamOwner, type StreamReader } from "./stream.js";
 
-/** With HTTP/2's default window of 64 KiB, a large value would take several round trips. */
+/**
+ * The receive window of a stream. With HTTP/2's default of 64 KiB, receiving a large value would
+ * take several round trips.
+ */
 const STREAM_WINDOW = 1024 * 1024;
 const CONNECTION_WINDOW = 4 * 1024 * 1024;
 /** How long a client may take to close the connection after the last frames were sent. */
@@ -45,14 +48,17 @@ const READ_WITHIN_MS = 5_000;
 const SETTINGS_WITHIN_MS = 10_000;
 /** How long a closing connection waits for the reply to its ping before it rejects new streams. */
 const ROUND_TRIP_WITHIN_MS = 250;
-/** Ping payloads, which identify the replies. */
+/**
+ * The payloads of the server's pings. A reply echoes the payload, which shows which ping it
+ * answers.
+ */
 const PING = { liveness: 0, closing: 1 } as const;
 /**
- * How many recently reset streams are remembered. The client may still send frames on a stream
- * after the server has reset it.
+ * How many recently reset streams are remembered. They must be remembered because the client may
+ * still send frames on a stream after the server has reset the stream.
  */
 const MAX_RESET_STREAMS = 1_000;
-/** Adjusting the windows of this many streams costs as much budget as one frame. */
+/** Adjusting the windows of this many streams costs as much credit (see `Budget`) as one frame. */
 const STREAMS_FOR_ONE = 16;
 
 const TOO_LARGE = encodeHeaders([[":status", "431"]]);
@@ -212,8 +218,9 @@ export class Http2Connection implements StreamOwner {
   }
 
   /**
-   * Finishes the connection. Incoming data is still read and discarded, because the client might
-   * otherwise lose the last frames.
+   * Finishes the connection. Incoming data is still read and discarded for a while. Closing a
+   * socket that has unread data would reset the TCP connection, and the client might lose the last
+   * frames.
    */
   #end(readWithinMs: number): void {
     const { socket } = this.#options;
@@ -357,8 +364,9 @@ export class Http2Connection implements StreamOwner {
   }
 
   /**
-   * Replenishes the connection's window as data arrives, so that paused streams cannot block other
-   * streams. The memory that paused streams use is limited by `buffers` instead.
+   * Replenishes the connection's window as soon as data arrives, even if the data is for a paused
+   * stream. Otherwise, paused streams could use up the window and block all other streams. The
+   * memory that paused streams use is limited by `buffers` instead.
    */
   #widen(bytes: number): void {
     this.#receivedBytes += bytes;

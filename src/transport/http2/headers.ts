@@ -8,7 +8,7 @@ export interface HeaderField {
   readonly bytes: number;
 }
 
-/** A decoded header block. It is immutable, because many requests can share it. */
+/** A decoded header block. It is immutable, because many requests can share one block. */
 export interface Headers {
   /** The header values, keyed by lowercase name. Pseudo-headers are included. */
   readonly values: Readonly<Record<string, string>>;
@@ -88,8 +88,8 @@ function isRequest(values: Readonly<Record<string, string>>): boolean {
 }
 
 /**
- * Joins the values of a repeated header. Browsers split the cookie header into several fields, so
- * that it compresses better.
+ * Joins the values of a repeated header. For example, browsers split the cookie header into several
+ * fields to improve compression.
  */
 const joined = (name: string, before: string, value: string): string =>
   `${before}${name === "cookie" ? "; " : ", "}${value}`;

@@ -42,7 +42,8 @@ export class HeaderDecoder {
     const before = this.#changes;
     const headers = readHeaders(this.#fields(block));
     const isSmall = this.#listBytes <= MAX_CACHED_HEADER_BYTES;
-    // A block that changes the table must be decoded every time.
+    // A block that changes the table is not cached, because the change must be applied every time
+    // the block arrives.
     const isKept = isSmall && this.#changes === before && this.#known.size < MAX_CACHED_BLOCKS;
     if (key !== null && isKept) this.#known.set(key, headers);
     return headers;
@@ -101,7 +102,10 @@ export class HeaderDecoder {
     return field;
   }
 
-  /** Makes room for `more` bytes. Clears the cache, because the entries' indexes change. */
+  /**
+   * Makes room for `more` bytes in the dynamic table. Also clears the cache, because cached blocks
+   * refer to table entries by index and the indexes are about to change.
+   */
   #shrink(more: number): void {
     this.#changes += 1;
     this.#known.clear();

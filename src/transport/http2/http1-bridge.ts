@@ -36,8 +36,8 @@ const CONTINUE = encodeHeaders([[":status", "100"]]);
 const MAX_IDLE_CONNECTIONS = 32;
 
 /**
- * The in-process connections for the requests of one HTTP/2 connection. They are reused, because
- * opening a connection takes the server longer than answering a small request.
+ * The in-process connections for the requests of one HTTP/2 connection. The in-process connections
+ * are reused, because the server takes longer to open a connection than to answer a small request.
  */
 export class InnerConnections extends Agent {
   readonly #carrier: Socket;
@@ -68,8 +68,9 @@ export class InnerConnections extends Agent {
 }
 
 /**
- * The server rejects these methods if they have a body. A request without a body must therefore not
- * be forwarded with chunked encoding.
+ * The HTTP/1.1 server rejects these methods if the request has a body, and it treats chunked
+ * encoding as a body. A request without a body must therefore not be forwarded with chunked
+ * encoding.
  */
 const BODYLESS: ReadonlySet<string | undefined> = new Set(["GET", "HEAD", "DELETE"]);
 
@@ -117,7 +118,10 @@ function pass(
     setHost: false,
   });
   let response: IncomingMessage | null = null;
-  /** The body bytes forwarded so far. The server may keep them all in memory until it responds. */
+  /**
+   * The number of body bytes forwarded so far. The server may keep all of these bytes in memory
+   * until it responds.
+   */
   let bodyBytes = 0;
   sent.on("response", received => {
     response = received;

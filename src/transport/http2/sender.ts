@@ -17,7 +17,7 @@ import {
 } from "./protocol.js";
 import type { Http2Stream } from "./stream.js";
 
-/** While the socket holds more unsent data than this, responses wait in their streams. */
+/** While the socket holds more than this many unsent bytes, responses wait in their streams. */
 const MAX_UNSENT_BYTES = 256 * 1024;
 /**
  * The limit for unsent control frames, such as replies to pings. Only a client that does not read
@@ -25,14 +25,14 @@ const MAX_UNSENT_BYTES = 256 * 1024;
  */
 const MAX_CONTROL_BYTES = 1024 * 1024;
 /**
- * An HPACK instruction that sets the dynamic table size to 0. A client may require this instruction
- * after it changes its table size limit.
+ * An HPACK instruction that sets the dynamic table size to 0. A client that has changed its table
+ * size limit may require this instruction.
  */
 const EMPTY_TABLE = Buffer.of(0x20);
 
 /**
- * A scratch buffer for all connections. Sharing it is safe because it is filled and copied
- * synchronously.
+ * A scratch buffer for all connections. Sharing is safe because each connection fills the buffer
+ * and copies the contents synchronously.
  */
 const frames = Buffer.allocUnsafeSlow(64 * 1024);
 let length = 0;
@@ -100,7 +100,7 @@ export class Sender {
     this.#schedule();
   }
 
-  /** Whether the client keeps triggering replies without reading them. */
+  /** Whether the client keeps sending frames that need a reply, without reading the replies. */
   get isOverfull(): boolean {
     return this.#controlBytes + this.#unsentBytes > MAX_CONTROL_BYTES;
   }

@@ -25,8 +25,8 @@ export interface Http2Options {
   /** The memory limit for the incomplete and queued requests of one connection. */
   readonly maxRequestBytes: number;
   /**
-   * The limit for a connection's unsent data. Above it, the streams with the most unsent data are
-   * reset.
+   * The limit for a connection's unsent data. Above the limit, the streams with the most unsent
+   * data are reset.
    */
   readonly maxUnsentBytes: number;
   readonly onClosed: (source: ClientSource) => void;
@@ -67,7 +67,7 @@ export class Http2Server {
 
   /** Takes over a connection whose unread bytes begin with the HTTP/2 preface. */
   accept(socket: Socket, routes: Http2Routes): void {
-    // The source cannot pause the socket, because each gRPC call pauses its own stream.
+    // This source gets no socket to pause, because each gRPC call pauses its own stream instead.
     const source = new ClientSource({
       address: socket.remoteAddress ?? "",
       certificate: certificateName(socket),

@@ -47,7 +47,7 @@ export class Http2Stream {
   unreadBytes = 0;
   /** Bytes that were read but not yet returned to the client's window. */
   readBytes = 0;
-  /** The number of body bytes still expected, or -1 if the length is unknown. */
+  /** The number of body bytes that are still expected, or -1 if the body's length is unknown. */
   missingBytes: number;
   isReading = true;
   /** Whether the request is complete. */
@@ -136,7 +136,8 @@ export class Http2Stream {
   }
 
   /**
-   * Pauses or resumes reading. While paused, the client can still send until its window is full.
+   * Pauses or resumes reading. While reading is paused, the client can still send until it has used
+   * up the stream's window.
    */
   read(isReading: boolean): void {
     if (this.isReading === isReading) return;

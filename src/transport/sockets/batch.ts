@@ -22,7 +22,10 @@ export const RECORD = {
    * direction.
    */
   taken: 5,
-  /** Tells the main thread that all data that it wrote before its `end` record has been sent. */
+  /**
+   * Tells the main thread that the socket has sent all data that preceded the main thread's `end`
+   * record.
+   */
   finished: 6,
   /** Tells the socket thread to close the connection immediately. */
   destroy: 7,

@@ -1,7 +1,8 @@
 /**
  * Socket threads own the client sockets, so that the main thread spends no time on TLS and system
- * calls. The servers stay in the main thread and receive connections as usual, but their `listen`,
- * `address` and `close` methods act on the threads.
+ * calls. The servers stay in the main thread and receive connections as usual. However, the
+ * servers' `listen`, `address` and `close` methods are replaced with methods that act on the
+ * threads.
  */
 import type { Server } from "node:http";
 import type { AddressInfo, ListenOptions, Socket } from "node:net";
@@ -101,8 +102,8 @@ export class SocketThreads {
     server.close = done => {
       one.options = null;
       const closing = [...this.#threads.values()].map(thread => thread.close(at));
-      // Failures are ignored, because a thread that exits in the meantime also closes its
-      // connections.
+      // Failures are ignored. `close` fails if the thread exits in the meantime, and the exit
+      // closes the thread's connections anyway.
       void Promise.allSettled(closing).then(() => done?.());
       // Closes idle connections and stops the server's own timers.
       return close.call(server);
@@ -117,8 +118,8 @@ export class SocketThreads {
 
   #tlsOf(at: number, one: Listener): ClientTls {
     return {
-      // The thread performs the handshake. Until it is complete, the socket has no other error
-      // listener.
+      // The socket thread performs the handshake, so only an error listener is added here. The
+      // socket has no other error listener until the handshake is complete.
       accept: socket => void socket.on("error", () => {}),
       onDecrypted: serve => void one.serveSecured.push(serve),
       setCertificates: certificates => {
@@ -167,7 +168,7 @@ export class SocketThreads {
     return thread;
   }
 
-  /** Restarts a thread that has exited. Its clients have to reconnect. */
+  /** Restarts a thread that has exited. The thread's clients have to reconnect. */
   #ended(number: number, error: Error): void {
     this.#threads.delete(number);
     if (this.#isStopping) return;

@@ -1,10 +1,11 @@
 /**
  * Counts the open client sockets of all socket threads in shared memory. Each socket uses a file
- * descriptor, so a thread must enforce the limit without waiting for the main thread.
+ * descriptor from the moment it is accepted, so a thread must enforce the socket limit without
+ * waiting for the main thread.
  *
- * A closed socket is still counted until the main thread has processed the close notification.
- * Clients that connect and disconnect rapidly therefore cannot fill the main thread's memory with
- * notifications.
+ * A closed socket is still counted until the main thread has processed the close notification, so
+ * the limit also bounds the number of pending notifications. Without that bound, clients that
+ * connect and disconnect rapidly could fill the main thread's memory.
  */
 export class OpenSockets {
   readonly #max: number;
@@ -31,7 +32,10 @@ export class OpenSockets {
     Atomics.sub(this.#counts, this.#thread, 1);
   }
 
-  /** Resets a thread's count after the thread has exited, because the exit closed its sockets. */
+  /**
+   * Resets a thread's count after the thread has exited, because the exit closed all of the
+   * thread's sockets.
+   */
   clear(): void {
     Atomics.store(this.#counts, this.#thread, 0);
   }

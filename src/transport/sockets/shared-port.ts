@@ -32,8 +32,8 @@ export async function canSharePort(): Promise<boolean> {
 
 /**
  * Returns the port in `options`, or a free port if that port is 0. Rejects with Node's error if
- * another process uses the port. This check is needed because SO_REUSEPORT would hide the conflict
- * if the other process also sets the option.
+ * another process is using the port. This separate check is needed because listening with
+ * SO_REUSEPORT would succeed, and hide the conflict, if the other process also uses SO_REUSEPORT.
  */
 export async function ownPort(options: ListenOptions): Promise<number> {
   const server = await listening(options);

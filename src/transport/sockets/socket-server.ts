@@ -58,7 +58,8 @@ interface Connection {
 /** The first byte of a TLS handshake. No HTTP request begins with it. */
 const HANDSHAKE = Buffer.of(0x16);
 /**
- * The minimum interval between reports of rejected connections to the main thread, which logs them.
+ * The minimum interval between two reports of rejected connections. The reports go to the main
+ * thread, which logs them.
  */
 const REPORT_REFUSAL_EVERY_MS = 1_000;
 
@@ -118,8 +119,8 @@ export class SocketServer {
     const acceptor = tls === null ? null : new TlsAcceptor(tls, this.#clock);
     acceptor?.onDecrypted(socket => this.#secured(at, socket as TLSSocket));
     server.on("connection", socket => this.#accept(at, socket, acceptor));
-    // This listener also fires if a later accept fails, when file descriptors run out. The main
-    // thread ignores that extra reply.
+    // This listener also fires if accepting a connection fails later, because file descriptors have
+    // run out. The main thread ignores the resulting second reply.
     server.on("error", error => reply({ error: { ...error, message: error.message } }));
     server.listen(options, () => reply({ address: server.address() as object }));
     this.#listeners.set(at, { server, acceptor });
@@ -208,7 +209,8 @@ export class SocketServer {
     const one = this.#connections.get(id);
     if (one === undefined) return;
     const { carrier, socket } = one;
-    // During a handshake nothing can be sent.
+    // Nothing can be sent during a handshake, so any record that arrives during the handshake
+    // closes the connection.
     if (kind === RECORD.destroy || carrier === null) (carrier ?? socket).destroy();
     else if (kind === RECORD.data) {
       one.unreportedBytes += payload.length;

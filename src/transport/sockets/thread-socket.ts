@@ -16,7 +16,7 @@ export class ThreadSocket extends Duplex {
   readonly #batch: BatchWriter;
   /** Bytes that were passed to the thread but not yet written to the socket. */
   #unsentBytes = 0;
-  /** The callback of a write that waits until `#unsentBytes` is below the window size. */
+  /** The callback of a write that is waiting for `#unsentBytes` to fall below the window size. */
   #written: Done | null = null;
   #finished: Done | null = null;
   #closed: (() => void) | null = null;
@@ -153,7 +153,8 @@ export class ThreadSocket extends Duplex {
     this.#written?.(error ?? new Error("the connection was closed"));
     this.#written = null;
     this.#closed = () => done(error);
-    // Until the thread closes the socket, it holds a file descriptor and counts as open.
+    // A socket holds a file descriptor until the thread has closed it, and counts as open until
+    // then.
     if (this.#isClosed) this.#closed();
     else this.#batch.add(RECORD.destroy, this.#id);
   }
