@@ -21,7 +21,8 @@ export class ApplyContext {
   /** The user who sent the current command. */
   user = NOBODY.user;
   /**
-   * The queue positions that deadlock detection has examined in this entry (`lock/deadlock.ts`).
+   * The number of queued requests that deadlock detection has examined in this entry
+   * (`lock/deadlock.ts`).
    */
   deadlockLooks = 0;
   /** The position of the next change within the current write. */
@@ -98,7 +99,10 @@ export class ApplyContext {
     this.#work += work;
   }
 
-  /** Refuses the command if the entry's budget is used up, otherwise counts its work. */
+  /**
+   * Counts work for the current command. Returns a refusal instead if earlier commands used up the
+   * entry's budget and the current command needs more than `FREE_WORK` in total.
+   */
   take(work: number): Refusal | null {
     this.#work += work;
     const own = this.#work - this.#workBefore;

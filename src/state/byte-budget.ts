@@ -2,9 +2,9 @@
 import type { KeyMap } from "./kv/key-map.js";
 
 /**
- * Limits the size of a response. Before each item is built, the budget counts the item's strings
- * whose length clients control. The first item always fits. After one item has failed to fit, all
- * later items are rejected too.
+ * Limits the size of a response. Before an item is built, the caller passes the item's size to
+ * `take`. The size must include every string whose length clients control. The first item always
+ * fits. After one item has failed to fit, all later items are rejected too.
  */
 export class ByteBudget {
   readonly #limitBytes: number;

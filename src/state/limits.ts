@@ -1,12 +1,14 @@
 /**
- * The limits that affect the results of commands. They are part of the replicated state: they are
- * set when a cluster's state is created and change only through the log. Their names are stored in
- * snapshots and must not change.
+ * The limits that affect the results of commands. The limits are part of the replicated state: they
+ * are set when a cluster's state is created and change only through the log. Their names are stored
+ * in snapshots and must not change.
  *
- * Every program version creates a new state with the limits of the first release, because nodes of
- * different versions may start a cluster together. A raised limit takes effect with the first entry
- * of a newer format, which only newer versions write. This file uses some values from the clients'
- * `LIMITS`. Before you raise such a value, copy its old value to this file.
+ * Nodes of different versions may start a cluster together and must begin with equal states. Every
+ * program version therefore creates a new state with the limits of the first release. A raised
+ * limit takes effect with the first entry of a newer format, which only newer versions write.
+ *
+ * This file takes some values from the clients' `LIMITS`. Before you raise such a value in
+ * `LIMITS`, copy the old value to this file, so that the limits of a new state stay the same.
  */
 import { LIMITS } from "holdfast-protocol";
 

@@ -148,7 +148,8 @@ export class StateMachine {
 
   #moveTime(clusterTimeMs: number, wallTimeMs: number): void {
     const state = this.#state;
-    // Larger values, which no real clock reaches, would make deadline arithmetic inexact.
+    // Cap the time, because larger values would make deadline arithmetic inexact. No real clock
+    // reaches the cap.
     const timeMs = Math.min(clusterTimeMs, MAX_CLUSTER_TIME_MS);
     if (timeMs > state.clusterTimeMs) state.clusterTimeMs = timeMs;
     state.wallTimeMs = wallTimeMs;
@@ -191,8 +192,8 @@ export class StateMachine {
   /**
    * Executes the command, or returns the result of its first execution. Refusals are stored too,
    * because a rejected command must not succeed later. For example, a client receives `STATE_FULL`
-   * and gives up. A second copy of its command may arrive through another node when there is space
-   * again, and that copy must not be executed.
+   * and gives up. A duplicate of the client's command may arrive through another node when there is
+   * space again, and that duplicate must not be executed.
    */
   #once(command: Command): CommandResult {
     const { client, idempotencyKey } = this.#entry;
@@ -259,8 +260,9 @@ export class StateMachine {
   }
 
   /**
-   * Whether the leader must wait before it expires this lease, because an earlier command to expire
-   * the lease was skipped.
+   * Whether the leader must wait before it expires this lease. The leader waits if an earlier
+   * command to expire the lease was skipped, because a new attempt would probably crash the nodes
+   * again.
    */
   isExpiryPostponed(lease: string): boolean {
     const { clusterTimeMs, postponed } = this.#state;
@@ -268,8 +270,9 @@ export class StateMachine {
   }
 
   /**
-   * Whether the leader must wait before it changes the replicated limits, because an earlier
-   * command to change them was skipped.
+   * Whether the leader must wait before it changes the replicated limits. The leader waits if an
+   * earlier command to change the limits was skipped, because a new attempt would probably crash
+   * the nodes again.
    */
   get areLimitsPostponed(): boolean {
     const { clusterTimeMs, postponed } = this.#state;
@@ -289,8 +292,8 @@ export class StateMachine {
   }
 
   /**
-   * Reads a range of keys. Unlike other reads, `range` and `readTxn` are methods, so that the
-   * simulator can account for their CPU time.
+   * Reads a range of keys. Most reads are plain functions, but `range` and `readTxn` are methods,
+   * so that the simulator can intercept them and account for their CPU time.
    */
   range(query: RangeQuery): RangeResult | Refusal {
     return readRange(this.#state, query);
@@ -340,15 +343,19 @@ export class StateMachine {
   }
 }
 
-/** Whether a claim found no item, and its node will retry under the same request identity. */
+/**
+ * Whether a claim found no item, and the node that proposed the claim will retry it under the same
+ * request identity.
+ */
 function asksAgain(command: Command, result: CommandResult): command is CommandOf<"queue.claim"> {
   if (command.kind !== "queue.claim" || result.kind !== "claimed") return false;
   return command.asksAgain && result.count === 0;
 }
 
 /**
- * Builds a placeholder response for a claim that is waiting for items. The placeholder reserves a
- * slot for the real response, no matter how many other requests the client makes in the meantime.
+ * Builds a placeholder response for a claim that is waiting for items. The placeholder reserves
+ * room in the client's window for the real response, no matter how many other requests the client
+ * makes in the meantime.
  */
 const openClaim = ({ lease }: CommandOf<"queue.claim">): ClaimedResult => ({
   kind: "claimed",

@@ -1,7 +1,10 @@
 /**
- * The interface through which `apply` reports events, as method calls in order. The objects in the
- * events belong to the state. They are immutable, so the receiver may keep them. The replica and
- * tests implement this interface. Its methods may read from the machine, but must not call `apply`.
+ * The interface through which `apply` reports events, as method calls in order. The replica and
+ * tests implement this interface. An implementation may read from the machine, but must not call
+ * `apply`.
+ *
+ * The objects in the events belong to the state. These objects are immutable, so the receiver may
+ * keep them.
  */
 import type { CommandResult, EndReason } from "./command/result.js";
 import type { Blame } from "./lock/ended.js";
@@ -82,8 +85,8 @@ export interface MachineOutput {
   waitEnded(end: RequestEnd): void;
   yieldAsked(ask: YieldAsk): void;
   /**
-   * Reports a requeued request. This event follows the `waitEnded` event for the request's old key,
-   * which has the reason `moved`.
+   * Reports a requeued request. This event follows a `waitEnded` event with the request's old key
+   * and the reason `moved`.
    */
   moved(move: Move): void;
   /** Items of this work queue can be claimed now. */

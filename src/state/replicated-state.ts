@@ -90,8 +90,8 @@ export class ReplicatedState {
   }
 
   /**
-   * Switches to a newer format. Called for the first entry of that format, whose presence in the
-   * log proves that every member can read the format.
+   * Switches to a newer format. Called for the first entry of that format. The leader writes such
+   * an entry only after every member has reported that it can read the format.
    */
   upgrade(format: number): void {
     if (this.entryFormat < 3 && format >= 3) this.limits = raised(this.limits);

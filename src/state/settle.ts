@@ -7,8 +7,9 @@ import type { ReplicatedState } from "./replicated-state.js";
 export function settle(state: ReplicatedState, revisionBefore: number): void {
   const { format, ownLeasesLeft, touched } = state.applying;
   // Granting removes waiters that have lost their permission, which can leave more private leases
-  // unused. Snapshots contain neither the list of changed queues nor the list of unused leases, so
-  // repeat until both lists are empty.
+  // unused. Repeat until no changed queue and no unused lease is left. The two lists are not stored
+  // in snapshots, so a node that started from a snapshot would miss any work that was left for the
+  // next entry.
   do {
     if (ownLeasesLeft.length > 0) endOwnLeasesLeft(state);
     if (touched.length > 0) settleQueues(state);

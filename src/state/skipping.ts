@@ -1,14 +1,14 @@
 /**
  * Recovers from a committed command that throws when it is applied. All nodes apply the same log,
- * so all of them would crash, and would crash again on every restart. The error therefore
+ * so all of them would crash, and would crash again on every restart. To allow recovery, the error
  * identifies the command, and operators can make every member skip exactly that command:
  *
  *     entry 70 has three commands, and the second throws on n1, n2 and n3
  *     each node exits with "70.2.5f3a9c01" (entry, position, checksum of the command)
  *     restarted with that id, each node rejects the second command and applies the other two
  *
- * The list of skipped commands is part of the state. Members compare it (see
- * `src/replica/skipping/`), and snapshots carry it to members that never saw the entry.
+ * The list of skipped commands is part of the state. Members compare their lists (see
+ * `src/replica/skipping/`), and snapshots carry the list to members that never saw the entry.
  */
 import type { Command } from "./command/command.js";
 import { type Refusal, refuse } from "./command/result.js";
@@ -49,8 +49,8 @@ const SINCE_FORMAT = 4;
 export const MAX_SKIPPED = 1_000;
 /**
  * How long automatic work is postponed after it was skipped. The cluster issues some commands
- * itself. Without a delay, it would retry a skipped command immediately and crash again. The delay
- * gives an operator time to remove the cause.
+ * itself, such as lease expiries. Without a delay, the cluster would issue a skipped command again
+ * immediately and crash again. The delay gives an operator time to remove the cause.
  */
 const POSTPONED_MS = 3_600_000;
 
@@ -182,8 +182,9 @@ export class Skipping {
 }
 
 /**
- * Records a skip, and raises the state's entry format. Older programs cannot skip commands and
- * would diverge, so the newer format makes them stop at the next entry.
+ * Records a skip, and raises the state's entry format. Older programs cannot skip commands, so
+ * their state would diverge. Later entries are written in the raised format, which older programs
+ * cannot read, so those programs stop instead.
  */
 function note(state: ReplicatedState, id: string): void {
   if (state.entryFormat < SINCE_FORMAT) state.upgrade(SINCE_FORMAT);

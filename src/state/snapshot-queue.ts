@@ -4,8 +4,9 @@
  * history, ended leases and ended requests.
  *
  * A chunk is freed as a whole, so a removed item stays in memory until the rest of its chunk is
- * removed. Chunks are therefore limited in bytes as well as in items. For example, if 256 values of
- * 1 MiB are removed one by one, only a few of the removed values remain in memory at any time.
+ * removed. To bound that memory, chunks are limited in bytes as well as in items. For example, if
+ * 256 values of 1 MiB are removed one by one, only a few of the removed values remain in memory at
+ * any time.
  */
 const CHUNK_ITEMS = 256;
 const CHUNK_BYTES = 1024 * 1024;
@@ -16,7 +17,9 @@ class Chunk<T> {
   bytes = 0;
   next: Chunk<T> | null = null;
 
-  /** The array is allocated at full size, because a growing array is copied repeatedly. */
+  /**
+   * The array is allocated at full size, because an array that grows would be copied repeatedly.
+   */
   constructor(items = new Array<T>(CHUNK_ITEMS)) {
     this.items = items;
   }

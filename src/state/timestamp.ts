@@ -1,7 +1,7 @@
 /**
  * The time of a log entry, as both cluster time and wall-clock time. All changes of one entry share
- * one object to save memory: numbers this large are heap-allocated, and a lock request would
- * otherwise hold four such numbers.
+ * one object to save memory. V8 allocates each number of this size separately on the heap, and
+ * without the shared object every lock request would hold four such numbers.
  */
 export class Timestamp {
   /** Cluster time. */

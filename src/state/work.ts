@@ -4,9 +4,10 @@
  *
  * The node that receives a command estimates the command's work, and encodes the estimate in front
  * of the command. The leader starts a new entry when the sum of the estimates would exceed
- * `ENTRY_WORK`. The actual work is counted while the entry is applied. Once the actual work exceeds
- * `MAX_WORK`, later commands of the entry are rejected, which happens only if the estimates were
- * far too low. See docs/internals/adr/0010-work-budget-of-a-log-entry.md.
+ * `ENTRY_WORK`. The actual work is counted while the entry is being applied. Once the actual work
+ * exceeds `MAX_WORK`, later commands of the entry are rejected if they need more than `FREE_WORK`.
+ * Such rejections happen only if the estimates were far too low. See
+ * docs/internals/adr/0010-work-budget-of-a-log-entry.md.
  */
 
 /**

@@ -116,7 +116,10 @@ const UNCHANGED: Result = { kind: "accessChanged", changed: false, id: 0 };
 const noSuchUser = (user: string): Refusal => refuse("NO_SUCH_USER", { user });
 const noSuchRole = (role: string): Refusal => refuse("NO_SUCH_ROLE", { role });
 
-/** Rejects empty and overlong names. A truncated name could not identify its user or role. */
+/**
+ * Rejects empty and overlong names. An overlong name is not truncated, because the truncated name
+ * might no longer identify its user or role.
+ */
 function checkText({ limits }: ReplicatedState, name: string, text: string): Refusal | null {
   return text === "" || text.length > limits.maxOwnerBytes ? invalid(name) : null;
 }
@@ -212,7 +215,10 @@ function addRole(state: ReplicatedState, name: string): Result {
   return changed(role.id);
 }
 
-/** Users may keep the role's id in their lists. That is harmless, because ids are never reused. */
+/**
+ * The removed role's id may remain in the `roleIds` of users. A stale id is harmless, because ids
+ * are never reused and it can never refer to a new role.
+ */
 function removeRole({ access }: ReplicatedState, name: string): Result {
   const role = access.roles.get(name);
   if (role === undefined) return noSuchRole(name);

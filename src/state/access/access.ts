@@ -37,7 +37,7 @@ export interface ApiToken {
   /** The user's id. */
   readonly user: number;
   readonly label: string;
-  /** For a session, the id of the password that opened it. Otherwise 0. */
+  /** For a session token, the id of the password that was used to log in. For other tokens, 0. */
   readonly passwordId: number;
   readonly ttlMs: number;
   /** The cluster time at which the token expires. */

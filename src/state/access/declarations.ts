@@ -1,6 +1,7 @@
 /**
- * Declares the commands that change users, roles and API tokens. The log contains only hashes,
- * because passwords and tokens are hashed on the node that receives them.
+ * Declares the commands that change users, roles and API tokens. The log never contains a password
+ * or token in plain text. The node that receives such a secret hashes it before proposing the
+ * command.
  */
 
 import {

@@ -24,8 +24,9 @@ import { NEED } from "./verbs.js";
 const LEASES_AT_ONCE = 100;
 /**
  * The work budget for revocations in one log entry, in addition to the budget for the entry's
- * commands. Each entry counts the keys of the current lease again. The budget is twice the maximum
- * number of keys on a lease, so that each entry still makes progress.
+ * commands. When an entry resumes the check of a lease, it first spends one unit of work on each
+ * key of that lease. The budget is twice the maximum number of keys on a lease, so that some budget
+ * is always left for the check itself.
  */
 const MAX_WORK = 20_000;
 
@@ -86,7 +87,10 @@ function checkSome(state: ReplicatedState, revocation: Revocation, untilWork: nu
   else access.revocations.remove(revocation);
 }
 
-/** Returns the last key that was checked if the budget ran out, or null if all were checked. */
+/**
+ * Checks the lock requests on a lease. If the budget runs out, returns the last key that was
+ * checked. Returns null if all keys were checked.
+ */
 function checkLocks(
   state: ReplicatedState,
   lease: string,
@@ -126,8 +130,8 @@ function checkLocks(
 }
 
 /**
- * Returns to their queues the claimed items that the lease's user may no longer work on. Returning
- * an item does not count as a failed attempt.
+ * Finds the lease's claimed items that the lease's user may no longer work on, and returns those
+ * items to their queues. Returning an item does not count as a failed attempt.
  */
 function checkClaims(state: ReplicatedState, lease: string): void {
   const { applying, workQueues } = state;

@@ -6,8 +6,10 @@ import type { Need } from "./verbs.js";
 /**
  * Describes the permission that the lease's user lacks for these names, or returns null if no
  * permission is missing. A lease that was created before access control was enforced may have no
- * user, and such a lease is not checked. The description is stored in the replicated state, so its
- * wording must not change.
+ * user, and such a lease is not checked.
+ *
+ * The wording of the description must not change. The description is stored in the replicated
+ * state, which must be equal on nodes of different versions.
  */
 export function missingPermission(
   { access, leases }: ReplicatedState,

@@ -3,9 +3,9 @@
  * Otherwise it returns a refusal that names the missing permission and reveals nothing that the
  * caller may not see.
  *
- * A lock, election, job, queue or sequence called NAME is checked as the key range below `NAME/`.
- * The keys of a lock really are in that range. For the other kinds of objects, the range is only a
- * convention.
+ * Permissions for a lock, election, job, queue or sequence called NAME are checked against the key
+ * range below `NAME/`. A lock really stores its keys in that range. For the other kinds of objects,
+ * the range is only a convention.
  */
 import { prefixEnd } from "../../base/byte-string.js";
 import type { Caller, GrantRef, KeySpan } from "../command/command.js";
@@ -98,9 +98,10 @@ export class Permissions {
     const name = record?.request.name ?? ("key" in grant ? lockNameOf(grant.key) : grant.name);
     const owner = record === undefined ? undefined : this.#ownerOf(record);
     if (owner !== undefined && owner === this.#caller.user) return null;
-    // The error is the same whether or not the grant exists.
+    // The error is the same whether or not the grant exists, so it does not reveal whether the lock
+    // is held.
     if (this.name(NEED.see, name) !== null) return this.#denied(need, { name });
-    // A user who could have held the grant may see how the grant ended.
+    // The grant no longer exists. A user who may see the lock may also see how the grant ended.
     if (record === undefined) return null;
     return this.name(owner === NOBODY.user ? NEED.lock : need, name);
   }
@@ -108,7 +109,7 @@ export class Permissions {
   #grantBefore4(need: Need, grant: GrantRef): Refusal | null {
     const record = findRequest(this.#state, grant);
     const name = record?.request.name ?? ("key" in grant ? lockNameOf(grant.key) : grant.name);
-    // A user who could have held the grant may see how the grant ended.
+    // If the grant no longer exists, a user who may see the lock may also see how the grant ended.
     if (record === undefined) return this.name(NEED.see, name);
     const owner = this.#ownerOf(record);
     if (owner === this.#caller.user) return null;
@@ -135,9 +136,11 @@ export class Permissions {
   }
 
   /**
-   * Checks a put that attaches the key to `lease`, or to no lease if `lease` is "". `isFirst` is
-   * true if no delete precedes the put. In that case, a key that was a lock request before the
-   * command is still a lock request when the put runs.
+   * Checks a put that attaches the key to `lease`, or to no lease if `lease` is "".
+   *
+   * Users may always write to their own lock requests. That exception applies only if `isFirst` is
+   * true, which means that no delete precedes the put in the command. After a delete, the key might
+   * no longer be a lock request when the put runs.
    */
   put(key: string, lease: string, isFirst = true): Refusal | null {
     if (isFirst && this.ownsKey(key)) return null;

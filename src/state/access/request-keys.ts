@@ -1,8 +1,10 @@
 /**
- * Idempotency keys, such as `order-42`, are easy to guess. While access control is enforced, a key
- * is therefore stored together with its user, so that one user cannot see or block the responses of
- * another user. Access control may be switched on or off between two attempts of a request, so a
- * retry looks for its response under both forms of the key, with and without the user.
+ * While access control is enforced, an idempotency key is stored together with the id of its user.
+ * Keys such as `order-42` are easy to guess, so without the id one user could see or block the
+ * responses of another user.
+ *
+ * Access control may be switched on or off between two attempts of a request. A retry therefore
+ * looks for its response under both forms of the key, with and without the user's id.
  */
 import type { Caller } from "../command/command.js";
 import type { Access } from "./access.js";
@@ -16,7 +18,10 @@ interface Keys {
   readonly former: string | null;
 }
 
-/** Key and user are separated by a zero byte, which cannot occur in an HTTP header. */
+/**
+ * The key and the user's id are separated by a zero byte. A key cannot contain that byte, because
+ * keys arrive in an HTTP header.
+ */
 export function keysOf({ mode, revision }: Access, { user }: Caller, key: string): Keys {
   if (revision === 1) return { own: key, former: null };
   const ofUser = `${key}\0${user}`;

@@ -66,8 +66,9 @@ export class Role {
   }
 
   /**
-   * Returns the exclusive end of the contiguous range around `key` that allows any of these verbs.
-   * Returns null if that range is unbounded, and undefined if `key` itself is not allowed.
+   * Returns the exclusive end of the contiguous range around `key` in which the role allows any of
+   * these verbs. Returns null if that range is unbounded. Returns undefined if the role allows none
+   * of the verbs on `key` itself.
    */
   allowedUntil(bits: number, key: string): string | null | undefined {
     const ranges = this.#rangesFor(bits);

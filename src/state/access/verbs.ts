@@ -40,8 +40,8 @@ const need = (verb: Verb, ...others: readonly Verb[]): Need => ({
 });
 
 /**
- * `write` implies every verb except `read` and `configure`, because a user who may delete keys can
- * remove any lock anyway.
+ * The permission that each action needs. `write` implies every verb except `read` and `configure`,
+ * because a user who may delete keys can remove any lock anyway.
  */
 export const NEED = {
   read: need("read"),

@@ -27,16 +27,16 @@ export type Labels = Readonly<Record<string, string>>;
  */
 export interface PrivateLease {
   /**
-   * The lease id. The node that receives the request generates the id, so the id is not part of the
-   * request's fingerprint.
+   * The lease id. The node that receives the request generates the id, so a retry may have a
+   * different id. The id is therefore not part of the request's fingerprint.
    */
   readonly id: string;
   readonly ttlMs: number;
 }
 
 /**
- * Identifies the proposal, so that the proposing node can match the result to its caller. `boot` is
- * below 2^48 and is generated each time a node starts.
+ * Identifies the proposal, so that the proposing node can deliver the result to the right caller.
+ * `boot` is below 2^48 and is generated each time a node starts.
  */
 export interface Origin {
   readonly boot: number;

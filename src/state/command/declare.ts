@@ -10,13 +10,14 @@ export interface Rules<T> {
   /**
    * Whether the command may use the reserved part of the deduplication tables (see
    * `dedup/retention.ts`). The value is false for bulk writes of keys, items and sequences, so that
-   * these writes cannot crowd out lock and lease commands. The value affects results and must never
-   * change after it has been released.
+   * these writes cannot crowd out lock and lease commands. The value affects results, so it must
+   * never change after the command has been released.
    */
   readonly dedupReserve: boolean;
   /**
    * Returns a refusal if the caller lacks permission. The check runs when the command is applied,
-   * so every node rejects a command that was committed after a revocation.
+   * not when it is proposed. If the permission was revoked earlier in the log, every node therefore
+   * rejects the command.
    */
   readonly permission: (command: T, permissions: Permissions) => Refusal | null;
   /** Estimates the command's work (see `work.ts`). Omit it if the work is always negligible. */

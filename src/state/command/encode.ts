@@ -43,8 +43,8 @@ export function writeCommand(
 }
 
 /**
- * Encodes a command for `EntryBuilder` or for forwarding to the leader. Both copy the bytes. Do not
- * keep the result, because it shares memory with other encoded commands.
+ * Encodes a command for `EntryBuilder` or for forwarding to the leader. In both cases the bytes are
+ * copied. Do not keep the result, because it shares memory with other encoded commands.
  */
 export function encodeCommand(
   scratch: Writer,

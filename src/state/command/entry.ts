@@ -1,6 +1,7 @@
 /**
- * A log entry's payload: a header (format version, cluster time, wall time) and commands, each
- * prefixed by its length. The leader builds it from commands that the receiving nodes have encoded.
+ * The payload of a log entry consists of a header (format version, cluster time, wall time) and
+ * commands. Each command is prefixed by its length. The leader builds the payload from commands
+ * that the receiving nodes have encoded.
  */
 import { assert } from "../../base/assert.js";
 import { DecodeError, Reader, Writer } from "../../base/codec.js";
@@ -98,10 +99,12 @@ export class EntryBuilder {
 }
 
 /**
- * Reads an entry command by command, reusing its own fields to avoid allocations. After `next()`
- * returns true, the fields describe the current command. Invalid bytes never cause an exception:
- * `open` returns false if the header is unreadable, `next` stops at the first broken frame, and
- * `command` is null if the frame is intact but its content is invalid.
+ * Reads an entry command by command. To avoid allocations, the reader stores the current command in
+ * its own fields, which are valid after `next()` returns true.
+ *
+ * Invalid bytes never cause an exception. `open` returns false if the header is unreadable, and
+ * `next` stops at the first broken frame. If a frame is intact but its content is invalid,
+ * `command` is null.
  */
 export class EntryReader {
   readonly #entry: Reader;
@@ -181,8 +184,8 @@ export class EntryReader {
   }
 
   /**
-   * Finds the next command without decoding it. `next` calls this method and then `read`, which
-   * decodes the command.
+   * Finds the next command without decoding it. `next` calls this method first, and then calls
+   * `read` to decode the command.
    */
   nextFrame(): boolean {
     if (this.#entry.remaining === 0) return false;
@@ -200,7 +203,10 @@ export class EntryReader {
     return true;
   }
 
-  /** The bytes of the current command, or of the whole entry before the first command. */
+  /**
+   * The bytes of the current command. If no command has been reached yet, the bytes of the whole
+   * entry.
+   */
   get frame(): Uint8Array {
     return this.#payload.subarray(this.#frameAt, this.#frameEnd);
   }

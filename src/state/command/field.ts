@@ -36,9 +36,15 @@ export interface Field<T> {
    * `known` returns the bits that a format allows.
    */
   readonly flag?: { bits(value: T): number; known(format: number): number };
-  /** A part of the value that is encoded after all fields, because it differs between retries. */
+  /**
+   * Encodes a part of the value that differs between retries. That part is written after all
+   * fields, so that the fingerprint can exclude it.
+   */
   readonly last?: { write(into: Writer, value: T): void; read(from: Reader, value: T): void };
-  /** Whether the value may differ between retries. Such fields must come last in a command. */
+  /**
+   * Whether the value may differ between retries. Such fields must come last in a command, so that
+   * the fingerprint can exclude them.
+   */
   readonly isVolatile?: boolean;
   /** Returns the name of a parameter that this entry format does not support, or null. */
   newer?(value: T, format: number, name: string): string | null;

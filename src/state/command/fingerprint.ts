@@ -1,8 +1,8 @@
 /**
  * A 64-bit digest of a command's bytes, which detects two different requests that use the same id.
- * The digest guards against client mistakes, not against attackers, and for a long command it
- * covers only a sample of the bytes. It is stored as two 32-bit words in memory and as eight bytes
- * in a snapshot.
+ * The digest guards against client mistakes, not against attackers. For a long command, only a
+ * sample of the bytes is covered. The digest is stored as two 32-bit words in memory and as eight
+ * bytes in a snapshot.
  */
 const SAMPLED_FROM = 4096;
 const EDGE = 1024;

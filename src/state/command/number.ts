@@ -1,7 +1,7 @@
 /**
  * The versions and tags of the log entry format. A number is never reused. Any new command, new
- * flag or new effect of a command requires a new format. Every node therefore applies an entry of
- * an older format in the same way, whichever program version the node runs.
+ * flag or new effect of a command requires a new format. The rules of a released format thus never
+ * change, and every node applies an entry in the same way, whichever program version the node runs.
  */
 
 /** The newest entry format that this program reads. */
@@ -9,15 +9,14 @@ export const ENTRY_FORMAT = 5;
 
 /**
  * The format that every member can read. It is the format of the oldest release that may share a
- * cluster with this program. A leader writes this format until all members have reported that they
- * can read a newer format, because a node must stop when it encounters a format that it cannot
- * read.
+ * cluster with this program. A node must stop when it encounters a format that it cannot read, so a
+ * leader writes this format until all members have reported support for a newer format.
  */
 export const BASE_ENTRY_FORMAT = 4;
 
 /**
- * The format that a new state has until its first entry is applied. It is the format of the first
- * release, whose logs and snapshots can still be opened.
+ * The format that a new state has until its first entry is applied. The value is the format of the
+ * first release, whose logs and snapshots can still be opened.
  */
 export const FIRST_ENTRY_FORMAT = 2;
 

@@ -1,7 +1,9 @@
 /**
- * Interns short strings that repeat often, such as client ids, sessions and lock names, so that
- * each is hashed once and compared by pointer. A string is cached when it is read for the second
- * time, in the slot that its hash selects. The cache has a fixed size and affects only speed.
+ * Interns short strings that repeat often, such as client ids, sessions and lock names. An interned
+ * string is hashed only once and can be compared by pointer.
+ *
+ * A string's hash selects its slot in the cache. The string is cached when it is read for the
+ * second time. The cache has a fixed size and affects only speed.
  */
 import type { Bytes } from "../../base/ports.js";
 

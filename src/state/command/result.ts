@@ -8,10 +8,12 @@ import type { Fields, Shaped } from "./shape.js";
 import type { RESULTS, STEP_RESULTS } from "./table.js";
 
 /**
- * The reasons why a lock request or a lease can end. `cancelled` means that the wait was cancelled.
- * `overdue` means that the lock was held for `maxHoldMs`. `moved` means that the request was
- * requeued under another key to let a successor go first. `forgotten` means that the reason is no
- * longer stored. The order of this list is part of the snapshot format.
+ * The reasons why a lock request or a lease can end. The order of this list is part of the snapshot
+ * format.
+ * - `cancelled`: the wait was cancelled.
+ * - `overdue`: the lock was held for `maxHoldMs`.
+ * - `moved`: the request was requeued under another key to let a successor go first.
+ * - `forgotten`: the reason is no longer stored.
  */
 export const END_REASONS = [
   "released",

@@ -1,4 +1,7 @@
-/** Combines the command declarations of all features, and uses them to dispatch commands. */
+/**
+ * Combines the command declarations of all features, and uses the declarations to dispatch
+ * commands.
+ */
 
 import { ACCESS, ACCESS_RESULTS, APPLY_ACCESS } from "../access/declarations.js";
 import { permissionsOf } from "../access/permissions.js";
@@ -85,9 +88,9 @@ export function estimateWork(state: ReadonlyState, command: Command): number {
  * Returns the name of the command or parameter that is not supported in entries of `format`.
  * Returns null if the format supports the whole command.
  *
- * An unsupported command is not proposed until every member can read the newer format, because in
- * an older entry all nodes would reject the command without a useful message. Every member can read
- * `BASE_ENTRY_FORMAT`, even before any entry has been applied.
+ * An unsupported command is not proposed until every member can read the newer format. If the
+ * command were written in an entry of the older format, all nodes would reject it without a useful
+ * message. Every member can read `BASE_ENTRY_FORMAT`, even before any entry has been applied.
  */
 export const newerOption = (command: Command, format: number): string | null =>
   COMMAND_CODEC.newer(command, Math.max(format, BASE_ENTRY_FORMAT));

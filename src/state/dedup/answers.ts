@@ -1,7 +1,8 @@
 /**
- * Stores a client's responses by request number. Numbers are used and released in order, so the low
- * bits of a number can serve as an array index. The array's length is at most a few times the
- * number of responses. In the rare case that two numbers collide, a map holds the extra response.
+ * Stores a client's responses by request number. Numbers are used and released in order, so the
+ * stored numbers are nearly consecutive and their low bits can serve as an array index. The array's
+ * length is at most a few times the number of responses. In the rare case that two numbers have the
+ * same index, a map holds the extra response.
  */
 import type { CommandResult } from "../command/result.js";
 import { answerBytes } from "./answer-bytes.js";
@@ -12,8 +13,8 @@ const SPARSE = 4;
 export class KeptAnswer {
   readonly number: number;
   /**
-   * `a` and `b` are the two halves of the command's fingerprint. They are used to detect a
-   * different command that has the same request number.
+   * `a` and `b` are the two halves of the command's fingerprint. The fingerprint detects a
+   * different command that reuses this request number.
    */
   readonly a: number;
   readonly b: number;

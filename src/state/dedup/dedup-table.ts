@@ -4,8 +4,8 @@
  *
  * The stored responses of one client are called its window. A window is kept while the session's
  * lease is live, and for `requestClientKeptMs` after the window's last use. An idempotency key is
- * kept for `idempotencyKeptMs` after its last use. A window or key is also kept as long as a lock
- * request that it created is waiting or held.
+ * kept for `idempotencyKeptMs` after its last use. A window or key is also kept as long as one of
+ * its responses refers to a lock request that is waiting or held.
  */
 import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
@@ -63,9 +63,10 @@ const MAX_FORGOTTEN = 1_500;
 export type IsLive = (result: CommandResult) => boolean;
 
 /**
- * Extends `isLive` to waiting claims. A waiting claim that will create a private lease has no lease
- * yet, so the claim counts as live for as long as its client's window exists. To limit the size of
- * a window, at most `maxWaiting` such claims count as live.
+ * Extends `isLive` to claims that are waiting for items. If such a claim will create a private
+ * lease, there is no lease yet that could show whether the claim is live. The claim therefore
+ * counts as live for as long as its client's window exists. To limit the size of a window, at most
+ * `maxWaiting` such claims count as live.
  */
 function orWaiting(isLive: IsLive, maxWaiting: number): IsLive {
   let waiting = 0;
@@ -89,11 +90,13 @@ export class DedupTable {
   readonly #byLease = new Map<string, Set<string>>();
   /**
    * The time at which to check each row for removal. The time is never later than the row's expiry,
-   * but it is often earlier, because using a row does not update this heap. Keys are `c` plus a
-   * client id, or `i` plus an idempotency key.
+   * but it is often earlier, because using a row extends its expiry without updating this heap. The
+   * heap's keys are `c` plus a client id, or `i` plus an idempotency key.
    */
   readonly #deadlines = new DeadlineHeap<string>();
-  /** The window that was used by the most recent `find` call that returned null. */
+  /**
+   * The window in which `keep` stores the next result. `find` sets this field when it returns null.
+   */
   #present: ClientWindow | null = null;
   #epoch = 1;
   #bytes = 0;
@@ -218,9 +221,13 @@ export class DedupTable {
 
   /**
    * Removes expired rows in order of (expiry time, id). Since log entry format 3, one entry removes
-   * only a limited number of rows, so all nodes must use the same order. A node that started from a
-   * snapshot has exact expiry times in its heap, whereas other nodes may have earlier times. A row
-   * that was used after its time was recorded is therefore reinserted with its exact time first.
+   * only a limited number of rows. All nodes must use the same order, or they would remove
+   * different rows.
+   *
+   * The times in the heap can differ between nodes. A node that started from a snapshot has exact
+   * expiry times, whereas other nodes may have earlier times for rows that were used again. A row
+   * whose time in the heap is out of date is therefore not removed, but reinserted with its exact
+   * expiry time.
    */
   expire(nowMs: number, limits: StateLimits, isLive: IsLive, format: number): void {
     let left = format < 3 ? Number.POSITIVE_INFINITY : MAX_FORGOTTEN;
@@ -242,8 +249,8 @@ export class DedupTable {
   }
 
   /**
-   * Returns the time at which a row expires. Returns null if the row does not exist or a live
-   * session keeps it.
+   * Returns the time at which a row expires. Returns null if the row does not exist or belongs to a
+   * live session.
    */
   #dueMs(id: string, limits: StateLimits): number | null {
     if (id.startsWith("c")) {
@@ -326,8 +333,8 @@ export class DedupTable {
     const window = this.#byClient.get(id.slice(1));
     assert(window !== undefined, "a row that is due exists");
     if (window.holdsLive(isLive)) {
-      // Mark the window as used now, so that a node that starts from a snapshot checks the window
-      // at the same time as this node.
+      // The window is checked again later. A node that starts from a snapshot computes the time of
+      // that check from `lastUsedMs`, so update the field to make all nodes use the same time.
       this.#own(window, window.client, nowMs, limits).lastUsedMs = nowMs;
       this.#deadlines.set(id, nowMs + limits.requestClientKeptMs);
       return;

@@ -1,8 +1,9 @@
 /**
  * Decides how much of each response is stored. The deduplication tables may use a quarter of
- * `maxStateBytes`. Above that size, they store fewer responses. They still record that each request
- * was seen, because the request could otherwise be executed twice. If a response was not stored, a
- * retry fails with `REQUEST_EXPIRED`, which means that the outcome of the request is unknown.
+ * `maxStateBytes`. Above that size, the tables store fewer responses. The tables still record that
+ * each request was seen, because the request could otherwise be executed twice. If a response was
+ * not stored, a retry fails with `REQUEST_EXPIRED`, which means that the outcome of the request is
+ * unknown.
  */
 import { type CommandResult, requestKeyOf } from "../command/result.js";
 import type { StateLimits } from "../limits.js";
@@ -37,11 +38,13 @@ export interface NewRow {
 }
 
 /**
- * Whether a table must reject a new row. A table may always hold `rows.limit` rows. It may hold
- * more rows as long as the tables stay within their share of the state's bytes. For example, a
- * service that sends 1,000 writes with idempotency keys per second has 600,000 rows after ten
- * minutes, which take about 200 MB. Part of the space is reserved, so that other clients' lock
- * requests are still accepted after such a service has used up the space for writes.
+ * Whether a table must reject a new row. A table may hold `rows.limit` rows regardless of their
+ * size. It may hold more rows as long as the tables stay within their share of the state's bytes.
+ *
+ * For example, a service that sends 1,000 writes with idempotency keys per second has 600,000 rows
+ * after ten minutes, which take about 200 MB. Such a service could fill the tables and block the
+ * lock requests of other clients. Part of the space is therefore reserved for commands with
+ * `dedupReserve`.
  */
 export function isFull(
   { format, mayUseReserve }: NewRow,
@@ -76,9 +79,10 @@ export function windowCapacity(tableBytes: number, limits: StateLimits): number 
  * Returns the size of the largest response that may be stored. `windowBytes` is the size of the
  * client's window, or 0 if the client has no window.
  *
- * The result of an acquire is always stored, because a retry needs the result to find its lock
- * request. Such results are small, and their number is bounded by the number of lock requests that
- * fit in the state. The result of a claim of queue items is always stored for the same reasons.
+ * The result of an acquire is always stored, because a retry needs the result to find the lock
+ * request that the first attempt created. Such results are small, and their number is bounded by
+ * the number of lock requests that fit in the state. The result of a claim of queue items is always
+ * stored for the same reasons.
  */
 export function maxKeptBytes(
   result: CommandResult,

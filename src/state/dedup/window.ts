@@ -1,7 +1,7 @@
 /**
- * A window holds one client's responses by request number. Only the window's owner modifies it in
- * place. If a snapshot may still be reading a window, the window is copied before its first change
- * (see `DedupTable`).
+ * A window holds one client's responses by request number. If a snapshot may still be reading a
+ * window, `DedupTable` copies the window before the first change. Otherwise the window is modified
+ * in place.
  */
 import type { CommandResult } from "../command/result.js";
 import { Answers, type KeptAnswer } from "./answers.js";
@@ -25,7 +25,8 @@ export class ClientWindow {
   bytes = WINDOW_BYTES;
   readonly answers: Answers;
   /**
-   * Whether responses with numbers below `floor` may still be stored after a call to `overflow`.
+   * Whether the window may still contain responses with numbers below `floor`. A call to `overflow`
+   * can leave such responses behind.
    */
   #strays = true;
 
@@ -70,7 +71,7 @@ export class ClientWindow {
 
   /**
    * Whether the window must drop responses, either because it is full or because it was filled when
-   * `capacity` was larger. After `overflow` has dropped every response that it can, this method
+   * `capacity` was larger. After `overflow` has dropped as many responses as possible, this method
    * returns false until more responses are added.
    */
   isBeyond(capacity: number): boolean {

@@ -48,8 +48,8 @@ export function checkRoom(state: ReplicatedState, growth: number): Refusal | nul
 }
 
 /**
- * In a response, keys may use this many times more bytes than values, because a response can
- * contain up to 100,000 keys.
+ * The keys in a response may use this many times as many bytes as the values, because a response
+ * can contain up to 100,000 keys.
  */
 const KEYS_SHARE = 10;
 
@@ -110,8 +110,9 @@ export function checkPut(
 }
 
 /**
- * Whether a later `kv.append` could create this key, given that revisions only increase. Before
- * format 3, only the current revision was allowed as the key's number.
+ * Whether a later `kv.append` could create this key, which is the case if the number at the end of
+ * the key is a future revision. Before format 3, every number except the current revision was
+ * reserved.
  */
 function isReserved({ applying }: ReplicatedState, key: string, revision: number): boolean {
   const present = twentyDigits(revision);
@@ -119,8 +120,9 @@ function isReserved({ applying }: ReplicatedState, key: string, revision: number
 }
 
 /**
- * Rejects a plain key that would join a semaphore's queue. The client that writes such a key
- * (etcd's lock recipe) does not know about permits and would consider itself the only holder.
+ * Rejects a plain put whose key would join a semaphore's queue. A client that creates its lock
+ * request with a plain put (etcd's lock recipe) does not know about permits and would consider
+ * itself the only holder.
  */
 export function checkPlainKey(
   state: ReplicatedState,

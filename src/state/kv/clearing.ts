@@ -1,7 +1,7 @@
 /**
- * Tracks the keys that remain to be deleted below directories whose leases have ended. One write
- * deletes only a limited number of them and later log entries delete the rest in batches, because a
- * node serves no requests while it applies an entry.
+ * Tracks the keys that remain to be deleted below directories whose leases have ended. A node
+ * serves no requests while it applies an entry, so one write deletes only a limited number of these
+ * keys. Later log entries delete the rest in batches.
  */
 import type { StateLimits } from "../limits.js";
 import type { ReplicatedState } from "../replicated-state.js";
@@ -20,8 +20,8 @@ const CLEARING_BYTES = 100;
 
 /**
  * Returns how many keys are deleted immediately when a lease or lock ends. Any further keys below
- * directories are left to later log entries. The limit always covers the keys on the lease itself,
- * and corresponds to about 40 ms of work.
+ * directories are left to later log entries. The limit is always high enough for the keys on the
+ * lease itself, and corresponds to about 40 ms of work.
  */
 export const maxAtOnce = ({ maxKeysPerLease }: StateLimits): number => 2 * maxKeysPerLease;
 

@@ -20,7 +20,7 @@ export interface PutCommand extends Conditions, Keeping {
   readonly key: string;
   readonly value: string;
   /**
-   * The lease to attach the key to. Since format 3 it can be a private lease, which gives the key
+   * The lease to attach the key to. Since format 3, the lease can be private, which gives the key
    * its own TTL. A private lease ends when the key is deleted or attached to another lease.
    */
   readonly lease?: string | PrivateLease;
@@ -93,8 +93,8 @@ export interface RangeQuery {
 }
 
 /**
- * The action that a client of etcd's v2 API performed. It is stored in the history so that watchers
- * can report it. `refresh` means that only the TTL was renewed.
+ * The action that a client of etcd's v2 API performed. The action is stored in the history so that
+ * it can be reported to watchers. `refresh` means that only the TTL was renewed.
  */
 export type PutCause = "set" | "create" | "update" | "compareAndSwap" | "refresh";
 

@@ -1,6 +1,6 @@
 /**
- * Applies `kv.delete` to one key or a range. Deleting a lock request releases it with the cause
- * `deleted`.
+ * Applies `kv.delete` to one key or a range. Deleting the key of a lock request ends the request
+ * with the cause `deleted`.
  */
 import { overBudget } from "../apply-context.js";
 import type { CommandOf } from "../command/command.js";

@@ -1,7 +1,8 @@
 /**
- * A directory is a special kind of key. When its lease ends, every key that has the directory's key
- * as a prefix is deleted too. That deletion happens long after the put, on behalf of the user who
- * put the directory, so the user must still have permission to delete those keys.
+ * A directory is a special kind of key. When the directory's lease ends, every key that has the
+ * directory's key as a prefix is deleted too. These keys are deleted on behalf of the user who put
+ * the directory. The user's permissions may have changed since the put, so they are checked again
+ * when the lease ends.
  */
 import { prefixEnd } from "../../base/byte-string.js";
 import { FIRST_ID } from "../access/access.js";
@@ -21,9 +22,9 @@ export function directoryTag({ applying: { format, user } }: ReplicatedState): s
 export const isDirectory = ({ tag }: KvRecord): boolean => tag.startsWith(DIRECTORY_TAG);
 
 /**
- * Whether the user who put the directory may currently delete the keys below it. If the tag names
- * no user, the owner of the lease is checked instead. Call this function before the lease is
- * closed.
+ * Whether the user who put the directory may currently delete the keys below it. If the directory's
+ * tag names no user, the owner of the lease is checked instead. This function must therefore be
+ * called before the lease is closed.
  */
 export function mayDeleteBelow(
   { access, leases }: ReadonlyState,

@@ -1,14 +1,15 @@
 /**
  * Follows the cascade of a deletion. Deleting a key can also delete the other requests of a
  * multi-lock, a request's private lease, all keys on that lease, and all keys below that lease's
- * directories, which may include locks with private leases of their own.
+ * directories. The keys below a directory may include locks with private leases of their own.
  *
  * The actual removal, the plan of a transaction and the estimate of a command's work all use this
  * code, so a plan or an estimate cannot miss a part of the cascade.
  *
- * The code is iterative, because clients control how long a cascade is. It visits keys in
- * depth-first order, which is part of the log entry format. Clients also control how deeply
- * directories are nested, so an open directory keeps only a cursor and never visits a key that is
+ * Clients control how long a cascade is, so recursion could overflow the stack and the code is
+ * iterative. Keys are visited in depth-first order, which is part of the log entry format. Clients
+ * also control how deeply directories are nested. To limit memory and time, each directory that is
+ * being deleted keeps only a cursor instead of a list of its keys, and never visits a key that is
  * already deleted.
  */
 import { prefixEnd } from "../../base/byte-string.js";
@@ -165,8 +166,8 @@ function endNext(walk: Walk, directory: OpenDirectory): void {
 
 /**
  * Leaves the rest of a directory to a later write. That write resumes at the next key that existed
- * when the directory was opened. The resume key is stored in the state even if it has since been
- * deleted, so the rule for choosing it is part of the log entry format.
+ * when the directory was opened, even if the cascade has since deleted that key. The resume key is
+ * stored in the replicated state, so the rule for choosing it is part of the log entry format.
  */
 function postpone(ending: Ending, directory: OpenDirectory): void {
   const { clearing, keys, removed, openedAt, from, to } = directory;
@@ -176,8 +177,8 @@ function postpone(ending: Ending, directory: OpenDirectory): void {
 }
 
 /**
- * Removes the record and, for a multi-lock, its other requests. If the requests have a private
- * lease, ending that lease is the next step.
+ * Removes the record and, for a multi-lock, the multi-lock's other requests. If the requests have a
+ * private lease, ending that lease is the next step.
  */
 function endRequest(walk: Walk, record: KvRecord, keepsDelay: boolean): void {
   const { ending, left } = walk;
@@ -210,8 +211,8 @@ function lockDelayMs(state: ReadonlyState, { request }: KvRecord): number {
 
 /**
  * Whether a key below a directory must be kept. Two kinds of keys are kept:
- * - A request in its lock delay, because the lock must not be granted yet. Before format 4, such a
- *   request was kept only if its delay began while the directory was being deleted.
+ * - A request in its lock delay, because removing it would grant the lock too early. Before format
+ *   4, such a request was kept only if its delay began while the directory was being deleted.
  * - A key that was written after the lease ended, but before a later entry deleted the rest of the
  *   directory.
  */

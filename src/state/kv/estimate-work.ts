@@ -9,8 +9,8 @@ import type { KvRecord } from "./record.js";
 import { boundsOf } from "./scan.js";
 
 /**
- * Estimates the work of deleting a record. Usually only the record's own key is deleted, and that
- * key is not counted.
+ * Estimates the work of deleting a record. Usually only the record's own key is deleted, in which
+ * case the estimate is 0.
  */
 export function endWork(state: ReadonlyState, record: KvRecord | undefined): number {
   const keys = countEndingWithRecord(state, record);
@@ -32,8 +32,9 @@ export function deleteWork(state: ReadonlyState, span: KeySpan): number {
 }
 
 /**
- * A transaction executes only one branch, but the estimate examines all branches. If the total work
- * of all branches exceeds this limit, the command simply gets its own log entry.
+ * A transaction executes only one branch, but the estimate must examine all branches. To keep the
+ * estimate cheap, it stops once the examined work exceeds this limit. The command then simply gets
+ * its own log entry.
  */
 const MAX_EXAMINED_WORK = 4 * ENTRY_WORK;
 

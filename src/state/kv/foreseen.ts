@@ -1,6 +1,6 @@
 /**
- * Counts the keys that a deletion would remove in its cascade, without deleting them. The count is
- * used to estimate a command's work.
+ * Counts the keys that a deletion would remove in its cascade, without deleting any key. The count
+ * is used to estimate a command's work.
  */
 import type { ReadonlyState } from "../replicated-state.js";
 import { ENTRY_WORK, WORK } from "../work.js";
@@ -19,7 +19,8 @@ export function countEndingWithRecord(state: ReadonlyState, record: KvRecord | u
   if (record === undefined) return 0;
   const { request, lease } = record;
   if (request === null) return 1;
-  // Usually the lock is on a session's lease, or on a private lease that has no other key.
+  // Usually only the request's own key is deleted, because the request is on a session's lease or
+  // on a private lease that has no other key.
   const endsAlone = !request.ownsLease || (state.leaseKeys.count(lease) <= 1 && record.tag === "");
   if (request.extra.group.length === 0 && endsAlone) return 1;
   const counted = new Counted(state);

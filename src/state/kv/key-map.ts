@@ -2,8 +2,8 @@
  * A copy-on-write B+tree with byte strings as keys. Each node stores the size of its subtree, so
  * any range can be counted in O(log n) and a page of a large listing can include the total count.
  * Cloning takes constant time, because the clones share their nodes. A map copies a shared node
- * before modifying it for the first time. Do not modify a map while scanning it; scan a clone
- * instead.
+ * before modifying that node for the first time. Do not modify a map while scanning it; scan a
+ * clone instead.
  */
 import { assert } from "../../base/assert.js";
 
@@ -11,8 +11,8 @@ const MAX = 32;
 const SMALL = 8;
 
 /**
- * Marks which map owns a node and may therefore modify it in place. Owners are compared by
- * identity.
+ * Identifies the map that owns a node. Only the owner may modify a node in place. Owners are
+ * compared by identity.
  */
 class Owner {}
 
@@ -53,8 +53,8 @@ export class KeyMap<V> {
   /** The lower bound of the node created by the last split. */
   #splitKey = "";
   /**
-   * The key of the last lookup, or null if the remembered path from the root to its leaf is no
-   * longer valid.
+   * The key of the last lookup. The value is null if the remembered path from the root to that
+   * key's leaf is no longer valid.
    */
   #sought: string | null = null;
   readonly #path: Node<V>[] = [];
@@ -165,7 +165,7 @@ export class KeyMap<V> {
     scanUp(this.#root, from, to, visit);
   }
 
-  /** Visits the same keys in descending order, until `visit` returns false. */
+  /** Like `scan`, but visits the keys in descending order. */
   scanBackward(from: string, to: string | null, visit: (key: string, value: V) => boolean): void {
     scanDown(this.#root, from, to, visit);
   }
@@ -209,7 +209,10 @@ export class KeyMap<V> {
     return node;
   }
 
-  /** Copies the nodes on the remembered path that this map does not own, and returns the leaf. */
+  /**
+   * Copies each node on the remembered path unless this map already owns the node. Returns the
+   * leaf.
+   */
   #ownPath(): Node<V> {
     for (let level = 0; level <= this.#depth; level++) {
       const node = this.#nodeAt(level);
@@ -274,8 +277,8 @@ export class KeyMap<V> {
   }
 
   /**
-   * Splits a node in the middle. If keys are being inserted in ascending order, splits it near the
-   * end instead, so that nodes stay full.
+   * Splits a node in the middle. If keys are being inserted in ascending order, the left half would
+   * never grow again, so the node is split near the end instead and stays nearly full.
    */
   #split(node: Node<V>, key: string): Node<V> {
     const { keys, values, children } = node;
@@ -305,8 +308,9 @@ export class KeyMap<V> {
     children[at] = left;
     const start = left.keys.length;
     for (const key of right.keys) left.keys.push(key);
-    // The right branch's first bound was unused until now. The merged node needs that bound, so
-    // take it from the parent's bound for the right branch.
+    // A branch does not use the bound of its first child. In the merged node, the right branch's
+    // first child is no longer first and needs a bound. Use the parent's bound for the right
+    // branch.
     if (right.children !== null) left.keys[start] = node.keys[at + 1] ?? "";
     for (const value of right.values ?? []) left.values?.push(value);
     for (const child of right.children ?? []) left.children?.push(child);

@@ -1,7 +1,7 @@
 /**
  * Streams the records that were visible at one revision as canonical bytes, so that nodes can be
- * compared. Creating the stream takes constant time, and entries that are applied between its
- * slices do not affect it.
+ * compared. Creating the stream takes constant time. Entries that are applied between two slices do
+ * not affect the stream.
  */
 import { Writer } from "../../base/codec.js";
 import type { Bytes } from "../../base/ports.js";
@@ -21,7 +21,7 @@ export interface KeyspaceView {
   readonly compactRevision: number;
   /**
    * Returns the next slice of the canonical bytes, about `maxBytes` long, or null at the end. The
-   * first slices may be empty while the view undoes the changes that followed its revision. The
+   * first slices may be empty while the view is undoing the changes that followed its revision. The
    * bytes do not depend on the node or on when they are read.
    */
   next(maxBytes: number): Uint8Array | null;

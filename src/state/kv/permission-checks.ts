@@ -69,8 +69,8 @@ const deletes = ({ success, failure }: Txn): boolean =>
   );
 
 /**
- * Checks the comparisons and the steps of both branches, because a refusal must not reveal which
- * branch would have run.
+ * Checks the comparisons and the steps of both branches. If only the chosen branch were checked, a
+ * refusal would reveal which branch would have run.
  */
 function transaction(txn: Txn, permissions: Permissions, isDeleting: boolean): Refusal | null {
   const step = (one: TxnStep): Refusal | null => stepRefusal(one, permissions, isDeleting);

@@ -112,14 +112,18 @@ export class Plan {
   }
 
   /**
-   * Checks that the state has room for the whole write, which can be too large even if each step
-   * fits on its own. `others` is the number of bytes that the command adds apart from its keys.
+   * Checks that the state has room for the whole write. The write can be too large even if each
+   * step fits on its own. `others` is the number of bytes that the command adds apart from its
+   * keys.
    */
   check(others: number): Refusal | null {
     return checkRoom(this.#state, this.#changes.growth + others);
   }
 
-  /** Commits the plan as one write. Call it only if `check` returned null and `writes` is true. */
+  /**
+   * Commits the plan as one write. Call this method only if `check` returned null and `writes` is
+   * true.
+   */
   commit(): void {
     this.#changes.commit();
   }

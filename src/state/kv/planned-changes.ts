@@ -1,8 +1,9 @@
 /**
- * The changes that a plan will make, and a view of the keyspace that includes those changes. Each
- * key changes at most once in a write, so (revision, key) identifies one change. If a transaction
- * puts a key and then deletes it, the put is cancelled. If the key existed before the transaction,
- * the plan deletes the previous record instead.
+ * The changes that a plan will make, and a view of the keyspace that includes those changes.
+ *
+ * Each key changes at most once in a write, so (revision, key) identifies one change. To preserve
+ * that rule, a put is cancelled if the same transaction later deletes the key. If the key existed
+ * before the transaction, the plan then deletes the previous record.
  */
 import { overBudget } from "../apply-context.js";
 import { type Refusal, refuse } from "../command/result.js";
@@ -83,8 +84,8 @@ export class PlannedChanges implements Ending, EarlierSteps {
   #merged: KeyMap<KvRecord> | null = null;
   readonly #changes: PlannedChange[] = [];
   /**
-   * The index of the plan's puts. It is created by the first deletion, so most plans never create
-   * it.
+   * The index of the plan's puts. The index is created by the first deletion, so a plan without
+   * deletions does not pay for it.
    */
   #puts: PlannedPuts | null = null;
   #ending: Set<string> | null = null;
@@ -100,8 +101,8 @@ export class PlannedChanges implements Ending, EarlierSteps {
     const { applying, limits } = state;
     this.format = applying.format;
     this.#isOld = applying.format < 4;
-    // If the command will be rejected for exceeding the work budget, planning must stop before that
-    // work is done.
+    // If the entry's work budget is used up, a command with more than `FREE_CHANGES` changes will
+    // be rejected. Stop planning at that number, so that no more work is wasted.
     const affordable = applying.allowsOnlyFreeWork ? FREE_CHANGES : Number.POSITIVE_INFINITY;
     this.#maxKeys = Math.min(limits.maxKeysPerCommand, affordable);
     this.limit = Math.min(maxAtOnce(limits), affordable + 1);
@@ -220,7 +221,8 @@ export class PlannedChanges implements Ending, EarlierSteps {
     const found: string[] = [];
     for (const key of all) {
       if (this.record(key)?.lease !== lease) continue;
-      // Check early, because a rejected write must not cost more than an accepted write.
+      // Check the limit during the loop, because a rejected write must not cost more than an
+      // accepted write.
       if (!this.hasRoom(found.length + 1)) {
         this.#refusal ??= this.tooManyKeys();
         return [];

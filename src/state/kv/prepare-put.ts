@@ -42,7 +42,7 @@ export interface PreparedPut {
   readonly made: Lease | null;
 }
 
-/** A `kv.put`, or a put step of a transaction, which has no conditions. */
+/** Either a `kv.put` or a put step of a transaction. A put step has no conditions. */
 interface Put extends Conditions, Keeping {
   readonly key: string;
   readonly value: string;
@@ -142,8 +142,8 @@ interface Next {
 }
 
 /**
- * Builds the new record of an existing key. A lock request keeps its lease, and any other key is
- * attached to the given lease.
+ * Builds the new record of an existing key. If the key is a lock request, it keeps its lease.
+ * Otherwise the key is attached to the given lease.
  */
 function rewritten(
   state: ReplicatedState,
@@ -162,8 +162,8 @@ function rewritten(
 }
 
 /**
- * Builds the record of a new key. If the key's name has the form of a lock request, the key becomes
- * a lock request, unless its lease is private.
+ * Builds the record of a new key. If the key's name has the form of a lock request and the key's
+ * lease is not private, the key becomes a lock request.
  */
 function newRecord(
   state: ReplicatedState,
@@ -180,8 +180,8 @@ function newRecord(
 }
 
 /**
- * Builds the lock request for a key that a plain put created. The request shows the owner and
- * labels of its lease.
+ * Builds the lock request for a key that a plain put created. The request takes its owner and
+ * labels from the key's lease.
  */
 function plainRequest(
   state: ReplicatedState,

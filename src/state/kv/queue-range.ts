@@ -1,7 +1,7 @@
 /**
  * Finds the oldest or newest key below a lock's name. etcd's clients send this query when they join
- * a lock's queue and while they wait. The query is answered from the lock queue's index, because a
- * scan of the keys would take time proportional to the length of the queue.
+ * a lock's queue and while they are waiting. The query is answered from the lock queue's index,
+ * because a scan of the keys would take time proportional to the length of the queue.
  */
 import { prefixEnd } from "../../base/byte-string.js";
 import type { ReadonlyState } from "../replicated-state.js";

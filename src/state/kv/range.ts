@@ -12,8 +12,8 @@ import { type Bounds, boundsOf, type Layer, layerOfPast, scan, within } from "./
 
 /**
  * The maximum number of records that one command or read may examine. For a transaction, the limit
- * covers the records in all its range reads and range comparisons, including the records that its
- * earlier steps changed.
+ * applies to the sum over all range reads and range comparisons. Records that earlier steps of the
+ * transaction changed count too.
  */
 export const MAX_EXAMINED = 100_000;
 const RECORD_BYTES = 48;
@@ -72,7 +72,7 @@ export function checkPast(state: ReadonlyState, revision: number | undefined): R
 
 /**
  * Reads a range from the live keys and an optional layer. The caller must have checked that
- * `unboundedWork` and the size of the layer are within the limit.
+ * `unboundedWork` and the size of the layer are within `MAX_EXAMINED`.
  */
 export function rangeOver(
   state: ReadonlyState,
@@ -129,8 +129,8 @@ function layerGrowth(live: KeyMap<KvRecord>, layer: Layer | null, bounds: Bounds
 }
 
 /**
- * Returns the number of records that a sorted or filtered query must examine. Returns 0 for any
- * other query.
+ * Returns the number of records that a sorted or filtered query must examine. Returns 0 if the
+ * query is neither sorted nor filtered.
  */
 export function unboundedWork(live: KeyMap<KvRecord>, query: RangeQuery): number {
   const sorted = query.sortBy !== undefined && query.sortBy !== "key";
@@ -250,7 +250,7 @@ function sortedRange(
 type Order = (a: KvRecord, b: KvRecord) => number;
 
 /**
- * For a page smaller than this size, the records are selected during the scan, which is several
+ * If a page has fewer records than this, the records are selected during the scan. That is several
  * times faster than sorting all records.
  */
 const FEW = 32;

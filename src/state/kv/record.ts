@@ -1,7 +1,7 @@
 /**
  * The record of a key, with additional data if the key is a lock request. Records are immutable and
- * shared by the live map, the history and snapshots. The state can contain millions of records, so
- * they are all instances of one class with a fixed shape.
+ * shared by the live map, the history and snapshots. The state can contain millions of records. To
+ * keep records small and fast, they are all instances of one class with a fixed shape.
  */
 import type { Labels } from "../command/command.js";
 import type { Timestamp } from "../timestamp.js";
@@ -38,7 +38,7 @@ export interface LockRequestOptions {
   readonly permits: number;
   /**
    * The token of a shared grant, which is the create revision of the first reader in the group that
-   * holds the lock together. If it is 0, the token is the request's own create revision.
+   * holds the lock together. If this field is 0, the token is the request's own create revision.
    */
   readonly fence: number;
   /**
@@ -48,9 +48,9 @@ export interface LockRequestOptions {
    */
   readonly group: readonly string[];
   /**
-   * The cluster time of the request's deadline, or 0 if there is no deadline. Normally this is the
-   * time at which `maxHoldMs` ends the grant. If the lease has expired, it is the time at which the
-   * lock delay ends and the request is removed.
+   * The cluster time of the request's deadline, or 0 if there is no deadline. Normally the deadline
+   * is the time at which `maxHoldMs` ends the grant. If the request's lease has expired, the
+   * deadline is the time at which the lock delay ends and the request is removed.
    */
   readonly deadlineMs: number;
   /** The progress that the holder has reported. */
@@ -185,7 +185,10 @@ export class KvRecord {
   readonly version: number;
   /** The key's lease, or "" if it has none. */
   readonly lease: string;
-  /** Marks a directory (see `directory.ts`); empty for any other key. */
+  /**
+   * A tag that marks the key as a directory (see `directory.ts`), or "" if the key is not a
+   * directory.
+   */
   readonly tag: string;
   /** The lock request, or null for a plain key. */
   readonly request: LockRequest | null;
@@ -263,7 +266,8 @@ export type ActiveRequest = KvRecord & { readonly request: LockRequest };
 
 /**
  * Whether the record is a lock request that is held or waiting. A request whose lease has expired
- * is not active, although it may stay in the queue to block other requests during the lock delay.
+ * is not active, although the request may stay in the queue to block other requests during the lock
+ * delay.
  */
 export function isActiveRequest(record: KvRecord | null | undefined): record is ActiveRequest {
   if (record === undefined || record === null) return false;
@@ -286,7 +290,7 @@ export function growth(prev: KvRecord | undefined, next: KvRecord): number {
 
 /**
  * Returns the total size of the record's value and lock request details. Apart from the key, these
- * are the only strings whose length clients control.
+ * are the only strings in a record whose length clients control.
  */
 export function textBytes(record: KvRecord): number {
   const { request, value } = record;
@@ -309,8 +313,9 @@ function extraBytes(extra: LockRequestOptions): number {
 }
 
 /**
- * If the options are equal to `DEFAULTS` or `PLAIN_KEY`, returns that shared object instead, so
- * that equal states have equal byte counts.
+ * If the options are equal to `DEFAULTS` or `PLAIN_KEY`, returns that shared object instead. The
+ * shared objects count as 0 bytes and a copy does not, so without this step equal states could have
+ * different byte counts.
  */
 export function compactExtra(extra: LockRequestOptions): LockRequestOptions {
   const { permits, fence, group, deadlineMs, progress, asked, was, claim, isPlainKey } = extra;

@@ -30,7 +30,10 @@ export function removeRecord(state: ReplicatedState, record: KvRecord, removal: 
   if (state.applying.format >= 4 && work > FREE_WORK) state.applying.spend(work);
 }
 
-/** Ends a lease within the current write. Returns the number of keys that were counted. */
+/**
+ * Ends a lease within the current write. Returns the number of keys that the cascade removed or
+ * examined (see `Ending.gone`).
+ */
 export function endLeaseWithin(state: ReplicatedState, lease: string, removal: Removal): number {
   const before = state.applying.gone;
   endLease(new LiveEnding(state), lease, removal);
@@ -40,7 +43,7 @@ export function endLeaseWithin(state: ReplicatedState, lease: string, removal: R
 /**
  * Ends each private lease whose key this command has deleted or moved, unless the lease is still in
  * use. This step runs at the end of the command, because a transaction may delete a key and then
- * attach another key to the same lease.
+ * attach another key to the deleted key's lease.
  */
 export function endOwnLeasesLeft(state: ReplicatedState): void {
   for (const lease of state.applying.ownLeasesLeft.splice(0)) {
@@ -93,8 +96,9 @@ class LiveEnding implements Ending {
     const { applying, limits } = this.state;
     if (applying.format < 4) return Number.POSITIVE_INFINITY;
     const limit = maxAtOnce(limits);
-    // Releases are never rejected, so this check is the only limit on the work of an entry that
-    // contains many releases.
+    // The work budget never rejects a release, so it cannot limit an entry that contains many
+    // releases. Instead, once the entry has deleted `limit` keys, its later commands leave all keys
+    // below directories to later entries.
     return applying.format >= 5 && applying.goneBefore >= limit ? 0 : limit;
   }
   get revision(): number {
@@ -141,8 +145,8 @@ class LiveEnding implements Ending {
 }
 
 /**
- * A cascade that continues to clear a directory in a later entry. It begins its write only when it
- * makes its first change, because there may be nothing left to delete.
+ * A cascade that continues to clear a directory in a later entry. There may be nothing left to
+ * delete, so the cascade begins a write, and uses a revision, only when it makes its first change.
  */
 class LaterEnding extends LiveEnding {
   #hasBegun = false;

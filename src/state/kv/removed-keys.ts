@@ -1,7 +1,8 @@
 /**
  * The keys that one cascade has removed or put into a lock delay, in order. From this list, the
  * cascade can reconstruct which keys existed when it opened a directory. Storing a list of keys for
- * each open directory instead would take memory in proportion to levels × keys.
+ * each open directory instead would take memory in proportion to the nesting depth times the number
+ * of keys.
  */
 import { assert } from "../../base/assert.js";
 import { KeyMap } from "./key-map.js";
@@ -31,9 +32,10 @@ export class RemovedKeys {
   /**
    * Returns the first key in the range that was added at or after `position`.
    *
-   * So that each key is sorted only once, two rules apply after the first call: no key may be
-   * added, and `position` must not increase. Both rules are met when a cascade that has reached its
-   * limit closes its directories, innermost first.
+   * Each call extends the sorted set that earlier calls built, so that each key is sorted only
+   * once. After the first call, no key may therefore be added, and `position` must not increase.
+   * Both rules are met when a cascade that has reached its limit closes its directories, innermost
+   * first.
    */
   firstSince(position: number, from: string, to: string | null): string | undefined {
     const end = this.#sortedFrom ?? this.position;

@@ -118,8 +118,9 @@ export function recordOfPast(state: ReadonlyState, key: string, revision: number
 
 /**
  * Builds the layer that shows the range as it was at `revision`. The layer contains the old record
- * of each key in the range that has changed since that revision. The function visits every later
- * change. It stops early if the layer grows beyond `limit`, because the read will then fail anyway.
+ * of each key in the range that has changed since that revision. The function visits every change
+ * after `revision`. It stops early if the layer grows beyond `limit`, because a read that needs a
+ * larger layer is rejected anyway.
  */
 export function layerOfPast(
   state: ReadonlyState,

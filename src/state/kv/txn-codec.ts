@@ -34,8 +34,8 @@ function writeTxnCommand(into: Writer, command: TxnCommand): void {
 }
 
 /**
- * Writes the ids of the leases that a transaction creates, in step order. The ids are written last
- * because they differ between retries.
+ * Writes the ids of the leases that a transaction creates, in step order. The ids differ between
+ * retries, so they are written last, where the fingerprint can exclude them.
  */
 function writeLeaseIds(into: Writer, { success, failure }: Txn): void {
   for (const step of [...success, ...failure])

@@ -43,8 +43,8 @@ import type { KvRecord } from "./record.js";
 import { boundsOf, scan } from "./scan.js";
 
 /**
- * The number of digits of a sequence number in a key. With 20 digits, such keys could collide with
- * the keys that `kv.append` creates.
+ * The number of digits of a sequence number in a key. The number is not 20, because keys that end
+ * in 20 digits could collide with the keys that `kv.append` creates.
  */
 const NUMBER_DIGITS = 16;
 
@@ -94,7 +94,7 @@ export function readTxn(state: ReplicatedState, command: TxnCommand): TxnResult 
 /**
  * Checks the limits on a transaction's steps and comparisons. A nested transaction shares these
  * limits with the transactions that enclose it. There is also a limit on the total size of all
- * branches, because every branch is decoded whether or not it runs.
+ * branches, because even a branch that does not run takes time to decode.
  */
 function checkShape(state: ReplicatedState, txn: Txn): Refusal | null {
   if (state.applying.format < 3) return checkSum(state, txn);
@@ -158,8 +158,8 @@ class Run {
   refusal: Refusal | null = null;
   readonly #state: ReplicatedState;
   /**
-   * The plan for work queue steps. It is created by the first step that needs it, because most
-   * transactions use only keys.
+   * The plan for work queue steps. Most transactions use only keys, so this plan is not created
+   * until the first work queue step.
    */
   #queues: QueuePlan | null = null;
   #lookedAt = 0;
@@ -179,9 +179,9 @@ class Run {
   }
 
   /**
-   * Commits the transaction. Queue items are committed first, because deleting a key can end a
-   * lease and with it the claims on those items. The private leases of claims end last, because a
-   * step may have attached a key to such a lease.
+   * Commits the transaction. Work queue steps are committed before keys, because deleting a key can
+   * end a lease, and that would end the claims that the steps refer to. Unused private leases of
+   * claims are ended last, because a step may attach a key to such a lease and so keep it in use.
    */
   commit(): void {
     this.#queues?.commit();
@@ -241,7 +241,8 @@ class Run {
     const drawn = this.#planQueues().next({ name: sequence, count: 1 });
     if (drawn.kind === "refused") return drawn;
     const key = `${prefix}/${String(drawn.first).padStart(NUMBER_DIGITS, "0")}`;
-    // The error omits the record, because a user who may append may not be allowed to read.
+    // The error omits the existing record, because a user with permission to append does not
+    // necessarily have permission to read.
     const { kv, revision } = this.#state;
     if (kv.has(key)) return refuse("CONDITION_FAILED", { revision });
     const put = this.plan.put({ op: "put", key, value, ...(lease === undefined ? {} : { lease }) });
@@ -309,8 +310,8 @@ class Run {
       all = recordHolds(compare, record);
       return all && seen + this.#lookedAt <= maximum;
     });
-    // `#look` does not count work that exceeds the limit. This scan has already been done, so count
-    // its work here.
+    // If the total exceeds `MAX_EXAMINED`, `#look` rejects the command without counting the work.
+    // This scan has already been done, so count its work here.
     if (seen + this.#lookedAt > MAX_EXAMINED) state.applying.waste(seen * WORK.record);
     this.refusal = this.#look(seen) ?? this.refusal;
     return seen === 0 ? absentHolds(compare) : all;

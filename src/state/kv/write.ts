@@ -1,7 +1,7 @@
 /**
- * The primitives that modify one key and update everything that depends on it: its lease, its lock
- * queue, the history, the byte count and the events. Callers have validated the change, so nothing
- * is rejected here.
+ * The primitives that modify one key and update everything that depends on the key: its lease, its
+ * lock queue, the history, the byte count and the events. Callers must have validated the change,
+ * because these functions reject nothing.
  */
 import { assert } from "../../base/assert.js";
 import type { Labels } from "../command/command.js";

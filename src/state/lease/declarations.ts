@@ -26,8 +26,8 @@ export const LEASE = {
   /**
    * Expires leases. Only the leader proposes this command, and the command is valid only in that
    * leader's term (see `onlyInTerm` in the log). `asOfIndex` is the last entry that the leader had
-   * applied when it proposed the command. A lease that was granted later under the same id is a
-   * different lease and is not expired.
+   * applied when it proposed the command. If a lease was granted again under the same id after
+   * `asOfIndex`, it is a different lease and is not expired.
    */
   "lease.expire": command(10, 2, struct({ asOfIndex: count, leases: list(byteString, 2) }), {
     dedupReserve: true,

@@ -94,10 +94,12 @@ export function applyLeaseRevoke(
 
 /**
  * Expires the given leases in order, skipping any lease that was renewed after the command was
- * proposed. The first eligible lease always ends. Further leases end only as far as the limits on
- * keys and work allow. The `leaseEnded` events report which leases ended, and the leader proposes
- * the remaining expiries again. Waiters are granted only after all these leases have ended, so no
- * lock is granted on a lease that is about to end.
+ * proposed. The first lease that is not skipped always ends. Further leases end only as far as the
+ * limits on keys and work allow. The `leaseEnded` events report which leases ended, and the leader
+ * proposes the remaining expiries again.
+ *
+ * Waiters are granted only at the end of the command, so no lock is granted on a lease that the
+ * same command is about to expire.
  */
 export function applyLeaseExpire(
   state: ReplicatedState,

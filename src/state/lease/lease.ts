@@ -16,8 +16,8 @@ export class Lease implements LeaseView {
   readonly belongsTo: string;
   readonly user: number;
   /**
-   * The log index of the command that last gave the lease its full TTL. That command either granted
-   * the lease or granted the lock request that owns the lease. An expiry that was proposed before
+   * The log index of the command that last gave the lease its full TTL. That command granted either
+   * the lease itself or the lock request that owns the lease. An expiry that was proposed before
    * this index has no effect.
    */
   readonly sinceIndex: number;
@@ -99,8 +99,8 @@ export class LeaseKeys {
   }
 
   /**
-   * Returns the lease's keys that may be lock requests. Such keys are few, even if the lease has
-   * many other keys.
+   * Returns those keys of the lease that may be lock requests. There are usually few such keys,
+   * even if the lease has many keys in total.
    */
   requests(lease: string): string[] {
     const keys = this.#keys.get(lease) ?? [];

@@ -20,8 +20,8 @@ export interface AcquireCommand {
   /** Exclusive by default. `shared` is a read lock, and `permit` takes one semaphore permit. */
   readonly mode?: LockMode;
   /**
-   * The number of permits of the semaphore. Used only in mode `permit`. All requests must give the
-   * same number.
+   * The number of permits of the semaphore. Used only in mode `permit`. All requests for one
+   * semaphore must give the same number.
    */
   readonly permits?: number;
   /**

@@ -1,9 +1,11 @@
 /**
  * Grants waiting requests at the end of each command, in the queues that the command changed. The
- * granted requests are always a prefix of their queue. In a lock, the first request is granted. If
- * that request is a reader, all readers that directly follow it are granted too. In a semaphore,
- * the first `permits` requests are granted. A multi-lock is granted when it is next in all of its
- * queues. Until then, it blocks the requests behind it in each queue.
+ * granted requests are always a prefix of their queue:
+ * - In a lock, the first request is granted. If that request is a reader, all readers that directly
+ *   follow it are granted too.
+ * - In a semaphore, the first `permits` requests are granted.
+ * - A multi-lock is granted when it is next in all of its queues. Until then, the multi-lock blocks
+ *   the requests behind it in each queue.
  */
 import { assert } from "../../base/assert.js";
 import { missingPermission } from "../access/held-permissions.js";
@@ -27,7 +29,8 @@ import type { Grant, GrantPart } from "./views.js";
  */
 export function settleQueues(state: ReplicatedState): void {
   const { touched } = state.applying;
-  // Granting a multi-lock adds its other queues to the list, even if they were already handled.
+  // The list can grow during the loop. Granting a multi-lock appends the multi-lock's other queues,
+  // even if those queues were already handled.
   for (let i = 0; i < touched.length; i++) {
     const queue = touched[i];
     assert(queue !== undefined, "a list has no holes");
@@ -82,8 +85,8 @@ export function mayHold(state: ReplicatedState, queue: LockQueue, mode: LockMode
 }
 
 /**
- * Grants a multi-lock in all its queues or in none. It must be the first waiter in each queue, and
- * each lock must allow another holder.
+ * Grants a multi-lock in all its queues or in none. The multi-lock must be the first waiter in each
+ * queue, and each lock must allow another holder.
  */
 function admitGroup(state: ReplicatedState, group: readonly string[]): boolean {
   for (const key of group) {
@@ -196,8 +199,9 @@ function recordIn(state: ReadonlyState, key: string): EntryRecord {
 }
 
 /**
- * Renews the private lease of a lock that is being granted. If an expiry was proposed before the
- * grant but follows the grant in the log, that expiry then has no effect.
+ * Renews the private lease of a lock request that is being granted. The leader may have proposed
+ * the lease's expiry just before the grant. If that expiry follows the grant in the log, the
+ * renewal makes it have no effect.
  */
 function renew(state: ReplicatedState, id: string): void {
   const lease = state.leases.get(id);

@@ -1,16 +1,17 @@
 /**
  * Detects whether a new request would wait for itself, directly or indirectly.
  *
- * For example, t1 holds `a`, t2 holds `b`, and t1 waits for `b`. If t2 now asks for `a`, it would
- * wait for t1, which waits for t2. That request fails with `DEADLOCK`, and no other request is
- * affected.
+ * For example, t1 holds `a`, t2 holds `b`, and t1 is waiting for `b`. If t2 now asks for `a`, t2
+ * would wait for t1, which is waiting for t2. The request of t2 fails with `DEADLOCK`, and no other
+ * request is affected.
  *
- * The result is exact: every deadlock is found, and no other request is rejected. In a lock, a
+ * The result is exact: every deadlock is found, and there are no false positives. In a lock, a
  * request waits for all requests ahead of it, except that readers do not wait for readers. In a
- * semaphore, a request waits until fewer than `permits` requests are ahead of it. The search first
- * assumes that every waiter is stuck, and then repeatedly removes the waiters that can eventually
- * be granted. If the new request is still stuck at the end, it would cause a deadlock. Only the
- * waiters in the wait-for graph are examined (see `wait-graph.ts`).
+ * semaphore, a request waits until fewer than `permits` requests are ahead of it.
+ *
+ * The search first assumes that every waiter is stuck, and then repeatedly removes the waiters that
+ * can eventually be granted. If the new request is still stuck at the end, it would cause a
+ * deadlock. Only the waiters in the wait-for graph are examined (see `wait-graph.ts`).
  */
 import { assert } from "../../base/assert.js";
 import { type Refusal, refuse } from "../command/result.js";
@@ -39,7 +40,8 @@ const FREE_LOOKS = 8;
 /**
  * Returns `DEADLOCK`, with the members of the cycle, if adding this request to its queues would
  * cause a deadlock. `isFree` means that the request would be granted immediately. Such a request
- * cannot deadlock, but it may still add its thread to the wait-for graph.
+ * cannot deadlock. It may still add its thread to the wait-for graph, so the graph's size limit is
+ * checked anyway.
  */
 export function checkDeadlock(
   state: ReplicatedState,
@@ -55,10 +57,12 @@ export function checkDeadlock(
   const full = checkGraphRoom(state, state.waitGraph.growth(id, names.length, !isFree));
   if (isFree || full !== null) return full;
   const queuedRequests = state.waitGraph.of(id);
-  // Usually no waiter in the graph waits for this thread, so no cycle is possible.
+  // A cycle requires a waiter in the graph that is waiting for this thread. Usually there is no
+  // such waiter.
   if (!queuedRequests.some(isBlocking)) return null;
   if (state.applying.deadlockLooks >= MAX_LOOKS) return refuse("STATE_FULL", { looks: MAX_LOOKS });
-  // A thread that only holds locks is not in the graph yet, so add it for this search.
+  // A thread that holds locks but is not waiting yet is not in the graph, so add the thread for the
+  // duration of this search.
   const loose = state.waitGraph.isInGraph(id) ? [] : queuedRequests.filter(isBlocking);
   for (const queued of loose) queued.queue.addEdge(queued);
   const search = new Search(state, id);
@@ -75,7 +79,10 @@ function isBlocking({ queue, position }: QueuedRequest): boolean {
   return queue.isBlockingQueued(position);
 }
 
-/** Checks the size limit of the wait-for graph. The same limit bounds the cost of one search. */
+/**
+ * Checks the size limit of the wait-for graph. A search examines only requests in the graph, so the
+ * limit also bounds the cost of one search.
+ */
 function checkGraphRoom(state: ReplicatedState, more: number): Refusal | null {
   const limit = state.limits.maxEntangledEntries;
   if (more === 0 || state.waitGraph.size + more <= limit) return null;
@@ -240,13 +247,13 @@ class Search {
   }
 
   /**
-   * Repeatedly removes from the stuck waiters any waiter that is blocked only by waiters that were
-   * already removed.
+   * Repeatedly removes a waiter from the set of stuck waiters, if every waiter that blocks it has
+   * already been removed.
    */
   #free(): void {
     const freed: Node[] = [];
-    // All waiters start as stuck, so `stuckAt` must be computed for every queue before any waiter
-    // is removed.
+    // The initial `stuckAt` assumes that all waiters are stuck. It must therefore be computed for
+    // every queue before any waiter is removed.
     for (const searched of this.#searched.values()) {
       searched.waits.sort((a, b) => a.behind - b.behind);
       searched.stuckAt = this.#stuckFrom(searched, 0, searched.threshold);

@@ -67,8 +67,8 @@ export const LOCK = {
   }),
   /**
    * Asks holders to release a lock, without ending any grant. `grant` identifies either one holder
-   * or all holders of the lock. `to` is the key of the waiter that should be granted next, and must
-   * belong to the same lock.
+   * or all holders of the lock. `to` is the key of the waiter that should be granted next. That
+   * waiter must be waiting for the same lock.
    */
   "lock.yield": command(
     21,
@@ -94,8 +94,8 @@ export const LOCK = {
   ),
   /**
    * Ends another client's grant. With `afterMs`, the holder is asked to release the lock and has
-   * that long to comply. Without `afterMs`, the grant ends immediately. The node recalculates
-   * `afterMs` for each retry.
+   * `afterMs` milliseconds to comply. Without `afterMs`, the grant ends immediately. The node
+   * recalculates `afterMs` for each retry.
    */
   "lock.break": command(
     22,

@@ -1,9 +1,11 @@
 /**
- * Finds ended requests by name and token. Requests are forgotten in the order in which they were
- * added, so they are stored in a ring buffer. Requests with the same hash form a chain that is
- * linked by sequence numbers. A sequence number below `#oldest` refers to a forgotten request and
- * terminates the chain, so forgetting a request does not have to update any chain. A map indexed by
- * request key made a release twice as slow.
+ * Finds ended requests by name and token. The index is a custom hash table, because using a map
+ * indexed by request key made releases twice as slow.
+ *
+ * Requests are forgotten in the order in which they were added, so they are stored in a ring
+ * buffer. Requests with the same hash form a chain that is linked by sequence numbers. A sequence
+ * number below `#oldest` refers to a forgotten request and terminates the chain, so forgetting a
+ * request does not have to update any chain.
  */
 import { assert } from "../../base/assert.js";
 import type { EndedRequest } from "./ended.js";
@@ -19,8 +21,8 @@ export class EndedIndex {
   #newest = new Float64Array(FIRST_CAPACITY);
   /** For each request, the sequence number of the next older request in the same chain. */
   #older = new Float64Array(FIRST_CAPACITY);
-  // The sequence number of the oldest remembered request. Numbers start at 1, so that 0, which
-  // marks an empty chain, is always below `#oldest`.
+  // The sequence number of the oldest remembered request. Sequence numbers start at 1. The value 0
+  // is therefore always below `#oldest` and can mark an empty chain.
   #oldest = 1;
   #next = 1;
 

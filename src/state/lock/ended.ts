@@ -11,7 +11,10 @@ import type { Timestamp } from "../timestamp.js";
 import { EndedIndex } from "./ended-index.js";
 import type { LockQueue } from "./lock-queue.js";
 
-/** Who broke a lock and why, as stated by the client that broke it. It is only informational. */
+/**
+ * Who broke a lock and why, as stated by the client that broke the lock. Both fields are only
+ * informational.
+ */
 export interface Blame {
   readonly by: string;
   readonly why: string;
@@ -175,8 +178,8 @@ export class EndedRequests {
 }
 
 /**
- * Whether the request has a sequenced key. Any other request key ends in a lease id, which is
- * shorter than a sequence number.
+ * Whether the request has a sequenced key, which ends in a 20-digit revision. A request key that is
+ * not sequenced ends in a lease id, which has fewer digits.
  */
 function hasSequencedKey(ended: EndedRequest): boolean {
   return ended.key.length === ended.name.length + 1 + DIGITS;

@@ -45,8 +45,8 @@ export function enter(
   const keys = names.map(name => state.keys.of(name, state.revision + 1));
   const made = typeof lease === "string" ? null : newLease(state, lease, keys[0] ?? "", asked);
   const maxHoldMs = isFree && state.lockSettings.size > 0 ? shortestHold(state, names) : 0;
-  // Only the first request stores all keys. Storing all keys in every request would take O(n²)
-  // memory.
+  // Only the first request of a multi-lock stores the keys of all its requests. Storing the full
+  // list in every request would take O(n²) memory.
   const first = keys.length === 1 ? NO_GROUP : keys.slice(0, 1);
   const records = keys.map((key, sub) => {
     const group = sub === 0 && keys.length > 1 ? keys : first;

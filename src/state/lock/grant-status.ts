@@ -54,7 +54,10 @@ export function named(grant: GrantRef): Readonly<Record<string, unknown>> {
   return "key" in grant ? { key: grant.key } : { name: grant.name, token: grant.token };
 }
 
-/** Finds a waiting or granted request. A reader's request can be found only by its key. */
+/**
+ * Finds a request that is waiting or granted. Readers share a token, so a reader's request can be
+ * found only by its key.
+ */
 export function findRequest(state: ReadonlyState, grant: GrantRef): ActiveRequest | undefined {
   const record = recordOf(state, grant);
   if (!isActiveRequest(record)) return undefined;
@@ -87,8 +90,9 @@ export function grantStatus(state: ReadonlyState, grant: GrantRef): GrantLookup 
 }
 
 /**
- * Whether the grant's token is ambiguous. The create revision of a reader that has left may still
- * be the shared token of other readers that hold the lock.
+ * Whether the grant was named by a token that several readers may share. The token stays ambiguous
+ * after the first reader has left, because the other readers keep using that reader's create
+ * revision as their token.
  */
 function isAmbiguous(state: ReadonlyState, grant: GrantRef, ended: EndedRequest | null): boolean {
   if ("key" in grant) return false;
@@ -124,7 +128,7 @@ function endedOf(state: ReadonlyState, grant: GrantRef): EndedRequest | undefine
 
 /**
  * Returns the reason to report for a request that is neither active nor remembered. The reason is
- * `forgotten` if a request with that token may have been forgotten, and `never` otherwise.
+ * `forgotten` if a request with the grant's token may have been forgotten, and `never` otherwise.
  */
 function absentReason(state: ReadonlyState, grant: GrantRef): "forgotten" | "never" {
   const { forgottenToken } = state.endedRequests;
@@ -157,7 +161,8 @@ export function currentKey(state: ReadonlyState, key: string): string {
 }
 
 /**
- * Returns the current status of a request by key. This is also the response to a retried acquire.
+ * Returns the current status of a request by key. A retried acquire receives this status as its
+ * response.
  */
 export function requestStatus(
   state: ReadonlyState,
@@ -195,8 +200,8 @@ export function positionOf(state: ReadonlyState, record: KvRecord, request: Lock
 }
 
 /**
- * Like `positionOf`, but also returns the name of the lock. If several locks have the same
- * position, a lock that is currently held is preferred.
+ * Like `positionOf`, but also returns the name of the lock. If a multi-lock has its highest
+ * position in several queues, a lock that is currently held is preferred.
  */
 export function deepestPosition(
   state: ReadonlyState,
@@ -290,7 +295,10 @@ export function requestViews(
   return views;
 }
 
-/** The size of a request in a response. Its value is not counted, because listings omit it. */
+/**
+ * The size of a request in a response. The request's value is not counted, because listings omit
+ * values.
+ */
 function shownBytes({ key, lease }: KvRecord, request: LockRequest): number {
   const { owner, labels, actor, extra } = request;
   const { progress, asked } = extra;

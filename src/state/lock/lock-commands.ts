@@ -63,7 +63,8 @@ export function applyRelease(
   if (record?.request.granted === true) {
     const plan = successor(state, record, to);
     if (plan !== null && "code" in plan) return plan;
-    // Requeue first, so that this release and the next grant have the same revision.
+    // Each requeued request uses a revision. Requeue before the release, so that the release and
+    // the next grant have the same revision.
     if (plan !== null) requeueBefore(state, plan);
     state.beginWrite();
     removeRecord(state, record, { cause: "released" });
@@ -81,9 +82,9 @@ export function applyRelease(
 }
 
 /**
- * Plans the handover to a chosen successor. If the holder chose a successor that cannot be granted
- * next, the release is rejected. If a yield request chose such a successor, the release succeeds
- * and the first waiter is granted instead.
+ * Plans the handover to a chosen successor. A successor that cannot be granted next is handled in
+ * one of two ways. If the holder chose the successor, the release is rejected. If a yield request
+ * chose the successor, the release succeeds and the first waiter is granted instead.
  */
 function successor(
   state: ReplicatedState,

@@ -1,8 +1,8 @@
 /**
  * A lock queue contains the requests directly below a name, in order of (create revision, sub,
- * key). The queue is an index over the records, and the snapshot loader rebuilds it. It finds ranks
- * and positions in O(log n). Most queues have at most one request and need no tree. `admit.ts`
- * decides which requests are granted.
+ * key). The queue is an index over the records, and the snapshot loader rebuilds it. The queue uses
+ * a tree to find ranks and positions in O(log n). Most queues have at most one request and need no
+ * tree. `admit.ts` decides which requests are granted.
  */
 import { assert } from "../../base/assert.js";
 import { CountedTree } from "../../base/counted-tree.js";
@@ -159,7 +159,8 @@ export class LockQueue {
 
   /**
    * Counts how many of the first `rank` requests would block a reader that is queued behind them.
-   * The reader is blocked by all requests up to and including the last non-reader.
+   * The reader is blocked by all requests up to and including the last request that is not a
+   * reader.
    */
   readersWaitBehind(rank: number): number {
     const readers = this.#readers;
@@ -200,8 +201,8 @@ export class LockQueue {
   }
 
   /**
-   * Of this queue's requests that are in the wait-for graph, returns the requests at indexes [from,
-   * to).
+   * Returns the requests at indexes [from, to), counting only those requests of this queue that are
+   * in the wait-for graph.
    */
   queuedRequests(from: number, to: number): QueuedRequest[] {
     const found: QueuedRequest[] = [];

@@ -183,9 +183,10 @@ function pastRequest(ended: EndedRequest): PastEntry {
 }
 
 /**
- * Finds keys directly below the name that are not lock requests. The last segment of a sequenced
- * key starts with four zeros, so the search samples three ranges: before, among and after the
- * sequenced keys.
+ * Finds keys directly below the name that are not lock requests. In a long queue, the requests'
+ * sequenced keys would use up the search limit. The search therefore samples three ranges
+ * separately: before, among and after the sequenced keys, whose last segment starts with four
+ * zeros.
  */
 function strays(state: ReadonlyState, name: string): string[] {
   const found: string[] = [];
@@ -274,7 +275,8 @@ export function requestPosition(state: ReadonlyState, key: string): number | und
 /** Returns the first holder of a lock. In an election, this is the leader. */
 export function firstHolder(state: ReadonlyState, name: string): LockRequestView | undefined {
   const record = headRecord(state, name);
-  // The first request in the queue may still be waiting for its other locks.
+  // The first request in the queue may not be granted yet, if it belongs to a multi-lock that is
+  // waiting for other locks.
   return record?.request.granted === true ? requestViewOf(record, record.request) : undefined;
 }
 

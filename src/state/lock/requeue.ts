@@ -1,17 +1,17 @@
 /**
  * Hands a lock over to a chosen waiter, ahead of the other waiters.
  *
- * A queue is ordered by create revision, and so are fencing tokens. The waiters ahead of the chosen
- * waiter cannot simply be skipped, because a later grant to a skipped waiter would have a lower
- * token than the grant before it. Instead they are requeued at the end, in order, each with a new
- * key and token. For example, request 5 holds the lock and hands it over to request 8, while
- * requests 6, 7 and 8 are waiting. Requests 6 and 7 then become 9 and 10, and the lock is granted
- * in the order 8, 9, 10.
+ * A queue is ordered by create revision, and a request's fencing token is its create revision. The
+ * waiters ahead of the chosen waiter cannot simply be skipped, because a later grant to a skipped
+ * waiter would have a lower token than the previous grant. Instead those waiters are requeued at
+ * the end, in order, each with a new key and token. For example, request 5 holds the lock and hands
+ * it over to request 8, while requests 6, 7 and 8 are waiting. Requests 6 and 7 then become 9 and
+ * 10, and the lock is granted in the order 8, 9, 10.
  *
  * The release is rejected if a request cannot be requeued. A waiter that is in several queues
- * cannot be requeued, because moving it to the end of this queue might cause a deadlock. A plain
- * key cannot be requeued either, because its client (etcd's lock recipe) identifies its position by
- * its create revision.
+ * cannot be requeued, because moving it to the end of this queue might cause a deadlock. A request
+ * that a plain put created cannot be requeued either. Its client (etcd's lock recipe) determines
+ * its position from the key's create revision, which requeueing would change.
  */
 import { assert } from "../../base/assert.js";
 import { type Refusal, refuse } from "../command/result.js";
@@ -35,7 +35,7 @@ export interface RequeuePlan {
 
 /**
  * Plans to grant the request `to` directly after `leaver`. The request `to` must be waiting in the
- * same queue, and it must be possible to requeue all waiters ahead of it.
+ * same queue as `leaver`, and it must be possible to requeue all waiters ahead of `to`.
  */
 export function planRequeue(
   state: ReplicatedState,

@@ -1,8 +1,8 @@
 /**
  * The settings of a lock: the number of permits, the maximum hold time and the lock delay. If no
- * number of permits is configured, the requests in a queue determine whether it is a lock or a
- * semaphore. Configured settings are stored separately from the queue, and remain after the queue
- * is dropped.
+ * number of permits is configured, the requests in a queue determine whether the queue acts as a
+ * lock or as a semaphore. Configured settings are stored separately from the queue, and remain
+ * after the queue is dropped.
  */
 import { type Refusal, refuse } from "../command/result.js";
 import type { LockMode, LockRequest } from "../kv/record.js";

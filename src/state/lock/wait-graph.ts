@@ -3,15 +3,16 @@
  * thread, identified by lease and actor name, or a multi-lock request. The edges follow from the
  * queues, because a waiter waits for the requests ahead of it.
  *
- * To be part of a deadlock, a waiter must hold or block one lock while it waits for another lock.
- * It must therefore have at least two requests, at least one of which is waiting. For example, a
- * thread that holds `a` and waits for `b` is in the graph. A thread that only waits for `b` is not
- * in the graph, because it blocks no other lock. Only the requests of waiters in the graph are
- * registered with their queues (`addEdge`). `maxEntangledEntries` limits the number of these
- * requests.
+ * To be part of a deadlock, a waiter must hold or block one lock while it is waiting for another
+ * lock. The waiter must therefore have at least two requests, at least one of which is waiting. For
+ * example, a thread that holds `a` and is waiting for `b` is in the graph. A thread that is only
+ * waiting for `b` is not in the graph, because it blocks no other lock. Only the requests of
+ * waiters in the graph are registered with their queues (`addEdge`). `maxEntangledEntries` limits
+ * the number of these requests.
  *
- * The graph is an index that the snapshot loader rebuilds, so it must depend only on which requests
- * exist and not on the order in which they were added.
+ * The graph is an index. The snapshot loader rebuilds the graph and may add the requests in a
+ * different order. To be equal on all nodes, the graph must therefore depend only on which requests
+ * exist, and not on the order in which they were added.
  */
 import { assert } from "../../base/assert.js";
 import type { KvRecord } from "../kv/record.js";
@@ -42,8 +43,8 @@ interface Waiter {
 const NOBODY: readonly QueuedRequest[] = [];
 
 /**
- * Returns the id of the thread or multi-lock that owns the request. Returns "" for a request for a
- * single lock without an actor, because such a request cannot be part of a deadlock.
+ * Returns the id of the thread or multi-lock that owns the request. Returns "" if the request is
+ * for a single lock and has no actor, because such a request cannot be part of a deadlock.
  */
 export function waiterOf({ lease, request }: KvRecord): string {
   if (request === null) return "";
@@ -98,7 +99,8 @@ export class WaitGraph {
     }
     const { queuedRequests } = waiter;
     const wasInGraph = isInGraph(waiter);
-    // Searches rely on the order by position, even if the loader adds requests in another order.
+    // Keep the list sorted by position, because searches rely on that order. The snapshot loader
+    // may add requests in a different order.
     queuedRequests.splice(placeAmong(queuedRequests, queued.position), 0, queued);
     waiter.waits += waits;
     if (wasInGraph) this.#addEdge(queued);

@@ -15,7 +15,7 @@ import type { Blame } from "./ended.js";
 import { currentKey, grantStatus, named, notHeld } from "./grant-status.js";
 import { requestsOf, updateAll } from "./multi-lock.js";
 
-/** Asks one holder, or all holders of a lock, to release. It does not end any grant. */
+/** Asks one holder, or all holders of a lock, to release. The command does not end any grant. */
 export function applyYield(
   state: ReplicatedState,
   command: CommandOf<"lock.yield">,
@@ -64,7 +64,7 @@ function reportYield(
 
 /**
  * Notifies the holder that its grant will end at `untilMs`. If the state has room, the notice is
- * also stored, so that a holder that is currently disconnected sees it later.
+ * also stored, so that a holder that is currently disconnected sees the notice later.
  */
 export function giveNotice(
   state: ReplicatedState,
@@ -127,9 +127,10 @@ function checkSaid(state: ReplicatedState, by: string, why: string): Refusal | n
 
 /**
  * Ends a grant, either immediately or after `afterMs` if the holder has not released the lock by
- * then. A break can also end a lock delay early. The state records who broke the lock and why. The
- * former holder may still be working, but a resource that checks fencing tokens rejects that holder
- * once it has seen the next token.
+ * then. A break can also end a lock delay early. The state records who broke the lock and why.
+ *
+ * The former holder may still be working. A resource that checks fencing tokens rejects the former
+ * holder as soon as the resource has seen the next holder's token.
  */
 export function applyBreak(
   state: ReplicatedState,
@@ -143,8 +144,8 @@ export function applyBreak(
   if (found.held !== null && afterMs > 0 && isActiveRequest(found.held)) {
     return scheduleBreak(state, found.held, afterMs, { by, why });
   }
-  // Readers share one token. One reader may be in its lock delay while other readers still hold the
-  // lock.
+  // Readers share one token, so the token identifies a reader only if no other request is granted.
+  // A reader in its lock delay still counts as granted.
   const holding = "name" in grant ? (state.lockQueues.get(grant.name)?.granted ?? 0) : 1;
   if (found.held === null && found.reason === "ambiguous" && holding > 1) {
     return refuse("AMBIGUOUS_GRANT", named(grant));
@@ -166,8 +167,8 @@ export function applyBreak(
 }
 
 /**
- * Schedules a break. If a break is already pending, the earlier deadline is kept, together with the
- * name of the client that requested it.
+ * Schedules a break. If a break is already pending, the break with the earlier deadline is kept,
+ * including the name of the client that requested that break.
  */
 function scheduleBreak(
   state: ReplicatedState,

@@ -1,7 +1,7 @@
 /**
- * Applies the commands of scheduled runs. A claim on a run is a lock request, and is the only
- * request in its lock queue. A claim therefore has a lease and a fencing token, and is shown like
- * any other grant. In addition, the run's outcome is remembered.
+ * Applies the commands of scheduled runs. A claim on a run is stored as a lock request, and is the
+ * only request in its lock queue. Like any lock request, a claim has a lease and a fencing token
+ * and is shown as a grant. In addition, the run's outcome is remembered.
  */
 import type { CommandOf, GrantRef } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
@@ -30,7 +30,8 @@ export function applySlotClaim(
     names: [Slots.queueOf(job, slot)],
     isFree: true,
     options: { ...DEFAULTS, claim: { job, slot, onAbandon } },
-    // Reserve space for the outcome, because finishing a run is never rejected.
+    // Reserve space for the outcome now, because finishing a run is never rejected, even if the
+    // state is full.
     reserved: state.slots.growth(job, state.limits.maxProgressBytes),
   });
   if (result.kind === "granted" && command.retry === true) state.slots.reopen(job, slot);

@@ -142,8 +142,9 @@ function slotBytes({ job, note, owner }: ClosedSlot): number {
 }
 
 /**
- * Each key starts with the length of the job's name, so the keys of one job are adjacent regardless
- * of which bytes the name contains.
+ * Builds the storage key of a run. Each key starts with the length of the job's name. Without the
+ * length, the keys of a job could interleave with those of a job whose name is longer but starts
+ * with the same bytes.
  */
 function keyOf(job: string, slot: number): string {
   return `${twentyDigits(job.length)}${job}${twentyDigits(slot)}`;

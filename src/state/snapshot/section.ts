@@ -7,8 +7,8 @@ import type { SnapshotQueueIterator } from "../snapshot-queue.js";
 export interface Section {
   /**
    * Captures the section's data in constant time. The returned parts run later, after further
-   * entries have been applied, so they must not read `state`. Items are omitted if the state's
-   * format does not support them.
+   * entries have been applied, so the parts must read only the captured data and not `state`. Items
+   * that the state's format does not support are omitted.
    */
   parts(state: ReplicatedState, out: ItemWriter): Part[];
   /** Returns the functions that load the section's items into `state`. */

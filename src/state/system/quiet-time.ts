@@ -29,8 +29,8 @@ export class QuietTime {
 }
 
 /**
- * Returns the longest TTL of any lease that holds a lock or an item. Locks acquired after the copy
- * was taken are assumed to have similar leases.
+ * Returns the longest TTL of any lease that holds a lock or an item. The result serves as an
+ * estimate for the unknown leases of locks that were acquired after the copy was taken.
  */
 export function longestHoldMs(state: ReplicatedState): number {
   const holds = (key: string): boolean => state.kv.get(key)?.request?.granted === true;

@@ -8,9 +8,9 @@
  * has seen token 107 would reject token 101, and would accept the old holder's writes until the new
  * tokens passed 107.
  *
- * Revisions, tokens and sequences therefore jump further than any cluster could have advanced. The
- * history before the jump is dropped, so a client that was watching the old cluster must read the
- * keys again.
+ * A restore therefore advances revisions, tokens and sequences further than the original cluster
+ * could have advanced them. The history before this jump is dropped, so a client that was watching
+ * the old cluster must read the keys again.
  */
 import type { CommandOf } from "../command/command.js";
 import type { CommandResult } from "../command/result.js";

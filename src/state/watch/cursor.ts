@@ -5,8 +5,8 @@ import type { ReadonlyState } from "../replicated-state.js";
 import type { Change } from "./change.js";
 
 /**
- * The maximum number of changes that one call examines. The limit prevents a cursor over a rarely
- * changed key from blocking the node.
+ * The maximum number of changes that one call examines. Without the limit, a cursor over a rarely
+ * changed key could scan the whole history in one call and block the node.
  */
 const MAX_EXAMINED = 10_000;
 

@@ -1,7 +1,7 @@
 /**
  * Stores the history in a snapshot. Each change refers to a new and a previous record. Most of
- * these records are already in the snapshot, as a live key or in an earlier change of the same key,
- * so they are referenced instead of repeated.
+ * these records are already in the snapshot, as a live key or in an earlier change of the same key.
+ * For such a record, the snapshot stores a reference instead of a second copy.
  */
 
 import type { Reader, Writer } from "../../base/codec.js";

@@ -1,23 +1,24 @@
 /**
  * Isolates items that may be crashing their workers. When a worker dies, its items are retried. If
- * workers keep dying, one item may be the cause, and the other items that are claimed with it would
- * use up their attempts too. Once half of the attempts are used, the items therefore form a chain
- * and are tried one after another:
+ * workers keep dying, one item may be the cause, and the other items that are claimed together with
+ * that item would use up their attempts too. To prevent that, items that have lost half of their
+ * attempts this way form a chain and are tried one after another:
  *
  *     a process claims five items and crashes, five times in a row
  *     the first item is now tried alone and succeeds, and so does the second
  *     the third item crashes the process and moves behind the fifth; the fourth is tried
  *     the third item is tried last, keeps crashing, and is dead after its tenth attempt
  *
- * Other items can be claimed meanwhile. Each item still waits for its own backoff between attempts.
+ * Items outside the chain can be claimed meanwhile. Each item still waits for its own backoff
+ * between attempts.
  */
 import type { ReplicatedState } from "../replicated-state.js";
 import { itemKey, type QueueItem, stateOf } from "./item.js";
 
 // These limits affect the results of commands, so they are part of the log entry format.
 /**
- * The minimum number of worker deaths before an item is isolated. Fewer deaths may have other
- * causes, so the items are still retried together.
+ * The minimum number of worker deaths before an item is isolated. A few deaths may be unrelated to
+ * the items, so below this number the items are still retried together.
  */
 const MIN_DEATHS = 3;
 /**
@@ -54,8 +55,9 @@ export function tryApart(state: ReplicatedState, ended: readonly Ended[]): void 
 }
 
 /**
- * Returns the item that is waiting for `item` to finish. Returns undefined if there is no such
- * item, if its wait has timed out, or if it was requeued manually.
+ * Returns the item that is waiting for `item` to finish. Returns undefined if no item is waiting,
+ * which includes the cases that the wait has timed out or that the waiting item was requeued
+ * manually.
  */
 export function waitingFor(
   { workQueues }: ReplicatedState,

@@ -1,6 +1,6 @@
 /**
  * The state transitions of items: joining a group, becoming claimable, failing and being removed.
- * Callers have validated the change, so nothing is rejected here.
+ * Callers must have validated the change, because these functions reject nothing.
  */
 import { assert } from "../../base/assert.js";
 import type { ClaimEnd } from "../output.js";
@@ -22,12 +22,12 @@ export interface Failed {
 /** The failure that is recorded when a claim ends without an outcome from its worker. */
 export const LOST: Failed = { outcome: "retry" };
 
-/** Notifies the nodes whose workers wait for an item. */
+/** Notifies the nodes whose workers are waiting for an item. */
 export function announce({ applying, isQuiet }: ReplicatedState, queue: WorkQueue): void {
   if (queue.claimable > 0 && !isQuiet) applying.out.itemsClaimable(queue.name);
 }
 
-/** Notifies a worker whose lease is still live that it has lost its item. */
+/** Notifies a worker that it has lost its item, although the worker's lease is still live. */
 export function tellEnded(
   { applying }: ReplicatedState,
   { name: queue }: WorkQueue,
@@ -154,8 +154,8 @@ export function freeDedupeKey(
 }
 
 /**
- * Ends the claims of a lease. Each claim counts as an attempt, because the item may have crashed
- * its worker.
+ * Ends the claims of a lease. Each claim counts as a failed attempt, because the item may have
+ * crashed its worker.
  */
 export function endClaims(state: ReplicatedState, lease: string): void {
   const { workQueues } = state;

@@ -19,8 +19,8 @@ import type { WorkQueue } from "./work-queue.js";
 // These limits affect the results of commands, so they are part of the log entry format.
 const MAX_CLAIMED = 100;
 /**
- * This number is limited because all claims of a lease end in one step, and that step must not take
- * long.
+ * The claims per lease are limited because they all end in one step when the lease ends, and that
+ * step must not take long.
  */
 const MAX_CLAIMS_PER_LEASE = 1_000;
 

@@ -189,8 +189,8 @@ export const QUEUE_STEP_RESULTS = {
 
 export const QUEUE_RESULTS = {
   /**
-   * The result of a claim. It may be stored for a long time, so it does not contain the items
-   * themselves. Use `claimedItems` to get the items that are still claimed.
+   * The result of a claim. The result may be stored for a long time, so to save space it does not
+   * contain the items themselves. Use `claimedItems` to get the items that are still claimed.
    */
   claimed: {
     /** The token of the first item. The tokens of the other items follow consecutively. */
@@ -200,9 +200,9 @@ export const QUEUE_RESULTS = {
     lease: shape.text,
     ttlMs: shape.count,
     /**
-     * Marks a placeholder, which is stored but never returned to a client. It means that no item
-     * has been found yet and the node will retry. In a placeholder, `lease` is the lease that the
-     * command specified.
+     * Marks a placeholder, which is stored but never returned to a client. A placeholder means that
+     * no item has been found yet and the node will retry. In a placeholder, `lease` is the lease
+     * that the command specified.
      */
     isOpen: shape.optional(shape.yes),
   },

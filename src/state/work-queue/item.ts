@@ -49,7 +49,7 @@ export interface QueueItem {
   readonly deaths: number;
   /** Whether the item is waiting for its predecessor to finish. See `apart.ts`. */
   readonly isHeld: boolean;
-  /** The key of the item that waits for this item, or "". */
+  /** The key of the item that is waiting for this item to finish, or "". */
   readonly next: string;
 }
 

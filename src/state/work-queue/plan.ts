@@ -198,7 +198,11 @@ export class QueuePlan {
     for (const step of this.#steps) step();
   }
 
-  /** Call this after the command's other changes, which may attach keys to a claim's lease. */
+  /**
+   * Ends the private leases of acknowledged claims if they are now unused, and announces claimable
+   * items. Call this method after the command's other changes, because those changes may attach a
+   * key to such a lease and so keep it in use.
+   */
   finish(): void {
     const state = this.#state;
     for (const lease of this.#leases) endClaimLease(state, lease);

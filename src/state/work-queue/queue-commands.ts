@@ -158,8 +158,8 @@ function chosen(
     if (item !== undefined && isMeant(item)) items.push(item);
   }
   if (ids.length > 0) return { items, more: false };
-  // If the work budget is used up, a command with more than `FREE_CHANGES` items will be rejected,
-  // so there is no need to select more than one extra item.
+  // If the work budget is used up, a command with more than `FREE_CHANGES` items will be rejected.
+  // Selecting one item more than that is enough to trigger the rejection.
   const limit = applying.allowsOnlyFreeWork ? FREE_CHANGES + 1 : MAX_CHANGES;
   let more = false;
   const visit = (key: string): boolean => {
@@ -176,9 +176,9 @@ function chosen(
 }
 
 /**
- * Requeues dead items. A dead item goes to the end of its group, unless it is blocking the group,
- * in which case it keeps its position. If the command lists the id of a delayed item, that item
- * becomes claimable immediately.
+ * Requeues dead items. A dead item normally goes to the end of its group. If the dead item is
+ * blocking its group, the item keeps its position instead. If the command lists the id of a delayed
+ * item, that item becomes claimable immediately.
  */
 export function applyQueueRequeue(
   state: ReplicatedState,

@@ -48,9 +48,9 @@ export class IdQueue {
   }
 
   /**
-   * Records that an item other than the first item was removed. Stale ids are purged once they make
-   * up half of the list. Without purging, a first item that stays for weeks would keep every id
-   * that was ever queued behind it in memory.
+   * Records the removal of an item that was not first in the list. Stale ids are purged once they
+   * make up half of the list. Without purging, a stale id would be dropped only when it reached the
+   * front, so a first item that stays for weeks would keep all later ids in memory.
    */
   noteGone(exists: (id: number) => boolean): void {
     this.#stale++;
