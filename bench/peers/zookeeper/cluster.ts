@@ -18,7 +18,7 @@ const JAR = "/usr/share/java/zookeeper.jar";
 export async function zooKeeperVersion(): Promise<string> {
   if (!existsSync(JAR)) throw new Error("it is not installed: apt-get install zookeeper");
   const said = await runToEnd("java", ["-cp", JAR, "org.apache.zookeeper.version.VersionInfoMain"]);
-  return /version: ([\d.]+)/.exec(said)?.[1] ?? "";
+  return /version:? ([\d.]+)/.exec(said)?.[1] ?? "";
 }
 
 /** Whether the node leads or follows, and so serves. */
