@@ -29,8 +29,9 @@ const releases = readdirSync(RELEASES)
   .filter(file => file.endsWith(".json"))
   .map(file => file.slice(0, -".json".length));
 
-/** Fields that change with time, and so differ between two reads. */
+/** Fields that change with time, and the text of errors, which may be reworded between releases. */
 const PASSING = new Set([
+  "message",
   "endsInMs",
   "remainingMs",
   "heldMs",

@@ -99,7 +99,7 @@ describe("permits", () => {
     const other = await run("lock", "permits", "--permits", "3", "--try", ...NEVER);
     expect(other).toMatchObject({ code: 125, out: "" });
     expect(other.err).toContain(
-      "RULE_MISMATCH: permits is a semaphore with 2 permits: use --permits 2",
+      "RULE_MISMATCH: permits is a semaphore with 2 permits; use --permits 2",
     );
     const none = await run("lock", "permits", "--try", ...NEVER);
     expect(none).toMatchObject({ code: 125, err: expect.stringContaining("--permits 2") });

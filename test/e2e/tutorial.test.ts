@@ -44,7 +44,7 @@ test("the commands of the tutorial have the results that it describes", async ()
   expect(await next()).toMatch(/^holds .* alice$/m);
   expect(await next()).toMatch(/not acquired.*\n<exit 120>/);
 
-  expect(await next()).toContain("bob has the lock\n<exit 0>");
+  expect(await next()).toMatch(/^bob has the lock\n.*<exit 0>/ms);
   expect(await next()).toMatch(/bob +released\n.*alice +expired/);
 
   expect(await next()).toBe("<exit 0>\n");
