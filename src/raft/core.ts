@@ -83,8 +83,8 @@ export class Core {
   /** The current election timeout. A follower campaigns when `electionElapsed` reaches it. */
   timeoutTicks = 0;
   /**
-   * Ticks left until this node starts a pre-vote because its connection to the leader closed, or -1
-   * if no such pre-vote is scheduled.
+   * Counts down to the pre-vote that follows a closed connection to the leader. The value is -1 if
+   * no such pre-vote is scheduled.
    */
   failoverTicks = -1;
   /**

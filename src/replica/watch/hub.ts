@@ -283,8 +283,8 @@ export class WatchHub {
   /** Serves a lagging stream and returns the number of changes examined. */
   #serveLagging(stream: WatchStream): number {
     if (stream.connection.paused) {
-      // Drop the pending changes, so that a client that is not reading does not keep them in
-      // memory. `resume` restarts the stream.
+      // Drop the pending changes, so that the node does not buffer them for a client that is not
+      // reading. `resume` restarts the stream.
       this.#live.take(stream);
       return 0;
     }

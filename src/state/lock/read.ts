@@ -281,8 +281,8 @@ export function firstHolder(state: ReadonlyState, name: string): LockRequestView
 }
 
 /**
- * Returns the first holder of the lock that a request is waiting for. For a multi-lock, uses the
- * queue in which the request is furthest back.
+ * Looks up the lock that blocks a request, and returns its first holder. If the request has several
+ * names, the lock with the worst position is used.
  */
 export function holderBefore(state: ReadonlyState, key: string): LockRequestView | undefined {
   const record = state.kv.get(currentKey(state, key));
