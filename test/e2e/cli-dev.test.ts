@@ -51,8 +51,8 @@ test("dev keeps three nodes running, and their data; killed, it leaves no node b
   const [first = 0] = ready.pids;
   process.kill(first, "SIGKILL");
   await dev.said(/^n1 was killed by SIGKILL; restarting it$/m);
-  await dev.said(/^n1 was restarted as pid \d+$/m);
-  started.push(Number(/restarted as pid (\d+)/.exec(dev.err)?.[1]));
+  await dev.said(/^n1 is back as pid \d+$/m);
+  started.push(Number(/is back as pid (\d+)/.exec(dev.err)?.[1]));
   dev.signal("SIGINT");
   expect(await dev.ended).toMatchObject({ code: 0, out: expect.stringMatching(/^.*\n$/) });
   await ended(started);

@@ -139,7 +139,8 @@ class Dev {
     this.#layout = layout;
     this.#nodes = nodes(layout, directory, options, {
       died: (name, how, last) => this.#died(name, how, last),
-      restarted: (name, pid) => console.error(`${name} was restarted as pid ${pid}`),
+      // Released versions of the pytest plugin parse this line to learn the new pid.
+      restarted: (name, pid) => console.error(`${name} is back as pid ${pid}`),
       removed: name => {
         this.#removed.add(name);
         console.error(`${name} was removed from the cluster and will not be restarted`);

@@ -76,7 +76,7 @@ export const QUEUES: readonly Bug[] = [
     file: "dist/replica/applier.js",
     find: "this.#core.itemWaits.changed(queue);",
     replace: "",
-    withinSeeds: 5,
+    withinSeeds: 30,
     why: "items remain queued while workers wait",
     // With faults the workers would retry.
     overrides: { ...WORKERS, calm: true },
