@@ -61,7 +61,9 @@ test("the recipe creates a node that serves only its own clients", async () => {
   expect(await holdfast(["get", "a"], variables)).toBe("0 1");
   expect(await holdfast(["status"], variables)).toMatch(/^0 [\s\S]*leader/);
   expect(await holdfast([...to, "get", "a"])).toMatch(/^4 .*client certificate missing/s);
-  expect(await holdfast(["get", "a", "--endpoints", url])).toMatch(/^3 .*not signed by a trusted CA/s);
+  expect(await holdfast(["get", "a", "--endpoints", url])).toMatch(
+    /^3 .*not signed by a trusted CA/s,
+  );
   const plain = url.replace("https", "http");
   expect(await holdfast(["get", "a", "--endpoints", plain])).toMatch(/^4 .*use https:\/\//s);
 });
