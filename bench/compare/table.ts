@@ -19,7 +19,7 @@ const ROWS: readonly (readonly [keyof Figures, string])[] = [
   ["perSecond", "operations a second"],
   ["p50Ms", "p50, ms"],
   ["p99Ms", "p99, ms"],
-  ["leader", "processor time, µs: leader"],
+  ["leader", "CPU time, µs: leader"],
   ["follower", "each follower"],
   ["client", "client"],
   ["all", "all four"],
