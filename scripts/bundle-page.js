@@ -5,6 +5,8 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 
 const OUTPUT = "dist/cjs/ui";
+/** These files are concatenated in this order. */
+const STYLES = ["page.css", "figures.css", "narrow.css"];
 
 export async function makePage(root) {
   const { build } = await import("vite");
@@ -41,6 +43,7 @@ export async function makePage(root) {
   for (const { fileName, code, source: text } of files) pack(fileName, code ?? text);
   const plain = name => readFileSync(join(source, name), "utf8");
   // Strip comments and indentation.
-  pack("page.css", plain("page.css").replace(/\/\*.*?\*\/|^\s+/gms, ""));
+  const styles = STYLES.map(plain).join("");
+  pack("page.css", styles.replace(/\/\*.*?\*\/|^\s+/gms, ""));
   for (const name of ["page.html", "icon.svg"]) pack(name, plain(name));
 }
