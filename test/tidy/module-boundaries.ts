@@ -58,6 +58,7 @@ const CLIENT_PACKAGES = ["msgpackr"] as const;
 export const PROJECTS: Readonly<Record<string, Project>> = {
   "src/base": sandboxed([]),
   "src/protocol": sandboxed([], ["typebox"]),
+  "src/cron": sandboxed([]),
   "src/raft/message": sandboxed(["src/base"]),
   "src/raft": sandboxed(["src/base", "src/raft/message"]),
   "src/storage": sandboxed(["src/base", "src/raft/message"]),
@@ -76,6 +77,7 @@ export const PROJECTS: Readonly<Record<string, Project>> = {
   "src/replica": sandboxed([
     "src/base",
     "src/protocol",
+    "src/cron",
     "src/state",
     "src/log/port",
     "src/replica/coordinator",
@@ -91,7 +93,7 @@ export const PROJECTS: Readonly<Record<string, Project>> = {
   ),
   "src/metrics": open([...BELOW_APIS, "src/api"], ["fastify", "prom-client"]),
   "src/server": open(ALL_OF_SRC, ["commander", "fastify", "nanoid", "pino", "yaml"]),
-  "src/cli": open(["src/protocol", ...CLIENT], ["commander", "nanoid"]),
+  "src/cli": open(["src/protocol", "src/cron", ...CLIENT], ["commander", "nanoid"]),
   "src/ui": sandboxed(["src/protocol", ...CLIENT], ["preact", "@preact/signals"]),
   "src/testing": open([...ALL_OF_SRC, "src/server", ...CLIENT]),
   "clients/typescript/core": sandboxed(["src/protocol"], CLIENT_PACKAGES),
@@ -145,6 +147,7 @@ export function projectOf(path: string): string | null {
 export const MODULES: readonly string[] = [
   ...PURE_MODULES,
   ...PORT_MODULES,
+  "src/cron",
   "src/transport",
   "src/api",
   "src/etcd",
