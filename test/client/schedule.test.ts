@@ -143,6 +143,36 @@ test("with every, the slot is that of the present tick, by the clocks of the zon
   expect(warnings).toEqual([]);
 });
 
+test.each([
+  ["1h", "10:59:59.999", "11:00:00.000"],
+  ["1h", "10:59:59.000", "11:00:00.000"],
+  ["10s", "10:59:59.900", "11:00:00.000"],
+  ["1h", "10:59:58.999", "10:00:00.000"],
+  ["10s", "10:59:59.899", "10:59:50.000"],
+])(
+  "with every %s, a call at %s claims the tick of %s, but not before that time",
+  async (...row) => {
+    const [every, calledAt, tick] = row;
+    const { client, slots } = warnedAt(`2026-03-02T${calledAt}Z`);
+    let claimedAtMs = 0;
+    cluster.scripts["slot.claim"] = request => {
+      claimedAtMs = cluster.platform.wallMs();
+      request.fail("SLOT_TAKEN");
+    };
+    watchFate(client.schedule("a", { every }).claim());
+    await cluster.advance(2000);
+    expect(slots()).toEqual([`2026-03-02T${tick}Z`]);
+    expect(claimedAtMs).toBeGreaterThanOrEqual(Date.parse(`2026-03-02T${tick}Z`));
+  },
+);
+
+test("an explicit time shortly before a tick belongs to the earlier tick", async () => {
+  const { client, slots } = warnedAt("2026-03-02T12:00:00Z");
+  const time = new Date("2026-03-02T10:59:59.999Z");
+  await cluster.outcome(client.schedule("a", { every: "1h" }).claim(time));
+  expect(slots()).toEqual(["2026-03-02T10:00:00.000Z"]);
+});
+
 test("a slot that each process takes from its own clock is warned about", async () => {
   const { client, warnings } = warnedAt("2026-07-01T22:30:00Z");
   const jobs = client.schedule("nightly");

@@ -242,6 +242,30 @@ def test_a_script_with_only_a_schedule_says_why_it_exits(holdfast):
     assert "(nightly); call run_forever()" in output_of(source)[1]
 
 
+@pytest.mark.parametrize("when", ["every=1"])
+def test_a_forked_process_does_not_inherit_scheduled_jobs(holdfast, when):
+    source = f"""
+        import os, time
+        from holdfast_client import connect
+        hf = connect()
+        hf.schedule("forked {when}", {when})(lambda run: hf.kv.put(f"ran/{{os.getpid()}}", ""))
+        closed, close = os.pipe()
+        if os.fork() == 0:
+            hf.kv.get("x")
+            os.read(closed, 1)
+            # The parent has stopped, so an inherited job would get the next run.
+            runs = []
+            hf.schedule("clock {when}", {when})(runs.append)
+            while len(runs) < 2:
+                time.sleep(0.01)
+            os._exit(0 if hf.kv.get(f"ran/{{os.getpid()}}") is None else 1)
+        hf.close()
+        os.write(close, b"x")
+        assert os.wait()[1] == 0
+    """
+    output_of(source)
+
+
 def test_listeners_keep_working_in_a_forked_process(holdfast):
     output_of("""
         import os, threading

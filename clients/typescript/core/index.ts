@@ -14,7 +14,7 @@ export {
 } from "./errors.js";
 export type * from "./kv/kv-types.js";
 export type * from "./lock/lock-types.js";
-export { isSkippedByClocks, tickAt, zoneNamed } from "./lock/ticks.js";
+export { isSkippedByClocks, tickAt, tickOfCall, zoneNamed } from "./lock/ticks.js";
 export type { Cancel, Platform, Wire, WireEvents } from "./platform.js";
 export type * from "./queue/queue-types.js";
 export { type Barrier, barrier } from "./recipes/barrier.js";

@@ -56,6 +56,14 @@ class Ticks:
         # longer than an hour is extended instead.
         return second if second - first >= self.every and second <= ms else first
 
+    def of_call(self, now: float) -> int:
+        """Returns the tick for a call that is made at `now` without an explicit time.
+
+        Timers fire slightly early and clocks differ, so a call within 1 % of `every` (1 s at most)
+        before a tick counts for that tick. The caller must then wait for the tick.
+        """
+        return self.at(now + min(self.every / 100, 1000))
+
     def after(self, now: float) -> float:
         """Returns the start of the next tick.
 

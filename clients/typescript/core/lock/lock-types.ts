@@ -328,7 +328,8 @@ export interface Schedule {
    *
    *     await hf.schedule("nightly", { every: "1d", tz: "Europe/Berlin" }).run(() => report());
    *
-   * This method does not wait for the next tick. Call it from a timer or at startup.
+   * Call this method from a timer or at startup. It waits for the next tick only if that tick is
+   * less than 1 % of `every` (1 s at most) away, because timers can fire slightly early.
    */
   run<T>(fn: (claim: Claim) => T | Promise<T>, options?: CallOptions): Promise<T | null>;
   /**

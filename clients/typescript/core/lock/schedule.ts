@@ -4,6 +4,7 @@
 
 import { LIMITS, parseDuration } from "holdfast-protocol";
 import { checkFunction, checkOptions, checkText, invalid } from "../arguments.js";
+import { pause } from "../base/pause.js";
 import type { ClientContext } from "../context.js";
 import { HoldfastError } from "../errors.js";
 import type { Platform } from "../platform.js";
@@ -13,7 +14,7 @@ import type { CallOptions } from "../types.js";
 import { AcquireFlow } from "./acquire.js";
 import { HeldClaim, isLossOf } from "./held.js";
 import type { Claim, Schedule, ScheduleOptions } from "./lock-types.js";
-import { tickAt, zoneNamed } from "./ticks.js";
+import { tickAt, tickOfCall, zoneNamed } from "./ticks.js";
 
 /**
  * The errors for which `claim` returns null. They mean that the run is already claimed, has
@@ -77,7 +78,10 @@ export class ScheduleImpl implements Schedule {
   }
 
   async claim(slot?: Slot, options?: CallOptions): Promise<HeldClaim | null> {
-    const at = this.#slotOf(slot);
+    const nowMs = this.#platform.wallMs();
+    const at = slot === undefined ? this.#currentTick(nowMs) : this.#slotOf(slot);
+    // An aborted signal ends the pause early, and `acquire` then rejects with its reason.
+    if (slot === undefined && at > nowMs) await pause(this.#platform, at - nowMs, options?.signal);
     const { onAbandon, lateMs, retry } = this.#options;
     const params = {
       job: this.job,
@@ -94,11 +98,15 @@ export class ScheduleImpl implements Schedule {
     }
   }
 
-  #slotOf(slot: Slot | undefined): number {
-    if (slot === undefined && this.#ticks === null)
+  #currentTick(nowMs: number): number {
+    if (this.#ticks === null)
       throw invalid("slot", "given unless schedule() has the option `every`");
-    const at = slot === undefined ? this.#platform.wallMs() : timeOf(slot);
-    if (typeof at !== "number" || !(slot === undefined || Number.isSafeInteger(at)) || at < 0)
+    return tickOfCall(nowMs, this.#ticks.everyMs, this.#ticks.zone);
+  }
+
+  #slotOf(slot: Slot): number {
+    const at = timeOf(slot);
+    if (typeof at !== "number" || !Number.isSafeInteger(at) || at < 0)
       throw invalid("slot", "a Date or an integer timestamp in milliseconds");
     if (this.#ticks !== null) return tickAt(at, this.#ticks.everyMs, this.#ticks.zone);
     if (at >= EARLIEST_MS && at % SECOND_MS !== 0) this.#warnOfMoment(at);

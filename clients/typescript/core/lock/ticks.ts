@@ -71,6 +71,15 @@ export function tickAt(nowMs: number, everyMs: number, zone = UTC): number {
 }
 
 /**
+ * Returns the tick for a call that is made at `nowMs` without an explicit time. Timers fire
+ * slightly early and clocks differ, so a call within 1 % of `everyMs` (1 s at most) before a tick
+ * counts for that tick. The result is then later than `nowMs`, and the caller must wait for it.
+ */
+export function tickOfCall(nowMs: number, everyMs: number, zone = UTC): number {
+  return tickAt(nowMs + Math.min(everyMs / 100, SECOND_MS), everyMs, zone);
+}
+
+/**
  * Returns whether, within `days`, a run at the same local time of day will be skipped because the
  * clocks are set forward.
  */

@@ -277,6 +277,8 @@ class Run(Held):
         super().__init__(context, lease, granted)
         #: The scheduled time of the run, in milliseconds since 1970.
         self.slot = int(self.name.rpartition("/")[2])
+        #: The outcome that this claim has recorded, such as ``done`` or ``failed``.
+        self.outcome: str | None = None
 
     async def done(self, note: str | None = None, timeout: Duration | None = None) -> None:
         """Marks the run as done, so that it is never run again."""
@@ -301,4 +303,5 @@ class Run(Held):
         # The work is done, so wait at least a whole TTL for the result to be recorded.
         patience = timeout if timeout is not None else max(self._lease.ttl / 1000, 30)
         await self._context.request("slot.finish", params, patience, nothing)
+        self.outcome = outcome
         self._ended_well()

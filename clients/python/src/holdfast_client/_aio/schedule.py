@@ -10,7 +10,7 @@ from typing import Any, Callable, Literal, TypeVar, Union
 
 from .._durations import Duration, ms_of
 from .._ticks import Ticks
-from ..errors import HoldfastError, LockLost, invalid
+from ..errors import HoldfastError, invalid
 from .context import log
 from .held import Run
 from .scope import Scope
@@ -23,7 +23,10 @@ Slot = Union[datetime, int]
 #: These codes mean that another client has the run, the run is finished, or it is too late to start
 #: it.
 _NOT_OURS = ("SLOT_TAKEN", "SLOT_CLOSED", "SLOT_LATE")
+#: The pause after a failed claim, in seconds.
 _AGAIN = 5.0
+#: The longest pause before a process claims a run again that it could not complete itself.
+_MAX_BACKOFF = 3600.0
 
 
 class Schedule:
@@ -52,16 +55,21 @@ class Schedule:
     async def claim(self, slot: Slot | None = None, timeout: Duration | None = None) -> Run | None:
         """Claims a run. Returns None if the run is taken, finished or too late to start.
 
-        `slot` is the scheduled time of the run. It defaults to the current tick of `every`.
+        `slot` is the scheduled time of the run. With `every`, the call claims the tick that
+        contains `slot`, or by default the current tick.
         """
-        params = {"job": self.job, "slot": self._number(slot), **self._how}
-        limit = self._session.context.timeout_ms(timeout)
+        number = await self._current_tick() if slot is None else self._number(slot)
         try:
-            return await self._session.acquire("slot.claim", params, 0, limit, Run)
+            return await self._claim(number, timeout)
         except HoldfastError as error:
             if error.code in _NOT_OURS:
                 return None
             raise
+
+    async def _claim(self, slot: int, timeout: Duration | None = None) -> Run:
+        params = {"job": self.job, "slot": slot, **self._how}
+        limit = self._session.context.timeout_ms(timeout)
+        return await self._session.acquire("slot.claim", params, 0, limit, Run)
 
     async def run(self, work: Callable[[Run], Awaitable[T]], slot: Slot | None = None) -> T | None:
         """Claims a run and calls `work`. Returns None if the run cannot be claimed."""
@@ -88,12 +96,19 @@ class Schedule:
         context.when_running(start)
         return work
 
-    def _number(self, slot: Slot | None) -> int:
-        if slot is None:
-            if self.ticks is None:
-                raise invalid("slot", "given if the schedule has no `every`")
-            return self.ticks.at(time.time() * 1000)
+    async def _current_tick(self) -> int:
+        if self.ticks is None:
+            raise invalid("slot", "given if the schedule has no `every`")
+        now = time.time() * 1000
+        tick = self.ticks.of_call(now)
+        if tick > now:
+            await asyncio.sleep((tick - now) / 1000)
+        return tick
+
+    def _number(self, slot: Slot) -> int:
         number = round(slot.timestamp() * 1000) if isinstance(slot, datetime) else slot
+        if self.ticks is not None:
+            return self.ticks.at(number)
         if isinstance(slot, datetime) and number % 1000:
             # datetime.now() differs between hosts, so every host would run the job.
             raise invalid("slot", "the scheduled time in whole seconds, not the current time")
@@ -108,33 +123,40 @@ class Schedule:
         """Performs the run of each tick until `stop` is set.
 
         If every process missed the start of the current tick, the run for that tick starts late. A
-        job that has never run before waits for the next tick instead.
+        job that has never run before waits for the next tick instead. Until the run of the current
+        tick is finished, the process keeps claiming it, so that it takes over an abandoned run.
         """
         ticks = self.regular()
-        last = 0
+        finished = tried = attempts = 0
+        not_before = 0.0
         while not stop.is_set():
             now = time.time() * 1000
             tick = ticks.at(now)
+            if tick != tried:
+                tried, attempts, not_before = tick, 0, 0.0
             try:
-                if last == 0 and not await self._has_run():
-                    last = tick
-                if tick > last:
-                    claim = await self.claim(tick)
-                    last = tick
-                    if claim is not None:
-                        await perform_one(claim)
-                        continue
-                pause = max(ticks.after(now) - time.time() * 1000, 1) / 1000
-            except LockLost as error:
-                log.warning("lost the claim on run %s of %s: %s", tick, self.job, error)
-                pause = 0
+                if finished == 0:
+                    finished = -1 if await self._has_run() else tick
+                if tick > finished and time.monotonic() >= not_before:
+                    claim = await self._claim(tick)
+                    await perform_one(claim)
+                    if claim.outcome == "done" or (claim.outcome and not self._how["retry"]):
+                        finished = tick
+                    not_before = time.monotonic() + min(2 ** min(attempts, 12), _MAX_BACKOFF)
+                    attempts += 1
             except HoldfastError as error:
                 if self._session.context.is_closing:
                     return
-                log.warning("could not start a run of %s: %s", self.job, error)
-                pause = _AGAIN
+                if error.code in ("SLOT_CLOSED", "SLOT_LATE"):
+                    finished = tick
+                elif error.code != "SLOT_TAKEN":
+                    log.warning("could not start a run of %s: %s", self.job, error)
+                not_before = time.monotonic() + min(self._session.ttl / 3000, _AGAIN)
+            pause = (ticks.after(now) - time.time() * 1000) / 1000
+            if tick > finished:
+                pause = min(pause, not_before - time.monotonic())
             # Sleep in short steps, because the wall clock may be adjusted.
-            await wait_for(stop, min(pause, 30))
+            await wait_for(stop, min(max(pause, 0.001), 30))
 
     async def _has_run(self) -> bool:
         params = {"job": self.job, "limit": 1}

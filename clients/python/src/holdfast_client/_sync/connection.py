@@ -33,11 +33,8 @@ class Connection:
         self._is_closed = False
         self._on_lost: list[Callable[[LockLost], None]] = []
         self._on_state: list[Callable[[str], None]] = []
-        #: The client's background tasks. A forked process restarts these tasks when it first uses
-        #: this client.
-        self._kept: list[Callable[[AioClient], Coroutine[Any, Any, None]]] = []
-        #: The tasks that watch the cluster for listeners. A forked process also restarts these
-        #: tasks when it first uses this client.
+        #: The tasks that watch the cluster for listeners. A forked process restarts these tasks
+        #: when it first uses this client.
         self.followers: set[Callable[[AioClient], Coroutine[Any, Any, None]]] = set()
         #: The scheduled jobs that the main script defined and that have never run. The client warns
         #: about these jobs at exit. `run_forever` clears the set.
@@ -64,7 +61,7 @@ class Connection:
                 client.on_lost(_forward(runner, self, lambda one: one._on_lost))
                 client.on_state(_forward(runner, self, lambda one: one._on_state))
                 self._made = runner, client
-                for work in [*self._kept, *self.followers]:
+                for work in list(self.followers):
                     runner.start(work(client))
                 dropped: Any = weakref.finalize(self, _dropped, runner, client, os.getpid())
                 dropped.atexit = False  # At exit, _close_all closes the client.
@@ -85,8 +82,12 @@ class Connection:
         return runner.run_until(_called(work, client), stop, tell)
 
     def keep(self, work: Callable[[AioClient], Coroutine[Any, Any, None]]) -> None:
+        """Runs `work` in the background, in this process only.
+
+        A forked child must not restart the work. The child may exit at any time, and would abandon
+        the scheduled runs that it had claimed.
+        """
         runner, client = self._open()
-        self._kept.append(work)
         runner.start(work(client))
 
     def after_fork(self) -> None:

@@ -25,7 +25,8 @@ class Schedule(Bridge[AioSchedule]):
     def claim(self, slot: Slot | None = None, timeout: Duration | None = None) -> Run | None:
         """Claims a run. Returns None if the run is taken, finished or too late to start.
 
-        `slot` is the scheduled time of the run. It defaults to the current tick of `every`.
+        `slot` is the scheduled time of the run. With `every`, the call claims the tick that
+        contains `slot`, or by default the current tick.
         """
         claimed = self._run(lambda schedule: schedule.claim(slot, timeout))
         return None if claimed is None else Run(self._client, claimed)
