@@ -38,6 +38,9 @@ export const LIMITS = {
   /** The maximum `maxHoldMs`, which is one year. */
   holdMaxMs: 31_622_400_000,
   graceMaxMs: 86_400_000,
+  /** The maximum duration of a mute, and of a declared hold or wait. Both are one year. */
+  muteMaxMs: 31_622_400_000,
+  expectedMaxMs: 31_622_400_000,
   /** The maximum `waitMs`. A `waitMs` of -1 means no limit. */
   waitMaxMs: 2_147_483_647,
   pollMinMs: 10,

@@ -75,13 +75,17 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
     `${shown(d, "oldestRevision")}; read the current state (revision ${shown(d, "revision")}) and continue from there`,
   REVISION_IN_FUTURE: d => `revision ${shown(d, "revision")} has not been reached yet`,
   STATE_FULL: d =>
-    d.work !== undefined
-      ? "the cluster is processing too much other work to run this request; retry it"
-      : d.looks !== undefined
-        ? "too many deadlock searches are running at the same time; retry the request"
-        : d.limitBytes === undefined
-          ? `the cluster has reached its limit of ${shown(d, "limit")} objects of this kind; release or delete some first`
-          : `the state has reached its limit of ${shown(d, "limitBytes")} bytes; delete or release something first`,
+    d.mutes !== undefined
+      ? `there are already ${d.mutes} mutes, which is the limit; remove some with holdfast unmute`
+      : d.expectations !== undefined
+        ? `there are already ${d.expectations} declarations, which is the limit; remove some with holdfast expect --clear`
+        : d.work !== undefined
+          ? "the cluster is processing too much other work to run this request; retry it"
+          : d.looks !== undefined
+            ? "too many deadlock searches are running at the same time; retry the request"
+            : d.limitBytes === undefined
+              ? `the cluster has reached its limit of ${shown(d, "limit")} objects of this kind; release or delete some first`
+              : `the state has reached its limit of ${shown(d, "limitBytes")} bytes; delete or release something first`,
   TOO_MANY_KEYS: d =>
     d.holderCount !== undefined
       ? `${shown(d, "holderCount")} clients hold the lock, too many for one call; address each holder by its key`

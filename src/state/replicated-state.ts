@@ -10,6 +10,9 @@ import { Access } from "./access/access.js";
 import { ApplyContext } from "./apply-context.js";
 import { FIRST_ENTRY_FORMAT } from "./command/number.js";
 import { DedupTable } from "./dedup/dedup-table.js";
+import { DurationTable } from "./diagnosis/durations.js";
+import type { Expectation } from "./diagnosis/expectations.js";
+import type { Mute } from "./diagnosis/mutes.js";
 import type { Clearing } from "./kv/clearing.js";
 import { KeyMap } from "./kv/key-map.js";
 import { type KvRecord, NO_GROUP } from "./kv/record.js";
@@ -53,6 +56,14 @@ export class ReplicatedState {
   readonly quietTime = new QuietTime();
   readonly workQueues = new WorkQueues();
   readonly access = new Access();
+  /** The data of the diagnosis. These tables have their own limits and are not part of `bytes`. */
+  readonly expectations = { lock: new KeyMap<Expectation>(), queue: new KeyMap<Expectation>() };
+  readonly mutes = new KeyMap<Mute>();
+  readonly durations = {
+    hold: new DurationTable(),
+    claim: new DurationTable(),
+    wait: new DurationTable(),
+  };
   /** The commands that were skipped, in log order. See `skipping.ts`. */
   skipped: readonly string[] = [];
   postponed = NOTHING_POSTPONED;
@@ -176,6 +187,7 @@ type Table =
   | "leases"
   | "lockSettings"
   | "lockQueues"
+  | "mutes"
   | "slots"
   | "workQueues";
 type View<T> = Readonly<Omit<T, Mutator>>;

@@ -223,6 +223,27 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
     [{}, { name: "" }],
   ],
   "diagnosis.find": [[{ text: "a", limit: 5 }], [{}, { text: "" }]],
+  "diagnosis.history": [[{}, { name: "a", limit: 5 }], [{ limit: 0 }]],
+  "diagnosis.expect": [
+    [
+      { kind: "lock", name: "a", permanent: true },
+      { kind: "queue", name: "a", holdMs: 1, waitMs: 1 },
+    ],
+    [
+      { kind: "job", name: "a" },
+      { kind: "queue", name: "a", permanent: true },
+      { kind: "lock", name: "a", waitMs: 1 },
+      { kind: "lock", name: "a", permanent: true, holdMs: 1 },
+    ],
+  ],
+  "diagnosis.mute": [
+    [{ kind: "job", name: "a", code: "run-late", forMs: 1, why: "retired" }],
+    [
+      { kind: "job", name: "a", forMs: 1 },
+      { kind: "job", name: "a", forMs: 1, why: " " },
+    ],
+  ],
+  "diagnosis.unmute": [[{ kind: "lock", name: "a" }], [{ name: "a" }]],
   "live.next": [
     [
       { reads: [{ operation: "lock.list", params: { orderBy: "wait" }, version: "a" }] },

@@ -12,6 +12,7 @@ import {
 } from "../../src/state/index.js";
 import { Driver } from "./driver.js";
 import { accessPermissions } from "./examples/access.js";
+import { diagnosisPermissions } from "./examples/diagnosis.js";
 import { ADMIN, ANYBODY, LEASE, type PermissionCases } from "./examples/example.js";
 import { kvPermissions, steps } from "./examples/kv.js";
 import { leasePermissions } from "./examples/lease.js";
@@ -53,6 +54,7 @@ const CASES: PermissionCases<CommandKind> = {
   ...leasePermissions(),
   ...accessPermissions(),
   ...systemPermissions(),
+  ...diagnosisPermissions(),
   ...lockPermissions({ ana, bo }),
   ...slotPermissions({ ana, bo }),
   ...queuePermissions(),

@@ -2,6 +2,7 @@
 import * as client from "./client.js";
 import * as diagnosis from "./diagnosis.js";
 import * as live from "./live.js";
+import { expectRule, muteRule } from "./rules.js";
 
 export const DIAGNOSIS_OPERATIONS = {
   "diagnosis.list": {
@@ -24,6 +25,35 @@ export const DIAGNOSIS_OPERATIONS = {
     result: diagnosis.DiagnosisFindResult,
     errors: [],
   },
+  "diagnosis.history": {
+    description: "Lists the findings that this node saw during the last day and that have passed.",
+    params: diagnosis.DiagnosisHistoryParams,
+    result: diagnosis.DiagnosisHistoryResult,
+    errors: [],
+  },
+  "diagnosis.expect": {
+    description:
+      "Declares what is normal for a lock or queue, replacing any earlier declaration. It affects only findings. A call without expectations removes the declaration.",
+    params: diagnosis.DiagnosisExpectParams,
+    rule: expectRule,
+    result: diagnosis.DiagnosisExpectResult,
+    errors: ["STATE_FULL"],
+  },
+  "diagnosis.mute": {
+    description:
+      "Mutes the findings about a name for a limited time: those with `code`, or all of them if `code` is absent.",
+    params: diagnosis.DiagnosisMuteParams,
+    rule: muteRule,
+    result: diagnosis.DiagnosisMuteResult,
+    errors: ["STATE_FULL"],
+  },
+  "diagnosis.unmute": {
+    description:
+      "Removes the mutes that cover the findings with `code`, or all mutes of the name if `code` is absent.",
+    params: diagnosis.DiagnosisUnmuteParams,
+    result: diagnosis.DiagnosisUnmuteResult,
+    errors: [],
+  },
   "election.list": {
     description: "Lists the elections with their leaders, by name.",
     params: client.ElectionListParams,
@@ -43,4 +73,4 @@ export const DIAGNOSIS_OPERATIONS = {
     result: live.LiveNextResult,
     errors: [],
   },
-};
+} as const;

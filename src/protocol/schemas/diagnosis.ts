@@ -1,7 +1,18 @@
 /** A node's findings about locks, queues, jobs and members that need attention. */
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
-import { bytes, count, flag, Key, LastKnown, record, remark, Token, text } from "./fields.js";
+import {
+  bytes,
+  CannotBeNotified,
+  count,
+  flag,
+  Key,
+  LastKnown,
+  record,
+  remark,
+  Token,
+  text,
+} from "./fields.js";
 
 /** The codes are stable, because alerts and scripts refer to them. New codes may be added. */
 const Code = Type.Union(
@@ -14,10 +25,15 @@ const Code = Type.Union(
     Type.Literal("disk-full"),
     Type.Literal("heap-full"),
     Type.Literal("holder-silent"),
+    Type.Literal("deadlock"),
     Type.Literal("wait-long"),
+    Type.Literal("hold-long"),
+    Type.Literal("no-holder"),
     Type.Literal("progress-stuck"),
     Type.Literal("queue-paused"),
     Type.Literal("no-worker"),
+    Type.Literal("worker-stuck"),
+    Type.Literal("backlog-old"),
     Type.Literal("dead-item-blocks"),
     Type.Literal("dead-items"),
     Type.Literal("run-failed"),
@@ -37,16 +53,44 @@ const Subject = bytes(
   "The name of the lock, election, queue, job or member, or the id of the cluster.",
 );
 
+const Severity = Type.Union(
+  [Type.Literal("critical"), Type.Literal("warning"), Type.Literal("notice")],
+  {
+    description:
+      "`critical` means that work has stopped or soon will. `warning` means that an operator should act. `notice` means that the condition may be temporary or intended.",
+  },
+);
+
+const Muted = record(
+  {
+    severity: Severity,
+    by: Type.Optional(text("Who muted the finding.")),
+    why: remark("The reason for the mute."),
+    endsInMs: count("The time until the mute expires."),
+    allCodes: Type.Optional(flag("Whether the mute covers all findings about this name.")),
+  },
+  "Present if the finding is muted. A muted finding is reported as a notice, and this record contains its original severity.",
+);
+const Pending = record(
+  {
+    action: Type.Union([Type.Literal("yield"), Type.Literal("break")]),
+    by: Type.Optional(text("Who requested the action.")),
+    why: Type.Optional(remark("The reason for the request.")),
+    endsInMs: count("The time until the lock is broken, or the time left to yield."),
+  },
+  "A yield request or a break that has not taken effect yet.",
+);
+const CycleStep = record({
+  owner: remark("The client's owner, or its lease if it has no owner."),
+  holds: Type.Optional(bytes("The lock that the client holds. Absent if it is hidden.")),
+  waitsFor: Type.Optional(bytes("The lock that the client waits for. Absent if it is hidden.")),
+  waitingMs: count("How long the client has been waiting."),
+});
+
 export const Finding = record(
   {
     code: Code,
-    severity: Type.Union(
-      [Type.Literal("critical"), Type.Literal("warning"), Type.Literal("notice")],
-      {
-        description:
-          "`critical` means that work has stopped or soon will. `warning` means that an operator should act. `notice` means that the condition may be temporary or intended.",
-      },
-    ),
+    severity: Severity,
     kind: Kind,
     name: Subject,
     cause: remark("A description of the problem, which does not repeat the name."),
@@ -75,6 +119,16 @@ export const Finding = record(
         },
       ),
     ),
+    force: Type.Optional(flag("Whether the offered break needs `force` to have any effect.")),
+    pending: Type.Optional(Pending),
+    cannotBeNotified: Type.Optional(CannotBeNotified),
+    cycle: Type.Optional(
+      Type.Array(CycleStep, {
+        description:
+          "The clients of a deadlock. Each waits for the next client, and the last waits for the first.",
+      }),
+    ),
+    muted: Type.Optional(Muted),
     key: Type.Optional(Key),
     token: Type.Optional(Token),
     itemId: Type.Optional(count("The id of the affected item.", 1)),
@@ -108,9 +162,27 @@ export const DiagnosisListResult = record({
   lastKnown: Type.Optional(LastKnown),
 });
 
+const DurationMs = (description: string) => count(description, 1, LIMITS.expectedMaxMs);
+const expected = {
+  holdMs: Type.Optional(
+    DurationMs("The longest normal time for which the lock, or one item of the queue, is held."),
+  ),
+  permanent: Type.Optional(
+    flag("For a lock: it should always have a holder, and its waiters are standbys."),
+  ),
+  waitMs: Type.Optional(
+    DurationMs("For a queue: the longest normal time for which a ready item waits for a worker."),
+  ),
+};
+const Expected = record(expected, "What users have declared to be normal.");
+
 const Use = record({
   kind: Kind,
   state: remark("A sentence that describes the current state."),
+  expected: Type.Optional(Expected),
+  usualMs: Type.Optional(
+    count("How long the lock, or one item of the queue, is usually held at most, if known."),
+  ),
 });
 const Match = record({ kind: Kind, name: Subject });
 export const DiagnosisExplainParams = record({
@@ -144,4 +216,54 @@ export const DiagnosisFindResult = record({
     description: "The matches. Names that begin with the text come first.",
   }),
   more: flag("Whether more results are available."),
+});
+
+export const DiagnosisExpectParams = record({
+  kind: Type.Union([Type.Literal("lock"), Type.Literal("queue")], {
+    description: "Use `lock` for semaphores and elections too.",
+  }),
+  name: bytes("The name of the lock or queue.", LIMITS.nameBytes, 1),
+  ...expected,
+});
+export const DiagnosisExpectResult = record({});
+
+const muted = {
+  kind: Kind,
+  name: bytes("The `name` of the finding.", LIMITS.nameBytes),
+  code: Type.Optional(Code),
+};
+export const DiagnosisMuteParams = record({
+  ...muted,
+  forMs: count("How long the mute lasts.", 1, LIMITS.muteMaxMs),
+  why: remark("The reason for the mute. It must not be blank."),
+  by: Type.Optional(text("A human-readable name for the requester.")),
+});
+export const DiagnosisMuteResult = record({});
+export const DiagnosisUnmuteParams = record(muted);
+export const DiagnosisUnmuteResult = record({
+  unmuted: count("The number of mutes that were removed."),
+});
+
+const PastFinding = record({
+  code: Code,
+  severity: Severity,
+  kind: Kind,
+  name: Subject,
+  cause: remark("The last description of the problem at its highest severity."),
+  startedWallMs: count("When the problem started, in milliseconds since 1970."),
+  endedWallMs: count(
+    "When the node noticed that the problem was gone, in milliseconds since 1970.",
+  ),
+  wasMuted: Type.Optional(flag("Whether the finding was muted for its whole duration.")),
+});
+export const DiagnosisHistoryParams = record({
+  name: Type.Optional(bytes("Only findings about this name.", LIMITS.nameBytes, 1)),
+  limit: Type.Optional(count("The maximum number to return; default 100.", 1, 1_000)),
+});
+export const DiagnosisHistoryResult = record({
+  findings: Type.Array(PastFinding, { description: "The findings, most recently ended first." }),
+  total: count("The total number of past findings that match and that the caller may see."),
+  recordedMs: count(
+    "How far back the history reaches. It is less than a day if the node started recently.",
+  ),
 });

@@ -196,6 +196,10 @@ export const Rule = record(
   "The settings of a lock.",
 );
 
+export const CannotBeNotified = flag(
+  "True if the holder uses etcd's API. It is not told about a yield request or a break, and keeps working until its process is stopped.",
+);
+
 export const Holder = record(
   {
     key: Key,
@@ -219,6 +223,7 @@ export const Holder = record(
       ),
     ),
     asked: Type.Optional(Asked),
+    cannotBeNotified: Type.Optional(CannotBeNotified),
     endsInMs: Type.Optional(count("The time until the grant ends, even if its lease is renewed.")),
     shutForMs: Type.Optional(
       count(

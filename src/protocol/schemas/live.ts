@@ -20,6 +20,7 @@ export const LiveNextParams = record({
     Type.Union([
       read("diagnosis.list", diagnosis.DiagnosisListParams),
       read("diagnosis.explain", diagnosis.DiagnosisExplainParams),
+      read("diagnosis.history", diagnosis.DiagnosisHistoryParams),
       read("lock.list", lock.LockListParams),
       read("lock.inspect", lock.LockInspectParams),
       read("election.list", client.ElectionListParams),
@@ -49,6 +50,7 @@ export const LiveNextResult = record({
     Type.Union([
       answer("diagnosis.list", diagnosis.DiagnosisListResult),
       answer("diagnosis.explain", diagnosis.DiagnosisExplainResult),
+      answer("diagnosis.history", diagnosis.DiagnosisHistoryResult),
       answer("lock.list", lock.LockListResult),
       answer("lock.inspect", lock.LockInspectResult),
       answer("election.list", client.ElectionListResult),

@@ -182,3 +182,16 @@ export const optionalSpanRule: Rule = params => spanProblem(params, "");
 export const spanRule: Rule = params => someSpanProblem(params, "");
 export const txnRule: Rule = params => txnProblem(params as TxnBranches, "", TOP);
 export const acquireRule: Rule = params => held(params) ?? waitRule(params);
+
+export const expectRule: Rule = ({ kind, holdMs, permanent, waitMs }) => {
+  if (kind === "lock" && waitMs !== undefined)
+    return invalid("waitMs", "waitMs applies only to queues; for a lock, give holdMs");
+  if (permanent !== true) return null;
+  if (kind !== "lock") return invalid("permanent", "permanent applies only to locks");
+  return holdMs === undefined ? null : invalid("permanent", "give holdMs or permanent, not both");
+};
+
+export const muteRule: Rule = ({ kind, name, why }) => {
+  if (name === "" && kind !== "cluster") return invalid("name", "name must not be empty");
+  return String(why).trim() === "" ? invalid("why", "give a reason for the mute") : null;
+};

@@ -30,6 +30,8 @@ const SHOWN_TEXTS: ReadonlySet<string> = new Set([
   "peerUrls",
   "by",
   "why",
+  "kind",
+  "code",
 ]);
 
 /**

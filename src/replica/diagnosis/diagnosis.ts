@@ -1,6 +1,7 @@
 /**
  * Produces this node's diagnosis on demand. It takes a new survey if the last survey is more than a
- * second old, and adds the members' reports. No work is done unless a diagnosis is requested.
+ * second old, and adds the members' reports. If nobody asks, it takes one survey a minute for the
+ * history, provided that there is something to examine.
  */
 import type { NodeId } from "../../base/ids.js";
 import type { Bytes } from "../../base/ports.js";
@@ -17,12 +18,15 @@ import type { PeerRpc } from "../rpc/peer-rpc.js";
 import type { ClusterTime, NodeTime } from "../time.js";
 import type { ItemWaits } from "../waits/item-waits.js";
 import { byUrgency, FINDING_CODES, type Finding, type Moment, SEVERITIES } from "./finding.js";
+import { FindingHistory } from "./history.js";
 import { type ClusterView, clusterFindings } from "./member-findings.js";
 import { MemberWatch } from "./member-watch.js";
+import { withMutes } from "./muting.js";
 import { MAX_WORKERS, NODE_REPORT, type NodeHealth, type NodeReport } from "./node-report.js";
-import { type Survey, takeSurvey } from "./survey.js";
+import { hasSubjects, type Survey, takeSurvey } from "./survey.js";
 
 const FRESH_MS = 1_000;
+const SAMPLE_EVERY_MS = 60_000;
 /**
  * The pause between surveys, as a multiple of a survey's duration. The pause limits the share of
  * CPU time that surveys use.
@@ -73,6 +77,7 @@ class Answers {
 }
 
 export class Diagnosis {
+  readonly history: FindingHistory;
   readonly #core: DiagnosisCore;
   readonly #rpc: PeerRpc;
   readonly #health: () => NodeHealth;
@@ -81,6 +86,7 @@ export class Diagnosis {
   /** How long the last survey stays fresh, and the time spent so far on the next survey. */
   #freshMs = FRESH_MS;
   #spentMs = 0;
+  #nextSampleMs: number;
   #waiting: Done[] = [];
   #answers: Answers | null = null;
 
@@ -89,6 +95,8 @@ export class Diagnosis {
     this.#rpc = rpc;
     this.#health = health;
     this.#members = new MemberWatch(core.log);
+    this.history = new FindingHistory(core.time.wallMs());
+    this.#nextSampleMs = core.time.nowMs() + SAMPLE_EVERY_MS;
     rpc.serve(NODE_REPORT, (_, respond) => respond(this.#report()));
   }
 
@@ -101,12 +109,13 @@ export class Diagnosis {
     return this.#last;
   }
 
-  /** Counts the last survey's findings by code and severity, including zero counts. */
+  /** Counts the last survey's unmuted findings by code and severity, including zero counts. */
   counts(): FindingCount[] {
     const found = this.last?.findings;
     if (found === undefined) return [];
     const counts = new Map<string, number>();
-    for (const { code, severity } of found) {
+    for (const { code, severity, muted } of this.withMutes(found)) {
+      if (muted !== undefined) continue;
       const kind = `${code} ${severity}`;
       counts.set(kind, (counts.get(kind) ?? 0) + 1);
     }
@@ -128,6 +137,10 @@ export class Diagnosis {
     }
     this.#waiting.push(done);
     if (this.#waiting.length === 1) this.#ask(nowMs);
+  }
+
+  withMutes(findings: readonly Finding[]): readonly Finding[] {
+    return withMutes(this.#core.machine.state, findings, this.#core.time.wallMs());
   }
 
   moment(): Moment {
@@ -160,6 +173,20 @@ export class Diagnosis {
   tick(nowMs: number): void {
     this.#members.tick(nowMs);
     if (this.#answers !== null && nowMs >= this.#answers.deadlineMs) this.#answered(this.#answers);
+    if (nowMs >= this.#nextSampleMs) this.#sample(nowMs);
+  }
+
+  /** Takes a survey for the history. A node with nothing to examine sends no messages. */
+  #sample(nowMs: number): void {
+    this.#nextSampleMs = nowMs + SAMPLE_EVERY_MS;
+    if (this.history.hasOpen || hasSubjects(this.#core.machine.state) || this.#seesTrouble(nowMs))
+      this.latest(() => {});
+  }
+
+  /** Whether this node knows of a problem with the cluster without asking the other members. */
+  #seesTrouble(nowMs: number): boolean {
+    const own = new Map([[this.#core.log.status().nodeId, this.#report()]]);
+    return clusterFindings(this.moment(), this.#clusterWith(own, nowMs)).length > 0;
   }
 
   #clusterWith(reports: ReadonlyMap<NodeId, NodeReport>, reportedMs: number): ClusterView {
@@ -236,7 +263,11 @@ export class Diagnosis {
   }
 
   #finish(diagnosed: Diagnosed | null): void {
-    if (diagnosed !== null) this.#last = diagnosed;
+    if (diagnosed !== null) {
+      this.#last = diagnosed;
+      this.#nextSampleMs = diagnosed.takenMs + SAMPLE_EVERY_MS;
+      this.history.record(this.withMutes(diagnosed.findings), this.#core.time.wallMs());
+    }
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const done of waiting) done(diagnosed);

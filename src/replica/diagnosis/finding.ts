@@ -16,10 +16,15 @@ export const FINDING_CODES: readonly FindingCode[] = [
   "member-away",
   "member-behind",
   "member-blocked",
+  "deadlock",
   "holder-silent",
   "progress-stuck",
   "wait-long",
+  "hold-long",
+  "no-holder",
   "no-worker",
+  "worker-stuck",
+  "backlog-old",
   "dead-item-blocks",
   "queue-paused",
   "run-failed",
@@ -42,10 +47,11 @@ export interface Moment {
 
 export const SEVERITIES: readonly Severity[] = ["critical", "warning", "notice"];
 
-/** Sorts by severity, then by the number of waiters, then by age. */
+/** Sorts by severity, then by the number of waiters, then by age. Muted findings come last. */
 export function byUrgency(a: Finding, b: Finding): number {
   return (
     SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity) ||
+    Number(a.muted !== undefined) - Number(b.muted !== undefined) ||
     FINDING_CODES.indexOf(a.code) - FINDING_CODES.indexOf(b.code) ||
     b.waitingCount - a.waitingCount ||
     (b.sinceMs ?? 0) - (a.sinceMs ?? 0) ||

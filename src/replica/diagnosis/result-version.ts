@@ -18,6 +18,7 @@ const PASSING = new Set([
   "shutForMs",
   "graceMs",
   "checkedMs",
+  "recordedMs",
   "quietForMs",
   // The revision of the whole keyspace changes with every write.
   "revision",
@@ -26,7 +27,7 @@ const PASSING = new Set([
   "appliedIndex",
 ]);
 /** Fields that hold sentences from the diagnosis. The sentences contain durations. */
-const SENTENCES = new Set(["cause", "state", "answer"]);
+const SENTENCES = new Set(["cause", "advice", "state", "answer"]);
 const DURATION = /\d+ (?:ms|s|min|h|d)\b/g;
 
 /**

@@ -11,6 +11,7 @@ import {
   listSlotRuns,
   listWorkQueues,
   lockFacts,
+  type ReadonlyState,
   type StateMachine,
   scanLocks,
   usualHoldMs,
@@ -99,6 +100,11 @@ class Collected {
     else if (owner !== "" || !found.has(lease)) found.set(lease, owner);
   }
 }
+
+/** Whether a survey could find anything. */
+export const hasSubjects = (state: ReadonlyState): boolean =>
+  state.lockQueues.occupied + state.workQueues.records.size + state.expectations.lock.size > 0 ||
+  listJobs(state, "", "", 1).jobs.length > 0;
 
 /** Each call of the generator's `next` performs one step of the survey. */
 export function* takeSurvey(input: SurveyInput): Generator<void, Survey, undefined> {

@@ -1,4 +1,4 @@
-/** The diagnosis operations. They read this node's own state, so they work without a leader. */
+/** The diagnosis operations. The reads use this node's own state, so they work without a leader. */
 
 import {
   lockFacts,
@@ -14,8 +14,8 @@ import type { Finding } from "../diagnosis/finding.js";
 import { reserveOf } from "../diagnosis/member-findings.js";
 import { findNames } from "../diagnosis/names.js";
 import { overloaded } from "../failure.js";
-import { type Handler, isRefusal, type PendingCall, withState } from "./call.js";
-import { needing, type Operations } from "./operation.js";
+import { type Handler, isRefusal, type PendingCall, withState, writing } from "./call.js";
+import { inLog, needing, type Operations } from "./operation.js";
 import { type Page, type Place, visiblePage } from "./visible-page.js";
 
 const DEFAULT_SHOWN = 100;
@@ -82,7 +82,7 @@ export function withSurvey(call: AnyCall, use: (diagnosed: Diagnosed) => void): 
 export const list: Handler<"diagnosis.list"> = (call, { limit = DEFAULT_SHOWN }) =>
   withSurvey(call, ({ findings, takenMs, isPartial }) => {
     const { core } = call;
-    const seen = findings.filter(seenBy(call));
+    const seen = core.diagnosis.withMutes(findings).filter(seenBy(call));
     call.succeed({
       findings: seen.slice(0, limit),
       total: seen.length,
@@ -117,10 +117,52 @@ export const find: Handler<"diagnosis.find"> = (call, { text, limit = DEFAULT_MA
     call.succeed({ matches: found.slice(0, limit), more: found.length > limit });
   });
 
+export const history: Handler<"diagnosis.history"> = (call, { name, limit = DEFAULT_SHOWN }) =>
+  // The survey closes the findings that have passed since the last sample.
+  withSurvey(call, () => {
+    const { diagnosis, time } = call.core;
+    const sees = seenBy(call);
+    const seen = diagnosis.history
+      .list(time.wallMs())
+      .filter(past => (name === undefined || past.name === name) && sees(past));
+    const recordedMs = diagnosis.history.recordedMs(time.wallMs());
+    call.succeed({ findings: seen.slice(0, limit), total: seen.length, recordedMs });
+  });
+
+const expect = writing<"diagnosis.expect">(
+  ({ kind, permanent, ...rest }) => ({
+    kind: "diagnosis.expect",
+    subject: kind,
+    ...rest,
+    ...(permanent === true ? { permanent } : {}),
+  }),
+  result => (result.kind === "expected" ? {} : null),
+);
+
+const mute = writing<"diagnosis.mute">(
+  ({ kind, code = "", by = "", ...rest }) => ({
+    kind: "diagnosis.mute",
+    subject: kind,
+    code,
+    by,
+    ...rest,
+  }),
+  result => (result.kind === "muted" ? {} : null),
+);
+
+const unmute = writing<"diagnosis.unmute">(
+  ({ kind, name, code = "" }) => ({ kind: "diagnosis.unmute", subject: kind, name, code }),
+  result => (result.kind === "unmuted" ? { unmuted: result.count } : null),
+);
+
 export type { Finding };
 
 export const DIAGNOSIS_OPERATIONS: Operations<"diagnosis"> = {
   "diagnosis.list": needing(anyUser, list),
   "diagnosis.explain": needing(seeing, explainName),
   "diagnosis.find": needing(anyUser, find),
+  "diagnosis.history": needing(anyUser, history),
+  "diagnosis.expect": inLog(expect),
+  "diagnosis.mute": inLog(mute),
+  "diagnosis.unmute": inLog(unmute),
 };

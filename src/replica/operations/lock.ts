@@ -246,7 +246,11 @@ function holdersOf(
   lastKeepAlives: KeepAliveReport,
 ): Holder[] {
   const now = core.clusterNowMs();
-  return entries.map(entry => holderOf(entry, now, lastKeepAlives.get(entry.lease)));
+  return entries.map(entry => {
+    const holder = holderOf(entry, now, lastKeepAlives.get(entry.lease));
+    const isPlainKey = core.machine.state.kv.get(entry.key)?.request?.extra.isPlainKey === true;
+    return isPlainKey ? { ...holder, cannotBeNotified: true } : holder;
+  });
 }
 
 function transitionOf(past: PastEntry, nowMs: number) {

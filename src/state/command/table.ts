@@ -5,6 +5,7 @@
 
 import { ACCESS, ACCESS_RESULTS, APPLY_ACCESS } from "../access/declarations.js";
 import { permissionsOf } from "../access/permissions.js";
+import { APPLY_DIAGNOSIS, DIAGNOSIS, DIAGNOSIS_RESULTS } from "../diagnosis/declarations.js";
 import { APPLY_KV, KV, KV_RESULTS, KV_STEP_RESULTS } from "../kv/declarations.js";
 import { APPLY_LEASE, LEASE, LEASE_RESULTS } from "../lease/declarations.js";
 import { APPLY_LOCK, LOCK, LOCK_RESULTS } from "../lock/declarations.js";
@@ -23,7 +24,16 @@ import { type Applied, Codec, type Declaration, type Declared, onlyNodes } from 
 import { BASE_ENTRY_FORMAT, KEEPING_PUT } from "./number.js";
 import type { CommandResult, Refusal } from "./result.js";
 
-export const COMMANDS = { ...KV, ...LEASE, ...LOCK, ...SLOT, ...SYSTEM, ...QUEUE, ...ACCESS };
+export const COMMANDS = {
+  ...KV,
+  ...LEASE,
+  ...LOCK,
+  ...SLOT,
+  ...SYSTEM,
+  ...QUEUE,
+  ...ACCESS,
+  ...DIAGNOSIS,
+};
 const APPLY: Applied<typeof COMMANDS> = {
   ...APPLY_KV,
   ...APPLY_LEASE,
@@ -32,6 +42,7 @@ const APPLY: Applied<typeof COMMANDS> = {
   ...APPLY_SYSTEM,
   ...APPLY_QUEUE,
   ...APPLY_ACCESS,
+  ...APPLY_DIAGNOSIS,
 };
 
 export const STEP_RESULTS = { ...KV_STEP_RESULTS, ...QUEUE_STEP_RESULTS };
@@ -43,6 +54,7 @@ export const RESULTS = {
   ...SYSTEM_RESULTS,
   ...QUEUE_RESULTS,
   ...ACCESS_RESULTS,
+  ...DIAGNOSIS_RESULTS,
 };
 
 export type CommandKind = keyof typeof COMMANDS;

@@ -5,6 +5,7 @@
  */
 import { assert } from "../../base/assert.js";
 import type { Labels } from "../command/command.js";
+import { recordHold } from "../diagnosis/durations.js";
 import { EndedLease } from "../lease/lease.js";
 import { EndedRequest } from "../lock/ended.js";
 import type { LockQueue } from "../lock/lock-queue.js";
@@ -208,6 +209,8 @@ function reportEnd(
   // Only requests that were granted appear in the lock's recent history.
   if (ended.held) queue.show(ended, state.limits.recentPerLine);
   const { name, extra } = request;
+  // A grant that had to be asked for may have been hung. Runs of jobs have their own history.
+  if (granted && extra.asked === null && extra.claim === null) recordHold(state, queue, ended);
   const { key, lease } = record;
   const fence = extra.fence > 0 ? extra.fence : token;
   const { revision } = state;

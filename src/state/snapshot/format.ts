@@ -44,6 +44,11 @@ export const ITEM = {
   skipped: 24,
   /** Since format 4. */
   clearing: 25,
+  // Since format 5.
+  expectation: 50,
+  mute: 51,
+  durations: 52,
+  durationsSwept: 53,
 } as const;
 
 const MAX_STRING_BYTES = 16 * 1024 * 1024;

@@ -2,6 +2,7 @@
 
 import { ACCESS_CONTROL } from "../access/snapshot.js";
 import { RESPONSES } from "../dedup/snapshot.js";
+import { DIAGNOSIS_DATA } from "../diagnosis/snapshot.js";
 import { CLEARINGS, KEYS } from "../kv/snapshot.js";
 import { ENDED_LEASES, LEASES } from "../lease/snapshot.js";
 import { ENDED_REQUESTS, LOCK_SETTINGS } from "../lock/snapshot.js";
@@ -21,6 +22,7 @@ export const SECTIONS: readonly Section[] = [
   ACCESS_CONTROL,
   SKIPPED,
   CLEARINGS,
+  DIAGNOSIS_DATA,
   ENDED_LEASES,
   ENDED_REQUESTS,
   HISTORY,

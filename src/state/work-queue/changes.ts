@@ -3,6 +3,7 @@
  * Callers must have validated the change, because these functions reject nothing.
  */
 import { assert } from "../../base/assert.js";
+import { recordClaim } from "../diagnosis/durations.js";
 import type { ClaimEnd } from "../output.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { type Ended, tryApart, tryNext, waitingFor } from "./apart.js";
@@ -131,6 +132,7 @@ export function remove(
   why: "done" | "deleted",
 ): void {
   const { workQueues } = state;
+  if (why === "done") recordClaim(state, queue.name, item.sinceMs);
   if (stateOf(item) === "ready") queue.ready.remove(item.id, item.turn);
   workQueues.put(queue, item, null);
   if (item.next !== "") tryNext(state, item);

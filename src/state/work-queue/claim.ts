@@ -5,6 +5,7 @@
 import { ByteBudget } from "../byte-budget.js";
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, refuse } from "../command/result.js";
+import { recordWait } from "../diagnosis/durations.js";
 import { checkLease, checkRoom, invalid } from "../kv/check.js";
 import { leaseBytes } from "../kv/write.js";
 import { addLease, checkNewLease, checkShown, newLease } from "../lease/lease-commands.js";
@@ -73,6 +74,7 @@ function take(state: ReplicatedState, queue: WorkQueue, lease: string, maxItems:
       queue.ready.putBack(item.id, item.turn);
       return count;
     }
+    recordWait(state, queue.name, item.sinceMs);
     workQueues.put(queue, item, {
       ...item,
       token: workQueues.next(),

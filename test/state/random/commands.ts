@@ -2,6 +2,7 @@
 
 import type { Command, CommandKind } from "../../../src/state/index.js";
 import { accessCommands } from "../examples/access.js";
+import { diagnosisCommands } from "../examples/diagnosis.js";
 import type { Recipes } from "../examples/example.js";
 import { kvCommands } from "../examples/kv.js";
 import { leaseCommands } from "../examples/lease.js";
@@ -16,6 +17,7 @@ export function commandsOf(of: Subjects, hasGroups: boolean): () => Command {
     ...leaseCommands(of),
     ...accessCommands(of),
     ...systemCommands(of),
+    ...diagnosisCommands(of),
     ...lockCommands(of, hasGroups),
     ...slotCommands(of),
     ...queueCommands(of),

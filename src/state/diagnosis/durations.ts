@@ -1,0 +1,171 @@
+/**
+ * Remembers how long each lock is usually held, how long each queue's items are usually processed,
+ * and how long they usually wait. The diagnosis compares current durations with these.
+ *
+ * A record is never evicted to make room for another, so traffic on other names cannot erase it. It
+ * is dropped only after its name has been unused for a long time. Most durations change nothing and
+ * cost one lookup.
+ *
+ * All constants in this file affect the replicated state, so they are part of log entry format 5.
+ */
+import { KeyMap } from "../kv/key-map.js";
+import type { EndedRequest } from "../lock/ended.js";
+import type { LockQueue } from "../lock/lock-queue.js";
+import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
+
+const MINUTE_MS = 60_000;
+const DAY_MS = 86_400_000;
+/** The number of separate durations from which the usual duration counts as known. */
+const ENOUGH = 3;
+/** A period covers two weeks, so that it contains a weekly peak twice. */
+const PERIOD_MS = 14 * DAY_MS;
+/** A lock that is used once or twice and held more briefly than this gets no record. */
+const MIN_RECORDED_MS = 1_000;
+/**
+ * The size limit of each table. Names with durations below a minute may fill only half of it,
+ * because a missing record causes a false alarm only if the duration is long.
+ */
+export const MAX_DURATIONS_BYTES = 8 * 1024 * 1024;
+const RECORD_BYTES = 120;
+/** The number of records that are checked for expiry whenever a new name asks for space. */
+const SWEPT = 2;
+
+/** The order of this list is part of the snapshot format. */
+export const DURATION_KINDS = ["hold", "claim", "wait"] as const;
+export type DurationKind = (typeof DURATION_KINDS)[number];
+
+/** An immutable summary of one name's durations. Times are cluster time. */
+export interface Durations {
+  readonly name: string;
+  /** The number of separate durations seen, up to `ENOUGH`. */
+  readonly count: number;
+  readonly periodStartMs: number;
+  /** The longest duration in this period, and when it ended. */
+  readonly longestMs: number;
+  readonly longestEndMs: number;
+  /** The longest duration in this period that did not overlap with `longestMs`. */
+  readonly secondMs: number;
+  /** The usual duration of the previous period. */
+  readonly earlierMs: number;
+  /** When the name was last used, to within a day. */
+  readonly usedMs: number;
+}
+
+export class DurationTable {
+  readonly records = new KeyMap<Durations>();
+  /** The name at which the search for expired records continues. */
+  sweptTo = "";
+  #bytes = 0;
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  set(record: Durations): void {
+    if (!this.records.has(record.name)) this.#bytes += RECORD_BYTES + record.name.length;
+    this.records.set(record.name, record);
+  }
+
+  /** Adds a duration that ended at `endMs`. It is ignored if the name is new and does not fit. */
+  add(name: string, ms: number, endMs: number): void {
+    const before = this.records.get(name);
+    if (before !== undefined) {
+      const after = withDuration(before, ms, endMs);
+      if (after !== before) this.records.set(name, after);
+    } else if (this.makeRoom(name, ms, endMs)) {
+      this.set(firstOfPeriod(name, ms, endMs));
+    }
+  }
+
+  /** Drops a few expired records, and returns whether a record for a new name fits. */
+  makeRoom(name: string, ms: number, nowMs: number): boolean {
+    const visited: Durations[] = [];
+    this.records.scan(this.sweptTo, null, (_name, record) => visited.push(record) <= SWEPT);
+    this.sweptTo = visited[SWEPT]?.name ?? "";
+    for (const record of visited.slice(0, SWEPT)) {
+      if (!isExpired(record, nowMs)) continue;
+      this.records.delete(record.name);
+      this.#bytes -= RECORD_BYTES + record.name.length;
+    }
+    const limit = ms < MINUTE_MS ? MAX_DURATIONS_BYTES / 2 : MAX_DURATIONS_BYTES;
+    return this.#bytes + RECORD_BYTES + name.length <= limit;
+  }
+}
+
+/** Long durations are kept long enough for monthly work, and short durations for weekly work. */
+const isExpired = ({ usedMs, longestMs, earlierMs }: Durations, nowMs: number): boolean =>
+  nowMs - usedMs > (Math.max(longestMs, earlierMs) < MINUTE_MS ? 9 : 40) * DAY_MS;
+
+const firstOfPeriod = (name: string, ms: number, endMs: number): Durations => ({
+  name,
+  count: 1,
+  periodStartMs: endMs,
+  longestMs: ms,
+  longestEndMs: endMs,
+  secondMs: 0,
+  earlierMs: 0,
+  usedMs: endMs,
+});
+
+/** Returns `before` itself if the duration changes nothing. */
+function withDuration(before: Durations, ms: number, endMs: number): Durations {
+  const { name, longestMs, secondMs } = before;
+  // Durations that overlap have a common cause, such as one outage, and count once.
+  const isSeparate = endMs - ms >= before.longestEndMs;
+  const count = isSeparate ? Math.min(ENOUGH, before.count + 1) : before.count;
+  if (isSeparate && endMs - before.periodStartMs >= PERIOD_MS) {
+    const earlierMs = secondMs > 0 ? secondMs : Math.min(longestMs, ms);
+    return { ...firstOfPeriod(name, ms, endMs), count, earlierMs };
+  }
+  const second = isSeparate ? Math.max(secondMs, Math.min(ms, longestMs)) : secondMs;
+  const isSame = ms <= longestMs && second === secondMs && count === before.count;
+  if (isSame && endMs - before.usedMs < DAY_MS) return before;
+  const longest = ms > longestMs ? { longestMs: ms, longestEndMs: endMs } : {};
+  return { ...before, ...longest, count, secondMs: second, usedMs: endMs };
+}
+
+/** A grant that expired or was broken says nothing about how long the work takes. */
+const isNormal = ({ reason }: EndedRequest): boolean =>
+  reason === "released" || reason === "deleted" || reason === "revoked";
+
+/** Records a grant that has just ended and is the newest of the queue's recent grants. */
+export function recordHold(state: ReplicatedState, queue: LockQueue, ended: EndedRequest): void {
+  if (state.applying.format < 5 || !isNormal(ended)) return;
+  const table = state.durations.hold;
+  const { name, endedMs } = ended;
+  const ms = endedMs - ended.sinceMs;
+  if (ms >= MIN_RECORDED_MS || table.records.has(name)) table.add(name, ms, endedMs);
+  else if (queue.shown >= ENOUGH && table.makeRoom(name, ms, endedMs)) {
+    const grants = queue.recent().filter(isNormal).reverse();
+    for (const one of grants) table.add(name, one.endedMs - one.sinceMs, one.endedMs);
+  }
+}
+
+/** Records how long an item that is now done was claimed. */
+export function recordClaim(state: ReplicatedState, queue: string, sinceMs: number): void {
+  const { applying, clusterTimeMs, durations } = state;
+  if (applying.format >= 5) durations.claim.add(queue, clusterTimeMs - sinceMs, clusterTimeMs);
+}
+
+/** Records how long an item that is now claimed was ready. Short waits are never reported. */
+export function recordWait(state: ReplicatedState, queue: string, sinceMs: number): void {
+  const { applying, clusterTimeMs, durations } = state;
+  const ms = clusterTimeMs - sinceMs;
+  if (ms >= MINUTE_MS && applying.format >= 5) durations.wait.add(queue, ms, clusterTimeMs);
+}
+
+export interface Usual {
+  /** The longest duration that has occurred twice, so that a single incident does not count. */
+  readonly usualMs: number;
+  readonly longestMs: number;
+  /** Whether enough durations were seen to say that a longer duration is unusual. */
+  readonly isKnown: boolean;
+}
+
+export function usualOf(state: ReadonlyState, kind: DurationKind, name: string): Usual | undefined {
+  const record = state.durations[kind].records.get(name);
+  if (record === undefined) return undefined;
+  const usualMs = Math.max(record.secondMs, record.earlierMs);
+  const longestMs = Math.max(record.longestMs, usualMs);
+  return { usualMs, longestMs, isKnown: record.count >= ENOUGH };
+}

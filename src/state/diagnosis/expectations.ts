@@ -1,0 +1,50 @@
+/** What users have declared to be normal for a lock or a work queue. Nothing is enforced. */
+import type { CommandOf } from "../command/command.js";
+import { type CommandResult, refuse } from "../command/result.js";
+import { checkName, invalid } from "../kv/check.js";
+import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
+
+/** The order of this list is part of the log entry format. */
+export const EXPECTED_KINDS = ["lock", "queue"] as const;
+export type ExpectedKind = (typeof EXPECTED_KINDS)[number];
+
+/** The limit for each kind. It is part of the log entry format. */
+export const MAX_EXPECTATIONS = 10_000;
+
+/** An immutable declaration. A duration of 0 is not declared. */
+export interface Expectation {
+  readonly name: string;
+  readonly holdMs: number;
+  readonly waitMs: number;
+  readonly permanent: boolean;
+  /** The cluster time of the declaration. */
+  readonly declaredMs: number;
+}
+
+export function applyExpect(
+  state: ReplicatedState,
+  { subject, name, holdMs = 0, waitMs = 0, permanent = false }: CommandOf<"diagnosis.expect">,
+): CommandResult {
+  const refused = checkName(state, name);
+  if (refused !== null) return refused;
+  if (permanent && (subject !== "lock" || holdMs > 0)) return invalid("permanent");
+  if (waitMs > 0 && subject !== "queue") return invalid("waitMs");
+  const table = state.expectations[subject];
+  const before = table.get(name);
+  if (holdMs === 0 && waitMs === 0 && !permanent) {
+    table.delete(name);
+  } else if (before === undefined && table.size >= MAX_EXPECTATIONS) {
+    return refuse("STATE_FULL", { expectations: MAX_EXPECTATIONS });
+  } else {
+    // Programs repeat their declarations at each start, which must not make them look new.
+    const declaredMs = before?.permanent === permanent ? before.declaredMs : state.clusterTimeMs;
+    table.set(name, { name, holdMs, waitMs, permanent, declaredMs });
+  }
+  return { kind: "expected" };
+}
+
+export const expectationOf = (
+  state: ReadonlyState,
+  kind: ExpectedKind,
+  name: string,
+): Expectation | undefined => state.expectations[kind].get(name);
