@@ -179,8 +179,12 @@ export class Diagnosis {
   /** Takes a survey for the history. A node with nothing to examine sends no messages. */
   #sample(nowMs: number): void {
     this.#nextSampleMs = nowMs + SAMPLE_EVERY_MS;
-    if (this.history.hasOpen || hasSubjects(this.#core.machine.state) || this.#seesTrouble(nowMs))
-      this.latest(() => {});
+    const isNeeded = this.history.hasOpen || hasSubjects(this.#core.machine.state);
+    if (!isNeeded && !this.#seesTrouble(nowMs)) return;
+    // A caller that has just changed something must not receive this sample instead of a survey.
+    this.latest(() => {
+      this.#freshMs = 0;
+    });
   }
 
   /** Whether this node knows of a problem with the cluster without asking the other members. */
