@@ -16,20 +16,23 @@ import { freePorts } from "./harness/ports.js";
 import { PROGRAMS } from "./harness/programs.js";
 import { until } from "./harness/until.js";
 
-const BATCHES = 4;
-const OPERATIONS = 100;
+/** The first operations also create a lease, and V8 compiles code and fills its tables. */
+const WARM_UP = 100;
+const BATCHES = 10;
+const OPERATIONS = 10;
 /**
  * Nothing is collected meanwhile, so that the heap grows by all that is allocated; and no code is
  * optimized, since that leaves some of it out, sooner or later.
  */
 const NODE_FLAGS = ["--min-semi-space-size=256", "--max-semi-space-size=256", "--no-opt"];
 
-/** Timers go on during the operations. The release of Node that the values are recorded with. */
+/** The values are recorded with this release of Node. */
 const isRecordedNode = process.version.startsWith("v20.");
 const MARGINS: Readonly<Record<string, Margin>> = {
   "log entries": EXACT,
-  "writing system calls": { share: 0, number: 0.3 },
-  "allocated bytes": { share: isRecordedNode ? 0.1 : 0.5, number: 0 },
+  "writing system calls": EXACT,
+  // Ordinary changes to the product move this figure by a few percent.
+  "allocated bytes": { share: isRecordedNode ? 0.2 : 0.5, number: 0 },
 };
 
 interface NodeProcess {
@@ -80,27 +83,40 @@ async function entriesOf({ url }: NodeProcess): Promise<number> {
   return Number(/^holdfast_applied_index (\d+)$/m.exec(metrics)?.[1]);
 }
 
+/** The value that a third of `values` do not exceed. */
+const typical = (values: readonly number[]): number =>
+  values.toSorted((a, b) => a - b)[Math.floor(values.length / 3)] ?? Number.NaN;
+
 /**
- * Of one operation. What else the node does only adds to it, so the least of some batches counts.
+ * Measures the work of one operation. The node's timers also allocate and write, and the busier the
+ * machine is, the more of them fire during a series of operations. Each operation is therefore
+ * measured separately, and the measurements that a timer has inflated are discarded. The probe of
+ * the heap costs one write and a constant number of bytes.
  */
 async function count(node: NodeProcess, operation: () => Promise<unknown>): Promise<Work> {
-  const least = { entries: Infinity, writes: Infinity, bytes: Infinity };
-  for (let batch = 0; batch <= BATCHES; batch += 1) {
-    const entries = await entriesOf(node);
-    const heap = await heapOf(node);
-    const writes = writesOf(node);
-    for (let i = 0; i < OPERATIONS; i += 1) await operation();
-    const wrote = writesOf(node) - writes;
-    const allocated = (await heapOf(node)) - heap;
-    if (batch === 0) continue; // what happens once only: a lease, tables of V8
-    least.entries = Math.min(least.entries, (await entriesOf(node)) - entries);
-    least.writes = Math.min(least.writes, wrote);
-    least.bytes = Math.min(least.bytes, allocated);
+  for (let i = 0; i < WARM_UP; i += 1) {
+    await operation();
+    await heapOf(node);
+  }
+  const entries: number[] = [];
+  const writes: number[] = [];
+  const bytes: number[] = [];
+  for (let batch = 0; batch < BATCHES; batch += 1) {
+    const firstEntry = await entriesOf(node);
+    let before = { heap: await heapOf(node), writes: writesOf(node) };
+    for (let i = 0; i < OPERATIONS; i += 1) {
+      await operation();
+      const after = { heap: await heapOf(node), writes: writesOf(node) };
+      writes.push(after.writes - before.writes - 1);
+      bytes.push(after.heap - before.heap);
+      before = after;
+    }
+    entries.push((await entriesOf(node)) - firstEntry);
   }
   return {
-    "log entries": least.entries / OPERATIONS,
-    "writing system calls": Math.round((10 * least.writes) / OPERATIONS) / 10,
-    "allocated bytes": Math.round(least.bytes / OPERATIONS),
+    "log entries": Math.min(...entries) / OPERATIONS,
+    "writing system calls": typical(writes),
+    "allocated bytes": typical(bytes),
   };
 }
 

@@ -40,5 +40,5 @@ export function expectNoMoreWork(
       return [`${operations}: ${measure} grew from ${before} to ${now}${percent}`];
     }),
   );
-  expect(grown, HOW).toEqual([]);
+  if (grown.length > 0) expect.fail([HOW, ...grown].join("\n"));
 }
