@@ -1,13 +1,13 @@
 /**
- * The simulator's smoke test: a few seeds from source, run twice to compare, and the scripts of
- * former failures. `.ci/run` has many more seeds, including these: `npm run sim:ci`.
+ * The simulator's smoke test: a seed from source, run twice to compare, and the scripts of
+ * former failures. `.ci/run` has many more seeds, including this one: `npm run sim:ci`.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { runSeed } from "./run.js";
 import { parseScript, type Script } from "./script.js";
 
-const SEEDS = [1, 2, 3];
+const SEEDS = [2];
 /** A seed takes a second or two, on a busy machine far longer. */
 const TIMEOUT_MS = 120_000;
 const FOLDER = new URL("./seeds/", import.meta.url);

@@ -5,7 +5,7 @@ import type { Change } from "../tool/injection.js";
 
 export interface Bug extends Change {
   readonly name: string;
-  /** The simulator must find it within this many seeds from 1 on. */
+  /** `sim:plant` must find it within this many seeds from 1 on. CI allows more seeds. */
   readonly withinSeeds: number;
   /** What it breaks, and how that shows. */
   readonly why: string;

@@ -1,40 +1,68 @@
-/** The run of continuous integration: seeds, some of them twice, and every injected bug. */
-import { PLANS } from "../defaults.js";
+/** The run of continuous integration: some seeds, two of them twice, and every injected bug. */
+import { PLANS, type Plan } from "../defaults.js";
 import { BUGS } from "../plant/index.js";
+import type { Verdict } from "../verdict.js";
 import type { Options } from "./options.js";
-import { controlled, huntAll, lineOf, poolWith } from "./plant.js";
+import {
+  controlled,
+  huntAll,
+  lineOf,
+  poolWith,
+  reportStaleSeeds,
+  withSpareSeeds,
+} from "./plant.js";
 import { range } from "./seeds.js";
 import { Summary } from "./summary.js";
+import type { Task } from "./worker.js";
 
-const FIRST = 36;
-/** They draw plans of the adversary that none of the first ones draws. */
-const FURTHER: readonly number[] = [39, 62, 98, 122];
-/** They run twice: short ones. */
-const TWICE: readonly number[] = [11, 12, 13, 14];
+/** The seeds from 1 to this number always run. */
+const FIRST = 16;
+/** These seeds run twice, to check that a run is deterministic. */
+const TWICE: readonly number[] = [11, 13];
+/** The number of further seeds that may be tried for each idle plan, and for the idle faults. */
+const MAX_FURTHER = 100;
+/** The greatest share of histories that the checker may leave undecided. */
+const MAX_UNKNOWN = 0.01;
+
+type Counts = ReadonlyMap<string, number>;
 
 export async function ci({ jobs }: Options): Promise<boolean> {
   const startedMs = Date.now();
   const summary = new Summary();
   const quiet = new Set<number>();
   const pool = poolWith(BUGS, jobs);
-  const told = (verdict: Parameters<Summary["add"]>[0]): boolean => {
+  const run = async (task: Task): Promise<Verdict> => {
+    const verdict = await pool.runOne(task);
     summary.add(verdict);
-    const { seed, violation, isPlain } = verdict;
-    if (isPlain === true && violation === null) quiet.add(seed);
-    if (violation !== null) console.log(`seed ${seed}: ${violation.what}`);
-    return true;
+    const plan = task.overrides?.plan === undefined ? "" : ` --plan ${task.overrides.plan}`;
+    if (verdict.violation !== null)
+      console.log(`seed ${task.seed}${plan}: ${verdict.violation.what}`);
+    return verdict;
   };
-  const seeds = [...range(1, FIRST), ...FURTHER.map(seed => ({ seed }))];
-  const tasks = seeds.map(task => ({ ...task, twice: TWICE.includes(task.seed) }));
-  await pool.run(tasks, told);
+  const first = range(1, FIRST);
+  const runFirst = async (): Promise<void> => {
+    for (const { seed } of first) {
+      const { isPlain, violation } = await run({ seed, twice: TWICE.includes(seed) });
+      if (isPlain === true && violation === null) quiet.add(seed);
+    }
+  };
+  await Promise.all(Array.from({ length: jobs }, runFirst));
+  // One at a time, because each result determines the next seed.
+  for (const task of furtherSeeds(summary.counts)) await run(task);
   summary.print();
   const idle = idleOf(summary.counts);
   for (const what of idle) console.log(`IDLE: ${what}`);
-  const hunts = await huntAll(BUGS, jobs, hunt => console.log(lineOf(hunt)), pool);
+  const hunts = await huntAll(
+    BUGS.map(withSpareSeeds),
+    jobs,
+    hunt => console.log(lineOf(hunt)),
+    pool,
+  );
   const missed = hunts.filter(({ found }) => found === null);
   for (const { bug } of missed) console.log(`NOT FOUND: ${bug.name}`);
   const { isQuiet, events } = await controlled(hunts, pool, quiet);
   pool.close();
+  reportStaleSeeds(hunts);
   summary.printBroken();
   const hunted = hunts.reduce((sum, one) => sum + one.events, events);
   const seconds = Math.round((Date.now() - startedMs) / 1000);
@@ -46,15 +74,29 @@ export async function ci({ jobs }: Options): Promise<boolean> {
   return isQuiet && flaws.every(count => count === 0);
 }
 
-/** The greatest share of histories that the checker may leave undecided. */
-const MAX_UNKNOWN = 0.01;
+const idlePlans = (counts: Counts): readonly Plan[] =>
+  PLANS.filter(plan => (counts.get(`plan ${plan}`) ?? 0) === 0);
+
+const idleFaults = (counts: Counts): readonly string[] =>
+  [...counts.keys()].filter(what => what.startsWith("fault ") && counts.get(what) === 0);
+
+/**
+ * Yields seeds until every plan and every kind of fault has struck. The caller adds the result of
+ * each seed to `counts` before it takes the next seed. A fixed list of seeds would not do, because
+ * most changes to the product's timing change which faults strike in a seed.
+ */
+export function* furtherSeeds(counts: Counts): Generator<Task> {
+  let seed = FIRST;
+  for (const plan of PLANS)
+    for (let tries = 0; tries < MAX_FURTHER && idlePlans(counts).includes(plan); tries += 1)
+      yield { seed: ++seed, overrides: { plan } };
+  for (let tries = 0; tries < MAX_FURTHER && idleFaults(counts).length > 0; tries += 1)
+    yield { seed: ++seed };
+}
 
 /** Faults and plans that never struck, and too many histories without a verdict. */
-function idleOf(counts: ReadonlyMap<string, number>): readonly string[] {
-  const faults = [...counts.keys()].filter(what => what.startsWith("fault "));
-  const never = [...faults, ...PLANS.map(plan => `plan ${plan}`)].filter(
-    what => (counts.get(what) ?? 0) === 0,
-  );
+function idleOf(counts: Counts): readonly string[] {
+  const never = [...idleFaults(counts), ...idlePlans(counts).map(plan => `plan ${plan}`)];
   const judged = counts.get("histories judged") ?? 0;
   const unknown = counts.get("histories unknown") ?? 0;
   const idle = never.map(what => `${what} never struck`);

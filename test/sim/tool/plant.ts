@@ -2,7 +2,7 @@
  * Injects each bug in turn and runs seeds until one finds it; and runs the same seeds for as long
  * without a bug, which must find nothing.
  */
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Bug } from "../plant/bug.js";
@@ -10,7 +10,6 @@ import { BUGS } from "../plant/index.js";
 import type { Overrides } from "../script.js";
 import type { Options } from "./options.js";
 import { Pool } from "./pool.js";
-import { range } from "./seeds.js";
 import type { Task } from "./worker.js";
 
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
@@ -39,19 +38,23 @@ const HANG_MS = 60_000;
 /** By name or message: the client wraps some errors, which keeps only the message. */
 const CODE_ERRORS =
   /\b(Reference|Type|Syntax)Error\b|\bis not (defined|iterable|a function)\b|Cannot read properties/;
-const FOUND_BEFORE = join(ROOT, "test/sim/plant/found-by.json");
+const FOUND_BEFORE = "test/sim/plant/found-by.json";
+const FOUND_NOW = "dist/sim/found-by.json";
+/** The limits of `withSpareSeeds`. */
+const SPARE_FACTOR = 3;
+const MIN_SEEDS = 40;
 
 export async function plant(options: Options): Promise<boolean> {
   const { names, jobs, seeds } = options;
   const named = BUGS.filter(bug => names.length === 0 || names.some(one => bug.name.includes(one)));
-  const most = seeds ?? Number.POSITIVE_INFINITY;
-  const bugs = named.map(bug => ({ ...bug, withinSeeds: Math.min(most, bug.withinSeeds) }));
+  const limit = seeds ?? Number.POSITIVE_INFINITY;
+  const bugs = named.map(bug => ({ ...bug, withinSeeds: Math.min(limit, bug.withinSeeds) }));
   if (bugs.length === 0) throw new Error("no injected bug has such a name");
   const pool = poolWith(bugs, jobs);
   const hunts = await huntAll(bugs, jobs, hunt => console.log(lineOf(hunt)), pool);
   const { isQuiet } = await controlled(hunts, pool);
   pool.close();
-  if (process.env.REWRITE === "1") remember(hunts);
+  if (process.env.REWRITE === "1") remember(hunts, join(ROOT, FOUND_BEFORE));
   return isQuiet && hunts.every(({ found }) => found !== null);
 }
 
@@ -83,21 +86,41 @@ export async function huntAll(
   return hunts;
 }
 
-/** First the seed that found it before, then all others. */
-function* likelyFirst({ name, withinSeeds }: Bug, overrides: Overrides): Iterable<Task> {
-  const before = foundBefore()[name] ?? 1;
-  if (before <= withinSeeds) yield* range(before, 1, { overrides });
-  for (const task of range(1, withinSeeds, { overrides })) if (task.seed !== before) yield task;
+/** The seeds in which to look for a bug: first the seed that found it before, then the others. */
+export function seedsFor({ withinSeeds }: Pick<Bug, "withinSeeds">, before = 1): readonly number[] {
+  const others = Array.from({ length: withinSeeds }, (_, at) => at + 1);
+  return [before, ...others.filter(seed => seed !== before)];
 }
+
+/**
+ * Allows a bug more seeds than it usually needs. A change to the product's timing reshuffles the
+ * runs, and among a hundred bugs one is then likely to exceed its usual number by chance.
+ */
+export const withSpareSeeds = (bug: Bug): Bug => ({
+  ...bug,
+  withinSeeds: Math.max(MIN_SEEDS, SPARE_FACTOR * bug.withinSeeds),
+});
 
 /** By the bugs' names. It only saves time: a seed that no longer finds its bug is no failure. */
 const foundBefore = (): Readonly<Record<string, number>> =>
-  existsSync(FOUND_BEFORE) ? JSON.parse(readFileSync(FOUND_BEFORE, "utf8")) : {};
+  JSON.parse(readFileSync(join(ROOT, FOUND_BEFORE), "utf8"));
 
-function remember(hunts: readonly Hunt[]): void {
+function remember(hunts: readonly Hunt[], file: string): void {
   const seeds = { ...foundBefore() } as Record<string, number>;
   for (const { bug, found } of hunts) if (found !== null) seeds[bug.name] = found.seed;
-  writeFileSync(FOUND_BEFORE, `${JSON.stringify(seeds, null, 2)}\n`);
+  writeFileSync(file, `${JSON.stringify(seeds, null, 2)}\n`);
+}
+
+/** Saves the seeds that found bugs, and says how to adopt them if they would shorten the search. */
+export function reportStaleSeeds(hunts: readonly Hunt[]): void {
+  const before = foundBefore();
+  const stale = hunts.filter(({ bug, found }) => found && found.seed !== (before[bug.name] ?? 1));
+  if (stale.length === 0) return;
+  remember(hunts, join(ROOT, FOUND_NOW));
+  console.log(
+    `the recorded seeds of ${stale.length} bugs no longer find them, which slows this run; ` +
+      `to record the new seeds, run: cp ${FOUND_NOW} ${FOUND_BEFORE}`,
+  );
 }
 
 /**
@@ -110,9 +133,10 @@ export const isCodeError = ({ by }: Pick<Bug, "by">, what: string): boolean =>
 async function hunt(bug: Bug, change: number, pool: Pool): Promise<Hunt> {
   let events = 0;
   let refused: string | null = null;
-  for (const task of likelyFirst(bug, { ...PLAINLY, ...bug.overrides })) {
-    const verdict = await pool.runOne({ ...task, change });
-    const { seed, violation, events: ran, simulatedMs: atMs } = verdict;
+  const overrides = { ...PLAINLY, ...bug.overrides };
+  for (const seed of seedsFor(bug, foundBefore()[bug.name])) {
+    const verdict = await pool.runOne({ seed, overrides, change });
+    const { violation, events: ran, simulatedMs: atMs } = verdict;
     events += ran;
     if (violation === null) continue;
     if (isCodeError(bug, violation.what)) refused = violation.what;

@@ -20,8 +20,11 @@ export interface PoolOptions {
 
 const WORKER = fileURLToPath(new URL("./worker.js", import.meta.url));
 const HANG_MS = 120_000;
-/** There is a worker on each core already: threads for garbage collection only cost time. */
-const QUICK = ["--single-threaded-gc"];
+/**
+ * There is already a worker on each core, so threads for garbage collection only cost time. A large
+ * young generation halves the time spent on garbage collection.
+ */
+const QUICK = ["--single-threaded-gc", "--min-semi-space-size=64", "--max-semi-space-size=64"];
 
 export class Pool {
   readonly #jobs: number;

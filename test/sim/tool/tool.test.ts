@@ -1,11 +1,13 @@
 import { describe, expect, test, vi } from "vitest";
 import { neverHit, RARE, SEEDS_FOR_ALL } from "../coverage.js";
+import { PLANS } from "../defaults.js";
 import { formatScript, type Overrides, parseScript } from "../script.js";
 import { kindOf } from "../verdict.js";
+import { furtherSeeds } from "./ci.js";
 import { injected } from "./injection.js";
 import { lineOf } from "./one.js";
 import { parseOptions } from "./options.js";
-import { controlsOf, isCodeError } from "./plant.js";
+import { controlsOf, isCodeError, seedsFor } from "./plant.js";
 import { shrink } from "./shrink.js";
 
 describe("a reduced failure", () => {
@@ -96,6 +98,24 @@ test("a control lasts longer than each of its bugs, and as a whole where that ti
   expect(calm?.untilMs).toBeLessThan(4_000);
   expect(unknown?.untilMs).toBeGreaterThan(1e9);
   expect(more).toEqual([]);
+});
+
+test("the search for a bug starts with its recorded seed, even if that is beyond its limit", () => {
+  expect(seedsFor({ withinSeeds: 3 }, 2)).toEqual([2, 1, 3]);
+  expect(seedsFor({ withinSeeds: 3 }, 9)).toEqual([9, 1, 2, 3]);
+});
+
+test("CI runs further seeds until every plan and fault has struck, and gives up eventually", () => {
+  const counts = new Map<string, number>(PLANS.map(plan => [`plan ${plan}`, 1]));
+  counts.set("plan figureEight", 0).set("fault crash", 0);
+  expect([...furtherSeeds(counts)].length).toBeGreaterThan(100);
+  const plans: unknown[] = [];
+  for (const { overrides } of furtherSeeds(counts)) {
+    plans.push(overrides?.plan);
+    if (plans.length === 2) counts.set("plan figureEight", 1);
+    if (plans.length === 3) counts.set("fault crash", 1);
+  }
+  expect(plans).toEqual(["figureEight", "figureEight", undefined]);
 });
 
 test("two seeds with the same failure are of one kind", () => {
