@@ -7,6 +7,7 @@ import { availableParallelism } from "node:os";
 import { resolve } from "node:path";
 import { defineConfig, type Plugin } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
+import { TEST_ENVIRONMENT } from "./scripts/test-environment.js";
 
 const conditions = ["holdfast-source", "module", "node", "development|production"];
 
@@ -61,14 +62,9 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
-/** Certificates of this machine, which npm may need for its registry. */
-const { NODE_EXTRA_CA_CERTS: REGISTRY_CA_CERTS = "" } = process.env;
-
 const shared = {
   environment: "node",
-  // Node 20 parses them at each start, which takes longer than the rest of it. The tests start
-  // hundreds of processes, and their certificates are their own.
-  env: { NODE_EXTRA_CA_CERTS: "", REGISTRY_CA_CERTS },
+  env: TEST_ENVIRONMENT,
   // CommonJS packages are read as Node does.
   deps: { interopDefault: false },
   // Files share a worker, since loading the sources anew takes most of a file's time. So a test

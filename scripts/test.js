@@ -6,6 +6,7 @@ import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } fr
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
+import { TEST_ENVIRONMENT } from "./test-environment.js";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const bin = name => join(root, "node_modules", ".bin", name);
@@ -127,7 +128,10 @@ function pythonTests() {
   const report = join(directory, "report.xml");
   try {
     const args = ["-q", "-p", "no:cacheprovider", `--junitxml=${report}`, "test/python"];
-    const ok = run("python: tests", join(bin, "pytest"), args);
+    const ok = run("python: tests", join(bin, "pytest"), args, {
+      ...process.env,
+      ...TEST_ENVIRONMENT,
+    });
     if (countJunit("test/python", report) === 0 && !ok)
       fail("test/python: an error outside of any test");
   } catch (error) {
@@ -148,7 +152,7 @@ function tests(title, node, selection) {
     reporters.push(`--reporter=${join(root, "scripts/unhandled.js")}`);
     const args = [join(root, "node_modules/vitest/vitest.mjs"), "run", ...reporters, ...selection];
     const PATH = [dirname(node), process.env.PATH].join(delimiter);
-    const ok = run(title, node, args, { ...process.env, PATH });
+    const ok = run(title, node, args, { ...process.env, ...TEST_ENVIRONMENT, PATH });
     // An unhandled error fails the run without failing a test.
     const errors = existsSync(unhandled) ? JSON.parse(readFileSync(unhandled, "utf8")) : [];
     for (const error of errors) fail(`${title}: an error outside of any test`, [error]);
@@ -169,6 +173,8 @@ const ON_NODE_24 = ["small-heap", "etcd-unit", "bad-input", "orderly-stop", "tls
 // Set by .ci/run, to add the long tests and the simulator.
 const isWhole = process.env.CI_WHOLE === "1";
 
+// The code cache of short-lived.cjs would otherwise keep the files of every earlier build.
+rmSync(join(root, "node_modules/.cache/holdfast-tests"), { recursive: true, force: true });
 step("build", "npm", ["run", "--silent", "build"]);
 const simulator = isWhole
   ? beside("simulator: seeds and injected bugs", "node", ["dist/sim/main.js", "ci"])
