@@ -66,6 +66,8 @@ export const LIMITS = {
   itemsPerChange: 1000,
   queueDelayMaxMs: 31_622_400_000,
   dedupeMaxMs: 604_800_000,
+  /** The highest rate limit of a work queue, in claims per window. */
+  queueRateLimit: 1_000_000_000,
   queueItems: 1_000_000_000,
   /** The maximum count of numbers that one request may allocate from a sequence. */
   numbersPerDraw: 1_000_000,

@@ -97,7 +97,11 @@ const invalidCommand = (kind: string, why: string): Failure => ({
   message: `${kind} cannot be written to the log (${why}); this is a bug in Holdfast, please report it`,
 });
 
+/** How long the members of a new cluster may need to agree on the entry format. */
+const FORMAT_AGREEMENT_MS = 3_000;
+
 export class ReplicaCore extends IndependentParts {
+  #formatAwaitedUntilMs: number | null = null;
   readonly waits: PendingWaits;
   readonly itemWaits: ItemWaits;
   readonly grantEnds: GrantEndWaiters;
@@ -190,11 +194,14 @@ export class ReplicaCore extends IndependentParts {
   /**
    * Returns the failure for a command that needs a newer entry format. While no leader is known,
    * the failure is `UNAVAILABLE`, because this node may not have learned yet which format all
-   * members support.
+   * members support. The failure is also retryable for a short time after the first such command,
+   * because the members of a new cluster need a moment to agree on the format.
    */
   #notYet(command: Command, newer: string): Failure {
     if (this.log.leadership().leader === null) return unavailable(newer, null);
-    return newer === command.kind ? notUpgradedFor(newer) : notUpgraded(newer);
+    this.#formatAwaitedUntilMs ??= this.time.nowMs() + FORMAT_AGREEMENT_MS;
+    const mayBeNew = this.time.nowMs() < this.#formatAwaitedUntilMs;
+    return newer === command.kind || mayBeNew ? notUpgradedFor(newer) : notUpgraded(newer);
   }
 
   /** Logs the command if enforced access control would deny the command. */

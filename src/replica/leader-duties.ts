@@ -116,7 +116,7 @@ export class LeaderDuties {
     const { batcher, clusterTime, core } = this.#parts;
     if (term === null) return;
     const { machine } = core();
-    const nextMs = nextDeadlineMs(machine.state);
+    const nextMs = nextDeadlineMs(machine.state, this.#parts.time.wallMs());
     if (nextMs === Number.POSITIVE_INFINITY) return;
     const nowMs = clusterTime.stampMs();
     const isOld = machine.clusterTimeMs + TIME_EVERY_MS <= nowMs;

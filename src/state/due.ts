@@ -10,12 +10,14 @@ import { endOverdue } from "./lock/deadlines.js";
 import type { ReadonlyState, ReplicatedState } from "./replicated-state.js";
 import { settle } from "./settle.js";
 import { endQuietTime } from "./system/quiet-time.js";
-import { fireDueItems } from "./work-queue/due.js";
+import { fireDueItems, fireRateLimits, fireTimedItems } from "./work-queue/due.js";
 
 export function doWhatIsDue(state: ReplicatedState): void {
   const { access, clusterTimeMs, deadlines, quietTime, workQueues } = state;
   if (deadlines.nextDeadline() <= clusterTimeMs) settled(state, endOverdue);
   if (workQueues.due.nextDeadline() <= clusterTimeMs) fireDueItems(state);
+  if (workQueues.dueByWall.nextDeadline() <= state.wallTimeMs) fireTimedItems(state);
+  if (workQueues.ratesDue.nextDeadline() <= clusterTimeMs) fireRateLimits(state);
   if (quietTime.untilMs > 0 && !state.isQuiet) settled(state, endQuietTime);
   if (access.tokenEnds.nextDeadline() <= clusterTimeMs) endTokens(state);
   if (access.revocations.nextDeadline() <= clusterTimeMs) settled(state, endRevocations);
@@ -28,14 +30,19 @@ function settled(state: ReplicatedState, change: (state: ReplicatedState) => voi
   settle(state, before);
 }
 
-/** Returns the next deadline, or Infinity. The leader appends an entry at that time. */
-export function nextDeadlineMs(state: ReadonlyState): number {
+/**
+ * Returns the next deadline in cluster time, or Infinity. The leader appends an entry at that time.
+ * `wallMs` is the leader's wall clock. A wall-clock deadline counts only once it has passed, because
+ * it does not depend on the cluster time that a leader change could lose.
+ */
+export function nextDeadlineMs(state: ReadonlyState, wallMs = state.wallTimeMs): number {
   const { access, clearings, clusterTimeMs, deadlines, postponed, quietTime, workQueues } = state;
-  const clearing = clearings.size > 0 ? clusterTimeMs : Number.POSITIVE_INFINITY;
+  const isDueNow = clearings.size > 0 || workQueues.dueByWall.nextDeadline() <= wallMs;
   const next = Math.min(
-    clearing,
+    isDueNow ? clusterTimeMs : Number.POSITIVE_INFINITY,
     deadlines.nextDeadline(),
     workQueues.due.nextDeadline(),
+    workQueues.ratesDue.nextDeadline(),
     access.tokenEnds.nextDeadline(),
     access.revocations.nextDeadline(),
     quietTime.untilMs || Number.POSITIVE_INFINITY,

@@ -15,7 +15,7 @@ interface Timer {
   callback: (() => void) | null;
 }
 
-const FIRST_WALL_MS = 1_700_000_000_000;
+export const FIRST_WALL_MS = 1_700_000_000_000;
 
 export class VirtualEventLoop implements Clock, EndOfTurn {
   #nowMs = 0;

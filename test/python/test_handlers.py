@@ -6,6 +6,7 @@ import asyncio
 import functools
 import signal
 import sys
+from datetime import datetime, timedelta
 from zoneinfo import ZoneInfo
 
 import pytest
@@ -16,6 +17,24 @@ from holdfast_client import RAW, Codec, HoldfastError, aio
 
 def runs(hf, job):
     return [run["state"] for run in hf.call("slot.list", {"job": job})["runs"]]
+
+
+def test_an_item_is_pushed_for_a_time(holdfast):
+    queue = holdfast.queue("reminders")
+    at = datetime.now(ZoneInfo("Asia/Tokyo")).replace(microsecond=1500) + timedelta(days=1)
+    queue.push("later", at=at)
+    queue.push_all(["now"], at=lambda _value: at.timestamp() - 2 * 86_400)
+    assert [item.get("atMs") for item in queue.items()] == [int(at.timestamp()) * 1000 + 2, None]
+    with pytest.raises(HoldfastError, match="time zone"):
+        queue.push("ambiguous", at=at.replace(tzinfo=None))
+
+
+def test_until_empty_waits_for_the_rate_limit(holdfast):
+    queue, done = holdfast.queue("limited"), []
+    queue.configure(rateLimit=2, rateWindowMs=200)
+    queue.push_all(range(5))
+    queue.work(lambda item: done.append(item.value), until_empty=True)
+    assert done == [0, 1, 2, 3, 4]
 
 
 def test_purge_rejects_anything_but_ids_dead_and_all(holdfast):

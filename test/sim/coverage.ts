@@ -64,6 +64,8 @@ export const RARE = {
   "several permits held": "two or more requests hold a semaphore at once",
   "an item returned after its lease ended": "a worker died, or was disconnected for too long",
   "a late acknowledgement was refused": "another worker may have the item",
+  "a claim waited for the rate limit":
+    "a claim follows as soon as an earlier claim leaves the window",
   "an item kept its number": "a later attempt draws the number that the item has",
   "several names granted at once": "a multi-lock request gets all of its locks",
   "a deadlock refused": "a request is refused because it would close a deadlock",

@@ -25,6 +25,7 @@ import { Items } from "./items.js";
 import { KeyHistory } from "./key-history.js";
 import { type Conditions, LeaseModel } from "./lease-model.js";
 import { LockModel } from "./lock-model.js";
+import { Pacing } from "./paced-items.js";
 import { toSkip } from "./poison.js";
 import { RunsOfJobs } from "./runs-of-jobs.js";
 
@@ -60,6 +61,7 @@ export class Truth implements MachineOutput, Conditions {
   readonly locks: LockModel;
   readonly #runs: RunsOfJobs;
   readonly items: Items;
+  readonly pacing: Pacing;
   readonly #grantsByName = new Map<string, Grant[]>();
   readonly #audit: Audit;
   /** There may be former members that do not know of their removal. */
@@ -98,6 +100,7 @@ export class Truth implements MachineOutput, Conditions {
     this.locks = new LockModel(() => this.#audit, fail);
     this.#runs = new RunsOfJobs(fail);
     this.items = new Items(fail);
+    this.pacing = new Pacing(fail);
   }
 
   count(what: string): void {
@@ -163,6 +166,7 @@ export class Truth implements MachineOutput, Conditions {
       this.#judgeWaits();
     }
     this.locks.entryOver();
+    this.pacing.sawTime(this.machine.wallTimeMs);
   }
 
   /** Running clients that consider this lock or grant held, and whose clocks are reliable. */
@@ -193,6 +197,7 @@ export class Truth implements MachineOutput, Conditions {
     this.locks.answered(command, result, again);
     this.#runs.answered(command, result, again);
     this.items.answered(this.machine, command, result, again);
+    this.pacing.answered(this.machine, command, result);
     if (command?.kind === "kv.compact" && result.kind === "compacted")
       this.compacted = Math.max(this.compacted, command.revision);
   }

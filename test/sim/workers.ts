@@ -4,6 +4,7 @@
  * may be left: one that no client can claim would keep the run from ending.
  */
 import type { ErrorCode } from "holdfast-protocol";
+import type { QueueSettings } from "../../src/state/index.js";
 import type { SimClient } from "./client.js";
 import { MAX_ATTEMPTS } from "./items.js";
 import { isCode, tolerateLockErrors } from "./lock-kinds.js";
@@ -17,7 +18,12 @@ const NEXT = ":next";
 /** One per second, after all others have ended. */
 const MAX_REFUSALS = 20;
 /** Errors of pushes to a full queue, and of acknowledgements that come too late. */
-const WORKING: readonly ErrorCode[] = ["QUEUE_FULL", "NOT_CLAIMED", "NO_SUCH_LEASE", "LEASE_FULL"];
+export const WORKING: readonly ErrorCode[] = [
+  "QUEUE_FULL",
+  "NOT_CLAIMED",
+  "NO_SUCH_LEASE",
+  "LEASE_FULL",
+];
 
 export const workers: Workload = async (me, work) => {
   const { truth } = me.cluster;
@@ -88,11 +94,7 @@ export const workers: Workload = async (me, work) => {
     }
     await me.sleep(me.random.below(150));
   }
-  // If the state remains full, no client gets a lease to claim with, and the items remain.
-  for (let refusals = 0; truth.items.left > 0 && !end.signal.aborted; await me.sleep(1_000)) {
-    refusals = (await isRefused(me)) ? refusals + 1 : 0;
-    if (refusals === MAX_REFUSALS) end.abort();
-  }
+  await untilNoItemIsLeft(me, end);
   try {
     await working;
   } finally {
@@ -100,15 +102,36 @@ export const workers: Workload = async (me, work) => {
   }
 };
 
+/** If the state remains full, no client gets a lease to claim with, so this gives up by `end`. */
+export async function untilNoItemIsLeft(
+  me: SimClient,
+  end: AbortController,
+  eachSecond?: () => Promise<void>,
+): Promise<void> {
+  const { items } = me.cluster.truth;
+  for (let refusals = 0; items.left > 0 && !end.signal.aborted; await me.sleep(1_000)) {
+    refusals = (await isRefused(me)) ? refusals + 1 : 0;
+    if (refusals === MAX_REFUSALS) end.abort();
+    if (eachSecond !== undefined) await eachSecond();
+  }
+}
+
 /** With the settings that the model expects. False: a state that remains full accepts nothing. */
-export async function isConfigured(me: SimClient, work: Work, name: string): Promise<boolean> {
-  const settings = { maxAttempts: MAX_ATTEMPTS, retryMs: 20, retryMaxMs: 200 };
+export async function isConfigured(
+  me: SimClient,
+  work: Work,
+  name: string,
+  more: Partial<QueueSettings> = {},
+): Promise<boolean> {
+  const settings = { maxAttempts: MAX_ATTEMPTS, retryMs: 20, retryMaxMs: 200, ...more };
   while (!work.isOver()) {
     try {
       await me.client.queue(name).configure(settings);
       return true;
     } catch (error) {
-      tolerateLockErrors(error, me, work, WORKING);
+      // A rate limit is rejected until all members have agreed on entry format 5.
+      const isTooEarly = more.rateLimit !== undefined && isCode(error, "INVALID_PARAMETER");
+      if (!isTooEarly) tolerateLockErrors(error, me, work, WORKING);
       await me.sleep(200);
     }
   }

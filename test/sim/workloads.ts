@@ -14,6 +14,7 @@ import { foreignReleases } from "./foreign-releases.js";
 import { lockCycles } from "./holders.js";
 import { multiLocks } from "./multi-locks.js";
 import { oneLease } from "./one-lease.js";
+import { pacedWorkers } from "./paced-workers.js";
 import { pausedHolders, suspendedHolders } from "./paused-holders.js";
 import { permits } from "./permits.js";
 import { poisonings } from "./poisonings.js";
@@ -65,6 +66,7 @@ const RARE = {
   /** Beside native requests for the same locks. */
   etcd: { oneIn: 4, parts: times(2, "etcd", etcdLocks) },
   workers: { oneIn: 8, parts: times(3, "worker", workers) },
+  paced: { oneIn: 16, parts: times(2, "paced", pacedWorkers) },
   oneLease: { oneIn: 8, parts: times(2, "one", oneLease) },
   /** The other clients may do everything there. */
   users: { oneIn: 8, parts: times(2, "user", users) },

@@ -5,12 +5,14 @@ import { noteOnValue, readInput } from "../kv/input.js";
 import { EXIT } from "../output/exit-codes.js";
 import { action, clusterCommand, durationMs } from "../program.js";
 import { itemsIn, type Lines } from "./queue-lines.js";
+import { wallTimeMs } from "./queue-values.js";
 
 interface PushOptions extends CommonOptions {
   readonly file?: string;
   readonly lines?: boolean;
   readonly group?: string;
   readonly delay?: number;
+  readonly at?: number;
   readonly dedupe?: string;
   readonly dedupeFor?: number;
 }
@@ -37,9 +39,10 @@ function* portionsOf(items: readonly Uint8Array[]): Generator<Uint8Array[]> {
 }
 
 /** The request fields that apply to every pushed value. */
-const fieldsOf = ({ group, delay, dedupe, dedupeFor }: PushOptions) => ({
+const fieldsOf = ({ group, delay, at, dedupe, dedupeFor }: PushOptions) => ({
   ...(group === undefined ? {} : { group }),
   ...(delay === undefined ? {} : { delayMs: delay }),
+  ...(at === undefined ? {} : { atMs: at }),
   ...(dedupe === undefined ? {} : { dedupeKey: dedupe }),
   ...(dedupeFor === undefined ? {} : { dedupeMs: dedupeFor }),
 });
@@ -96,6 +99,11 @@ export function push(): Command {
     )
     .option("--group <text>", "items in the same group are processed one at a time, in order")
     .option("--delay <duration>", "do not deliver the item until this time has passed", durationMs)
+    .option(
+      "--at <time>",
+      "do not deliver the item before this time, such as 2027-03-01T09:00+01:00",
+      wallTimeMs,
+    )
     .option("--dedupe <key>", "add nothing if this key was pushed within --dedupe-for")
     .option(
       "--dedupe-for <duration>",
@@ -110,6 +118,8 @@ export function push(): Command {
       return complain("VALUE and --file cannot be used together", options);
     if (lines && (!isInput || dedupe !== undefined))
       return complain("--lines cannot be used with VALUE or --dedupe", options);
+    if (options.at !== undefined && options.delay !== undefined)
+      return complain("--at and --delay cannot be used together", options);
     if (dedupeFor !== undefined && dedupe === undefined)
       return complain("--dedupe-for needs --dedupe KEY", options);
     let value: string | Uint8Array;

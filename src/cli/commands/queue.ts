@@ -11,6 +11,7 @@ import { painted, wrap } from "../output/terminal.js";
 import { allPages } from "../pages.js";
 import { action, clusterCommand, durationMs, familyCommand, wholeNumber } from "../program.js";
 import { push } from "./queue-push.js";
+import { type Rate, rate } from "./queue-values.js";
 import { work } from "./queue-work.js";
 import type { MakeCommand } from "./table.js";
 
@@ -37,6 +38,14 @@ function pauseText({ settings, pause }: Shown): string {
   return `paused${by} for ${formatDuration(pause.sinceMs)}${why}`;
 }
 
+/** Returns text such as "rate limit 100 per 1 min: 100 used, next claim in 12 s". */
+function rateText({ settings: { rateLimit, rateWindowMs = 0 }, rate }: Shown): string {
+  if (rate === undefined) return "";
+  const next =
+    rate.limitedForMs === 0 ? "" : `, next claim in ${formatDuration(rate.limitedForMs)}`;
+  return `rate limit ${rateLimit} per ${formatDuration(rateWindowMs)}: ${rate.used} used${next}`;
+}
+
 const HEAD = [
   "QUEUE",
   "READY",
@@ -51,7 +60,7 @@ const HEAD = [
 /** In a terminal, these columns are omitted if they are zero for every queue. */
 const RARE: ReadonlySet<string> = new Set(["BLOCKED", "DELAYED", "DEAD"]);
 
-/** Formats one row per queue, with an extra line below each paused queue. */
+/** Formats one row per queue, with an extra line below a paused or rate-limited queue. */
 export function queuesTable(queues: readonly Shown[], columns = terminalColumns()): string {
   const all = queues.map(rowOf);
   const isShown = (name: string, at: number): boolean =>
@@ -63,10 +72,15 @@ export function queuesTable(queues: readonly Shown[], columns = terminalColumns(
     column === dead && cell !== "0" ? painted(cell, "red") : cell;
   const [first = "", ...lines] = tableRows(head, rows, { columns, isWhole: true, paint });
   const shown = lines.map((line, at) => {
-    const pause = queues[at] === undefined ? "" : pauseText(queues[at]);
-    if (pause === "") return line;
-    const text = wrap(printable(pause), columns, PAUSE_INDENT);
-    return `${line}\n${painted(text, "yellow")}`;
+    const queue = queues[at];
+    if (queue === undefined) return line;
+    const indented = (text: string): string => wrap(printable(text), columns, PAUSE_INDENT);
+    const [limit, pause] = [rateText(queue), pauseText(queue)];
+    return [
+      line,
+      ...(limit === "" ? [] : [indented(limit)]),
+      ...(pause === "" ? [] : [painted(indented(pause), "yellow")]),
+    ].join("\n");
   });
   return [first, ...shown].join("\n");
 }
@@ -141,9 +155,16 @@ function list(): Command {
   );
 }
 
+function stateText({ state, atMs, dueInMs }: StoredItem): string {
+  if (state !== "delayed" || dueInMs === undefined) return state;
+  return atMs === undefined
+    ? `delayed for ${formatDuration(dueInMs)}`
+    : `delayed until ${new Date(atMs).toISOString().replace(".000Z", "Z")}`;
+}
+
 const itemRow = (item: StoredItem): string[] => [
   String(item.id),
-  item.state,
+  stateText(item),
   String(item.attempt),
   formatDuration(item.ageMs),
   item.group ?? "",
@@ -244,6 +265,7 @@ interface ConfigureOptions extends CommonOptions {
   readonly retry?: number;
   readonly retryMax?: number;
   readonly maxClaimed?: number;
+  readonly rate?: Rate;
   readonly maxRun?: number;
   readonly maxItems?: number;
   readonly blockOnDead?: string;
@@ -260,6 +282,7 @@ function settingsFrom(options: ConfigureOptions): Partial<QueueSettings> {
     retryMs: retry,
     retryMaxMs: retryMax,
     maxClaimed,
+    ...options.rate,
     maxRunMs: maxRun,
     maxItems,
     blockOnDead: blockOnDead === undefined ? undefined : blockOnDead === "yes",
@@ -298,6 +321,11 @@ function configure(): Command {
     )
     .option("--retry-max <duration>", "maximum delay between retries", durationMs)
     .option("--max-claimed <n>", "maximum number of claimed items, or 0 for no limit", wholeNumber)
+    .option(
+      "--rate <n/duration>",
+      'maximum claims in any such period by all workers together, such as 100/1m, or "off"',
+      rate,
+    )
     .option("--max-run <duration>", "maximum duration of a claim, or 0 for no limit", durationMs)
     .option("--max-items <n>", "maximum number of items in the queue", wholeNumber)
     .addOption(

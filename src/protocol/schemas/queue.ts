@@ -25,7 +25,7 @@ import {
   WaitMs,
 } from "./fields.js";
 import { LEASED, SIZED } from "./operation-errors.js";
-import { leaseRule } from "./rules.js";
+import { leaseRule, pushRule } from "./rules.js";
 
 const ItemId = count("The id of an item, which never changes.", 1);
 const SequenceName = text("The name of a sequence: 1 to 256 bytes. A sequence starts at 1.", 1);
@@ -43,6 +43,11 @@ const pushed = {
       "The item cannot be claimed before this delay has passed, and joins its group only then.",
       0,
       LIMITS.queueDelayMaxMs,
+    ),
+  ),
+  atMs: Type.Optional(
+    count(
+      "The item cannot be claimed until the leader's wall clock reaches this time, in milliseconds since 1970, and joins its group only then. At most 366 days ahead. Cannot be combined with `delayMs`.",
     ),
   ),
   dedupeKey: Type.Optional(
@@ -95,6 +100,9 @@ export const QueueClaimResult = record({
   lease: Type.Optional(Lease),
   ttlMs: Type.Optional(LeaseTtlMs),
   remainingMs: Type.Optional(RemainingMs),
+  limitedForMs: Type.Optional(
+    count("Present if only the rate limit prevented a claim: the time until it allows one.", 1),
+  ),
 });
 
 const claim = { name: QueueName, token: ClaimToken };
@@ -141,7 +149,7 @@ const ItemState = Type.Union(
   ],
   {
     description:
-      "A `blocked` item is waiting for an earlier item of its group. A `delayed` item is waiting for its delay or its next retry. A `dead` item is no longer retried.",
+      "A `blocked` item is waiting for an earlier item of its group. A `delayed` item is waiting for its delay, its time or its next retry. A `dead` item is no longer retried.",
   },
 );
 export const QueueNackResult = record({
@@ -174,6 +182,16 @@ const settings = {
   ),
   blockOnDead: flag("Whether a dead item blocks its group until the item is requeued or purged."),
   paused: flag("While the queue is paused, items cannot be claimed."),
+  rateLimit: Type.Optional(
+    count(
+      "The maximum number of items that all workers together can claim in any period of `rateWindowMs`. Set it to 0 to remove the limit.",
+      0,
+      LIMITS.queueRateLimit,
+    ),
+  ),
+  rateWindowMs: Type.Optional(
+    count("The window of `rateLimit`; default 1 minute.", 1, LIMITS.queueDelayMaxMs),
+  ),
 };
 const Settings = record(settings, "The settings of a work queue.");
 export const QueueConfigureParams = record({
@@ -186,6 +204,8 @@ export const QueueConfigureParams = record({
   maxItems: Type.Optional(settings.maxItems),
   blockOnDead: Type.Optional(settings.blockOnDead),
   paused: Type.Optional(settings.paused),
+  rateLimit: settings.rateLimit,
+  rateWindowMs: settings.rateWindowMs,
   by: Type.Optional(
     text("With `paused: true`, a human-readable name of the operator who is pausing the queue."),
   ),
@@ -211,6 +231,15 @@ const queue = {
         why: Type.Optional(remark("Why.")),
       },
       "Present while the queue is paused, unless it was paused by version 0.2.0.",
+    ),
+  ),
+  rate: Type.Optional(
+    record(
+      {
+        used: count("The number of items claimed in the current window."),
+        limitedForMs: count("The time until the limit allows another claim, or 0."),
+      },
+      "Present if the queue has a rate limit.",
     ),
   ),
   workerCount: Type.Optional(
@@ -263,6 +292,7 @@ export const QueueItemsResult = record({
       ageMs: count("How long ago the item was pushed, in cluster time."),
       sinceMs: count("How long the item has been in this state."),
       dueInMs: Type.Optional(count("The time until the item's delay or claim expires.")),
+      atMs: Type.Optional(count("The wall-clock time for which a delayed item was pushed.")),
       numbers: Type.Optional(
         Type.Array(record({ name: SequenceName, first: First, last: Last }), {
           description: "The sequence numbers that were allocated to the item.",
@@ -325,6 +355,7 @@ export const QUEUE_OPERATIONS = {
   "queue.push": {
     description: "Adds items to a work queue atomically.",
     params: QueuePushParams,
+    rule: pushRule,
     result: QueuePushResult,
     errors: ["QUEUE_FULL", "VALUE_TOO_LARGE", "STATE_FULL"],
   },

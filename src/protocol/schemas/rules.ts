@@ -161,6 +161,7 @@ function branchProblem(
     else if ("append" in step) found = expiring(step.append);
     else if ("delete" in step) found = someSpanProblem(step.delete, `${within}delete.`);
     else if ("range" in step) found = spanProblem(step.range, `${within}range.`);
+    else if ("push" in step) found = pushRule(step.push);
     else if ("txn" in step) found = txnProblem(step.txn, `${within}txn.`, around);
     if (found !== null) return found;
   }
@@ -176,6 +177,20 @@ function stepPutProblem(
     return invalid(`${path}directory`, "the key of a directory must end in a slash");
   return expiring(put);
 }
+
+/** March 1973 in milliseconds, and the year 5138 in seconds. */
+const MIN_TIME_MS = 100_000_000_000;
+
+/** A time in seconds would be read as January 1970, and the item would be claimed far too early. */
+export const pushRule: Rule = params => {
+  for (const { atMs } of (params.items ?? [params]) as readonly { readonly atMs?: number }[])
+    if (atMs !== undefined && atMs < MIN_TIME_MS)
+      return invalid(
+        "atMs",
+        `atMs must be in milliseconds since 1970, but ${atMs} looks like seconds`,
+      );
+  return null;
+};
 
 export const putRule: Rule = params => expiring(params) ?? putProblem(params, "");
 export const optionalSpanRule: Rule = params => spanProblem(params, "");

@@ -58,7 +58,7 @@ function withoutWorker(moment: Moment, queue: WorkQueueView): Finding | null {
   if (moment.isQuiet || counts.ready === 0 || counts.claimed > 0 || readySinceMs === null)
     return null;
   const sinceMs = moment.nowMs - readySinceMs;
-  if (sinceMs < NO_WORKER_MS) return null;
+  if (Math.min(sinceMs, moment.nowMs - queue.rateLimitedUntilMs) < NO_WORKER_MS) return null;
   return {
     ...subject(queue),
     code: "no-worker",

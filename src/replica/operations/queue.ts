@@ -12,6 +12,7 @@ import {
   type QueueItem,
   readSequences,
   stateOf,
+  viewRate,
   viewWorkQueue,
   type WorkQueueView,
 } from "../../state/index.js";
@@ -247,6 +248,7 @@ function viewOf(
   workers: WorkersByQueue | null = null,
 ): ResultOf<"queue.inspect"> {
   const since = (ms: number): number => Math.max(0, core.clusterNowMs() - ms);
+  const rate = viewRate(core.machine.state, name, core.clusterNowMs());
   return {
     name,
     settings,
@@ -254,6 +256,7 @@ function viewOf(
     ...(oldestMs === null ? {} : { oldestMs: since(oldestMs) }),
     ...(readySinceMs === null ? {} : { waitingMs: since(readySinceMs) }),
     ...(pause === null ? {} : { pause: { sinceMs: since(pause.atMs), ...saidBy(pause) } }),
+    ...(rate === null ? {} : { rate: { used: rate.used, limitedForMs: rate.limitedForMs } }),
     ...(workers === null ? {} : workersView(workers.get(name))),
   };
 }
@@ -278,7 +281,7 @@ const numbersView = ({ sequence, first, last }: ItemNumbers) => ({ name: sequenc
 
 function itemView(core: ReplicaCore, item: QueueItem): ResultOf<"queue.items">["items"][number] {
   const nowMs = core.clusterNowMs();
-  const { id, value, group, attempt, error, lease, dueMs, numbers } = item;
+  const { id, value, group, attempt, error, lease, dueMs, atMs, numbers } = item;
   const owner = lease === "" ? "" : (core.machine.state.leases.get(lease)?.owner ?? "");
   return {
     id,
@@ -291,6 +294,7 @@ function itemView(core: ReplicaCore, item: QueueItem): ResultOf<"queue.items">["
     ageMs: Math.max(0, nowMs - item.pushedMs),
     sinceMs: Math.max(0, nowMs - item.sinceMs),
     ...(dueMs === 0 ? {} : { dueInMs: Math.max(0, dueMs - nowMs) }),
+    ...(atMs === 0 ? {} : { atMs, dueInMs: Math.max(0, atMs - core.time.wallMs()) }),
     ...(numbers.length === 0 ? {} : { numbers: numbers.map(numbersView) }),
   };
 }

@@ -32,6 +32,7 @@ import {
   permissionsOf,
   type QueueItem,
   type Refusal,
+  viewRate,
 } from "../../state/index.js";
 import { OF_CLUSTER } from "../access/caller.js";
 import type { ClientConnection } from "../connection.js";
@@ -213,7 +214,10 @@ class Claim implements Proposer, ItemWaiter, ConnectionResource {
   #answerNone(): void {
     this.#finish();
     if (!this.#isCancelled) {
-      this.#call.succeed({ items: [] });
+      const { machine } = this.#call.core;
+      const rate = viewRate(machine.state, this.queue, machine.clusterTimeMs);
+      const limited = rate?.isHoldingBack === true ? { limitedForMs: rate.limitedForMs } : {};
+      this.#call.succeed({ items: [], ...limited });
       return;
     }
     const message = `the wait for an item of ${this.queue} was cancelled`;

@@ -117,6 +117,14 @@ export const list = <T>(item: Field<T>, itemBytes: number): Field<readonly T[]> 
     for (let i = 0; i < size; i++) values.push(item.read(from, name, decoding, 0));
     return values;
   },
+  newer: (values, format, name) => {
+    if (item.newer === undefined) return null;
+    for (const value of values) {
+      const newer = item.newer(value, format, name);
+      if (newer !== null) return newer;
+    }
+    return null;
+  },
 });
 
 /** Marks the position of the byte that holds the flag bits of the struct's other fields. */
@@ -143,6 +151,17 @@ export const flagged = <T>(
     flag: { bits: value => (has(value) ? bit : 0), known: () => bit },
   };
 };
+
+/** Like `flagged`, for a field that entries before the format `first` do not support. */
+export const flaggedSince = <T>(
+  first: number,
+  bit: number,
+  field: Field<T>,
+): Field<T | undefined> => ({
+  ...flagged(bit, field),
+  flag: { bits: value => (value === undefined ? 0 : bit), known: since(bit, first) },
+  newer: (value, format, name) => (value !== undefined && format < first ? name : null),
+});
 
 /** A flag bit that decodes to true or undefined. `first` is the first format that allows it. */
 export const option = (bit: number, first = 0): Field<boolean | undefined> => ({

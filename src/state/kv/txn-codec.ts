@@ -8,7 +8,7 @@ import type { Mutable } from "../../base/mutable.js";
 import type { PrivateLease } from "../command/command.js";
 import { type Decoding, type Field, MAX_LIST_ITEMS, readString } from "../command/field.js";
 import { grant, guardOrNone, readSpan, writeGrant, writeSpan } from "../command/parts.js";
-import { readQueueStep, writeQueueStep } from "../work-queue/step-codec.js";
+import { newerInPush, readQueueStep, writeQueueStep } from "../work-queue/step-codec.js";
 import {
   COMPARE_OPERATORS,
   COMPARE_TARGETS,
@@ -25,7 +25,18 @@ import { keepFlags, readKeeping } from "./put-codec.js";
 export const txn: Field<TxnCommand> = {
   write: writeTxnCommand,
   read: (from, _name, decoding) => readTxnCommand(from, decoding),
+  newer: newerInTxn,
 };
+
+function newerInTxn({ success, failure }: Txn, format: number): string | null {
+  for (const steps of [success, failure])
+    for (const step of steps) {
+      if (step.op !== "push" && step.op !== "txn") continue;
+      const newer = step.op === "push" ? newerInPush(step, format) : newerInTxn(step.txn, format);
+      if (newer !== null) return newer;
+    }
+  return null;
+}
 
 function writeTxnCommand(into: Writer, command: TxnCommand): void {
   writeGrant(into, command.heldBy);

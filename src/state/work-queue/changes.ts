@@ -107,13 +107,13 @@ export function fail(
 }
 
 /**
- * Ends an item's delay, which is either the delay that was requested in its push or a retry
- * backoff.
+ * Ends an item's delay, which is either the delay or time that was requested in its push, or a
+ * retry backoff.
  */
 export function endDelay(state: ReplicatedState, queue: WorkQueue, item: QueueItem): void {
   const { workQueues, clusterTimeMs: sinceMs } = state;
   if (item.place === 0) {
-    enter(state, queue, item, { ...item, dueMs: 0, sinceMs, place: workQueues.next() });
+    enter(state, queue, item, { ...item, dueMs: 0, atMs: 0, sinceMs, place: workQueues.next() });
   } else {
     workQueues.put(queue, item, { ...item, dueMs: 0, sinceMs });
     queue.ready.putBack(item.id, item.turn);

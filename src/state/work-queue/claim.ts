@@ -15,6 +15,7 @@ import { freeDedupeKey } from "./changes.js";
 import { CLAIM_LEASE } from "./due.js";
 import { itemBytes } from "./item.js";
 import { checkQueueName } from "./plan.js";
+import { capacityOf, claimsInWindow, withClaims } from "./rate.js";
 import type { WorkQueue } from "./work-queue.js";
 
 // These limits affect the results of commands, so they are part of the log entry format.
@@ -31,7 +32,7 @@ export function applyQueueClaim(
   state: ReplicatedState,
   command: CommandOf<"queue.claim">,
 ): CommandResult {
-  const { workQueues } = state;
+  const { workQueues, clusterTimeMs: nowMs } = state;
   const { name, lease, limit, owner = "" } = command;
   if (limit === 0 || limit > MAX_CLAIMED) return invalid("limit");
   const refused =
@@ -44,8 +45,11 @@ export function applyQueueClaim(
   const room = MAX_CLAIMS_PER_LEASE - workQueues.countClaims(id);
   if (room <= 0) return refuse("LEASE_FULL", { limit: MAX_CLAIMS_PER_LEASE });
   const queue = workQueues.get(name);
-  const maxItems = state.isQuiet ? 0 : Math.min(limit, room, queue?.claimable ?? 0);
-  if (queue === undefined || maxItems === 0) return NOTHING;
+  if (queue === undefined || state.isQuiet) return NOTHING;
+  const { settings } = queue;
+  const rate = { settings, recentClaims: claimsInWindow(queue.record, nowMs) };
+  const maxItems = Math.min(limit, room, queue.claimableWithoutRate, capacityOf(rate));
+  if (maxItems === 0) return NOTHING;
   if (typeof lease !== "string") {
     const made = newLease(state, lease, CLAIM_LEASE, { owner });
     const full = checkRoom(state, leaseBytes(made));
@@ -54,6 +58,8 @@ export function applyQueueClaim(
   }
   const token = workQueues.counter + 1;
   const count = take(state, queue, id, maxItems);
+  if (settings.rateLimit !== undefined)
+    workQueues.setRecentClaims(queue, withClaims(rate, nowMs, count), nowMs);
   state.applying.spend(count > 1 ? count * WORK.change : 0);
   return { kind: "claimed", token, count, lease: id, ttlMs: state.leases.get(id)?.ttlMs ?? 0 };
 }

@@ -174,6 +174,8 @@ const settingsView: shape.Shape<QueueSettings> = shape.record({
   maxRunMs: shape.count,
   maxItems: shape.count,
   paused: shape.flag,
+  rateLimit: shape.optional(shape.count),
+  rateWindowMs: shape.optional(shape.count),
 });
 
 /** The results that both a command and a transaction step can return. */

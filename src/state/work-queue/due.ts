@@ -1,9 +1,11 @@
 /** Handles the deadlines of items and dedupe keys, and ends the private leases of claims. */
+import { assert } from "../../base/assert.js";
 import { endLeaseWithin } from "../kv/remove.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
 import { announce, endDelay, fail, LOST, tellEnded } from "./changes.js";
 import { itemKey } from "./item.js";
+import { claimsInWindow } from "./rate.js";
 import type { WorkQueue } from "./work-queue.js";
 
 /**
@@ -51,6 +53,47 @@ export function fireDueItems(state: ReplicatedState): void {
   }
   state.applying.spend(changes * WORK.change);
   for (const queue of touched) announce(state, queue);
+}
+
+/**
+ * Releases the items whose wall-clock time has come, in order of (time, queue, id), up to the limit
+ * for one entry. An item stays released if the wall clock later goes back.
+ */
+export function fireTimedItems(state: ReplicatedState): void {
+  const { workQueues, wallTimeMs } = state;
+  const touched = new Set<WorkQueue>();
+  let changes = 0;
+  for (; changes < MAX_CHANGES; changes++) {
+    const key = workQueues.dueByWall.popDue(wallTimeMs);
+    if (key === undefined) break;
+    const item = workQueues.items.get(key);
+    assert(item !== undefined, "only an existing item waits for a time");
+    const queue = workQueues.ofItem(item);
+    touched.add(queue);
+    endDelay(state, queue, item);
+  }
+  state.applying.spend(changes * WORK.change);
+  for (const queue of touched) announce(state, queue);
+}
+
+/** Drops the claims that no longer count against a rate limit, and wakes the waiting workers. */
+export function fireRateLimits(state: ReplicatedState): void {
+  const { workQueues, clusterTimeMs } = state;
+  let changes = 0;
+  for (; changes < MAX_CHANGES; changes++) {
+    const number = workQueues.ratesDue.popDue(clusterTimeMs);
+    if (number === undefined) break;
+    const queue = workQueues.ofItem({ queue: number });
+    dropOldClaims(state, queue);
+    announce(state, queue);
+  }
+  state.applying.spend(changes * WORK.change);
+}
+
+export function dropOldClaims(state: ReplicatedState, queue: WorkQueue): void {
+  if (queue.record.recentClaims.length === 0) return;
+  const { workQueues, clusterTimeMs: nowMs } = state;
+  workQueues.setRecentClaims(queue, claimsInWindow(queue.record, nowMs), nowMs);
 }
 
 /**

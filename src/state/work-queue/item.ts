@@ -37,6 +37,8 @@ export interface QueueItem {
   readonly lease: string;
   /** The cluster time at which the current delay or claim ends, or 0. */
   readonly dueMs: number;
+  /** The wall-clock time for which the item was pushed, or 0 if it is not waiting for that time. */
+  readonly atMs: number;
   readonly dead: boolean;
   /** Whether the item is dead and blocks the rest of its group. */
   readonly blocks: boolean;
@@ -72,7 +74,7 @@ export const numbersBytes = ({ sequence }: ItemNumbers): number => NUMBERS_BYTES
 export function stateOf(item: QueueItem): ItemState {
   if (item.dead) return "dead";
   if (item.token > 0) return "claimed";
-  if (item.dueMs > 0) return "delayed";
+  if (item.dueMs > 0 || item.atMs > 0) return "delayed";
   return item.turn > 0 ? "ready" : "blocked";
 }
 

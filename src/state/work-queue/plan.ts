@@ -222,9 +222,9 @@ function ownNumbers({ first, last }: ItemNumbers, count: number): SequenceResult
 function checkPushed(state: ReplicatedState, items: readonly PushedItem[]): Refusal | null {
   const { maxOwnerBytes } = state.limits;
   if (items.length === 0) return invalid("items");
-  for (const { value, group = "", dedupeKey = "", delayMs = 0, dedupeMs = 0 } of items) {
-    const tooLarge = checkValue(state, value);
-    if (tooLarge !== null) return tooLarge;
+  for (const { value, group = "", dedupeKey = "", delayMs = 0, dedupeMs = 0, atMs } of items) {
+    const refused = checkValue(state, value) ?? checkTime(state, atMs, delayMs);
+    if (refused !== null) return refused;
     if (group.length > maxOwnerBytes) return invalid("group");
     if (dedupeKey.length > maxOwnerBytes) return invalid("dedupeKey");
     if (delayMs > MAX_DELAY_MS) return invalid("delayMs");
@@ -233,8 +233,21 @@ function checkPushed(state: ReplicatedState, items: readonly PushedItem[]): Refu
   return null;
 }
 
-function newItem({ clusterTimeMs }: ReplicatedState, item: PushedItem): QueueItem {
-  const { value, group = "", dedupeKey = "", delayMs = 0 } = item;
+function checkTime(
+  { wallTimeMs }: ReplicatedState,
+  atMs: number | undefined,
+  delayMs: number,
+): Refusal | null {
+  if (atMs === undefined) return null;
+  const reject = (problem: string) => refuse("INVALID_PARAMETER", { parameter: "atMs", problem });
+  if (delayMs > 0) return reject("give either a time or a delay, not both");
+  return atMs - wallTimeMs > MAX_DELAY_MS
+    ? reject("the time is more than 366 days ahead of the leader's clock")
+    : null;
+}
+
+function newItem({ clusterTimeMs, wallTimeMs }: ReplicatedState, item: PushedItem): QueueItem {
+  const { value, group = "", dedupeKey = "", delayMs = 0, atMs = 0 } = item;
   return {
     queue: 0,
     id: 0,
@@ -248,6 +261,7 @@ function newItem({ clusterTimeMs }: ReplicatedState, item: PushedItem): QueueIte
     token: 0,
     lease: "",
     dueMs: delayMs === 0 ? 0 : clusterTimeMs + delayMs,
+    atMs: atMs > wallTimeMs ? atMs : 0,
     dead: false,
     blocks: false,
     sinceMs: clusterTimeMs,
@@ -263,7 +277,7 @@ function push(state: ReplicatedState, queue: WorkQueue, pushed: PushedItem): num
   const { workQueues, clusterTimeMs } = state;
   const id = workQueues.next();
   const item = { ...newItem(state, pushed), queue: queue.number, id };
-  if (item.dueMs > 0) workQueues.put(queue, null, item);
+  if (item.dueMs > 0 || item.atMs > 0) workQueues.put(queue, null, item);
   else enter(state, queue, null, { ...item, place: id });
   const { dedupeKey = "", dedupeMs = DEDUPE_MS } = pushed;
   if (dedupeKey !== "") {

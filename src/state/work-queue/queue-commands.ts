@@ -9,9 +9,10 @@ import { applyTxn } from "../kv/txn.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { FREE_CHANGES, WORK } from "../work.js";
 import { announce, endDelay, enter, fail, remove, tellEnded } from "./changes.js";
-import { endClaimLease, MAX_CHANGES } from "./due.js";
+import { dropOldClaims, endClaimLease, MAX_CHANGES } from "./due.js";
 import { itemKey, type QueueItem, stateOf } from "./item.js";
 import { checkQueueName, MAX_DELAY_MS, QueuePlan } from "./plan.js";
+import { DEFAULT_RATE_WINDOW_MS, MAX_RATE_LIMIT, rateBytes } from "./rate.js";
 import { COUNTED_SETTINGS, type QueueSettings } from "./settings.js";
 import type { QueueStep } from "./step-codec.js";
 import type { QueuePause, WorkQueue } from "./work-queue.js";
@@ -105,19 +106,46 @@ export function applyQueueConfigure(
   { name, settings, by = "", why = "" }: CommandOf<"queue.configure">,
 ): CommandResult {
   const { workQueues, limits } = state;
-  const refused = checkQueueName(state, name) ?? checkSettings(settings);
+  const before = workQueues.get(name)?.settings ?? {};
+  const refused =
+    checkQueueName(state, name) ?? checkSettings(settings) ?? checkRate(before, settings);
   if (refused !== null) return refused;
   if (by.length > limits.maxOwnerBytes) return invalid("by");
   if (why.length > limits.maxProgressBytes) return invalid("why");
-  const full = checkRoom(state, workQueues.growth(name) + by.length + why.length);
+  const rateGrowth = Math.max(0, rateBytes(settings) - rateBytes(before));
+  const full = checkRoom(state, workQueues.growth(name) + by.length + why.length + rateGrowth);
   if (full !== null) return full;
   const queue = workQueues.open(name);
-  const next = { ...queue.settings, ...settings };
+  const next = changedSettings(queue.settings, settings);
   workQueues.configure(queue, next, pauseOf(state, queue, settings.paused, { by, why }));
+  dropOldClaims(state, queue);
   const configured = queue.settings;
   announce(state, queue);
   workQueues.closeIfUnused(queue);
   return { kind: "queueConfigured", settings: configured };
+}
+
+/** A `rateLimit` of 0 removes both settings of the rate limit. */
+function changedSettings(before: QueueSettings, change: Partial<QueueSettings>): QueueSettings {
+  const {
+    rateLimit = 0,
+    rateWindowMs = DEFAULT_RATE_WINDOW_MS,
+    ...rest
+  } = { ...before, ...change };
+  return rateLimit === 0 ? rest : { ...rest, rateLimit, rateWindowMs };
+}
+
+function checkRate(
+  before: Partial<QueueSettings>,
+  { rateLimit = before.rateLimit, rateWindowMs }: Partial<QueueSettings>,
+): Refusal | null {
+  if ((rateLimit ?? 0) > MAX_RATE_LIMIT) return invalid("rateLimit");
+  if (rateWindowMs === undefined) return null;
+  if (rateWindowMs === 0 || rateWindowMs > MAX_DELAY_MS) return invalid("rateWindowMs");
+  const problem = "the queue has no rate limit; also give rateLimit";
+  return rateLimit === undefined
+    ? refuse("INVALID_PARAMETER", { parameter: "rateWindowMs", problem })
+    : null;
 }
 
 /** If the queue is already paused and the command gives no reason, the original reason is kept. */

@@ -3,6 +3,7 @@ import { ByteBudget, type Page, pageByName } from "../byte-budget.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import type { ClaimedResult } from "./declarations.js";
 import { type ItemState, itemBytes, itemKey, type QueueItem } from "./item.js";
+import { claimsInWindow, countClaims, limitedUntilMs } from "./rate.js";
 import { DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
 import type { QueuePause, WorkQueue } from "./work-queue.js";
 import type { Sequence } from "./work-queues.js";
@@ -18,6 +19,11 @@ export interface WorkQueueView {
    * The time since which the next item in line has been claimable, or null if no item is claimable.
    */
   readonly readySinceMs: number | null;
+  /**
+   * The cluster time until which the rate limit holds back claims, or last held them back. The
+   * value is 0 if the limit has never been reached. Items that wait before this time are no fault.
+   */
+  readonly rateLimitedUntilMs: number;
 }
 
 export interface WorkQueueList {
@@ -46,10 +52,12 @@ export function viewWorkQueue(state: ReadonlyState, name: string): WorkQueueView
       counts: NO_ITEMS,
       oldestMs: null,
       readySinceMs: null,
+      rateLimitedUntilMs: 0,
     };
   const { settings, pause, counts } = queue;
   const times = { oldestMs: oldestMs(state, queue), readySinceMs: readySinceMs(state, queue) };
-  return { name, settings, pause, counts: { ...counts }, ...times };
+  const rateLimitedUntilMs = limitedUntilMs(queue.record) || queue.record.rateFreedMs;
+  return { name, settings, pause, counts: { ...counts }, ...times, rateLimitedUntilMs };
 }
 
 function readySinceMs({ workQueues }: ReadonlyState, queue: WorkQueue): number | null {
@@ -165,6 +173,27 @@ export function claimedItems(
     if (item !== undefined) items.push(item);
   }
   return items;
+}
+
+export interface RateView {
+  /** The number of claims that count against the limit. */
+  readonly used: number;
+  /** The time until the limit allows another claim, or 0 if it allows a claim now. */
+  readonly limitedForMs: number;
+  /** Whether the limit is the only reason that a worker cannot claim an item now. */
+  readonly isHoldingBack: boolean;
+}
+
+/** Returns the state of a queue's rate limit at the cluster time `nowMs`, or null without limit. */
+export function viewRate(state: ReadonlyState, name: string, nowMs: number): RateView | null {
+  const queue = state.workQueues.get(name);
+  if (queue?.settings.rateLimit === undefined) return null;
+  const limitedForMs = Math.max(0, limitedUntilMs(queue.record) - nowMs);
+  return {
+    used: countClaims(claimsInWindow(queue.record, nowMs)),
+    limitedForMs,
+    isHoldingBack: limitedForMs > 0 && queue.claimableWithoutRate > 0,
+  };
 }
 
 /** Returns how many items of a work queue a worker could claim now. */

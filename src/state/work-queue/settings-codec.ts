@@ -4,7 +4,12 @@
  */
 import type { Mutable } from "../../base/mutable.js";
 import { type Field, readString } from "../command/field.js";
-import { COUNTED_SETTINGS, type QueueSettings, SWITCHED_SETTINGS } from "./settings.js";
+import {
+  COUNTED_SETTINGS,
+  type QueueSettings,
+  RATE_SETTINGS,
+  SWITCHED_SETTINGS,
+} from "./settings.js";
 
 export interface QueueConfiguration {
   readonly name: string;
@@ -23,16 +28,19 @@ export interface QueueConfiguration {
  */
 const PAUSED_BY = 3;
 
+/** The numeric settings, in the order of their flag bits. */
+const NUMERIC = [...COUNTED_SETTINGS, ...RATE_SETTINGS];
+
 export const queueSettings: Field<QueueConfiguration> = {
   write: (into, { name: queue, settings, by = "", why = "" }) => {
     into.string(queue);
     into.u8(
-      COUNTED_SETTINGS.reduce(
+      NUMERIC.reduce(
         (bits, name, bit) => (settings[name] === undefined ? bits : bits | (1 << bit)),
         0,
       ),
     );
-    for (const name of COUNTED_SETTINGS) {
+    for (const name of NUMERIC) {
       const value = settings[name];
       if (value !== undefined) into.count(value);
     }
@@ -48,11 +56,11 @@ export const queueSettings: Field<QueueConfiguration> = {
   read: (from, _name, { format }) => {
     const queue = readString(from, "name");
     const flags = from.u8("flags");
-    if (flags >= 1 << COUNTED_SETTINGS.length)
+    if (flags >= 1 << (format >= 5 ? NUMERIC : COUNTED_SETTINGS).length)
       throw from.error("flags", `${flags} has bits unknown to this format`);
     const settings: Partial<Mutable<QueueSettings>> = {};
     let said = {};
-    COUNTED_SETTINGS.forEach((name, bit) => {
+    NUMERIC.forEach((name, bit) => {
       if ((flags & (1 << bit)) !== 0) settings[name] = from.count(name);
     });
     for (const name of SWITCHED_SETTINGS) {
@@ -68,6 +76,8 @@ export const queueSettings: Field<QueueConfiguration> = {
     }
     return { name: queue, settings, ...said };
   },
-  newer: ({ by, why }, format) =>
-    format >= 4 || (by === undefined && why === undefined) ? null : "why",
+  newer: ({ settings, by, why }, format) => {
+    if (format < 4 && (by !== undefined || why !== undefined)) return "why";
+    return format >= 5 ? null : (RATE_SETTINGS.find(name => settings[name] !== undefined) ?? null);
+  },
 };

@@ -18,6 +18,12 @@ export interface QueueSettings {
   readonly maxItems: number;
   /** While a queue is paused, no item can be claimed. */
   readonly paused: boolean;
+  /**
+   * At most `rateLimit` items are claimed in any period of `rateWindowMs` (see `rate.ts`). Both
+   * settings are absent if the queue has no rate limit. Since format 5.
+   */
+  readonly rateLimit?: number;
+  readonly rateWindowMs?: number;
 }
 
 /** The defaults affect the results of commands, so they are part of the log entry format. */
@@ -41,10 +47,12 @@ export const COUNTED_SETTINGS = [
   "maxRunMs",
   "maxItems",
 ] as const;
+export const RATE_SETTINGS = ["rateLimit", "rateWindowMs"] as const;
 export const SWITCHED_SETTINGS = ["blockOnDead", "paused"] as const;
 
 export function isDefault(settings: QueueSettings): boolean {
   return (
+    settings.rateLimit === undefined &&
     COUNTED_SETTINGS.every(name => settings[name] === DEFAULT_SETTINGS[name]) &&
     SWITCHED_SETTINGS.every(name => settings[name] === DEFAULT_SETTINGS[name])
   );

@@ -4,6 +4,7 @@ import type { Reader, Writer } from "../../base/codec.js";
 import { ITEM, readText } from "../snapshot/format.js";
 import type { Section } from "../snapshot/section.js";
 import { type ItemNumbers, MAX_SEQUENCES_PER_ITEM, NO_NUMBERS, type QueueItem } from "./item.js";
+import { type ClaimBatch, MAX_BATCHES, NO_RATE } from "./rate.js";
 import { COUNTED_SETTINGS, DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
 import type { QueuePause, QueueRecord } from "./work-queue.js";
 import type { Sequence, TakenKey } from "./work-queues.js";
@@ -11,12 +12,13 @@ import type { Sequence, TakenKey } from "./work-queues.js";
 /** A value of the `paused` byte (since format 4). It means that the pause's details follow. */
 const PAUSED_BY = 2;
 
-function writeWorkQueue(into: Writer, record: QueueRecord): void {
+function writeWorkQueue(into: Writer, record: QueueRecord, format: number): void {
   const { name, number, settings, pause } = record;
   into.string(name);
   into.count(number);
   for (const one of COUNTED_SETTINGS) into.count(settings[one]);
   into.boolean(settings.blockOnDead);
+  if (format >= 5) writeRate(into, record);
   into.u8(pause !== null ? PAUSED_BY : settings.paused ? 1 : 0);
   if (pause === null) return;
   into.count(pause.atMs);
@@ -24,7 +26,34 @@ function writeWorkQueue(into: Writer, record: QueueRecord): void {
   into.string(pause.why);
 }
 
-function readWorkQueue(from: Reader): QueueRecord {
+function writeRate(into: Writer, { settings, recentClaims, rateFreedMs }: QueueRecord): void {
+  into.count(settings.rateLimit ?? 0);
+  if (settings.rateLimit === undefined) return;
+  into.count(settings.rateWindowMs ?? 0);
+  into.count(rateFreedMs);
+  into.count(recentClaims.length);
+  for (const { lastMs, count } of recentClaims) {
+    into.count(lastMs);
+    into.count(count);
+  }
+}
+
+function readRate(
+  from: Reader,
+  settings: QueueSettings,
+  format: number,
+): Pick<QueueRecord, "settings" | keyof typeof NO_RATE> {
+  const rateLimit = format < 5 ? 0 : from.count("rateLimit");
+  if (rateLimit === 0) return { settings, ...NO_RATE };
+  const rateWindowMs = from.count("rateWindowMs");
+  const rateFreedMs = from.count("rateFreedMs");
+  const recentClaims: ClaimBatch[] = [];
+  for (let left = from.items("recentClaims", MAX_BATCHES, 2); left > 0; left--)
+    recentClaims.push({ lastMs: from.count("lastMs"), count: from.count("count") });
+  return { settings: { ...settings, rateLimit, rateWindowMs }, recentClaims, rateFreedMs };
+}
+
+function readWorkQueue(from: Reader, format: number): QueueRecord {
   const name = readText(from, "name");
   const number = from.count("number");
   const settings: { -readonly [Name in keyof QueueSettings]: QueueSettings[Name] } = {
@@ -32,10 +61,11 @@ function readWorkQueue(from: Reader): QueueRecord {
   };
   for (const one of COUNTED_SETTINGS) settings[one] = from.count(one);
   settings.blockOnDead = from.boolean("blockOnDead");
+  const rate = readRate(from, settings, format);
   const paused = from.u8("paused");
   if (paused > PAUSED_BY) throw from.error("paused", "is unknown to this format");
-  settings.paused = paused > 0;
-  return { name, number, settings, pause: paused === PAUSED_BY ? readPause(from) : null };
+  const pause = paused === PAUSED_BY ? readPause(from) : null;
+  return { name, number, ...rate, settings: { ...rate.settings, paused: paused > 0 }, pause };
 }
 
 const readPause = (from: Reader): QueuePause => ({
@@ -57,6 +87,7 @@ function writeQueueItem(into: Writer, item: QueueItem, format: number): void {
   into.count(item.token);
   into.string(item.lease);
   into.count(item.dueMs);
+  if (format >= 5) into.count(item.atMs);
   into.boolean(item.dead);
   into.boolean(item.blocks);
   into.count(item.sinceMs);
@@ -87,6 +118,7 @@ function readQueueItem(from: Reader, format: number): QueueItem {
     token: from.count("token"),
     lease: readText(from, "lease"),
     dueMs: from.count("dueMs"),
+    atMs: format < 5 ? 0 : from.count("atMs"),
     dead: from.boolean("dead"),
     blocks: from.boolean("blocks"),
     sinceMs: from.count("sinceMs"),
@@ -137,7 +169,7 @@ function readSequence(from: Reader): Sequence {
 export const WORK_QUEUES: Section = {
   parts: ({ entryFormat, workQueues: { counter, records, items, takenKeys, sequences } }, out) => [
     out.one(counter > 0, ITEM.counter, into => into.count(counter)),
-    out.all(records, ITEM.workQueue, writeWorkQueue),
+    out.all(records, ITEM.workQueue, (into, record) => writeWorkQueue(into, record, entryFormat)),
     out.all(items, ITEM.queueItem, (into, item) => writeQueueItem(into, item, entryFormat)),
     out.all(takenKeys, ITEM.takenKey, writeTakenKey),
     out.all(sequences, ITEM.sequence, writeSequence),
@@ -148,7 +180,7 @@ export const WORK_QUEUES: Section = {
       [ITEM.counter]: from => {
         workQueues.counter = from.count("counter");
       },
-      [ITEM.workQueue]: from => workQueues.add(readWorkQueue(from)),
+      [ITEM.workQueue]: from => workQueues.add(readWorkQueue(from, state.entryFormat)),
       [ITEM.queueItem]: from => {
         const item = readQueueItem(from, state.entryFormat);
         if (!workQueues.has(item)) throw from.error("item", "belongs to no queue");

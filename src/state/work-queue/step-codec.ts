@@ -7,6 +7,7 @@ import {
   type Decoding,
   type Field,
   flagged,
+  flaggedSince,
   flags,
   list,
   type Of,
@@ -24,6 +25,8 @@ const pushedItem = struct({
   dedupeKey: flagged(4, byteString),
   /** The minimum time for which the dedupe key stays taken. */
   dedupeMs: flagged(8, count),
+  /** The wall-clock time before which the item cannot be claimed. */
+  atMs: flaggedSince(5, 16, count),
 });
 export type PushedItem = Of<typeof pushedItem>;
 export const pushedItems = list(pushedItem, 2);
@@ -61,6 +64,10 @@ export type QueueStep = {
 /** Writes the fields that follow the step's tag. */
 export const writeQueueStep = (into: Writer, step: QueueStep): void =>
   (STEPS[step.op] as Field<QueueStep>).write(into, step);
+
+/** Returns the name of a parameter of the step that this entry format does not support, or null. */
+export const newerInPush = (step: Of<typeof STEPS.push>, format: number): string | null =>
+  STEPS.push.newer?.(step, format, "push") ?? null;
 
 /** Reads a queue step. Returns null if the tag does not identify a queue step. */
 export function readQueueStep(from: Reader, tag: number, decoding: Decoding): QueueStep | null {

@@ -5,15 +5,17 @@
 import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import type { ItemState } from "./item.js";
+import { capacityOf, type Rated } from "./rate.js";
 import type { QueueSettings } from "./settings.js";
 
 /** The immutable data that a snapshot stores for a queue, apart from its items. */
-export interface QueueRecord {
+export interface QueueRecord extends Rated {
   readonly name: string;
   readonly number: number;
-  readonly settings: QueueSettings;
   /** Null if the queue is not paused, or was paused before format 4. */
   readonly pause: QueuePause | null;
+  /** The cluster time at which the rate limit last allowed claims again, or 0. Informational. */
+  readonly rateFreedMs: number;
 }
 
 /**
@@ -190,6 +192,11 @@ export class WorkQueue {
 
   /** How many items a worker could claim now. */
   get claimable(): number {
+    return Math.min(this.claimableWithoutRate, capacityOf(this.record));
+  }
+
+  /** How many items a worker could claim now if the queue had no rate limit. */
+  get claimableWithoutRate(): number {
     const { paused, maxClaimed } = this.settings;
     if (paused) return 0;
     const { ready, claimed } = this.counts;

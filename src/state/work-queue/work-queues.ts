@@ -6,6 +6,7 @@ import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import { KeyMap } from "../kv/key-map.js";
 import { itemBytes, itemKey, type QueueItem, stateOf } from "./item.js";
+import { type ClaimBatch, capacityOf, NO_RATE, rateBytes, rateDeadlineMs } from "./rate.js";
 import { DEFAULT_SETTINGS, isDefault, type QueueSettings } from "./settings.js";
 import { IdQueue, type QueuePause, type QueueRecord, WorkQueue } from "./work-queue.js";
 
@@ -52,6 +53,10 @@ export class WorkQueues {
    * by its name with the prefix `d`.
    */
   readonly due = new DeadlineHeap<string>();
+  /** The wall-clock times of items that were pushed for a time, by item key. */
+  readonly dueByWall = new DeadlineHeap<string>();
+  /** The deadlines of rate limits (`rateDeadlineMs`), by queue number. */
+  readonly ratesDue = new DeadlineHeap<number>();
   bytes = 0;
 
   next(): number {
@@ -76,7 +81,8 @@ export class WorkQueues {
   open(name: string): WorkQueue {
     const found = this.#byName.get(name);
     if (found !== undefined) return found;
-    return this.add({ name, number: this.next(), settings: DEFAULT_SETTINGS, pause: null });
+    const number = this.next();
+    return this.add({ name, number, settings: DEFAULT_SETTINGS, pause: null, ...NO_RATE });
   }
 
   add(record: QueueRecord): WorkQueue {
@@ -85,6 +91,8 @@ export class WorkQueues {
     this.#byName.set(record.name, queue);
     this.#byNumber.set(record.number, queue);
     this.bytes += QUEUE_BYTES + record.name.length + pauseBytes(record.pause);
+    this.bytes += rateBytes(record.settings);
+    this.#scheduleRate(record);
     return queue;
   }
 
@@ -95,8 +103,27 @@ export class WorkQueues {
 
   configure(queue: WorkQueue, settings: QueueSettings, pause: QueuePause | null): void {
     this.bytes += pauseBytes(pause) - pauseBytes(queue.pause);
-    queue.record = { ...queue.record, settings, pause };
-    this.records.set(queue.name, queue.record);
+    this.bytes += rateBytes(settings) - rateBytes(queue.settings);
+    const rate = settings.rateLimit === undefined ? NO_RATE : {};
+    this.#replace(queue, { ...queue.record, settings, pause, ...rate });
+  }
+
+  setRecentClaims(queue: WorkQueue, recentClaims: readonly ClaimBatch[], nowMs: number): void {
+    const { record } = queue;
+    const rateFreedMs = capacityOf(record) === 0 ? nowMs : record.rateFreedMs;
+    this.#replace(queue, { ...record, recentClaims, rateFreedMs });
+  }
+
+  #replace(queue: WorkQueue, record: QueueRecord): void {
+    queue.record = record;
+    this.records.set(record.name, record);
+    this.#scheduleRate(record);
+  }
+
+  #scheduleRate(record: QueueRecord): void {
+    const dueMs = rateDeadlineMs(record);
+    if (dueMs === 0) this.ratesDue.delete(record.number);
+    else this.ratesDue.set(record.number, dueMs);
   }
 
   /** Deletes a queue that has no items, no dedupe keys and default settings. */
@@ -151,11 +178,8 @@ export class WorkQueues {
     if (item === null) this.items.delete(key);
     else this.items.set(key, item);
     this.#putClaim(prev, item);
-    const dueMs = item?.dueMs ?? 0;
-    if (dueMs !== (prev?.dueMs ?? 0)) {
-      if (dueMs === 0) this.due.delete(key);
-      else this.due.set(key, dueMs);
-    }
+    reschedule(this.due, key, prev?.dueMs, item?.dueMs);
+    reschedule(this.dueByWall, key, prev?.atMs, item?.atMs);
     const isDead = item?.dead === true;
     if (isDead === (prev?.dead === true)) return;
     if (isDead) this.dead.set(key, id);
@@ -236,6 +260,13 @@ export class WorkQueues {
     for (const item of inGroups) enterGroup(this.ofItem(item), item);
     for (const item of ready) this.ofItem(item).ready.add(item.id, item.turn);
   }
+}
+
+/** A time of 0 means that there is no deadline. */
+function reschedule(heap: DeadlineHeap<string>, key: string, fromMs = 0, toMs = 0): void {
+  if (toMs === fromMs) return;
+  if (toMs === 0) heap.delete(key);
+  else heap.set(key, toMs);
 }
 
 /** Appends the item to its group. Returns true if it is the group's only item. */

@@ -2,9 +2,30 @@
 import type { Bug } from "./bug.js";
 
 const WORKERS = { workloads: Array(6).fill("worker") } as const;
+const PACED = { workloads: Array(3).fill("paced") } as const;
 const STATE = "dist/state/work-queue";
 
 export const QUEUES: readonly Bug[] = [
+  {
+    name: "the time of an item is turned into a delay",
+    file: `${STATE}/plan.js`,
+    find: "atMs: atMs > wallTimeMs ? atMs : 0,",
+    replace: "atMs: 0, ...(atMs > wallTimeMs ? { dueMs: clusterTimeMs + atMs - wallTimeMs } : {}),",
+    withinSeeds: 40,
+    why: "an item is claimed before its time if the leader's clock is set back",
+    by: /ms early/,
+    overrides: PACED,
+  },
+  {
+    name: "the window of a rate limit is fixed",
+    file: `${STATE}/rate.js`,
+    find: "queue.recentClaims.filter(batch => expiryMs(queue, batch) > nowMs)",
+    replace: "queue.recentClaims.filter((_, __, all) => expiryMs(queue, all[0]) > nowMs)",
+    withinSeeds: 5,
+    why: "up to twice the limit is claimed across the boundary of two windows",
+    by: /exceed the rate limit/,
+    overrides: PACED,
+  },
   {
     name: "acknowledgements are accepted with any token",
     file: `${STATE}/work-queues.js`,

@@ -55,6 +55,8 @@ export function queueCommands(of: Subjects): Recipes<Kind> {
           ...dice.maybe(5, () => ({ paused: dice.in(2) })),
           ...dice.maybe(3, () => ({ blockOnDead: dice.in(2) })),
           ...dice.maybe(3, () => ({ maxClaimed: dice.one(0, 1, 2) })),
+          ...dice.maybe(4, () => ({ rateLimit: dice.one(0, 1, 3) })),
+          ...dice.maybe(6, () => ({ rateWindowMs: dice.one(0, 2_000, 90_000) })),
           ...dice.maybe(5, () => ({ maxItems: dice.one(3, 100) })),
           ...dice.maybe(3, () => ({ retryMs: dice.one(0, 1_000, 4_000) })),
           ...dice.maybe(5, () => ({ retryMaxMs: dice.one(0, 2_000) })),

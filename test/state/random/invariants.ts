@@ -41,6 +41,7 @@ function wrongItem(machine: StateMachine, item: QueueItem): string | null {
   if (state === "claimed" && machine.state.leases.get(item.lease) === undefined)
     return "is on no live lease";
   if (state === "blocked" && item.group === "") return "waits for nothing";
+  if (item.atMs > 0) return item.atMs <= machine.wallTimeMs ? "has missed its time" : null;
   const isOverdue = state === "delayed" && item.dueMs < machine.clusterTimeMs - 1;
   return isOverdue ? "is overdue" : null;
 }

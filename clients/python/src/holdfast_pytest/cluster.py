@@ -129,7 +129,8 @@ class Cluster:
         for listed in _listed(client, "queue.list", "queues", "name"):
             queue = client.queue(listed["name"])
             queue.purge("all")
-            queue.configure(**client.queue(_UNUSED_QUEUE).inspect()["settings"])
+            unlimited = {"rateLimit": 0} if "rate" in listed else {}
+            queue.configure(**client.queue(_UNUSED_QUEUE).inspect()["settings"], **unlimited)
         for one in _listed(client, "sequence.list", "sequences", "name"):
             client.sequence(one["name"]).drop(one["nextNumber"])
         for job in _listed(client, "slot.jobs", "jobs", "job"):

@@ -21,6 +21,8 @@ interface Claimed<T> {
   readonly items: ClaimedItem<T>[];
   /** The number of additional items that were claimed but could not be decoded. */
   readonly unreadable: number;
+  /** If only the queue's rate limit prevented a claim, the time until it allows one. Otherwise 0. */
+  readonly limitedForMs: number;
 }
 
 export class QueueClaims<T> {
@@ -45,7 +47,7 @@ export class QueueClaims<T> {
     limit: number,
     waitMs: number,
     options: CallOptions = {},
-  ): Promise<ClaimedItem<T>[]> {
+  ): Promise<Claimed<T>> {
     const { platform } = this.#context;
     const sinceMs = platform.monotonicMs();
     for (let leftMs = waitMs; ; leftMs = waitMs - (platform.monotonicMs() - sinceMs)) {
@@ -54,7 +56,7 @@ export class QueueClaims<T> {
         const claimed = await this.#claimOnce(session, limit, Math.max(leftMs, 0), options, () => {
           hasEnded = true;
         });
-        if (claimed.items.length > 0 || claimed.unreadable === 0) return claimed.items;
+        if (claimed.items.length > 0 || claimed.unreadable === 0) return claimed;
       } catch (error) {
         if (!hasEnded || !session.renews) throw error;
       }
@@ -113,7 +115,8 @@ export class QueueClaims<T> {
       }
       items.push(new ClaimedItem(this.#context, claimedOn, one, value));
     }
-    return { items, unreadable: received.length - items.length };
+    const limitedForMs = Number(ok.limitedForMs ?? 0);
+    return { items, unreadable: received.length - items.length, limitedForMs };
   }
 
   #giveBack(ok: Fields, lease: string): void {

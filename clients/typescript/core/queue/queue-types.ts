@@ -25,6 +25,12 @@ export interface PushOptions {
   /** How long after the push the item becomes claimable. */
   readonly delayMs?: number;
   /**
+   * The time at which the item becomes claimable, as a `Date` or in milliseconds since 1970. The
+   * leader's wall clock decides, so downtime does not postpone the item as it does with `delayMs`.
+   * If the time has passed, the item is claimable immediately. At most 366 days ahead.
+   */
+  readonly at?: Date | number;
+  /**
    * A key that prevents duplicates. While the key is reserved, another push with the same key adds
    * no item. Use the key for one-off work such as "send order 7". For work that must run again
    * after each later change, such as "synchronise customer 7", combine the key with `dedupeMs: 0`.
@@ -61,7 +67,8 @@ export interface WorkOptions<T = unknown> {
   readonly signal?: AbortSignal;
   /**
    * Stops the worker when no item is claimable and no handler of this worker is running. Delayed
-   * items and items that are waiting for a retry stay in the queue.
+   * items and items that are waiting for a retry stay in the queue. If the queue's rate limit
+   * holds items back, the worker waits for them.
    */
   readonly untilEmpty?: boolean;
   /**
@@ -156,6 +163,8 @@ export interface StoredItem {
   readonly ageMs: number;
   readonly sinceMs: number;
   readonly dueInMs?: number;
+  /** The time for which a delayed item was pushed, in milliseconds since 1970. */
+  readonly atMs?: number;
   /** The sequence numbers that were allocated for this item. */
   readonly numbers?: readonly { readonly name: string; readonly first: number }[];
 }

@@ -16,6 +16,8 @@ const MAX_ITEMS = 100;
 const LONGEST_MS = 2_147_483_647;
 /** The pause after a failed claim. */
 const PAUSE_MS = 1_000;
+/** While a rate limit holds items back, other workers may empty the queue, or the limit may change. */
+const MAX_LIMITED_MS = 5_000;
 const DRAIN_MS = 30_000;
 const WARN_EVERY_MS = 10_000;
 /** How long handlers have to stop after their signals have fired. */
@@ -121,13 +123,15 @@ export class QueueWorker<T> {
       try {
         const hold = this.#hold;
         const changes = this.#changes;
-        const items = await this.#claims.claim(hold.session, free, waitMs, options);
+        const claimed = await this.#claims.claim(hold.session, free, waitMs, options);
+        const { items, limitedForMs } = claimed;
         for (const item of items) void this.#runOne(item, hold);
         // If an item finished while the claim request was in flight, the next item of its group may
         // have become claimable, so claim again.
         if (items.length > 0 || !untilEmpty || changes !== this.#changes) continue;
-        if (this.#running.size + this.#settling === 0) return;
-        await this.#changed(Number.POSITIVE_INFINITY);
+        if (limitedForMs > 0) await this.#changed(Math.min(limitedForMs, MAX_LIMITED_MS));
+        else if (this.#running.size + this.#settling === 0) return;
+        else await this.#changed(Number.POSITIVE_INFINITY);
       } catch (error) {
         if (this.#isStopped) return;
         if (!isWorthAnotherTry(error)) throw error;

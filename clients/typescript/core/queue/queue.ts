@@ -24,7 +24,7 @@ import type {
 import { QueueWorker } from "./queue-worker.js";
 
 const QUEUE_OPTIONS = new Set(["codec"]);
-const ITEM_OPTIONS = ["group", "delayMs", "dedupeKey", "dedupeMs"];
+const ITEM_OPTIONS = ["group", "delayMs", "at", "dedupeKey", "dedupeMs"];
 const PUSH_OPTIONS = callOptions(...ITEM_OPTIONS);
 const PUSHED_ITEM = new Set([...ITEM_OPTIONS, "value"]);
 const CLAIM_OPTIONS = callOptions("limit", "waitMs");
@@ -89,8 +89,9 @@ export class QueueImpl<T> implements Queue<T> {
     );
   }
 
-  #itemOf(value: T, { group, delayMs, dedupeKey, dedupeMs }: PushOptions): object {
-    return { value: this.#codec.encode(value), group, delayMs, dedupeKey, dedupeMs };
+  #itemOf(value: T, { group, delayMs, at, dedupeKey, dedupeMs }: PushOptions): object {
+    const atMs = at === undefined ? undefined : msOfTime(at);
+    return { value: this.#codec.encode(value), group, delayMs, atMs, dedupeKey, dedupeMs };
   }
 
   async work(fn: (item: Item<T>) => unknown, options: WorkOptions<T> = {}): Promise<void> {
@@ -110,7 +111,7 @@ export class QueueImpl<T> implements Queue<T> {
     checkOptions(options, CLAIM_OPTIONS);
     const { limit = 1, waitMs = Number.POSITIVE_INFINITY } = options;
     if (!(waitMs >= 0)) throw invalid("waitMs", "a non-negative number");
-    return this.#claims.claim(this.#session, limit, waitMs, options);
+    return (await this.#claims.claim(this.#session, limit, waitMs, options)).items;
   }
 
   inspect(options?: CallOptions): Promise<QueueInfo> {
@@ -179,6 +180,13 @@ export class QueueImpl<T> implements Queue<T> {
       if (ok.more !== true) return changed;
     }
   }
+}
+
+/** Rounds up, so that an item is never early. */
+function msOfTime(at: Date | number): number {
+  const ms = typeof at === "object" ? at?.getTime?.() : at;
+  if (!Number.isFinite(ms)) throw invalid("at", "a valid Date, or milliseconds since 1970");
+  return Math.ceil(ms);
 }
 
 /**

@@ -6,6 +6,7 @@ import asyncio
 import math
 from collections.abc import AsyncIterator, Awaitable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Any, Callable, Generic, Literal, Union
 
 from .._core.call import ORDINARY, QUEUED, RELEASE, Call
@@ -49,6 +50,7 @@ class Queue(Generic[V]):
         *,
         group: str | None = None,
         delay: Duration | None = None,
+        at: datetime | float | None = None,
         dedupe_key: str | None = None,
         dedupe: Duration | None = None,
         timeout: Duration | None = None,
@@ -57,8 +59,11 @@ class Queue(Generic[V]):
 
         A push adds no item while its `dedupe_key` is reserved. The key stays reserved until the
         time `dedupe` has passed (10 minutes by default) and the original item has been claimed.
+
+        With `at`, an aware datetime or seconds since 1970, the item cannot be claimed until the
+        leader's wall clock reaches that time. Unlike `delay`, it is not postponed by downtime.
         """
-        item = self._item(value, group, delay, dedupe_key, dedupe)
+        item = self._item(value, group, delay, at, dedupe_key, dedupe)
         return await self._context.request(
             "queue.push", {"name": self.name, **item}, timeout, _pushed
         )
@@ -69,6 +74,7 @@ class Queue(Generic[V]):
         *,
         group: Union[str, Callable[[V], str | None], None] = None,
         delay: Union[Duration, Callable[[V], Duration | None], None] = None,
+        at: Union[datetime, float, Callable[[V], datetime | float | None], None] = None,
         dedupe_key: Callable[[V], str | None] | None = None,
         dedupe: Union[Duration, Callable[[V], Duration | None], None] = None,
         timeout: Duration | None = None,
@@ -76,7 +82,7 @@ class Queue(Generic[V]):
         """Pushes up to 1,000 items atomically. Each option may be a function of the value."""
         if dedupe_key is not None and not callable(dedupe_key):
             raise invalid("dedupe_key", "a function of the value, since each item has its own key")
-        options: list[Any] = [group, delay, dedupe_key, dedupe]
+        options: list[Any] = [group, delay, at, dedupe_key, dedupe]
         items = [
             self._item(value, *(one(value) if callable(one) else one for one in options))
             for value in values
@@ -92,6 +98,7 @@ class Queue(Generic[V]):
         value: V,
         group: str | None,
         delay: Duration | None,
+        at: datetime | float | None,
         dedupe_key: str | None,
         dedupe: Duration | None,
     ) -> dict[str, Any]:
@@ -99,6 +106,7 @@ class Queue(Generic[V]):
             "value": self._codec.encode(value),
             "group": group,
             "delayMs": None if delay is None else int(ms_of("delay", delay)),
+            "atMs": None if at is None else _ms_of_time(at),
             "dedupeKey": dedupe_key,
             "dedupeMs": None if dedupe is None else int(ms_of("dedupe", dedupe)),
         }
@@ -163,7 +171,7 @@ class Queue(Generic[V]):
 
     async def take(
         self, session: Session, limit: int, wait_ms: float, timeout_ms: float
-    ) -> list[Item]:
+    ) -> _Items:
         """Claims items. If the lease expires during the wait, the wait continues on a new lease."""
         end = self._context.now() + wait_ms
         while True:
@@ -200,6 +208,7 @@ class Queue(Generic[V]):
 
     def _items(self, lease: Lease, ok: Fields) -> _Items:
         items = _Items()
+        items.limited_for = ok.get("limitedForMs", 0) / 1000
         for wire in ok.get("items") or []:
             try:
                 value = self._codec.decode(bytes_of(wire, "value"))
@@ -282,6 +291,17 @@ class Queue(Generic[V]):
                 return changed
 
 
+def _ms_of_time(at: object) -> int:
+    """Rounds up, so that an item is never early. A naive datetime could be local time or UTC."""
+    if isinstance(at, datetime):
+        if at.utcoffset() is None:
+            raise invalid("at", "a datetime with a time zone, such as datetime.now(timezone.utc)")
+        at = at.timestamp()
+    if isinstance(at, bool) or not isinstance(at, (int, float)) or not math.isfinite(at):
+        raise invalid("at", f"a datetime with a time zone, or seconds since 1970, not {at!r:.60}")
+    return math.ceil(round(at * 1000, 3))
+
+
 def _ids(parameter: str, ids: object, expected: str) -> list[int]:
     """Validates the ids strictly, because a request without ids applies to every item."""
     if isinstance(ids, Iterable) and not isinstance(ids, (str, bytes, bytearray)):
@@ -295,6 +315,8 @@ class _Items(list[Item]):
     def __init__(self) -> None:
         super().__init__()
         self.burials: list[asyncio.Task[None]] = []
+        #: If only the queue's rate limit prevented a claim, the seconds until it allows one.
+        self.limited_for: float = 0
 
     def give_back_unused(self) -> None:
         for item in self:

@@ -14,6 +14,8 @@ from .scope import Scope
 from .session import Session
 
 MAX_ITEMS = 100
+#: While a rate limit holds items back, other workers may empty the queue, or the limit may change.
+MAX_LIMITED = 5
 PAUSE = 1.0
 #: How long handlers get to return after they are asked to stop.
 STOP_WITHIN = 5.0
@@ -124,6 +126,9 @@ class Worker:
             self._running[task] = item
             task.add_done_callback(self._done)
         if items or not self.until_empty:
+            return session
+        if items.limited_for > 0:
+            await asyncio.wait([stopping], timeout=min(items.limited_for, MAX_LIMITED))
             return session
         if running == 0:
             await session.close()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable, Iterator, Sequence
+from datetime import datetime
 from typing import Any, Callable, Literal, Protocol, Union
 
 from .._aio.client import Client as AioClient
@@ -36,6 +37,7 @@ class Queue(Bridge[AioQueue[V]]):
         *,
         group: str | None = None,
         delay: Duration | None = None,
+        at: datetime | float | None = None,
         dedupe_key: str | None = None,
         dedupe: Duration | None = None,
         timeout: Duration | None = None,
@@ -44,12 +46,16 @@ class Queue(Bridge[AioQueue[V]]):
 
         A push adds no item while its `dedupe_key` is reserved. The key stays reserved until the
         time `dedupe` has passed (10 minutes by default) and the original item has been claimed.
+
+        With `at`, an aware datetime or seconds since 1970, the item cannot be claimed until the
+        leader's wall clock reaches that time. Unlike `delay`, it is not postponed by downtime.
         """
         return self._run(
             lambda queue: queue.push(
                 value,
                 group=group,
                 delay=delay,
+                at=at,
                 dedupe_key=dedupe_key,
                 dedupe=dedupe,
                 timeout=timeout,
@@ -62,6 +68,7 @@ class Queue(Bridge[AioQueue[V]]):
         *,
         group: Union[str, Callable[[V], str | None], None] = None,
         delay: Union[Duration, Callable[[V], Duration | None], None] = None,
+        at: Union[datetime, float, Callable[[V], datetime | float | None], None] = None,
         dedupe_key: Callable[[V], str | None] | None = None,
         dedupe: Union[Duration, Callable[[V], Duration | None], None] = None,
         timeout: Duration | None = None,
@@ -73,6 +80,7 @@ class Queue(Bridge[AioQueue[V]]):
                 items,
                 group=group,
                 delay=delay,
+                at=at,
                 dedupe_key=dedupe_key,
                 dedupe=dedupe,
                 timeout=timeout,
