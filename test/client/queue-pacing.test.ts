@@ -7,13 +7,14 @@ test("an item is delivered at its time across a leader change, and nothing is wr
   const t = await begin();
   const client = t.connect();
   const queue = client.queue<string>("reminders");
-  const atMs = FIRST_WALL_MS + 80_000;
+  const atMs = FIRST_WALL_MS + 25_000;
   await queue.push("call back", { at: new Date(atMs) });
   const [waiting] = (await client.call("queue.items", { name: "reminders" })).items;
   expect(waiting).toMatchObject({ state: "delayed", atMs });
   const dueMs = t.nowMs + (waiting?.dueInMs ?? 0);
+  await t.advance(100);
   const { commitIndex } = await client.cluster.status();
-  await t.advance(50_000);
+  await t.advance(12_000);
   expect((await client.cluster.status()).commitIndex).toBe(commitIndex);
   await t.dropLeader();
   const [item] = await t.until(queue.claim(), 120_000);
@@ -37,24 +38,24 @@ test("workers share a rate limit across a leader change, and the backlog is not 
   const t = await begin();
   const client = t.connect();
   const queue = client.queue<number>("mails");
-  await queue.configure({ rateLimit: 4 });
-  await queue.pushAll(Array.from({ length: 12 }, (_, value) => ({ value })));
+  await queue.configure({ rateLimit: 4, rateWindowMs: 15_000 });
+  await queue.pushAll(Array.from({ length: 10 }, (_, value) => ({ value })));
   const stop = new AbortController();
   const claimedAt: number[] = [];
   const options = { concurrency: 3, signal: stop.signal };
   const workers = [t.connect(), t.connect()].map(one =>
     one.queue("mails").work(() => claimedAt.push(t.nowMs), options),
   );
-  await t.advance(40_000);
+  await t.advance(12_000);
   const { rate, ready } = await queue.inspect();
-  expect({ used: rate?.used, ready }).toEqual({ used: 4, ready: 8 });
-  expect(rate?.limitedForMs).toBeCloseTo(20_000, -3);
+  expect({ used: rate?.used, ready }).toEqual({ used: 4, ready: 6 });
+  expect(rate?.limitedForMs).toBeCloseTo(3_000, -3);
   expect(await client.call("diagnosis.explain", { name: "mails" })).toMatchObject({ findings: [] });
   await t.dropLeader();
-  await t.advance(90_000);
-  expect(claimedAt).toHaveLength(12);
+  await t.advance(25_000);
+  expect(claimedAt).toHaveLength(10);
   for (const [i, atMs] of claimedAt.slice(4).entries())
-    expect(atMs - (claimedAt[i] ?? 0)).toBeGreaterThanOrEqual(60_000);
+    expect(atMs - (claimedAt[i] ?? 0)).toBeGreaterThanOrEqual(15_000);
   stop.abort();
   await t.until(Promise.all(workers));
 });

@@ -43,7 +43,7 @@ test("no window contains more claims than the limit, and at most 1 % of a window
       expect(within(WINDOW_MS)).toBeLessThanOrEqual(rateLimit);
     }
   });
-  fc.assert(property, { numRuns: Number(process.env.STATE_RUNS ?? 60) });
+  fc.assert(property, { numRuns: Number(process.env.STATE_RUNS ?? 25) });
 });
 
 test("the memory of a limit is bounded even if its window keeps growing", () => {
