@@ -1,0 +1,62 @@
+/** The syntax of expressions and zone names, and the reasons for rejecting them. */
+
+import { expect, test } from "vitest";
+import { CronError, checkZone, parseCron } from "../../src/cron/index.js";
+
+test("spelling does not matter", () => {
+  expect(parseCron(" 05\t3  * JAN-March Mon,7 ")).toMatchObject({
+    text: "05 3 * jan-march mon,7",
+    seconds: [0],
+    minutes: [5],
+    months: [1, 2, 3],
+    weekdays: [0, 1],
+  });
+  expect(parseCron("@Weekly")).toEqual({ ...parseCron("0 0 * * 0"), text: "@weekly" });
+});
+
+test.each([
+  ["5/15 * * * *", 'minute field, a step needs a range; write "5-59/15"'],
+  ["0 0 L * *", '"L" (last)'],
+  ["0 0 15W * *", '"W" (nearest weekday)'],
+  ["0 0 ? * 1", '"?" is not supported'],
+  ["0 0 * * 5#2", '"#" (the nth weekday'],
+  ["0 0 * * fri-sun", 'runs backwards; write "5-7"'],
+  ["0 22-2 * * *", "write two ranges"],
+  ["0 0 30 2 *", "never matches"],
+  ["0 0 31 4,6 */2", "never matches"],
+  ["0 24 * * *", 'hour field, "24" is not a number from 0 to 23'],
+  ["*/0 * * * *", "step must be at least 1"],
+  ["1,,2 * * * *", '"" is not a value'],
+  ["* * * *", "but found 4"],
+  ["", "but found 0"],
+  ["@reboot", "not a time"],
+  ["@every 5m", "the shorthands are @hourly"],
+])("%j is rejected with the reason", (text, reason) => {
+  expect(() => parseCron(text)).toThrow(CronError);
+  expect(() => parseCron(text)).toThrow(`invalid cron expression "${text}": `);
+  expect(() => parseCron(text)).toThrow(reason);
+});
+
+test("an impossible date is accepted if the day of the week can match instead", () => {
+  expect(parseCron("0 0 30 2 mon").eitherDay).toBe(true);
+});
+
+test("seconds can be forbidden, and the length is limited", () => {
+  expect(parseCron("*/30 * * * * *").seconds).toEqual([0, 30]);
+  expect(() => parseCron("*/30 * * * * *", { seconds: false })).toThrow("but found 6");
+  expect(() => parseCron(`${"1,".repeat(1_000)}1 * * * *`)).toThrow(/^.{1,200}1024 characters$/);
+});
+
+test.each([
+  ["europe/BERLIN", "Europe/Berlin"],
+  ["utc", "UTC"],
+  ["Etc/UTC", "UTC"],
+  ["Asia/Calcutta", "Asia/Kolkata"],
+  ["europe/kyiv", "Europe/Kyiv"],
+])("the zone %s is spelled %s", (given, name) => {
+  expect(checkZone(given)).toBe(name);
+});
+
+test.each(["Europe/Berlim", "", "local", "+01:00", "BST"])("the zone %j is rejected", zone => {
+  expect(() => checkZone(zone)).toThrow(`invalid time zone "${zone}": `);
+});
