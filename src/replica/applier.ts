@@ -10,6 +10,7 @@ import type {
   CommandResult,
   EndReason,
   Grant,
+  ItemOutcome,
   LeaseView,
   MachineOutput,
   Move,
@@ -69,10 +70,19 @@ export class Applier implements MachineOutput {
     this.#core.subscriptions.grantEnded(end);
     this.#core.grantEnds.ended(end.key, end.reason);
     this.#core.lockMetrics.ended(end);
+    this.#core.activity.grantEnded(end);
   }
 
   waitEnded(end: RequestEnd): void {
     this.#core.waits.requestEnded(end);
+  }
+
+  waitersChanged(name: string, before: number, after: number): void {
+    this.#core.activity.waitersChanged(name, before, after);
+  }
+
+  backlogChanged(queue: string, before: number, after: number, outcome: ItemOutcome): void {
+    this.#core.activity.backlogChanged(queue, before, after, outcome);
   }
 
   yieldAsked(ask: YieldAsk): void {

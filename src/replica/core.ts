@@ -25,6 +25,7 @@ import type { Audit } from "./access/audit.js";
 import { UNKNOWN } from "./access/caller.js";
 import type { Identification } from "./access/identification.js";
 import type { Rechecks } from "./access/rechecks.js";
+import { Activity } from "./activity/activity.js";
 import type { Caller, Failure } from "./coordinator/index.js";
 import type { Diagnosis } from "./diagnosis/diagnosis.js";
 import { LongPolls } from "./diagnosis/long-polls.js";
@@ -109,6 +110,7 @@ export class ReplicaCore extends IndependentParts {
   readonly watches: WatchHub;
   readonly identification: Identification;
   readonly diagnosis: Diagnosis;
+  readonly activity: Activity = new Activity(this);
   readonly longPolls = new LongPolls();
   machine: StateMachine;
   /**

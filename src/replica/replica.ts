@@ -272,6 +272,7 @@ class Running implements Replica, Coordinator, LogHost {
         this.#core.itemWaits.restored();
         this.#core.grantEnds.restored();
         this.#core.watches.restored();
+        this.#core.activity.restored();
         this.#core.subscriptions.restored(before, machine);
         this.#scheduler.schedule();
         done();

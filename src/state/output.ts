@@ -70,6 +70,9 @@ export interface ClaimEnd {
   readonly reason: "overdue" | "deleted" | "denied";
 }
 
+/** How an attempt to process an item ended, or null if the change did not end an attempt. */
+export type ItemOutcome = "done" | "failed" | null;
+
 export interface MachineOutput {
   /** The result of a command. Called once for each command, after all its events. */
   answer(originBoot: number, originNumber: number, result: CommandResult): void;
@@ -83,6 +86,8 @@ export interface MachineOutput {
   grantEnded(end: RequestEnd): void;
   /** A request left its queue without having been granted. */
   waitEnded(end: RequestEnd): void;
+  /** The number of requests that wait for this lock has changed. */
+  waitersChanged(name: string, before: number, after: number): void;
   yieldAsked(ask: YieldAsk): void;
   /**
    * Reports a requeued request. This event follows a `waitEnded` event with the request's old key
@@ -92,6 +97,8 @@ export interface MachineOutput {
   /** Items of this work queue can be claimed now. */
   itemsClaimable(queue: string): void;
   claimEnded(end: ClaimEnd): void;
+  /** An item was added, removed or requeued, or it failed. The backlog excludes dead items. */
+  backlogChanged(queue: string, before: number, after: number, outcome: ItemOutcome): void;
   /**
    * These callers may have lost permissions, so their open streams and waits must be rechecked.
    * `from` lists user and token ids, or is null if any caller may be affected.
@@ -108,10 +115,12 @@ export const SILENT: MachineOutput = {
   granted() {},
   grantEnded() {},
   waitEnded() {},
+  waitersChanged() {},
   yieldAsked() {},
   moved() {},
   itemsClaimable() {},
   claimEnded() {},
+  backlogChanged() {},
   permissionsRevoked() {},
 };
 

@@ -255,6 +255,8 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
       { reads: [{ operation: "lock.list", params: { orderBy: "age" } }] },
     ],
   ],
+  "activity.lock": [[{ name: "a" }], [{}]],
+  "activity.queue": [[{ name: "q" }], [{ name: "" }]],
   "cluster.status": [[{}], [{ a: 1 }]],
   "cluster.members": [[{}], [{ a: 1 }]],
   "cluster.add": [
@@ -274,6 +276,7 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
   "auth.status": [[{}], [{ a: 1 }]],
   "auth.whoami": [[{}], [{ a: 1 }]],
   "auth.login": [[{ user: "ana", password: "p" }], [{ user: "ana" }]],
+  "auth.logout": [[{}], [{ a: 1 }]],
   "auth.configure": [[{ mode: "report" }], [{}, { mode: "strict" }]],
   "user.add": [
     [{ user: "ana" }, { user: "ana", password: "p" }],

@@ -292,6 +292,8 @@ export class Truth implements MachineOutput, Conditions {
 
   itemsClaimable(): void {}
   claimEnded(): void {}
+  backlogChanged(): void {}
+  waitersChanged(): void {}
 
   permissionsRevoked(): void {
     this.#entriesUntilJudged = 2;

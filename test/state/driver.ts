@@ -72,6 +72,8 @@ class Recorder implements MachineOutput {
 
   itemsClaimable(): void {}
   claimEnded(): void {}
+  backlogChanged(): void {}
+  waitersChanged(): void {}
   permissionsRevoked(): void {
     this.permissionsWereRevoked = true;
   }

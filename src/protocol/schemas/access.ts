@@ -70,7 +70,17 @@ export const AuthWhoamiResult = record({
   reason: Type.Optional(text("Why the caller is not authenticated.")),
 });
 
-export const AuthLoginParams = record({ user: User, password: Password });
+export const AuthLoginParams = record({
+  user: User,
+  password: Password,
+  exclusive: Type.Optional(
+    flag("Open a new session. By default, logins of the same user may share a session."),
+  ),
+});
+export const AuthLogoutParams = record({});
+export const AuthLogoutResult = record({
+  changed: flag("False if the caller did not authenticate with a session token."),
+});
 export const AuthLoginResult = record({
   user: User,
   token: Type.String({

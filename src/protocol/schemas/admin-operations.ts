@@ -75,6 +75,12 @@ export const ADMIN_OPERATIONS = {
     result: access.AuthLoginResult,
     errors: ["TOO_MANY_LOGINS", "STATE_FULL", "OUTCOME_UNKNOWN"],
   },
+  "auth.logout": {
+    description: "Revokes the caller's session token. An API token is not revoked.",
+    params: access.AuthLogoutParams,
+    result: access.AuthLogoutResult,
+    errors: ["OUTCOME_UNKNOWN"],
+  },
   "auth.configure": {
     description: "Turns access control on or off, or sets it to report-only mode.",
     params: access.AuthConfigureParams,

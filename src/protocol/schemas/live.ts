@@ -2,6 +2,7 @@
  * A long poll over several reads. The poll responds when the result of any of the reads changes.
  */
 import * as Type from "typebox";
+import * as activity from "./activity.js";
 import * as client from "./client.js";
 import * as cluster from "./cluster.js";
 import * as diagnosis from "./diagnosis.js";
@@ -30,6 +31,8 @@ export const LiveNextParams = record({
       read("slot.jobs", slot.SlotJobsParams),
       read("slot.list", slot.SlotListParams),
       read("client.list", client.ClientListParams),
+      read("activity.lock", activity.ActivityLockParams),
+      read("activity.queue", activity.ActivityQueueParams),
       read("cluster.status", cluster.ClusterStatusParams),
     ]),
     {
@@ -60,6 +63,8 @@ export const LiveNextResult = record({
       answer("slot.jobs", slot.SlotJobsResult),
       answer("slot.list", slot.SlotListResult),
       answer("client.list", client.ClientListResult),
+      answer("activity.lock", activity.ActivityLockResult),
+      answer("activity.queue", activity.ActivityQueueResult),
       answer("cluster.status", cluster.ClusterStatusResult),
       record({
         at: At,

@@ -4,6 +4,7 @@
  * TypeBox, which clients and the command line must not load. They may therefore import only types
  * from this module.
  */
+import { ACTIVITY_OPERATIONS } from "./activity.js";
 import { ADMIN_OPERATIONS } from "./admin-operations.js";
 import { DIAGNOSIS_OPERATIONS } from "./diagnosis-operations.js";
 import { ELECTION_OPERATIONS } from "./election.js";
@@ -27,6 +28,7 @@ export const OPERATIONS = {
   ...ELECTION_OPERATIONS,
   ...QUEUE_OPERATIONS,
   ...DIAGNOSIS_OPERATIONS,
+  ...ACTIVITY_OPERATIONS,
   ...ADMIN_OPERATIONS,
 } as const;
 

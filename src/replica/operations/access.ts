@@ -157,9 +157,9 @@ export const createToken: Handler<"token.create"> = (call, params) => {
 
 /**
  * Exchanges a password for a session. For a while, repeated logins receive the session of the first
- * login.
+ * login, unless they are `exclusive`.
  */
-export const login: Handler<"auth.login"> = (call, { user, password }) => {
+export const login: Handler<"auth.login"> = (call, { user, password, exclusive }) => {
   const { core, caller } = call;
   const { passwords, sessions } = core.identification;
   passwords.check({ user, password, address: caller.address }, found => {
@@ -169,11 +169,22 @@ export const login: Handler<"auth.login"> = (call, { user, password }) => {
     }
     const open = (opened: (result: Opened | Failure) => void): void =>
       openSession(core, found, opened);
-    sessions.get(found, open, result => {
+    const respond = (result: Opened | Failure): void => {
       if (isFailure(result)) call.fail(result);
       else call.succeed({ user, token: result.token, ttlMs: SESSION_TTL_MS });
-    });
+    };
+    if (exclusive === true) open(respond);
+    else sessions.get(found, open, respond);
   });
+};
+
+export const logout: Handler<"auth.logout"> = call => {
+  const token = call.core.machine.access.token(call.caller.credential);
+  if (token === undefined || token.passwordId === 0) call.succeed({ changed: false });
+  else
+    change(call, { kind: "token.revoke", id: token.id }, true, ({ changed }) =>
+      call.succeed({ changed }),
+    );
 };
 
 function openSession(
@@ -315,6 +326,7 @@ export const ACCESS_OPERATIONS: Operations<"auth" | "user" | "role" | "token"> =
   "auth.status": needing(anyUser, status),
   "auth.whoami": needing(anyUser, whoami),
   "auth.login": needing(anyUser, login),
+  "auth.logout": inLog(logout),
   "auth.configure": inLog(configure),
   "user.add": inLog(addUser),
   "user.remove": inLog(removeUser),

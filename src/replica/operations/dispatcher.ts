@@ -12,7 +12,9 @@ import { OPERATIONS } from "./table.js";
 
 /**
  * Runs a call if the permissions in this node's state allow it. A call is denied only after this
- * node has applied every entry that was committed before the call.
+ * node has applied every entry that was committed before the call. The exception is a read of the
+ * node's own state while there is no leader. Operators need these reads most during an outage, and
+ * their results are as stale as the permissions.
  */
 function admit<Name extends OperationName>(call: PendingCall<Name>, run: () => void): void {
   const { machine } = call.core;
@@ -31,12 +33,20 @@ function admit<Name extends OperationName>(call: PendingCall<Name>, run: () => v
     run();
     return;
   }
-  linearizable(call, () => {
+  const decide = (): void => {
     if (call.connection.closed) return;
     const still = denialOfCall(call);
     if (still === null) run();
     else call.fail(still);
-  });
+  };
+  if (call.core.log.leadership().leader === null && readsOwnState(call)) decide();
+  else linearizable(call, decide);
+}
+
+function readsOwnState<Name extends OperationName>({ operation, params }: PendingCall<Name>) {
+  const { kind, needs } = OPERATION_TABLE[operation];
+  const { consistency } = params as { readonly consistency?: string };
+  return kind === "read" && (needs !== "quorum" || consistency === "serializable");
 }
 
 export const dispatcher = (core: ReplicaCore): Dispatcher => ({

@@ -5,7 +5,8 @@
  * the web UI always has one call in progress, can use any node, and has no state to resume.
  *
  * The first call has no versions and returns all results immediately. A call with versions returns
- * after a third of a second at the earliest.
+ * after a third of a second at the earliest. A slow read delays the other results by one second at
+ * most. Its own result is then omitted, so the caller's next call asks for it again.
  */
 
 import { isOfNode, type OperationName, type ParamsOf, type ResultOf } from "holdfast-protocol";
@@ -20,6 +21,8 @@ import { needing, type Operations } from "./operation.js";
 type Read = ParamsOf<"live.next">["reads"][number];
 type Answer = ResultOf<"live.next">["results"][number];
 
+const MAX_DELAY_MS = 1_000;
+
 class Live implements ConnectionResource {
   before: ConnectionResource | null = null;
   after: ConnectionResource | null = null;
@@ -28,7 +31,8 @@ class Live implements ConnectionResource {
   readonly #endMs: number;
   #nextMs: number;
   #appliedIndex = -1;
-  #isReading = false;
+  /** The changed results of the reads in progress, or null if no read is in progress. */
+  #answers: Answer[] | null = null;
 
   constructor(call: PendingCall<"live.next">, reads: readonly Read[]) {
     this.#call = call;
@@ -59,17 +63,24 @@ class Live implements ConnectionResource {
   }
 
   tick(nowMs: number): void {
-    if (this.#isReading || nowMs < this.#nextMs) return;
+    if (nowMs < this.#nextMs) return;
+    if (this.#answers !== null) {
+      const readingMs = nowMs - this.#nextMs + this.#call.core.longPolls.everyMs;
+      if (readingMs >= MAX_DELAY_MS && this.#answers.length > 0)
+        this.#answered(this.#answers, true);
+      return;
+    }
     const { machine, longPolls } = this.#call.core;
     this.#nextMs = nowMs + longPolls.everyMs;
     const isOver = nowMs >= this.#endMs;
     if (!isOver && machine.appliedIndex === this.#appliedIndex) return;
     this.#appliedIndex = machine.appliedIndex;
-    this.#isReading = true;
     const answers: Answer[] = [];
+    this.#answers = answers;
     let missing = this.#reads.length;
     for (const [at, read] of this.#reads.entries())
       this.#read(read, outcome => {
+        if (this.#call.answered) return;
         const answer = answerOf(read, at, outcome);
         if (isOver || answer.version !== read.version) answers.push(answer);
         missing--;
@@ -88,7 +99,7 @@ class Live implements ConnectionResource {
   }
 
   #answered(answers: readonly Answer[], isOver: boolean): void {
-    this.#isReading = false;
+    this.#answers = null;
     if (answers.length === 0 && !isOver) return;
     this.#leave();
     this.#call.succeed({ results: [...answers].sort((a, b) => a.at - b.at) });

@@ -1,6 +1,7 @@
 /** Maps every operation of the protocol to its handler on this node. */
 import type { OperationName } from "holdfast-protocol";
 import { ACCESS_OPERATIONS } from "./access.js";
+import { ACTIVITY_OPERATIONS } from "./activity.js";
 import { CLIENT_OPERATIONS } from "./clients.js";
 import { CLUSTER_OPERATIONS } from "./cluster.js";
 import { DIAGNOSIS_OPERATIONS } from "./diagnosis.js";
@@ -28,5 +29,6 @@ export const OPERATIONS: { readonly [Name in OperationName]: Operation<Name> } =
   ...ACCESS_OPERATIONS,
   ...DIAGNOSIS_OPERATIONS,
   ...CLIENT_OPERATIONS,
+  ...ACTIVITY_OPERATIONS,
   ...LIVE_OPERATIONS,
 };

@@ -37,8 +37,16 @@ export function settleQueues(state: ReplicatedState): void {
     queue.touched = false;
     if (queue.size === 0) state.lockQueues.dropIfUnused(queue);
     else while (admitNext(state, queue)) {}
+    reportWaiters(state, queue);
   }
   touched.length = 0;
+}
+
+function reportWaiters({ applying }: ReplicatedState, queue: LockQueue): void {
+  const waiters = queue.size - queue.granted;
+  if (waiters === queue.reportedWaiters) return;
+  applying.out.waitersChanged(queue.name, queue.reportedWaiters, waiters);
+  queue.reportedWaiters = waiters;
 }
 
 /** Grants the first waiting request, if the lock allows another holder. */
@@ -104,6 +112,7 @@ function admitGroup(state: ReplicatedState, group: readonly string[]): boolean {
     const queue = state.lockQueues.get(record.request.name);
     assert(queue !== undefined, "a lock request is in a queue");
     hold(state, queue, record, record.request, maxHoldMs);
+    reportWaiters(state, queue);
   }
   for (const key of group) {
     const record = recordIn(state, key);

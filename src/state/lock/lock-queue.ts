@@ -59,6 +59,8 @@ export class LockQueue {
   #oldest = 0;
   /** Whether the queue has changed and must be checked for grants when the command finishes. */
   touched = false;
+  /** The number of waiters at the end of the last command that changed the queue. */
+  reportedWaiters = 0;
 
   constructor(name: string) {
     this.name = name;

@@ -63,6 +63,11 @@ export class LockQueues {
     if (ended.held) this.getOrMake(ended.name).show(ended, recentPerLine);
   }
 
+  /** Called after a snapshot has been loaded, because loading reports no changes. */
+  loaded(): void {
+    for (const queue of this.#byName.values()) queue.reportedWaiters = queue.size - queue.granted;
+  }
+
   forget(ended: EndedRequest): void {
     const { queue } = ended;
     if (queue?.hide(ended) === true) this.dropIfUnused(queue);

@@ -92,5 +92,6 @@ export const ENDED_REQUESTS: Section = {
       state.endedRequests.push(ended);
       state.lockQueues.remember(ended, state.limits.recentPerLine);
     },
+    finish: () => state.lockQueues.loaded(),
   }),
 };

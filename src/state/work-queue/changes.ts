@@ -4,7 +4,7 @@
  */
 import { assert } from "../../base/assert.js";
 import { recordClaim } from "../diagnosis/durations.js";
-import type { ClaimEnd } from "../output.js";
+import type { ClaimEnd, ItemOutcome } from "../output.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { type Ended, tryApart, tryNext, waitingFor } from "./apart.js";
 import { type QueueItem, stateOf } from "./item.js";
@@ -26,6 +26,16 @@ export const LOST: Failed = { outcome: "retry" };
 /** Notifies the nodes whose workers are waiting for an item. */
 export function announce({ applying, isQuiet }: ReplicatedState, queue: WorkQueue): void {
   if (queue.claimable > 0 && !isQuiet) applying.out.itemsClaimable(queue.name);
+}
+
+/** Reports that the backlog has just changed by `change` items. */
+export function reportBacklog(
+  { applying }: ReplicatedState,
+  { name, backlog }: WorkQueue,
+  change: number,
+  outcome: ItemOutcome = null,
+): void {
+  applying.out.backlogChanged(name, backlog - change, backlog, outcome);
 }
 
 /** Notifies a worker that it has lost its item, although the worker's lease is still live. */
@@ -96,12 +106,14 @@ export function fail(
     const blocks = settings.blockOnDead && item.group !== "";
     const dead = { ...free, dead: true, blocks };
     workQueues.put(queue, item, dead);
+    reportBacklog(state, queue, -1, "failed");
     if (!blocks) leaveGroup(state, queue, item);
     return dead;
   }
   const pauseMs = delayMs ?? (isReturned ? 0 : backoffMs(settings, attempt));
   const waiting = pauseMs === 0 ? free : { ...free, dueMs: nowMs + pauseMs };
   workQueues.put(queue, item, waiting);
+  if (!isReturned) reportBacklog(state, queue, 0, "failed");
   if (pauseMs === 0) queue.ready.putBack(item.id, item.turn);
   return waiting;
 }
@@ -135,6 +147,7 @@ export function remove(
   if (why === "done") recordClaim(state, queue.name, item.sinceMs);
   if (stateOf(item) === "ready") queue.ready.remove(item.id, item.turn);
   workQueues.put(queue, item, null);
+  if (!item.dead) reportBacklog(state, queue, -1, why === "done" ? why : null);
   if (item.next !== "") tryNext(state, item);
   freeDedupeKey(state, queue, item, why === "deleted");
   leaveGroup(state, queue, item);

@@ -7,7 +7,7 @@ import { assert } from "../../base/assert.js";
 import { type Refusal, refuse } from "../command/result.js";
 import { checkValue, invalid } from "../kv/check.js";
 import type { ReplicatedState } from "../replicated-state.js";
-import { announce, enter, remove } from "./changes.js";
+import { announce, enter, remove, reportBacklog } from "./changes.js";
 import type { ItemAckedResult, PushedResult, SequenceResult } from "./declarations.js";
 import { endClaimLease } from "./due.js";
 import {
@@ -279,6 +279,7 @@ function push(state: ReplicatedState, queue: WorkQueue, pushed: PushedItem): num
   const item = { ...newItem(state, pushed), queue: queue.number, id };
   if (item.dueMs > 0 || item.atMs > 0) workQueues.put(queue, null, item);
   else enter(state, queue, null, { ...item, place: id });
+  reportBacklog(state, queue, 1);
   const { dedupeKey = "", dedupeMs = DEDUPE_MS } = pushed;
   if (dedupeKey !== "") {
     const untilMs = dedupeMs === 0 ? 0 : clusterTimeMs + dedupeMs;

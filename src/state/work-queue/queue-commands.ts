@@ -8,8 +8,8 @@ import { checkRoom, invalid } from "../kv/check.js";
 import { applyTxn } from "../kv/txn.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { FREE_CHANGES, WORK } from "../work.js";
-import { announce, endDelay, enter, fail, remove, tellEnded } from "./changes.js";
 import { dropOldClaims, endClaimLease, MAX_CHANGES } from "./due.js";
+import { announce, endDelay, enter, fail, remove, reportBacklog, tellEnded } from "./changes.js";
 import { itemKey, type QueueItem, stateOf } from "./item.js";
 import { checkQueueName, MAX_DELAY_MS, QueuePlan } from "./plan.js";
 import { DEFAULT_RATE_WINDOW_MS, MAX_RATE_LIMIT, rateBytes } from "./rate.js";
@@ -244,6 +244,7 @@ export function applyQueueRequeue(
     } else {
       enter(state, queue, item, { ...alive, turn: 0, place: workQueues.next() });
     }
+    reportBacklog(state, queue, 1);
   }
   const queue = workQueues.get(command.name);
   if (queue !== undefined) announce(state, queue);

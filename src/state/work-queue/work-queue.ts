@@ -190,6 +190,11 @@ export class WorkQueue {
     return this.record.pause;
   }
 
+  /** The number of items that are not dead. */
+  get backlog(): number {
+    return this.size - this.counts.dead;
+  }
+
   /** How many items a worker could claim now. */
   get claimable(): number {
     return Math.min(this.claimableWithoutRate, capacityOf(this.record));

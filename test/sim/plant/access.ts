@@ -46,8 +46,8 @@ export const ACCESS: readonly Bug[] = [
   {
     name: "a node refuses by what it knows",
     file: "dist/replica/operations/dispatcher.js",
-    find: "linearizable(call, () => {",
-    replace: "((_call, run) => run())(call, () => {",
+    find: "linearizable(call, decide);",
+    replace: "decide();",
     withinSeeds: 10,
     why: "a right that was just given is missing where a node lags",
     overrides: SLOW_LINKS,

@@ -43,6 +43,8 @@ _READS = frozenset(
         "diagnosis.find",
         "diagnosis.history",
         "client.list",
+        "activity.lock",
+        "activity.queue",
         "live.next",
         "watch.start",
         "election.observe",
@@ -57,6 +59,7 @@ _ONCE = frozenset(
         "cluster.update",
         "cluster.transfer",
         "auth.login",
+        "auth.logout",
         "auth.configure",
         "user.add",
         "user.remove",
@@ -74,6 +77,8 @@ _ONCE = frozenset(
 #: A response to one of these operations does not prove that the cluster has a quorum.
 _LOCAL = frozenset(
     [
+        "activity.lock",
+        "activity.queue",
         "client.list",
         "election.list",
         "live.next",

@@ -1,0 +1,41 @@
+/** Reads the last hour of a lock or a work queue from this node's memory. */
+import { lockFacts } from "../../state/index.js";
+import { seeing } from "../access/operation-permissions.js";
+import { MINUTE_MS } from "../activity/minutes.js";
+import type { Handler } from "./call.js";
+import { needing, type Operations } from "./operation.js";
+
+const ofLock: Handler<"activity.lock"> = (call, { name }) => {
+  const { activity, machine, time } = call.core;
+  const buckets = activity.locks.read(
+    name,
+    time.wallMs(),
+    lockFacts(machine.state, name).waiterCount,
+  );
+  call.succeed({
+    minutes: buckets.map(({ minute, peak, done, totalMs, longestMs }) => ({
+      wallMs: minute * MINUTE_MS,
+      waiters: peak,
+      grants: done,
+      ...(done === 0 ? {} : { meanHoldMs: Math.round(totalMs / done), longestHoldMs: longestMs }),
+    })),
+  });
+};
+
+const ofQueue: Handler<"activity.queue"> = (call, { name }) => {
+  const { activity, machine, time } = call.core;
+  const backlog = machine.state.workQueues.get(name)?.backlog ?? 0;
+  call.succeed({
+    minutes: activity.queues.read(name, time.wallMs(), backlog).map(bucket => ({
+      wallMs: bucket.minute * MINUTE_MS,
+      backlog: bucket.peak,
+      done: bucket.done,
+      failed: bucket.failed,
+    })),
+  });
+};
+
+export const ACTIVITY_OPERATIONS: Operations<"activity"> = {
+  "activity.lock": needing(seeing, ofLock),
+  "activity.queue": needing(seeing, ofQueue),
+};
