@@ -4,7 +4,7 @@
  */
 import { signal } from "@preact/signals";
 import type { WireResultOf } from "holdfast-protocol";
-import { codeOf, hf, logins, needsLogin } from "./connection.js";
+import { codeOf, hasLeader, hf, logins, needsLogin } from "./connection.js";
 import type { Text } from "./words.js";
 
 type Permission = WireResultOf<"role.get">["permissions"][number];
@@ -17,7 +17,8 @@ interface Access {
   readonly permissions: readonly Permission[];
 }
 
-export const access = signal<Access>({ mayAll: false, permissions: [] });
+const NONE: Access = { mayAll: false, permissions: [] };
+export const access = signal(NONE);
 
 const encoder = new TextEncoder();
 /** Converts text to a string with one character per byte, so that the strings sort in key order. */
@@ -63,28 +64,33 @@ export function may(verbs: readonly Verb[], name: Text): boolean {
   return false;
 }
 
-async function findOut(): Promise<void> {
+async function readAccess(): Promise<Access> {
   const client = hf();
+  const { mode } = await client.call("auth.status", {});
+  const { user, roles } = await client.call("auth.whoami", {});
+  const known = user === undefined ? {} : { user: String(user) };
+  if (mode !== "on" || roles.includes("root")) return { ...known, mayAll: true, permissions: [] };
+  const found = await Promise.all(roles.map(role => client.call("role.get", { role })));
+  return { ...known, mayAll: false, permissions: found.flatMap(({ permissions }) => permissions) };
+}
+
+/** These reads need a leader. Without a leader, the user cannot make changes anyway. */
+async function findOut(): Promise<void> {
+  const login = logins.peek();
+  if (!hasLeader.peek()) return;
   try {
-    const { mode } = await client.call("auth.status", {});
-    const { user, roles } = await client.call("auth.whoami", {});
-    const known = user === undefined ? {} : { user: String(user) };
-    if (mode !== "on" || roles.includes("root")) {
-      access.value = { ...known, mayAll: true, permissions: [] };
-      return;
-    }
-    const found = await Promise.all(roles.map(role => client.call("role.get", { role })));
-    access.value = {
-      ...known,
-      mayAll: false,
-      permissions: found.flatMap(({ permissions }) => permissions),
-    };
+    const found = await readAccess();
+    if (login === logins.peek()) access.value = found;
   } catch (error) {
+    if (login !== logins.peek()) return;
     if (codeOf(error) === "NOT_AUTHENTICATED") needsLogin.value = true;
-    // There is no leader or the node is restarting. Try again later. The user cannot make changes
-    // in the meantime anyway.
-    else if (client === hf()) setTimeout(() => void findOut(), 2_000);
+    else setTimeout(() => void findOut(), 2_000);
   }
 }
 
-logins.subscribe(() => void findOut());
+hasLeader.subscribe(() => void findOut());
+logins.subscribe(() => {
+  access.value = NONE;
+  // The first result for the new user sets this again.
+  hasLeader.value = false;
+});

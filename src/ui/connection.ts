@@ -4,29 +4,55 @@
  * member's client URL.
  */
 import { signal } from "@preact/signals";
-import { type Client, connect, type HoldfastError } from "holdfast-client";
+import {
+  browserPlatform,
+  type Client,
+  connectOver,
+  type HoldfastError,
+  type Platform,
+} from "holdfast-client";
 
-const TOKEN = "holdfast-token";
+export type Credentials =
+  | { readonly token: string }
+  | { readonly user: string; readonly password: string };
+
+/** The key of the token in `sessionStorage`. A password is never stored. */
+export const TOKEN = "holdfast-token";
 /** The delay before failing over to another member. It is about as long as a node restart takes. */
 const OTHERS_AFTER_MS = 1_500;
-const AGAIN_MS = 1_000;
 
 /** The message about a lost connection, or null while connected. */
 export const trouble = signal<string | null>(null);
 /** True if the node requires authentication. */
 export const needsLogin = signal(false);
-/** Incremented on each login and logout, so that permission-dependent data is reloaded. */
+/** Incremented on each login and logout, so that the former user's data is dropped. */
 export const logins = signal(0);
+/** Whether the connected node knows a leader. */
+export const hasLeader = signal(false);
 
+/** The port must be explicit, because the client's default is 2379 and not the scheme's port. */
+const OWN = `${location.protocol}//${location.hostname}:${location.port || (location.protocol === "https:" ? 443 : 80)}`;
+
+/** A proxy may serve the node under a path prefix, so the socket's URL is relative to the page. */
+const platform: Platform = {
+  ...browserPlatform,
+  dial: (url, events) => {
+    const isOwn = url.replace(/^ws/, "http") === `${OWN}/v1/ws`;
+    const own = new URL("v1/ws", location.href).href.replace(/^http/, "ws");
+    return browserPlatform.dial(isOwn ? own : url, events);
+  },
+};
+
+const stored = sessionStorage.getItem(TOKEN);
+let credentials: Credentials | null = stored === null ? null : { token: stored };
 let others: readonly string[] = [];
 let waiting: ReturnType<typeof setTimeout> | undefined;
-let client = open([location.origin]);
+let client = open([OWN]);
 
 export const hf = (): Client => client;
 
 function open(endpoints: readonly string[]): Client {
-  const token = sessionStorage.getItem(TOKEN);
-  const opened = connect(endpoints, token === null ? {} : { token });
+  const opened = connectOver(platform, endpoints, { ...credentials });
   opened.onState(state => {
     if (opened !== client) return;
     clearTimeout(waiting);
@@ -36,21 +62,15 @@ function open(endpoints: readonly string[]): Client {
     }
     waiting = setTimeout(() => {
       trouble.value = "The node is not responding. The data below may be out of date.";
-      const all = [...others, location.origin];
-      if (others.length > 0) replace(all);
+      if (others.length > 0) replace([...others, OWN]);
     }, OTHERS_AFTER_MS);
   });
   return opened;
 }
 
-/** Creates a separate client whose calls are attributed to `owner`. */
-export function connectAs(owner: string): Client {
-  const token = sessionStorage.getItem(TOKEN);
-  return connect([...new Set([location.origin, ...others])], {
-    ...(owner === "" ? {} : { owner }),
-    ...(token === null ? {} : { token }),
-  });
-}
+/** Creates a separate client, which the caller must close. Its calls are attributed to `owner`. */
+export const connectAs = (owner: string, as: Credentials | null = credentials): Client =>
+  connectOver(platform, [OWN, ...others], { ...(owner === "" ? {} : { owner }), ...as });
 
 function replace(endpoints: readonly string[]): void {
   const former = client;
@@ -58,34 +78,15 @@ function replace(endpoints: readonly string[]): void {
   void former.close();
 }
 
+/** Reconnects with other credentials. */
+export function reconnectWith(next: Credentials | null): void {
+  credentials = next;
+  replace([OWN]);
+}
+
 /** Records the members' client URLs for failover. */
 export function knowMembers(urls: readonly string[]): void {
-  const { protocol } = location;
-  others = urls.filter(url => url.startsWith(protocol) && !url.startsWith(location.origin));
-}
-
-export async function login(user: string, password: string): Promise<void> {
-  const ask = () => client.call("auth.login", { user, password });
-  const { token } = await ask().catch(async error => {
-    // After a wrong password, the node rejects logins for a while. That delay is short at first, so
-    // wait and retry once.
-    if (codeOf(error) !== "TOO_MANY_LOGINS") throw error;
-    await new Promise(resolve => setTimeout(resolve, AGAIN_MS));
-    return ask();
-  });
-  sessionStorage.setItem(TOKEN, token);
-  enter();
-}
-
-export function logout(): void {
-  sessionStorage.removeItem(TOKEN);
-  enter();
-}
-
-function enter(): void {
-  needsLogin.value = false;
-  replace(others.length > 0 && trouble.value !== null ? others : [location.origin]);
-  logins.value++;
+  others = urls.filter(url => url.startsWith(location.protocol) && url !== OWN);
 }
 
 export const codeOf = (error: unknown): string => (error as HoldfastError)?.code ?? "";
@@ -95,5 +96,5 @@ export const messageOf = (error: unknown): string =>
 
 addEventListener("pagehide", () => void client.close());
 addEventListener("pageshow", ({ persisted }) => {
-  if (persisted) replace([location.origin]);
+  if (persisted) replace([OWN]);
 });

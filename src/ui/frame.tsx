@@ -2,14 +2,15 @@
 import type { WireResultOf } from "holdfast-protocol";
 import { useEffect, useRef } from "preact/hooks";
 import { access } from "./access.js";
-import { isUnlocked, setUnlocked } from "./actions/action.js";
+import { isUnlocked, proposed, setUnlocked } from "./actions/action.js";
 import { ActionDialog } from "./actions/dialog.js";
-import { knowMembers, logout, needsLogin, trouble } from "./connection.js";
+import { hasLeader, knowMembers, logins, needsLogin, trouble } from "./connection.js";
 import { useRead } from "./live.js";
 import { Login } from "./login.js";
 import { Link, notice, UserText } from "./parts.js";
 import { LISTS, type List, listOf, OVERVIEW, place } from "./route.js";
 import { Search } from "./search.js";
+import { loggedIn, logout } from "./session.js";
 import { View } from "./view.js";
 import { shown } from "./words.js";
 
@@ -40,6 +41,9 @@ function ClusterLine() {
   const { result } = useRead("diagnosis.list", {});
   const members = useRead("cluster.status", {}).result?.members;
   useEffect(() => knowMembers((members ?? []).flatMap(({ clientUrls }) => clientUrls)), [members]);
+  useEffect(() => {
+    hasLeader.value = result?.cluster.hasLeader === true;
+  }, [result]);
   const connected = result === null ? ["", "connecting …"] : stateOf(result.cluster);
   const [color, text] = trouble.value === null ? connected : ["bad", "not connected"];
   return (
@@ -63,9 +67,9 @@ const Lock = () => (
 );
 
 const User = () =>
-  access.value.user === undefined ? null : (
+  loggedIn.value === null ? null : (
     <span class="user">
-      <UserText text={access.value.user} />
+      <UserText text={access.value.user ?? loggedIn.value} />
       <button type="button" class="quiet" onClick={logout}>
         Log out
       </button>
@@ -85,7 +89,16 @@ const Lists = ({ view }: { readonly view: string }) => (
   </nav>
 );
 
-export function Frame() {
+logins.subscribe(() => {
+  setUnlocked(false);
+  proposed.value = null;
+  notice.value = "";
+});
+
+/** The key discards the state of all components when the user changes. */
+export const App = () => (needsLogin.value ? <Login /> : <Frame key={logins.value} />);
+
+function Frame() {
   const here = place.value;
   useEffect(() => {
     document.title = `${"name" in here ? shown(here.name) : here.view === "overview" ? "Overview" : LABELS[here.view]} · Holdfast`;
@@ -97,7 +110,6 @@ export function Frame() {
     if (here !== first.current && document.activeElement?.tagName !== "INPUT")
       main.current?.focus({ preventScroll: true });
   }, [here]);
-  if (needsLogin.value) return <Login />;
   return (
     <>
       <header>

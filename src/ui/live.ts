@@ -27,6 +27,8 @@ interface Entry {
   readonly state: Signal<Reading<Operation>>;
   version: string | undefined;
   users: number;
+  /** True if the node rejected the read as invalid. The read is then left out of the poll. */
+  isRejected?: boolean;
 }
 
 const NOTHING = { result: null, error: null, atMs: 0 };
@@ -77,6 +79,7 @@ export function useRead<Name extends Operation>(
       if (known.users > 0) return;
       // Keep the last result, so that it can be shown immediately if the user returns to this view.
       known.version = undefined;
+      known.isRejected = false;
       for (const [old, { users }] of entries)
         if (entries.size > MAX_KEPT && users === 0) entries.delete(old);
       changed();
@@ -86,7 +89,9 @@ export function useRead<Name extends Operation>(
 }
 
 async function next(): Promise<void> {
-  const used = [...entries.values()].filter(({ users }) => users > 0).slice(0, MAX_READS);
+  const used = [...entries.values()]
+    .filter(({ users, isRejected }) => users > 0 && isRejected !== true)
+    .slice(0, MAX_READS);
   if (used.length === 0 || document.hidden || needsLogin.value) {
     await new Promise<void>(resolve => {
       wake = resolve;
@@ -94,10 +99,36 @@ async function next(): Promise<void> {
     return;
   }
   current = new AbortController();
+  await poll(used, current.signal);
+}
+
+/**
+ * A single invalid read makes the node reject the whole call, for example if the name in the URL is
+ * too long, or if the node runs an older release. The reads are then sent separately.
+ */
+async function poll(used: readonly Entry[], signal: AbortSignal): Promise<void> {
+  try {
+    await send(used, signal);
+  } catch (error) {
+    const [only] = used;
+    if (codeOf(error) !== "INVALID_PARAMETER" || only === undefined) throw error;
+    if (used.length > 1) {
+      await Promise.all(used.map(entry => poll([entry], signal)));
+      return;
+    }
+    only.isRejected = true;
+    const message = `The node rejected this request: ${messageOf(error)}`;
+    only.state.value = { ...NOTHING, error: { code: codeOf(error), message } };
+  }
+}
+
+async function send(used: readonly Entry[], signal: AbortSignal): Promise<void> {
   const reads = used.map(({ operation, params, version }) =>
     version === undefined ? { operation, params } : { operation, params, version },
   ) as unknown as Params["reads"];
-  const { results } = await hf().call("live.next", { reads }, { signal: current.signal });
+  const { results } = await hf().call("live.next", { reads }, { signal });
+  signal.throwIfAborted();
+  lastError.value = "";
   const atMs = performance.now();
   for (const one of results) {
     const entry = used[one.at];
@@ -115,7 +146,12 @@ export async function keepUpToDate(): Promise<never> {
   document.addEventListener("visibilitychange", changed);
   needsLogin.subscribe(changed);
   logins.subscribe(() => {
-    for (const entry of entries.values()) entry.version = undefined;
+    // The next user must not see the results of the former user, not even briefly.
+    current?.abort();
+    for (const entry of entries.values()) {
+      entry.version = undefined;
+      entry.state.value = NOTHING;
+    }
     changed();
   });
   for (;;) {

@@ -1,7 +1,7 @@
 /** The entry point of the web UI, which is served at `/ui`. */
 import { render } from "preact";
-import { Frame } from "./frame.js";
+import { App } from "./frame.js";
 import { keepUpToDate } from "./live.js";
 
-render(<Frame />, document.body);
+render(<App />, document.body);
 void keepUpToDate();

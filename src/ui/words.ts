@@ -41,13 +41,14 @@ export const fromHex = (text: string): Uint8Array =>
   Uint8Array.from(text.match(/[0-9a-f]{2}/gi) ?? [], pair => Number.parseInt(pair, 16));
 
 /**
- * Formats a shell command. Returns null if an argument contains characters that cannot be typed.
+ * Formats a shell command. Returns null if an argument contains characters that cannot be typed, or
+ * if it begins with a dash. Even in quotes, such a name would be taken for an option.
  */
 export function commandText(...words: readonly Text[]): string | null {
   const typed: string[] = [];
   for (const word of words) {
     // biome-ignore lint/suspicious/noControlCharactersInRegex: terminals act on these.
-    if (typeof word !== "string" || /[\u0000-\u001f\u007f]/.test(word)) return null;
+    if (typeof word !== "string" || /^-|[\u0000-\u001f\u007f]/.test(word)) return null;
     typed.push(/^[\w./:@%+=,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
   }
   return `holdfast ${typed.join(" ")}`;
@@ -63,10 +64,18 @@ const EARLIEST_MS = 946_684_800_000;
 export const slotText = (slot: number): string =>
   slot < EARLIEST_MS ? numberText(slot) : timeText(slot);
 
-/** Formats a time such as `14:31`. The date is included if it is not today. */
-function timeText(ms: number): string {
+/** Formats a local time of day, such as `14:31`. */
+export const clockText = (ms: number): string =>
+  new Date(ms).toLocaleTimeString("en-GB", { hour: "2-digit", minute: "2-digit" });
+
+/** Formats a local time with its zone, such as `14:31 CET`, and its date unless it is today. */
+export function timeText(ms: number): string {
   const at = new Date(ms);
-  const time = at.toLocaleTimeString("en-GB", { hour: "2-digit", minute: "2-digit" });
+  const time = at.toLocaleTimeString("en-GB", {
+    hour: "2-digit",
+    minute: "2-digit",
+    timeZoneName: "short",
+  });
   const isToday = at.toDateString() === new Date().toDateString();
   return isToday
     ? time

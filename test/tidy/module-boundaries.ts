@@ -94,7 +94,10 @@ export const PROJECTS: Readonly<Record<string, Project>> = {
   "src/metrics": open([...BELOW_APIS, "src/api"], ["fastify", "prom-client"]),
   "src/server": open(ALL_OF_SRC, ["commander", "fastify", "nanoid", "pino", "yaml"]),
   "src/cli": open(["src/protocol", "src/cron", ...CLIENT], ["commander", "nanoid"]),
-  "src/ui": sandboxed(["src/protocol", ...CLIENT], ["preact", "@preact/signals"]),
+  "src/ui": sandboxed(
+    ["src/protocol", ...CLIENT, "clients/typescript/browser"],
+    ["preact", "@preact/signals"],
+  ),
   "src/testing": open([...ALL_OF_SRC, "src/server", ...CLIENT]),
   "clients/typescript/core": sandboxed(["src/protocol"], CLIENT_PACKAGES),
   "clients/typescript/node": open(

@@ -12,6 +12,7 @@ import {
 import { useRead } from "../live.js";
 import { Age, Card, Command, Empty, Owner, Rest, Shown, UserText, useElapsedMs } from "../parts.js";
 import { commandText, countText, durationText, type Text } from "../words.js";
+import { LockActivity } from "./activity.js";
 import { Blocking } from "./blocking.js";
 import { isSilent } from "./locks.js";
 import { PastHolders } from "./past-holders.js";
@@ -180,6 +181,7 @@ const LockBody = ({ lock }: { readonly lock: Lock }) => {
         ))}
       </Card>
       <Waiting {...lock} />
+      <LockActivity name={name} />
       <PastHolders lock={lock} />
     </>
   );

@@ -13,6 +13,7 @@ import {
 import { useRead } from "../live.js";
 import { Age, Card, Command, Empty, Owner, Shown, UserText } from "../parts.js";
 import { asText, commandText, countText, numberText, shown, type Text } from "../words.js";
+import { QueueActivity } from "./activity.js";
 import { Explained, Title } from "./title.js";
 
 type Queue = WireResultOf<"queue.inspect">;
@@ -190,6 +191,7 @@ const QueueBody = ({ queue }: { readonly queue: Queue }) => {
       >
         <Amounts queue={queue} />
       </Card>
+      <QueueActivity name={name} />
       {dead > 0 && (
         <Card
           title="Dead items"
