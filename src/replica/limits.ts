@@ -10,6 +10,13 @@ export const REPLICA_LIMITS = {
   proposalTimeoutMs: 5_000,
   readTimeoutMs: 5_000,
   keepAliveTimeoutMs: 5_000,
+  /** The minimum interval at which a node passes routine keep-alives to the leader. */
+  gatherKeepAlivesMs: 40,
+  /**
+   * A keep-alive is routine if its connection sent the previous keep-alive at least this long ago.
+   * A client that sends keep-alives more often has a short TTL or waits for each response.
+   */
+  routineKeepAliveMs: 1_000,
   /** The time budget for applying committed entries in one event-loop iteration. */
   applyMs: 5,
   /** The time between two ticks. */

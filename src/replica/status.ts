@@ -20,7 +20,10 @@ export function statusOf(core: ReplicaCore): CoordinatorStatus {
     clusterTimeMs,
     state: stateOf(core),
     isBlocked: core.proposals.blockedMs > 0,
-    counters: life.counters(),
+    // The counters are expensive to collect, and most callers, such as handshakes, do not use them.
+    get counters() {
+      return life.counters();
+    },
   };
 }
 

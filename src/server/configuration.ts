@@ -62,6 +62,8 @@ export interface Configuration {
    */
   readonly historyBytes: number | null;
   readonly historyRevisions: number | null;
+  /** The limit on client connections per listener. Null or absent selects the default. */
+  readonly maxConnections?: number | null;
   /** The number of threads that handle client sockets. Null or absent means none. */
   readonly socketThreads?: number | null;
   /** Whether small writes to the log may block the main thread. */
@@ -97,6 +99,7 @@ const DEFAULT_TOKEN = "holdfast-cluster";
 const SNAPSHOT_AFTER_BYTES = { least: 65_536, usual: 67_108_864, most: 17_179_869_184 } as const;
 const HISTORY_BYTES = { least: 1_048_576, most: 4_294_967_296 } as const;
 const HISTORY_REVISIONS = { least: 1_000, most: 1_000_000_000 } as const;
+const CONNECTIONS = { least: 16, most: 1_000_000 } as const;
 const SOCKET_THREADS = { least: 0, most: 16 } as const;
 const LOG_LEVELS = ["trace", "debug", "info", "warn", "error", "silent"];
 const NAME_FORM = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
@@ -440,6 +443,7 @@ export function configurationFrom(
     clientTls: tls,
     peerTls: ofPeers,
     ...storedSizes(flags),
+    maxConnections: whole("max-connections", flags.maxConnections, CONNECTIONS, "a whole number"),
     socketThreads: whole("socket-threads", flags.socketThreads, SOCKET_THREADS, "a whole number"),
     blockingWrites: isOn("blocking-writes", flags.blockingWrites),
     logLevel: logLevelOf(flags),

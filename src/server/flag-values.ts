@@ -22,6 +22,7 @@ export interface Flags {
   readonly snapshotAfterBytes?: string;
   readonly historyBytes?: string;
   readonly historyRevisions?: string;
+  readonly maxConnections?: string;
   readonly socketThreads?: string;
   readonly certFile?: string;
   readonly keyFile?: string;

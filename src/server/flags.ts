@@ -95,6 +95,11 @@ const VALUE_FLAGS: readonly (readonly [flag: string, value: string, says: string
       "crash message",
   ],
   [
+    "max-connections",
+    "number",
+    "maximum number of client connections per listener, 16 to 1000000 (default 10000)",
+  ],
+  [
     "socket-threads",
     "number",
     "number of threads that handle client connections, 0 to 16 (default 0)",

@@ -59,6 +59,23 @@ export function heapAdvice(heap: number): string | null {
   );
 }
 
+/** The heap usage of one idle WebSocket connection, rounded up. */
+const CONNECTION_BYTES = 10 * 1024;
+
+/**
+ * Returns a warning if `connections` would use more than the quarter of the heap that the limit on
+ * the state size leaves free. Returns null if they fit.
+ */
+export function connectionAdvice(heap: number, connections: number): string | null {
+  const needed = 4 * connections * CONNECTION_BYTES;
+  if (needed <= heap) return null;
+  return (
+    `the heap of ${Math.floor(heap / MIB)} MiB is too small for --max-connections ${connections}; ` +
+    "lower the limit, or start the node with " +
+    `NODE_OPTIONS=--max-old-space-size=${Math.ceil(needed / MIB)}`
+  );
+}
+
 /** Memory outside the heap, for buffers, sockets, code and the tail of the log. */
 const BESIDE_HEAP_BYTES = 200 * MIB;
 

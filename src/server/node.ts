@@ -7,7 +7,6 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { getHeapStatistics } from "node:v8";
 import { buildVersion } from "holdfast-protocol";
-import { API_LIMITS } from "../api/limits.js";
 import type { DiskError } from "../base/disk.js";
 import type { Network } from "../base/network.js";
 import type { Random } from "../base/ports.js";
@@ -19,13 +18,13 @@ import { IDENTITY_NAME } from "../storage/names.js";
 import { listenAddresses } from "./addresses.js";
 import { AppliedIndexRecord } from "./applied-index.js";
 import { openAuditLog } from "./audit-log.js";
+import { clientSockets } from "./client-sockets.js";
 import {
   type Configuration,
   ConfigurationError,
   type Endpoint,
   isSecure,
 } from "./configuration.js";
-import { connectionsWithin, descriptorsAllowed } from "./descriptors.js";
 import { nodeDisk } from "./disk/index.js";
 import { freeSpaceOf } from "./disk/space.js";
 import { type ObserveSync, timedDisk } from "./disk/timed.js";
@@ -48,7 +47,6 @@ import {
   nodeSecrets,
 } from "./ports/index.js";
 import { skipRecordsIn } from "./skipped-commands.js";
-import { socketThreads } from "./socket-threads.js";
 import { type Certificates, endOf } from "./tls/certificates.js";
 import { clientCertificates } from "./tls/client-port.js";
 import { peerNetwork } from "./tls/peer-port.js";
@@ -159,24 +157,6 @@ const apiTls = ({ clientTls }: Configuration, { current }: Certificates): ApiTls
   certificates: current,
   requiresClientCertificate: clientTls?.trustedCaFile != null,
 });
-
-/**
- * Computes the limit on client connections once, at startup. Logs a warning if the limit has to be
- * reduced.
- */
-function boundOfSockets(listeners: number, threads: number, logger: NodeLogger): number | null {
-  const descriptors = descriptorsAllowed();
-  const wanted = API_LIMITS.maxConnections * listeners;
-  const connections = connectionsWithin(descriptors, wanted, threads);
-  if (connections !== null)
-    logger.warn(
-      { connections, descriptors },
-      `client connections are limited to ${connections} because this process can open only ` +
-        `${descriptors} files; to allow more, raise LimitNOFILE= in the systemd unit or ulimit ` +
-        "-n in the shell",
-    );
-  return connections;
-}
 
 /**
  * Converts Node's listen error to a message that names the flag. If the port is in use, the message
@@ -360,13 +340,6 @@ function filesOf(configuration: Configuration, logger: NodeLogger, refused: () =
     refused();
     throw error;
   }
-}
-
-/** Determines the socket threads and the limit on client connections. */
-function clientSockets(configuration: Configuration, listeners: number, logger: NodeLogger) {
-  const threads = socketThreads(configuration.socketThreads ?? 0);
-  const maxSockets = boundOfSockets(listeners, threads?.count ?? 0, logger);
-  return { socketThreads: threads, maxSockets };
 }
 
 function heapToUse(logger: NodeLogger): number {

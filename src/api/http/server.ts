@@ -243,6 +243,20 @@ function addChecks(
 }
 
 /**
+ * Returns true only for an upgrade request that {@link addChecks} would certainly let pass. Such a
+ * request may bypass fastify, so a check that is added there must also be covered here.
+ */
+export const upgradeAdmission =
+  (callers: Callers, inFlight: InFlightRequests, checkConnection: ConnectionCheck) =>
+  ({ headers, socket }: IncomingMessage): boolean =>
+    !inFlight.stopping &&
+    headers.host !== undefined &&
+    headers["content-encoding"] === undefined &&
+    !hasBody(headers) &&
+    callers.refusal(headers) === null &&
+    checkConnection(socket) === null;
+
+/**
  * Returns the authentication challenges. Programs such as wget send credentials only after a
  * challenge. Browsers do not get the `Basic` challenge, because a browser would prompt the user and
  * then attach the password to requests from any page.

@@ -2,7 +2,7 @@
  * Serves `/v1/ws` by connecting WebSockets to sessions. It selects the subprotocol, decodes and
  * encodes frames, and closes dead connections. session.ts handles the messages.
  */
-import type { IncomingMessage, Server } from "node:http";
+import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { Duplex } from "node:stream";
 import websocket from "@fastify/websocket";
 import type { FastifyInstance } from "fastify";
@@ -48,6 +48,17 @@ function rejectForeign(header: string | undefined): void {
   });
 }
 
+const isUsualHandshake = ({ method, url, headers }: IncomingMessage): boolean =>
+  method === "GET" && url === "/v1/ws" && isOurs(headers["sec-websocket-protocol"] ?? "");
+
+/**
+ * Handles an error of a WebSocket. If ws is already sending a close code (1009 or 1002), the socket
+ * must not be terminated, because the client would never receive the code.
+ */
+function terminateIfOpen(this: WebSocket): void {
+  if (this.readyState === this.OPEN) this.terminate();
+}
+
 /** All WebSockets of one node, over all its listeners. */
 export class WebSocketEndpoint {
   readonly #context: ApiContext;
@@ -69,11 +80,30 @@ export class WebSocketEndpoint {
     return this.#live.size;
   }
 
-  /** Adds the route to one listener. `upgrades` emits that listener's WebSocket upgrades. */
-  register(app: FastifyInstance, upgrades: Server): void {
+  /**
+   * Adds the route to one listener. `upgrades` emits that listener's WebSocket upgrades.
+   *
+   * A whole fleet reconnects at once when a node fails, and routing through fastify is a large part
+   * of a handshake's cost. The handshake of a client library therefore goes straight to `ws` if
+   * `isAdmitted` returns true. Every other upgrade takes the route, which reports all errors.
+   */
+  register(
+    app: FastifyInstance,
+    upgrades: Server,
+    isAdmitted: (request: IncomingMessage) => boolean,
+  ): void {
+    const routed = createServer();
+    upgrades.on("upgrade", (request: IncomingMessage, stream: Duplex, head: Buffer) => {
+      if (isUsualHandshake(request) && this.#hasStarted() && isAdmitted(request))
+        app.websocketServer.handleUpgrade(request, stream, head, socket => {
+          socket.on("error", terminateIfOpen);
+          this.#accept(socket, request);
+        });
+      else routed.emit("upgrade", request, stream, head);
+    });
     void app.register(websocket, {
       options: {
-        server: upgrades,
+        server: routed,
         maxPayload: this.#context.limits.maxFrameBytes,
         perMessageDeflate: false,
         handleProtocols: (names: Set<string>) =>
@@ -81,11 +111,7 @@ export class WebSocketEndpoint {
       },
       // The plugin must not close the WebSockets. `stop` closes them and sends a reason.
       preClose: (done: () => void) => done(),
-      // If ws is already sending a close code (1009 or 1002), do not terminate the socket, because
-      // the client would never receive the code.
-      errorHandler: (_error, socket) => {
-        if (socket.readyState === socket.OPEN) socket.terminate();
-      },
+      errorHandler: (_error, socket) => terminateIfOpen.call(socket),
     });
     void app.register(async scope => {
       // Without this listener, ws would reject an invalid handshake with its own error message.
@@ -122,8 +148,12 @@ export class WebSocketEndpoint {
    * the cluster id, which is unknown until then.
    */
   #rejectEarly(): void {
-    if (this.#context.coordinator.status().state !== "starting") return;
+    if (this.#hasStarted()) return;
     throw new RequestError({ code: "UNAVAILABLE", message: "the node is starting", details: {} });
+  }
+
+  #hasStarted(): boolean {
+    return this.#context.coordinator.status().state !== "starting";
   }
 
   #accept(socket: WebSocket, request: IncomingMessage): void {
@@ -147,10 +177,12 @@ export class WebSocketEndpoint {
     const client = this.#liveness.add(socket);
     this.#live.add(session);
     socket.on("message", (data, isBinary) => {
-      input.handle(source, () => {
+      const receive = (): void => {
         client.isAlive = true;
         this.#receive(session, data as Buffer, isBinary, spelling);
-      });
+      };
+      if (input.isSpent && looksLikeKeepAlive(data as Buffer)) input.handleUrgent(source, receive);
+      else input.handle(source, receive);
     });
     // The close event is queued behind the messages that arrived earlier.
     socket.on("close", () =>
@@ -173,6 +205,16 @@ export class WebSocketEndpoint {
     session.receive(frame);
   }
 }
+
+/** Enough for a hello with a token and a keep-alive for several leases. */
+const MAX_URGENT_BYTES = 1024;
+
+/**
+ * Guesses from the undecoded bytes, which contain the operation's name in both encodings. A wrong
+ * guess only lets one small frame skip the queue.
+ */
+const looksLikeKeepAlive = (frame: Buffer): boolean =>
+  frame.length <= MAX_URGENT_BYTES && frame.includes("lease.keepalive");
 
 function decode(data: Buffer, isBinary: boolean, spelling: Spelling): unknown {
   if (spelling === "msgpack") {

@@ -1,11 +1,14 @@
 /**
- * Closes WebSockets whose clients are unreachable. A silent client gets a ping, and is disconnected
- * if it has not replied by the next sweep.
+ * Closes WebSockets whose clients are unreachable. A client that has been silent for 10 to 20 s
+ * gets a ping, and is disconnected if it stays silent for another 20 s. A client that sends
+ * keep-alives needs no pings, which matters when a node has thousands of clients.
  */
 import type { WebSocket } from "ws";
 import type { Cancel, Clock } from "../../base/ports.js";
 
-const SWEEP_EVERY_MS = 20_000;
+const SWEEP_EVERY_MS = 10_000;
+const PING_AT_SILENT_SWEEPS = 1;
+const CLOSE_AT_SILENT_SWEEPS = 3;
 
 /**
  * Tracks a client's activity. The caller must set `isAlive` whenever data arrives from the client.
@@ -16,7 +19,7 @@ export interface ClientActivity {
 
 export class Liveness {
   readonly #clock: Clock;
-  readonly #sockets = new Map<WebSocket, ClientActivity>();
+  readonly #sockets = new Map<WebSocket, ClientActivity & { silentSweeps: number }>();
   #cancelSweep: Cancel;
 
   constructor(clock: Clock) {
@@ -30,7 +33,7 @@ export class Liveness {
   }
 
   add(socket: WebSocket): ClientActivity {
-    const client: ClientActivity = { isAlive: true };
+    const client = { isAlive: true, silentSweeps: 0 };
     this.#sockets.set(socket, client);
     socket.on("pong", () => {
       client.isAlive = true;
@@ -46,11 +49,10 @@ export class Liveness {
   #sweepLater(): Cancel {
     return this.#clock.after(SWEEP_EVERY_MS, () => {
       for (const [socket, client] of this.#sockets) {
-        if (!client.isAlive) socket.terminate();
-        else {
-          client.isAlive = false;
-          socket.ping();
-        }
+        client.silentSweeps = client.isAlive ? 0 : client.silentSweeps + 1;
+        client.isAlive = false;
+        if (client.silentSweeps === PING_AT_SILENT_SWEEPS) socket.ping();
+        else if (client.silentSweeps >= CLOSE_AT_SILENT_SWEEPS) socket.terminate();
       }
       this.#cancelSweep = this.#sweepLater();
     });

@@ -49,7 +49,7 @@ import {
   readHello,
   readRequest,
 } from "./messages.js";
-import { greet } from "./welcome.js";
+import { greet, greetWithResponse, type Welcome } from "./welcome.js";
 
 /** Receives a session's messages. */
 export interface SessionSink {
@@ -123,6 +123,8 @@ export class FrameSession {
    * Holds the messages that arrive while the caller is being identified. Null at all other times.
    */
   #early: unknown[] | null = null;
+  /** Queues the welcome. Set only while the welcome waits for the response to a keep-alive. */
+  #greetNow: (() => void) | null = null;
   #low = 1;
   #open = true;
   readonly #backlog: Backlog;
@@ -166,7 +168,7 @@ export class FrameSession {
   #take(messages: readonly unknown[]): void {
     const nowMs = this.#context.clock.monotonicMs();
     try {
-      for (const message of messages) if (this.#open) this.#message(message, nowMs);
+      for (const message of messages) if (this.#open) this.#message(message, nowMs, messages);
     } catch (error) {
       if (!(error instanceof MessageError)) throw error;
       this.#rejectFrame(error.message);
@@ -214,13 +216,13 @@ export class FrameSession {
     this.#fairCalls.connectionClosed(this.#source);
   }
 
-  #message(message: unknown, nowMs: number): void {
+  #message(message: unknown, nowMs: number, frame: readonly unknown[]): void {
     if (!isRecord(message)) throw new MessageError("a message must be an object");
     if (this.#hello === null) {
       const hello = readHello(message, this.#context.limits);
       this.#hello = hello;
       this.#cancelHelloTimer();
-      this.#identify(() => this.#onHello(hello));
+      this.#identify(() => this.#onHello(hello, frame[1]));
       return;
     }
     // Do not start a second identification while one is running. Each identification has its own
@@ -270,11 +272,15 @@ export class FrameSession {
     if (this.#early !== null) this.#source.pause("identity", true);
   }
 
-  #onHello(hello: Hello): void {
+  #onHello(hello: Hello, next: unknown): void {
     if (hello.leases.length > 0) this.#connection.attachLeases(hello.leases);
-    greet(this.#context, this.#connection, hello, welcome => {
+    const send = (welcome: Welcome): void => {
+      this.#greetNow = null;
       if (this.#open) this.#queue({ welcome: this.#context.codec.encode(welcome) }, 0);
-    });
+    };
+    const isRenewing = isRecord(next) && next.op === "lease.keepalive";
+    if (isRenewing) this.#greetNow = greetWithResponse(this.#context, hello, send);
+    else greet(this.#context, this.#connection, hello, send);
   }
 
   #request(request: Request, nowMs: number): void {
@@ -382,6 +388,7 @@ export class FrameSession {
   }
 
   #queue(message: ServerMessage, bytes: number): void {
+    this.#greetNow?.();
     this.#out.push(message);
     this.#outBytes += bytes;
     if (this.#outBytes > EARLY_FLUSH_BYTES) {

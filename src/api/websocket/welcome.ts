@@ -5,7 +5,7 @@ import type { Clock } from "../../base/ports.js";
 import type { Connection, Coordinator } from "../../replica/coordinator/index.js";
 import type { Hello } from "./messages.js";
 
-type Welcome = WelcomeMessage["welcome"];
+export type Welcome = WelcomeMessage["welcome"];
 
 /**
  * How long the welcome waits for the status of the client's leases before it omits the status.
@@ -42,6 +42,26 @@ export function greet(
   };
   const stopWaiting = clock.after(LEASES_WITHIN_MS, () => greetWith(unknown));
   connection.leaseStatuses(hello.leases, standings => greetWith(standings ?? unknown));
+}
+
+/**
+ * Greets a client that sent a keep-alive directly behind its hello. The response to that keep-alive
+ * reports the status of the leases, so the welcome omits the status and shares a frame with the
+ * response. Returns a function that calls `done` early. The caller must call that function before
+ * it sends any other message, and at most once.
+ */
+export function greetWithResponse(
+  { coordinator, clock }: WelcomeContext,
+  hello: Hello,
+  done: (welcome: Welcome) => void,
+): () => void {
+  const greetNow = (): void => {
+    stopWaiting();
+    const leases = hello.leases.map(lease => ({ lease }));
+    done(welcomeOf(coordinator, leases));
+  };
+  const stopWaiting = clock.after(LEASES_WITHIN_MS, greetNow);
+  return greetNow;
 }
 
 function welcomeOf(coordinator: Coordinator, leases: Welcome["leases"]): Welcome {

@@ -3,6 +3,11 @@
  * time. All requests of one event-loop iteration are sent in one call. The requests are idempotent,
  * so a request that gets no reply is retried. A request fails at its time limit, even if the leader
  * or the log may still answer.
+ *
+ * The keep-alives of a large, quiet fleet arrive one per iteration, and each call costs a round of
+ * heartbeats. A request that is marked as routine therefore waits until `gatherKeepAlivesMs` have
+ * passed since the last call, or until another request causes a call. The delay is safe, because
+ * the client counts from when it sent the keep-alive and the leader counts from a later time.
  */
 import { Deadlines, type Timed } from "../deadlines.js";
 import type { FlushScheduler } from "../flush-scheduler.js";
@@ -79,6 +84,8 @@ export class LeaseRpc {
   #waiting: Group[] = [];
   #leases = 0;
   #retryAtMs = 0;
+  /** While only routine requests are waiting, they are not sent before this time. */
+  #gatherUntilMs = 0;
   #stopped = false;
 
   constructor(method: LeaseMethod, options: LeaseRpcOptions) {
@@ -91,17 +98,18 @@ export class LeaseRpc {
   }
 
   /** Returns false and does nothing if too many requests are already pending. */
-  request(leases: readonly string[], waiter: LeaseWaiter): boolean {
+  request(leases: readonly string[], waiter: LeaseWaiter, isRoutine = false): boolean {
     if (this.#leases + leases.length > this.#limits.maxPendingKeepAlives) return false;
     if (this.#stopped) {
       waiter.replied(null);
       return true;
     }
     this.#leases += leases.length;
-    const deadlineMs = this.#time.nowMs() + this.#limits.keepAliveTimeoutMs;
-    const group = new Group(leases, waiter, deadlineMs);
+    const nowMs = this.#time.nowMs();
+    const group = new Group(leases, waiter, nowMs + this.#limits.keepAliveTimeoutMs);
     this.#deadlines.add(group);
     this.#waiting.push(group);
+    if (!isRoutine) this.#gatherUntilMs = 0;
     this.#scheduler.schedule();
     return true;
   }
@@ -112,9 +120,10 @@ export class LeaseRpc {
     const nowMs = this.#time.nowMs();
     this.#tellDue(nowMs);
     if (this.#waiting.length === 0 || nowMs < this.#retryAtMs) return;
-    if (!this.#rpc.hasServingLeader) return;
+    if (nowMs < this.#gatherUntilMs || !this.#rpc.hasServingLeader) return;
     const groups = this.#waiting.filter(group => group.retryAtMs <= nowMs);
     this.#waiting = this.#waiting.filter(group => group.retryAtMs > nowMs);
+    if (groups.length > 0) this.#gatherUntilMs = nowMs + this.#limits.gatherKeepAlivesMs;
     for (let from = 0; from < groups.length; ) {
       const to = this.#batchEnd(groups, from);
       this.#send(groups.slice(from, to));

@@ -11,7 +11,12 @@ import { Callers } from "../../api/http/callers.js";
 import { InFlightRequests } from "../../api/http/in-flight.js";
 import { addKeyspace } from "../../api/http/keyspace.js";
 import { addOperations } from "../../api/http/operations.js";
-import { makeServer, SERVER_TIMES, type ServerTimes } from "../../api/http/server.js";
+import {
+  makeServer,
+  SERVER_TIMES,
+  type ServerTimes,
+  upgradeAdmission,
+} from "../../api/http/server.js";
 import { addService } from "../../api/http/service.js";
 import { sourceOf } from "../../api/http/socket.js";
 import { EventStreams } from "../../api/http/streams.js";
@@ -98,6 +103,8 @@ export interface Api {
  * connections may be rejected.
  */
 const WARN_EVERY_MS = 60_000;
+/** Node's default length of the queue of unaccepted connections. */
+const DEFAULT_BACKLOG = 511;
 
 /**
  * Starts the listeners. If one of them cannot start, closes everything and rejects with Node's
@@ -150,7 +157,8 @@ export async function startApi(options: ApiOptions): Promise<Api> {
     app.server.on("connection", connected);
     acceptors[at]?.onDecrypted(connected);
     if (listener.onlyMetrics) return serveOnlyMetrics(app, context, metrics);
-    sockets.register(app, webSocketUpgrades(app.server, serveHttp1, context.input, inFlight));
+    const upgrades = webSocketUpgrades(app.server, serveHttp1, context.input, inFlight);
+    sockets.register(app, upgrades, upgradeAdmission(callers, inFlight, checkConnection));
     void app.register(async scope => {
       addOperations(scope, context, unaryCalls, streams);
       addKeyspace(scope, context, unaryCalls);
@@ -291,13 +299,16 @@ async function listenAll(
 async function listen(
   app: FastifyInstance,
   wanted: ListenOptions | undefined,
-  { logger }: ApiContext,
+  { logger, limits }: ApiContext,
 ): Promise<{ host: string; port: number }> {
   if (wanted === undefined) throw new Error("a listener has no address");
   const { host, port: wantedPort, requiresTls = false } = wanted;
   const listenTextResolver = (address: string): string =>
     `Server listening at ${requiresTls ? address.replace(/^http:/, "https:") : address}`;
-  await app.listen({ host, port: wantedPort, listenTextResolver });
+  // All clients may connect at once. If the queue of unaccepted connections overflows, a client
+  // retries only after a second or more. The kernel lowers the value to `net.core.somaxconn`.
+  const backlog = Math.max(DEFAULT_BACKLOG, limits.maxConnections);
+  await app.listen({ host, port: wantedPort, backlog, listenTextResolver });
   // Accepting a connection fails when file descriptors run out. Without an error handler, that
   // failure would crash the node.
   app.server.on("error", err => logger.error({ err }, "cannot accept a connection"));

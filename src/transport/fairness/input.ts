@@ -57,6 +57,24 @@ export class FairInput {
     this.#defer(source, run);
   }
 
+  /**
+   * Like `handle`, for a small message that a lease depends on. If the message is the connection's
+   * first input in this iteration, it is handled even after the budget of all clients is used up.
+   */
+  handleUrgent(source: ClientSource, run: () => void): void {
+    if (this.#queue.has(source) || this.#shares.has(source.connection)) {
+      this.handle(source, run);
+      return;
+    }
+    this.#schedule();
+    this.#run({ source, run });
+  }
+
+  /** Whether the budget of all clients for this iteration is used up. */
+  get isSpent(): boolean {
+    return this.#tookMs >= ITERATION_MS;
+  }
+
   /** Like `handle`, for work that is too cheap to count against the connection's budget. */
   follow(source: ClientSource, run: () => void): void {
     if (this.#queue.has(source)) this.#queue.push(source, { source, run });

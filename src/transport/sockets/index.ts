@@ -133,10 +133,11 @@ export class SocketThreads {
     };
   }
 
-  async #listen(at: number, one: Listener, { host, port }: ListenOptions): Promise<void> {
+  async #listen(at: number, one: Listener, { host, port, backlog }: ListenOptions): Promise<void> {
     const given: ListenOptions = { host, port };
     const isShared = this.count > 1;
-    const options = isShared ? shared({ host, port: await ownPort(given) }) : given;
+    const address = isShared ? shared({ host, port: await ownPort(given) }) : given;
+    const options = { ...address, backlog };
     const addresses = await this.#all(thread => thread.listen(at, this.#wanted(one, options)));
     one.address = addresses[0] ?? null;
     one.options = { ...options, port: one.address?.port };

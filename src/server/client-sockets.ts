@@ -1,0 +1,36 @@
+/** Determines the socket threads and the limit on client connections, once at startup. */
+import { API_LIMITS } from "../api/limits.js";
+import type { Configuration } from "./configuration.js";
+import { connectionsWithin, descriptorsAllowed } from "./descriptors.js";
+import { connectionAdvice, heapBytes } from "./heap.js";
+import type { ApiOptions } from "./listeners/index.js";
+import type { NodeLogger } from "./logger.js";
+import { socketThreads } from "./socket-threads.js";
+
+/** Logs a warning if the process lacks the file descriptors or the heap for the connections. */
+export function clientSockets(
+  configuration: Pick<Configuration, "maxConnections" | "socketThreads">,
+  listeners: number,
+  logger: Pick<NodeLogger, "warn">,
+): Pick<ApiOptions, "socketThreads" | "maxSockets" | "limits"> {
+  const threads = socketThreads(configuration.socketThreads ?? 0);
+  const maxConnections = configuration.maxConnections ?? API_LIMITS.maxConnections;
+  const descriptors = descriptorsAllowed();
+  const connections = connectionsWithin(descriptors, maxConnections * listeners, threads?.count);
+  if (connections !== null)
+    logger.warn(
+      { connections, descriptors },
+      `client connections are limited to ${connections} because this process can open only ` +
+        `${descriptors} files; to allow more, raise LimitNOFILE= in the systemd unit or ulimit ` +
+        "-n in the shell",
+    );
+  // An operator who raises the limit expects that many clients, whereas the default says nothing.
+  const isRaised = maxConnections > API_LIMITS.maxConnections;
+  const advice = isRaised ? connectionAdvice(heapBytes(), maxConnections) : null;
+  if (advice !== null) logger.warn(advice);
+  return {
+    socketThreads: threads,
+    maxSockets: connections,
+    limits: { ...API_LIMITS, maxConnections },
+  };
+}
