@@ -9,6 +9,7 @@ const BENCHMARKS = {
   compare: node("dist/bench/compare/main.js"),
   profile: node("dist/bench/profile.js"),
   failover: node("dist/bench/failover.js"),
+  fleet: node("dist/bench/fleet/main.js"),
   mixed: node("dist/bench/mixed/main.js"),
   memory: node("dist/bench/memory/main.js"),
   security: node("dist/bench/security/main.js"),

@@ -23,6 +23,9 @@ async function build(name: string, packageName: string): Promise<string> {
 
 export const buildEtcdDriver = (): Promise<string> => build("etcd-driver", "./etcd");
 
+export const buildEtcdFleetDriver = (): Promise<string> =>
+  build("etcd-fleet-driver", "./etcd-fleet");
+
 export const buildZooKeeperDriver = (): Promise<string> => build("zookeeper-driver", "./zookeeper");
 
 export async function buildEtcdServer(): Promise<EtcdServer> {

@@ -1,6 +1,7 @@
 /** Three etcd nodes as real processes on loopback. */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
+import type { PlannedNode } from "../../load/cluster.js";
 import {
   answers,
   type Cluster,
@@ -10,12 +11,13 @@ import {
   until,
 } from "../../processes.js";
 
-export async function startEtcd(program: string, directory: string): Promise<Cluster> {
+/** The three nodes, not started yet. */
+export async function planEtcd(program: string, directory: string): Promise<PlannedNode[]> {
   const ports = await freePorts(6);
   const url = (at: number) => `http://127.0.0.1:${ports[at]}`;
   const initial = [0, 1, 2].map(i => `n${i + 1}=${url(2 * i + 1)}`).join(",");
   mkdirSync(directory, { recursive: true });
-  const nodes = [0, 1, 2].map(i => {
+  return [0, 1, 2].map(i => {
     const name = `n${i + 1}`;
     const flags = [
       `--name=${name}`,
@@ -27,19 +29,25 @@ export async function startEtcd(program: string, directory: string): Promise<Clu
       `--initial-cluster=${initial}`,
       "--log-level=error",
     ];
-    return startProcess(program, flags, join(directory, `${name}.log`));
+    const start = () => startProcess(program, flags, join(directory, `${name}.log`));
+    return { name, url: url(2 * i), start };
   });
+}
+
+export async function startEtcd(program: string, directory: string): Promise<Cluster> {
+  const planned = await planEtcd(program, directory);
+  const nodes = planned.map(node => node.start());
   const stop = async () => {
     await Promise.all(nodes.map(stopProcess));
   };
   try {
-    for (const at of [0, 2, 4]) await until("etcd's health", () => answers(`${url(at)}/health`));
+    for (const { url } of planned) await until("etcd's health", () => answers(`${url}/health`));
   } catch (error) {
     await stop();
     throw error;
   }
   return {
-    endpoints: [0, 1, 2].map(i => `127.0.0.1:${ports[2 * i]}`),
+    endpoints: planned.map(({ url }) => new URL(url).host),
     pids: nodes.map(({ pid = 0 }) => pid),
     stop,
   };

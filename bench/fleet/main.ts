@@ -1,0 +1,120 @@
+/** `npm run bench -- fleet`: many quiet lock holders, and what happens to them when nodes fail. */
+import { spawn } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
+import { parseArgs } from "node:util";
+import { positive } from "../arguments.js";
+import { processorMs, stopProcess, workFolder } from "../processes.js";
+import { measured, writeResult } from "../result-file.js";
+import { etcd, type FleetSystem, holdfast, leaderOf, untilHealthy } from "./systems.js";
+
+const { values: flags } = parseArgs({
+  options: {
+    clients: { type: "string", default: "3000" },
+    drivers: { type: "string", default: "4" },
+    fault: { type: "string", default: "kill" },
+    repeat: { type: "string", default: "1" },
+    tls: { type: "boolean", default: false },
+    etcd: { type: "boolean", default: false },
+    output: { type: "string", default: join(tmpdir(), "fleet.json") },
+  },
+});
+const TTL_SECONDS = 15;
+const REST_MS = 5000;
+const clients = positive("clients", flags.clients);
+const driverCount = positive("drivers", flags.drivers);
+const repeat = flags.fault === "none" ? 0 : positive("repeat", flags.repeat);
+if (!["kill", "freeze", "rolling", "none"].includes(flags.fault))
+  throw new Error("--fault must be kill, freeze, rolling or none");
+if (flags.etcd && flags.tls) throw new Error("--etcd cannot be combined with --tls");
+
+const sum = (values: readonly number[]): number => values.reduce((all, one) => all + one, 0);
+const cpuMs = (pid = 0): number => processorMs(pid) ?? 0;
+const residentKib = (pid = 0): number =>
+  Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]);
+const perClient = (total: number): number => Number((total / clients).toFixed(2));
+
+function startDriver({ nodes, driver: [program, ...first], caFile }: FleetSystem, at: number) {
+  const count = Math.floor((clients + at) / driverCount);
+  const args = [...first, nodes.map(({ url }) => url).join(), `${count}`, `${TTL_SECONDS}`];
+  const env = { ...process.env, HOLDFAST_CACERT: caFile };
+  const child = spawn(program, args, { stdio: ["pipe", "pipe", "inherit"], env });
+  process.once("exit", () => child.kill("SIGKILL"));
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  const ask = async (command?: string): Promise<number> => {
+    if (command !== undefined) child.stdin.write(`${command}\n`);
+    const { done, value } = await lines.next();
+    if (done === true) throw new Error("a driver has exited");
+    return Number(value);
+  };
+  return { pid: child.pid, ask };
+}
+
+type Driver = ReturnType<typeof startDriver>;
+
+const askAll = async (drivers: readonly Driver[], command?: string): Promise<number> =>
+  sum(await Promise.all(drivers.map(({ ask }) => ask(command))));
+
+/** Stops one node, lets every client write, and starts the node again. */
+async function strike(system: FleetSystem, drivers: readonly Driver[], at: number) {
+  const { nodes, running } = system;
+  const [node, victim] = [nodes[at], running[at]];
+  if (node === undefined || victim === undefined) throw new Error(`there is no node ${at}`);
+  const nodesMs = () => sum(running.filter(one => one !== victim).map(({ pid }) => cpuMs(pid)));
+  const driversMs = () => sum(drivers.map(({ pid }) => cpuMs(pid)));
+  const lostBefore = await askAll(drivers, "lost");
+  const before = { nodes: nodesMs(), drivers: driversMs(), atMs: performance.now() };
+  const isRolling = flags.fault === "rolling";
+  if (isRolling) await stopProcess(victim);
+  else victim.kill(flags.fault === "freeze" ? "SIGSTOP" : "SIGKILL");
+  const failedWrites = await askAll(drivers, "write");
+  const figures = {
+    failedWrites,
+    recoveryMs: Math.round(performance.now() - before.atMs),
+    nodeCpuMsPerClient: perClient(nodesMs() - before.nodes),
+    driverCpuMsPerClient: perClient(driversMs() - before.drivers),
+  };
+  // A lock that was not renewed is lost at the latest one TTL after the fault.
+  const untilLossesShow = () =>
+    sleep(Math.max(before.atMs + TTL_SECONDS * 1000 - performance.now(), 0));
+  if (flags.fault === "freeze") {
+    await untilLossesShow();
+    victim.kill("SIGCONT");
+  } else running[at] = node.start();
+  await untilHealthy(system);
+  if (!isRolling || at === nodes.length - 1) await untilLossesShow();
+  return { node: node.name, lostLocks: (await askAll(drivers, "lost")) - lostBefore, ...figures };
+}
+
+const about = measured(["npm run bench -- fleet", ...process.argv.slice(2)].join(" "), repeat);
+const directory = workFolder();
+const system = await (flags.etcd ? etcd(directory) : holdfast(directory, clients, flags.tls));
+await untilHealthy(system);
+const ofNodes = (read: (pid?: number) => number) => sum(system.running.map(({ pid }) => read(pid)));
+const [emptyKib, beganMs] = [ofNodes(residentKib), performance.now()];
+const drivers = Array.from({ length: driverCount }, (_, at) => startDriver(system, at));
+await askAll(drivers);
+const [connectMs, cpuBeforeMs] = [Math.round(performance.now() - beganMs), ofNodes(cpuMs)];
+const restMs = repeat === 0 ? TTL_SECONDS * 1000 : REST_MS;
+await sleep(restMs);
+const atRest = {
+  clients,
+  connectMs,
+  nodeCpuPercent: Math.round(((ofNodes(cpuMs) - cpuBeforeMs) / restMs) * 100),
+  nodeKibPerClient: perClient(ofNodes(residentKib) - emptyKib),
+  lostLocks: await askAll(drivers, "lost"),
+};
+console.log(JSON.stringify(atRest));
+const faults = [];
+for (let round = 0; round < repeat; round++)
+  for (const at of flags.fault === "rolling" ? [0, 1, 2] : [await leaderOf(system)]) {
+    faults.push(await strike(system, drivers, at));
+    console.log(JSON.stringify(faults.at(-1)));
+  }
+const lostLocks = await askAll(drivers, "lost");
+const file = writeResult("fleet.json", { ...about, atRest, faults, lostLocks }, flags.output);
+console.log(`${lostLocks} of ${clients} locks lost; written to ${file}`);
+process.exit(lostLocks === 0 ? 0 : 1);

@@ -1,0 +1,79 @@
+/** The clusters that the fleet benchmark can start, kill and restart node by node. */
+import type { ChildProcess } from "node:child_process";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { get as getPlain } from "node:http";
+import { get as getSecure } from "node:https";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { fileURLToPath } from "node:url";
+import { type PlannedNode, planHoldfast } from "../load/cluster.js";
+import { planEtcd } from "../peers/etcd/cluster.js";
+import { buildEtcdFleetDriver, buildEtcdServer } from "../peers/go-programs.js";
+import { until } from "../processes.js";
+
+export interface FleetSystem {
+  readonly nodes: readonly PlannedNode[];
+  /** The current process of each node. */
+  readonly running: ChildProcess[];
+  readonly driver: readonly [string, ...string[]];
+  /** The file with the nodes' CA certificates, if the nodes use TLS. */
+  readonly caFile?: string;
+}
+
+export async function holdfast(
+  directory: string,
+  clients: number,
+  usesTls: boolean,
+): Promise<FleetSystem> {
+  const tls = usesTls ? ["--auto-tls", "--peer-auto-tls"] : [];
+  const flags = [`--max-connections=${Math.max(2 * clients, 1000)}`, ...tls];
+  const nodes = await planHoldfast(directory, usesTls ? "https" : "http", flags);
+  const program = fileURLToPath(new URL("./driver.js", import.meta.url));
+  const running = nodes.map(node => node.start());
+  const system = { nodes, running, driver: [process.execPath, program] as const };
+  if (!usesTls) return system;
+  const files = nodes.map(({ name }) => join(directory, name, "tls/ca.crt"));
+  await until("the certificates", () => Promise.resolve(files.every(file => existsSync(file))));
+  const caFile = join(directory, "ca.crt");
+  writeFileSync(caFile, files.map(file => readFileSync(file, "utf8")).join(""));
+  return { ...system, caFile };
+}
+
+export async function etcd(directory: string): Promise<FleetSystem> {
+  const driver = await buildEtcdFleetDriver();
+  const nodes = await planEtcd((await buildEtcdServer()).program, directory);
+  return { nodes, running: nodes.map(node => node.start()), driver: [driver] };
+}
+
+/** Returns the body of a successful response, or "" if the node gives none. */
+function bodyOf({ caFile }: FleetSystem, url: string): Promise<string> {
+  const signal = AbortSignal.timeout(5000);
+  return new Promise(resolve => {
+    const request =
+      caFile === undefined
+        ? getPlain(url, { signal })
+        : getSecure(url, { signal, ca: readFileSync(caFile) });
+    request.on("error", () => resolve(""));
+    request.on("response", response =>
+      text(response).then(
+        body => resolve(response.statusCode === 200 ? body : ""),
+        () => resolve(""),
+      ),
+    );
+  });
+}
+
+export async function untilHealthy(system: FleetSystem): Promise<void> {
+  for (const { url } of system.nodes)
+    await until(`${url}/health`, async () => (await bodyOf(system, `${url}/health`)) !== "");
+}
+
+export async function leaderOf(system: FleetSystem): Promise<number> {
+  let leader = -1;
+  await until("a leader", async () => {
+    const all = await Promise.all(system.nodes.map(({ url }) => bodyOf(system, `${url}/metrics`)));
+    leader = all.findIndex(metrics => /^(holdfast|etcd_server)_is_leader 1/m.test(metrics));
+    return leader >= 0;
+  });
+  return leader;
+}
