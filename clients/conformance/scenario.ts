@@ -45,14 +45,6 @@ export class Player {
       const node = this.#cluster.connection?.node;
       if (node !== undefined) node.isSilent = true;
     },
-    leader: ({ leader }) => {
-      const { id, url } = this.#cluster.nodes[Number(leader)] ?? { id: "", url: "" };
-      this.#cluster.welcome = { leader: id, leaderUrls: [url] };
-    },
-    connected: async ({ connected }) => {
-      const node = this.#cluster.nodes[Number(connected)];
-      await this.#until("a connection to that node", () => this.#cluster.connection?.node === node);
-    },
     hello: step => this.#hello(step),
     end: ({ end, reason }) => this.#endLease(String(end), String(reason)),
     refuse: ({ refuse }) => void this.#cluster.refusedTokens.add(String(refuse)),

@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, describe, expect, test } from "vitest";
 import {
   HoldfastError,
   OutcomeUnknownError,
@@ -203,57 +203,6 @@ describe("a client", () => {
       false,
       true,
     ]);
-  });
-
-  describe("that is connected to a follower", () => {
-    beforeEach(() => {
-      cluster = new Cluster(3);
-      cluster.scripts["kv.put"] = request => request.ok(putOk);
-      const elsewhere = { nodeId: "f1", leader: "a2", leaderUrls: ["http://node2:2379"] };
-      for (const node of cluster.nodes) node.welcome = elsewhere;
-      (cluster.nodes[2] as FakeNode).welcome = { nodeId: "a2", leader: "a2" };
-    });
-    const served = () => cluster.nodes.map(node => node.of("kv.put").length);
-    const put = async () => {
-      const fate = watchFate(cluster.connect().kv.put("a", "b"));
-      await cluster.advance(LEADER_WITHIN_MS + 1);
-      expect(fate.value).toBeDefined();
-    };
-    const LEADER_WITHIN_MS = 500;
-
-    test("moves to the leader before it sends anything", async () => {
-      await put();
-      expect(served()).toEqual([0, 0, 1]);
-      expect(cluster.nodes[1]?.connections).toEqual([]);
-    });
-
-    test("stays if the leader is none of its endpoints", async () => {
-      cluster.node.welcome = { nodeId: "f1", leader: "a2", leaderUrls: ["http://10.0.0.1:2379"] };
-      await put();
-      expect(served()).toEqual([1, 0, 0]);
-    });
-
-    test("uses any other node if the leader is down", async () => {
-      (cluster.nodes[2] as FakeNode).isDown = true;
-      await put();
-      expect(served()).toEqual([1, 0, 0]);
-    });
-
-    test("does not wait for long for a leader that sends no welcome", async () => {
-      (cluster.nodes[2] as FakeNode).isDeaf = true;
-      await put();
-      expect(served()).toEqual([1, 0, 0]);
-    });
-
-    test("does not alternate between nodes that name each other as leader", async () => {
-      (cluster.nodes[2] as FakeNode).welcome = {
-        nodeId: "a2",
-        leader: "f1",
-        leaderUrls: ["http://node0:2379"],
-      };
-      await put();
-      expect(served()).toEqual([0, 0, 1]);
-    });
   });
 
   test("gives a node time to hash a password", async () => {

@@ -45,17 +45,7 @@ describe.each(drivers)("the client for %s", (_name, command) => {
         () => null,
         (error: Error) => error,
       );
-    // A client gives up on switching to the leader after 500 ms. That is too short for a cold
-    // driver that starts dozens of clients at once, so these scenarios run after the others.
-    const seeksLeader = ({ steps }: Scenario): boolean => steps.some(step => "leader" in step);
-    for (const scenario of scenarios)
-      if (!seeksLeader(scenario)) outcomes.set(scenario, play(scenario));
-    const othersDone = Promise.all(outcomes.values());
-    for (const scenario of scenarios.filter(seeksLeader))
-      outcomes.set(
-        scenario,
-        othersDone.then(() => play(scenario)),
-      );
+    for (const scenario of scenarios) outcomes.set(scenario, play(scenario));
   });
   afterAll(() => driver?.close());
 

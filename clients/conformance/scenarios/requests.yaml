@@ -107,15 +107,6 @@
     - { cut: true }
     - { result: change, outcome: unknown }
 
-- name: the client switches to the leader if it knows the leader's endpoint
-  why: this saves a hop for each request
-  nodes: 2
-  steps:
-    - { leader: 1 }
-    - { call: write, do: put, key: a, value: "1" }
-    - { result: write }
-    - { connected: 1 }
-
 - name: a large value is sent while another request is waiting
   why: a wait may last for hours, so it must not count towards the limit on bytes in flight
   hold: [queue.claim, kv.put]

@@ -16,7 +16,8 @@ import {
   webSocketUrls,
 } from "./connection/connect-arguments.js";
 import { HealthCheck } from "./connection/health-check.js";
-import { Link, type Welcome } from "./connection/link.js";
+import { Link, type LinkOwner, type Welcome } from "./connection/link.js";
+import { Placement } from "./connection/placement.js";
 import { Service } from "./connection/service.js";
 import { ClientContext, isTimeLimit } from "./context.js";
 import type { HoldfastError } from "./errors.js";
@@ -85,6 +86,7 @@ class ClientImpl implements Client {
   readonly #keepAlive: LeaseKeepAlive;
   readonly #service: Service;
   readonly #healthCheck: HealthCheck;
+  readonly #placement: Placement;
   readonly #session: SessionImpl;
   readonly #ttlMs: number;
   readonly #marginMs: number | undefined;
@@ -115,17 +117,12 @@ class ClientImpl implements Client {
       ...(token === undefined ? {} : { token }),
       hasPassword: options.user !== undefined,
     };
-    this.#link = new Link(platform, linkOptions, {
-      isNeeded: () => this.#requests.isBusy || this.#keepAlive.size > 0,
-      leases: () => this.#keepAlive.ids(),
-      probe: () => this.#keepAlive.probe(),
-      nextRequestId: () => this.#requests.nextId(),
-      onOpen: welcome => this.#connected(welcome),
-      onMessages: messages => this.#requests.receive(messages),
-      onDown: () => this.#disconnected(),
-      onUnreachable: (forMs, refusal) => this.#unreachable(forMs, refusal),
+    this.#link = new Link(platform, linkOptions, this.#linkOwner());
+    this.#requests = new Requests(platform, this.#link, {
+      onService: isServing => this.#service.onService(isServing),
+      onServed: call => this.#placement.served(call),
     });
-    this.#requests = new Requests(platform, this.#link, this.#service);
+    this.#placement = new Placement(platform, this.#link, this.#requests, urls);
     this.#keepAlive = new LeaseKeepAlive(platform, this.#requests);
     this.#requests.onLost = event => this.#keepAlive.onEvent(event);
     this.#healthCheck = new HealthCheck(platform, this.#link, this.#requests);
@@ -277,15 +274,32 @@ class ClientImpl implements Client {
     this.#service.close();
   }
 
-  #connected(welcome: Welcome): void {
+  #linkOwner(): LinkOwner {
+    return {
+      isNeeded: () => this.#requests.isBusy || this.#keepAlive.size > 0,
+      leases: () => this.#keepAlive.ids(),
+      leaseLeftMs: () => this.#keepAlive.leftMs,
+      probe: () => this.#keepAlive.probe(),
+      nextRequestId: () => this.#requests.nextId(),
+      isDrained: () => this.#requests.isDrained,
+      onStay: () => this.#requests.flush(),
+      onOpen: (welcome, renewed) => this.#connected(welcome, renewed),
+      onMessages: messages => this.#requests.receive(messages),
+      onDown: isMove => this.#disconnected(isMove),
+      onUnreachable: (forMs, refusal) => this.#unreachable(forMs, refusal),
+    };
+  }
+
+  #connected(welcome: Welcome, renewed: readonly string[]): void {
     const { clusterId } = welcome;
     if (this.#clusterId !== null && this.#clusterId !== clusterId)
       this.#requests.markOutcomesUnknown();
     this.#clusterId = clusterId;
     this.#service.connected(welcome.leader);
     this.#healthCheck.connected();
+    this.#placement.connected();
     this.#requests.connected(welcome.leader !== undefined);
-    this.#keepAlive.connected(welcome);
+    this.#keepAlive.connected(welcome, renewed);
   }
 
   /** Called when no endpoint has been reachable for `forMs`. */
@@ -302,10 +316,10 @@ class ClientImpl implements Client {
     }
   }
 
-  #disconnected(): void {
+  #disconnected(isMove: boolean): void {
     this.#healthCheck.stop();
-    this.#requests.disconnected();
-    this.#service.disconnected();
+    this.#requests.disconnected(isMove);
+    if (!isMove) this.#service.disconnected();
   }
 }
 

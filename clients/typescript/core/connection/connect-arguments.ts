@@ -1,6 +1,6 @@
 /** Parses the arguments of `connect` into WebSocket URLs and credentials. */
 
-import { parseEndpoint, type WelcomeMessage } from "holdfast-protocol";
+import { parseEndpoint } from "holdfast-protocol";
 import { checkText, invalid, listFrom } from "../arguments.js";
 import type { ConnectOptions } from "../types.js";
 
@@ -52,14 +52,13 @@ function webSocketUrl(endpoint: string): string {
 }
 
 /**
- * Returns the index of the leader in `urls` (as returned by {@link webSocketUrls}), or -1 if the
- * connected node is the leader or the leader is not listed. Only the caller's endpoints are used,
- * because the URLs that a node advertises may be unreachable from the client.
+ * Returns the index in `urls` (as returned by {@link webSocketUrls}) of the member that advertises
+ * `clientUrls`, or -1 if the member is not listed. Only the caller's endpoints are used, because
+ * the URLs that a node advertises may be unreachable from the client.
  */
-export function leaderAmong(urls: readonly string[], welcome: WelcomeMessage["welcome"]): number {
-  const { leader, leaderUrls, nodeId } = welcome;
-  if (leader === undefined || leader === nodeId || !Array.isArray(leaderUrls)) return -1;
-  const texts = leaderUrls.filter(url => typeof url === "string");
+export function endpointAmong(urls: readonly string[], clientUrls: unknown): number {
+  if (!Array.isArray(clientUrls)) return -1;
+  const texts = clientUrls.filter(url => typeof url === "string");
   const addresses = texts.map(url => url.replace(/^http/, "ws").replace(/\/?$/, "/v1/ws"));
   return urls.findIndex(url => addresses.includes(url));
 }

@@ -1,13 +1,14 @@
 /**
  * One attempt to connect to one endpoint. The attempt dials the endpoint, sends a hello message,
- * and hands over the connection when the node's welcome message arrives. `Link` decides which
- * attempts to make and which connection to use.
+ * and hands over the connection when the node's welcome message arrives. A keep-alive for the valid
+ * leases accompanies the hello. `Link` decides which attempts to make and which connection to use.
  */
 import { type HelloMessage, PROTOCOL_VERSION, type WelcomeMessage } from "holdfast-protocol";
 import { errorFrom, type HoldfastError } from "../errors.js";
 import type { Cancel, Platform, Wire } from "../platform.js";
 import { decodeFrame, encodeFrame, FrameError } from "../protocol/codec.js";
 import { fieldsOf, isFields, MessageError } from "../protocol/parse.js";
+import type { Renewal } from "./renewal.js";
 
 export type Welcome = WelcomeMessage["welcome"];
 
@@ -17,11 +18,15 @@ export interface AttemptTarget {
   readonly url: string;
   /** The maximum time between dialling the endpoint and receiving the node's welcome message. */
   readonly withinMs: number;
+  /** If true, the hello message is not sent until the owner calls `greet`. */
+  readonly defersHello: boolean;
 }
 
 export interface HelloFields {
   readonly client: string;
   leases(): readonly string[];
+  /** Creates a keep-alive for the valid leases, or returns null if no lease is valid. */
+  renewal(): Renewal | null;
   readonly token?: string | (() => Promise<string>);
 }
 
@@ -29,8 +34,8 @@ export interface AttemptOwner {
   /** Called when the connection opens. The node's welcome message may arrive much later. */
   onOpen(attempt: ConnectionAttempt): void;
   /**
-   * Called when the node's welcome message arrives. `rest` contains the other messages of the same
-   * frame. Further events go to the listener passed to `listen`.
+   * Called when the node's welcome message arrives. `rest` contains all other messages that have
+   * arrived so far. Further events go to the listener passed to `listen`.
    */
   onWelcome(attempt: ConnectionAttempt, welcome: Welcome, rest: readonly unknown[]): void;
   /**
@@ -47,8 +52,14 @@ export interface WireListener {
 
 const NOTHING: Readonly<Record<string, unknown>> = {};
 
+/** Whether `message` is a welcome, or an error that applies to the whole connection. */
+const isGreeting = (message: unknown): boolean =>
+  isFields(message) && (message.welcome !== undefined || message.id === 0);
+
 export class ConnectionAttempt {
   readonly target: AttemptTarget;
+  /** The keep-alive that was sent with the hello message, if any. */
+  renewal: Renewal | null = null;
   readonly #platform: Platform;
   readonly #hello: HelloFields;
   readonly #owner: AttemptOwner;
@@ -56,7 +67,9 @@ export class ConnectionAttempt {
   #listener: WireListener | null = null;
   #cancel: Cancel | null = null;
   #isOver = false;
-  #startedAtMs = 0;
+  #token: string | undefined;
+  /** The messages that arrived before the welcome message. */
+  #early: readonly unknown[] = [];
   #leasesInHello: readonly string[] = [];
 
   constructor(platform: Platform, target: AttemptTarget, hello: HelloFields, owner: AttemptOwner) {
@@ -64,11 +77,6 @@ export class ConnectionAttempt {
     this.target = target;
     this.#hello = hello;
     this.#owner = owner;
-  }
-
-  /** The time since `start`. */
-  get elapsedMs(): number {
-    return this.#platform.monotonicMs() - this.#startedAtMs;
   }
 
   /**
@@ -81,7 +89,6 @@ export class ConnectionAttempt {
   }
 
   start(): void {
-    this.#startedAtMs = this.#platform.monotonicMs();
     const { withinMs } = this.target;
     this.#cancel = this.#platform.after(withinMs, () =>
       this.#failed(`no response within ${withinMs} ms`),
@@ -103,6 +110,13 @@ export class ConnectionAttempt {
       );
   }
 
+  /** Sends the hello message on the open connection. */
+  greet(): void {
+    this.renewal = this.#hello.renewal();
+    const hello = this.#helloMessage(this.#token);
+    this.#wire?.send(encodeFrame(this.renewal === null ? [hello] : [hello, this.renewal.request]));
+  }
+
   /** Starts to use the connection. */
   listen(listener: WireListener): Wire | null {
     this.#listener = listener;
@@ -120,11 +134,12 @@ export class ConnectionAttempt {
 
   #dial(token: string | undefined): void {
     if (this.#isOver) return;
+    this.#token = token;
     this.#wire = this.#platform.dial(this.target.url, {
       onOpen: () => {
         if (this.#isOver) return;
-        this.#wire?.send(encodeFrame([this.#helloMessage(token)]));
-        this.#owner.onOpen(this);
+        if (!this.target.defersHello) this.greet();
+        if (!this.#isOver) this.#owner.onOpen(this);
       },
       onFrame: frame => {
         if (this.#isOver) return;
@@ -155,20 +170,26 @@ export class ConnectionAttempt {
     };
   }
 
-  /** Handles the first frame, which must begin with the node's welcome message. */
+  /**
+   * Handles the frames up to the node's welcome message. The welcome is the first message, except
+   * that nodes up to version 0.3.0 may answer the keep-alive first.
+   */
   #receive(frame: Uint8Array): void {
     let welcome: Welcome;
-    let rest: readonly unknown[];
     try {
       const messages = decodeFrame(frame);
-      const { welcome: body, error } = isFields(messages[0]) ? messages[0] : NOTHING;
+      const first = messages.find(one => this.renewal === null || isGreeting(one));
+      const { welcome: body, error } = isFields(first) ? first : NOTHING;
+      this.#early = [...this.#early, ...messages.filter(one => one !== first)];
+      this.renewal?.receive(messages);
+      // If the response reported that a lease has ended, a listener may have closed the client.
+      if (this.#isOver || (first === undefined && this.renewal !== null)) return;
       if (body === undefined) {
         this.#failed(isFields(error) ? errorFrom(error).message : "not a Holdfast node");
         return;
       }
       // Each field is validated where it is used.
       welcome = fieldsOf(body, "a welcome") as unknown as Welcome;
-      rest = messages.slice(1);
     } catch (error) {
       if (!(error instanceof FrameError || error instanceof MessageError)) throw error;
       this.#failed(`invalid frame: ${error.message}`);
@@ -176,6 +197,8 @@ export class ConnectionAttempt {
     }
     this.#cancel?.();
     this.#cancel = null;
+    const rest = this.#early;
+    this.#early = [];
     this.#owner.onWelcome(this, welcome, rest);
   }
 

@@ -2,22 +2,21 @@
  * Manages the client's single connection and the search for a node. `Link` only transfers frames,
  * and dials only when a request needs a connection.
  *
- * Endpoints are dialled in turn. If an endpoint is slow, the next endpoint is dialled in parallel.
- * The client uses the first node that sends a welcome message. Any node can serve requests, but
- * connecting to the leader saves a network hop. If the welcome identifies another endpoint as the
- * leader, the client switches to the leader before sending any request.
- *
- * While a lease is valid, a slow connection stays in use until replacement.ts finds a better
- * connection.
+ * Endpoints are dialled in turn (dialling.ts), and the client uses the first node that sends a
+ * welcome message. An open connection is replaced in two cases. While a lease is valid, a slow
+ * connection stays in use until replacement.ts finds a better connection. A healthy connection is
+ * replaced by move.ts if the client is better placed at another node.
  */
 import { LIMITS } from "holdfast-protocol";
 import type { HoldfastError } from "../errors.js";
 import type { Cancel, Platform, Wire } from "../platform.js";
 import { decodeFrame, FrameError } from "../protocol/codec.js";
 import { MessageError } from "../protocol/parse.js";
-import { leaderAmong } from "./connect-arguments.js";
 import { type AttemptOwner, ConnectionAttempt, type Welcome } from "./connection-attempt.js";
-import { type Probe, Replacement } from "./replacement.js";
+import { nextAfterMs, orderAfter, welcomeWithinMs } from "./dialling.js";
+import { Move, type MovePlan } from "./move.js";
+import { type Probe, Renewal } from "./renewal.js";
+import { Replacement } from "./replacement.js";
 
 export type { Welcome } from "./connection-attempt.js";
 
@@ -26,16 +25,21 @@ export interface LinkOwner {
   isNeeded(): boolean;
   /** Returns the ids of the leases to list in the hello message. */
   leases(): readonly string[];
-  /**
-   * Returns a keep-alive request for testing a candidate connection, or null if no lease is valid.
-   */
+  /** Returns the remaining time of the most urgent valid lease, or Infinity if there is none. */
+  leaseLeftMs(): number;
+  /** Returns a keep-alive request for a new connection, or null if no lease is valid. */
   probe(): Probe | null;
   /** Allocates a request id for the keep-alives that `probe` returns. */
   nextRequestId(): number;
-  onOpen(welcome: Welcome): void;
+  /** Returns whether the connection could be replaced now without affecting any call. */
+  isDrained(): boolean;
+  /** Called when a move is cancelled, so that the requests that were held back can be sent. */
+  onStay(): void;
+  /** `renewed` lists the leases whose keep-alive has already been answered on this connection. */
+  onOpen(welcome: Welcome, renewed: readonly string[]): void;
   onMessages(messages: readonly unknown[]): void;
-  /** Called when an open connection closes. */
-  onDown(): void;
+  /** Called when an open connection closes. If `isMove` is true, `onOpen` follows immediately. */
+  onDown(isMove: boolean): void;
   /**
    * Called when no endpoint has been reachable for `forMs`. `refusal` is set if all endpoints
    * rejected this client permanently.
@@ -50,30 +54,11 @@ export interface LinkOptions {
   /**
    * True if the token contains a password. Checking a password takes a node a quarter of a second,
    * or several seconds under load. The client therefore tries one node at a time and does not
-   * switch to the leader.
+   * move between healthy nodes.
    */
   readonly hasPassword?: boolean;
 }
 
-/**
- * The maximum time between dialling a node and receiving its welcome message. Nodes up to version
- * 0.3.0 delay the welcome by up to 1 s in order to report the status of leases.
- */
-const WELCOME_WITHIN_MS = 3000;
-/**
- * The timeout for the welcome message when the client uses TLS or a password. This timeout is
- * longer because the handshakes and logins of all clients queue up after a node restarts.
- */
-const SLOW_WELCOME_WITHIN_MS = 10_000;
-/**
- * The timeout for the welcome message when switching to the leader. This timeout is short because
- * any other node can also serve requests.
- */
-const LEADER_WELCOME_WITHIN_MS = 500;
-/**
- * The delay before the next endpoint is dialled in parallel. A host that is down may never respond.
- */
-const NEXT_BESIDE_MS = 300;
 /**
  * The delay before the next endpoint is dialled in parallel, if an attempt has already opened its
  * connection and the node must report the status of leases in its welcome message.
@@ -101,6 +86,8 @@ const SMALL_BYTES = 1024;
 type State = "idle" | "dialling" | "open" | "pausing" | "closed";
 
 export class Link {
+  /** The first endpoint to dial. It is random, so that clients are spread over the nodes. */
+  readonly home: number;
   readonly #platform: Platform;
   readonly #options: LinkOptions;
   readonly #owner: LinkOwner;
@@ -116,9 +103,11 @@ export class Link {
   /** The last failure of each endpoint since the client was last connected. */
   readonly #failures = new Map<string, string>();
   #state: State = "idle";
-  /** The next endpoint to dial, and how many endpoints remain to be dialled in this round. */
-  #next: number;
-  #left = 0;
+  /** The endpoints that remain to be dialled in this round. */
+  #round: number[] = [];
+  /** The endpoint of the current or most recent connection, or null before the first connection. */
+  #at: number | null = null;
+  #clusterId = "";
   #failedRounds = 0;
   #sinceMs = 0;
   #refusals: HoldfastError[] = [];
@@ -131,12 +120,7 @@ export class Link {
   #current: ConnectionAttempt | null = null;
   #wire: Wire | null = null;
   #timer: Cancel | null = null;
-  /**
-   * True while the client is switching to the leader. The next node to send a welcome is then used
-   * even if it is not the leader. Otherwise the client could be redirected from node to node
-   * forever.
-   */
-  #seeksLeader = false;
+  #move: Move | null = null;
   /**
    * The search for a better connection, which runs while the open connection is suspected to be
    * dead or slow. Null at all other times.
@@ -147,8 +131,7 @@ export class Link {
     this.#platform = platform;
     this.#options = options;
     this.#owner = owner;
-    // Starts at a random endpoint, so that clients with the same list are spread over the nodes.
-    this.#next = platform.below(options.urls.length);
+    this.home = platform.below(options.urls.length);
   }
 
   get isOpen(): boolean {
@@ -227,23 +210,27 @@ export class Link {
    */
   doubt(reason: string): void {
     if (this.#current === null) return;
+    this.stay();
     if (this.#owner.probe() === null) {
       this.#down(reason);
       return;
     }
-    if (this.#replacement !== null) return;
+    if (this.#current === null || this.#replacement !== null) return;
     this.#failures.set(endpointOf(this.#current), reason);
     const { urls, hasPassword = false } = this.#options;
     const plan = {
-      endpoints: urls.map((_, n) => (this.#next + n) % urls.length),
-      nextAfterMs: hasPassword ? NEXT_BESIDE_LEASES_MS : NEXT_BESIDE_MS,
-      requestId: this.#owner.nextRequestId(),
+      endpoints: orderAfter(this.#platform, urls.length, this.#current.target.at),
+      nextAfterMs: () => Math.max(this.#nextAfterMs, hasPassword ? NEXT_BESIDE_LEASES_MS : 0),
     };
     this.#replacement = new Replacement(this.#platform, plan, {
       attempt: (at, owner) => this.#attempt(at, owner),
-      probe: () => this.#owner.probe(),
+      renewal: () => this.#renewal(),
       onFailed: (attempt, why) => this.#failures.set(endpointOf(attempt), why),
-      onFound: (attempt, welcome) => this.#replace(attempt, welcome),
+      onFound: (attempt, welcome) => {
+        // The candidate has discarded its events, so the leases must be checked again.
+        attempt.renewal = null;
+        this.#replace(attempt, welcome, [], false);
+      },
     });
     this.#replacement.start();
   }
@@ -253,6 +240,45 @@ export class Link {
     this.#replacement?.stop();
     this.#replacement = null;
     this.#failures.clear();
+  }
+
+  get isAtHome(): boolean {
+    return this.#at === this.home;
+  }
+
+  /** Whether {@link move} would start a move now. */
+  get mayMove(): boolean {
+    const { urls, hasPassword = false } = this.#options;
+    return urls.length > 1 && !hasPassword && this.isOpen && !this.isInDoubt && this.#move === null;
+  }
+
+  /** Whether new requests must wait, because the client is about to change its connection. */
+  get isHolding(): boolean {
+    return this.#move?.isHolding === true;
+  }
+
+  /** Tries to move to another endpoint of the same cluster. The move may be cancelled silently. */
+  move({ at, accepts }: MovePlan): void {
+    if (!this.mayMove || at === this.#at) return;
+    const plan = {
+      at,
+      accepts: (one: Welcome) => one.clusterId === this.#clusterId && accepts(one),
+    };
+    this.#move = new Move(this.#platform, plan, {
+      attempt: (to, owner) => this.#attempt(to, owner, true),
+      isDrained: () => this.#owner.isDrained(),
+      onArrived: (attempt, welcome, rest) => this.#replace(attempt, welcome, rest, true),
+      onFailed: () => this.stay(),
+    });
+    this.#move.start();
+  }
+
+  /** Cancels the move that is in progress, if any. */
+  stay(): void {
+    if (this.#move === null) return;
+    this.#move.stop();
+    this.#move = null;
+    this.#owner.onStay();
   }
 
   close(): void {
@@ -267,6 +293,8 @@ export class Link {
     this.#attempts.clear();
     this.#replacement?.stop();
     this.#replacement = null;
+    this.#move?.stop();
+    this.#move = null;
     this.#current?.drop();
     this.#current = null;
     this.#wire = null;
@@ -275,7 +303,11 @@ export class Link {
   // The following methods search for a node.
 
   #beginRound(): void {
-    this.#left = this.#options.urls.length;
+    const count = this.#options.urls.length;
+    this.#round =
+      this.#at === null
+        ? this.#options.urls.map((_, n) => (this.home + n) % count)
+        : orderAfter(this.#platform, count, this.#at);
     this.#refusals = [];
     if (this.#failures.size === 0) this.#sinceMs = this.#platform.monotonicMs();
     this.#dialNext();
@@ -284,36 +316,42 @@ export class Link {
   /**
    * Dials the next endpoint of this round, in parallel with the attempts that are still pending.
    */
-  #dialNext(leaderWithinMs?: number): void {
+  #dialNext(): void {
     this.#state = "dialling";
-    const at = this.#next;
-    this.#next = (at + 1) % this.#options.urls.length;
-    this.#left -= 1;
-    const attempt = this.#attempt(at, this.#attemptOwner, leaderWithinMs);
+    const attempt = this.#attempt(this.#round.shift() ?? this.home, this.#attemptOwner);
     this.#attempts.add(attempt);
-    this.#planNext(NEXT_BESIDE_MS);
+    this.#planNext(0);
     attempt.start();
   }
 
-  #attempt(at: number, owner: AttemptOwner, withinMs?: number): ConnectionAttempt {
+  #attempt(at: number, owner: AttemptOwner, defersHello = false): ConnectionAttempt {
     const { urls, client, token, hasPassword = false } = this.#options;
     const hello = {
       client,
       leases: () => this.#owner.leases().slice(0, LIMITS.leasesPerMessage),
+      renewal: () => this.#renewal(),
       ...(token === undefined ? {} : { token }),
     };
     const url = urls[at] ?? "";
     const isSlow = hasPassword || url.startsWith("wss:");
-    const usual = isSlow ? SLOW_WELCOME_WITHIN_MS : WELCOME_WITHIN_MS;
-    const target = { at, url, withinMs: withinMs ?? usual };
-    return new ConnectionAttempt(this.#platform, target, hello, owner);
+    const withinMs = welcomeWithinMs(isSlow, this.#owner.leaseLeftMs());
+    return new ConnectionAttempt(this.#platform, { at, url, withinMs, defersHello }, hello, owner);
   }
 
-  #planNext(afterMs: number): void {
+  #renewal(): Renewal | null {
+    const probe = this.#owner.probe();
+    return probe === null ? null : new Renewal(this.#owner.nextRequestId(), probe);
+  }
+
+  get #nextAfterMs(): number {
+    return nextAfterMs(this.#at !== null, this.#owner.leaseLeftMs());
+  }
+
+  #planNext(minAfterMs: number): void {
     this.#timer?.();
     this.#timer = null;
-    if (this.#left <= 0) return;
-    this.#timer = this.#platform.after(afterMs, () => {
+    if (this.#round.length === 0) return;
+    this.#timer = this.#platform.after(Math.max(this.#nextAfterMs, minAfterMs), () => {
       this.#timer = null;
       this.#dialNext();
     });
@@ -323,12 +361,11 @@ export class Link {
     this.#attempts.delete(attempt);
     this.#failures.set(endpointOf(attempt), reason);
     if (refusal !== null) this.#refusals.push(refusal);
-    if (this.#left > 0) this.#dialNext();
+    if (this.#round.length > 0) this.#dialNext();
     else if (this.#attempts.size === 0) this.#roundFailed();
   }
 
   #roundFailed(): void {
-    this.#seeksLeader = false;
     this.#failedRounds += 1;
     this.#state = "pausing";
     const [refusal = null] = this.#refusals;
@@ -352,32 +389,23 @@ export class Link {
   }
 
   #welcomed(attempt: ConnectionAttempt, welcome: Welcome, rest: readonly unknown[]): void {
-    const { urls, hasPassword = false } = this.#options;
-    // If connecting is slow and a lease is at risk, do not switch to the leader just to save a
-    // network hop.
-    const isUrgent = attempt.elapsedMs > LEADER_WELCOME_WITHIN_MS && this.#owner.probe() !== null;
-    const leader = this.#seeksLeader || hasPassword || isUrgent ? -1 : leaderAmong(urls, welcome);
-    this.#seeksLeader = leader >= 0 && leader !== attempt.target.at;
-    if (this.#seeksLeader) {
-      this.#drop();
-      this.#next = leader;
-      this.#left = this.#options.urls.length;
-      this.#refusals = [];
-      this.#dialNext(LEADER_WELCOME_WITHIN_MS);
-      return;
-    }
     this.#attempts.delete(attempt);
     this.#drop();
     this.#use(attempt, welcome, rest);
   }
 
-  /** Switches to a candidate connection that has successfully renewed the leases. */
-  #replace(attempt: ConnectionAttempt, welcome: Welcome): void {
+  /** Switches from the open connection to the connection of `attempt`. */
+  #replace(
+    attempt: ConnectionAttempt,
+    welcome: Welcome,
+    rest: readonly unknown[],
+    isMove: boolean,
+  ): void {
     this.#drop();
     this.#state = "pausing";
-    this.#owner.onDown();
+    this.#owner.onDown(isMove);
     if (this.#isClosed()) attempt.drop();
-    else this.#use(attempt, welcome, []);
+    else this.#use(attempt, welcome, rest);
   }
 
   #use(attempt: ConnectionAttempt, welcome: Welcome, rest: readonly unknown[]): void {
@@ -386,13 +414,13 @@ export class Link {
       onFrame: frame => this.#receive(frame),
       onClose: reason => this.#down(reason),
     });
-    // If this connection is lost, the search starts with the next endpoint.
-    this.#next = (attempt.target.at + 1) % this.#options.urls.length;
+    this.#at = attempt.target.at;
+    this.#clusterId = welcome.clusterId;
     this.#state = "open";
     this.#openedAtMs = this.#platform.monotonicMs();
     this.#heardAtMs = this.#openedAtMs;
     this.#failures.clear();
-    this.#read(() => this.#owner.onOpen(welcome));
+    this.#read(() => this.#owner.onOpen(welcome, attempt.renewal?.answeredLeases ?? []));
     if (this.isOpen && rest.length > 0) this.#read(() => this.#owner.onMessages(rest));
   }
 
@@ -400,7 +428,11 @@ export class Link {
 
   #receive(frame: Uint8Array): void {
     this.#heardAtMs = this.#platform.monotonicMs();
-    this.#read(() => this.#owner.onMessages(decodeFrame(frame)));
+    this.#read(() => {
+      const messages = decodeFrame(frame);
+      this.#current?.renewal?.receive(messages);
+      this.#owner.onMessages(messages);
+    });
   }
 
   /** Handles received data, and closes the connection if the data is invalid. */
@@ -424,11 +456,11 @@ export class Link {
     this.#sinceMs = this.#platform.monotonicMs();
     const hasLasted = this.#sinceMs - this.#openedAtMs >= LASTING_MS;
     if (hasLasted) this.#failedRounds = 0;
-    this.#owner.onDown();
+    this.#owner.onDown(false);
     if (this.#isClosed()) return;
     if (!this.#owner.isNeeded()) this.#state = "idle";
     else if (hasLasted) this.#beginRound();
-    else if (this.#left > 0) this.#dialNext();
+    else if (this.#round.length > 0) this.#dialNext();
     else this.#roundFailed();
   }
 

@@ -4,30 +4,19 @@
  * because its node may be just as slow or have no quorum. Each candidate therefore sends only a
  * keep-alive, and the first candidate to get a response replaces the old connection.
  */
-import { isTransient } from "holdfast-protocol";
-import { errorFrom } from "../errors.js";
 import type { Cancel, Platform, Wire } from "../platform.js";
 import { decodeFrame, encodeFrame, FrameError } from "../protocol/codec.js";
-import { fieldsOf, MessageError } from "../protocol/parse.js";
-import type { Fields } from "../request/call.js";
+import { MessageError } from "../protocol/parse.js";
 import type { AttemptOwner, ConnectionAttempt, Welcome } from "./connection-attempt.js";
-
-/** A keep-alive request that tests a candidate connection. */
-export interface Probe {
-  readonly params: Fields;
-  /** Handles the response to the keep-alive, which extends the leases. */
-  onAnswer(ok: Fields): void;
-}
+import type { Renewal } from "./renewal.js";
 
 export interface ReplacementOwner {
   /**
    * Creates a connection attempt for the endpoint with this index, but does not start the attempt.
    */
   attempt(at: number, owner: AttemptOwner): ConnectionAttempt;
-  /**
-   * Returns a keep-alive request for testing a candidate, or null if no lease is valid any more.
-   */
-  probe(): Probe | null;
+  /** Creates a keep-alive for testing a candidate, or returns null if no lease is valid any more. */
+  renewal(): Renewal | null;
   onFailed(attempt: ConnectionAttempt, reason: string): void;
   /**
    * Called when the search succeeds. The owner takes over the connection of `attempt`, which has no
@@ -40,9 +29,7 @@ export interface ReplacementPlan {
   /** The indexes of the endpoints, in the order in which they are dialled. */
   readonly endpoints: readonly number[];
   /** The next endpoint is dialled after this time, or as soon as a candidate fails. */
-  readonly nextAfterMs: number;
-  /** A request id that the client uses for nothing else. */
-  readonly requestId: number;
+  nextAfterMs(): number;
 }
 
 /** The pause before a keep-alive that failed temporarily is retried. */
@@ -79,12 +66,12 @@ export class Replacement {
   }
 
   #dialNext(): void {
-    const { endpoints, nextAfterMs, requestId } = this.#plan;
+    const { endpoints, nextAfterMs } = this.#plan;
     const at = endpoints[this.#candidates.length];
     if (at === undefined) return;
     this.#timer?.();
-    this.#timer = this.#platform.after(nextAfterMs, () => this.#dialNext());
-    const candidate = new Candidate(this.#platform, at, requestId, {
+    this.#timer = this.#platform.after(nextAfterMs(), () => this.#dialNext());
+    const candidate = new Candidate(this.#platform, at, {
       ...this.#owner,
       onFailed: (attempt, reason) => {
         this.#owner.onFailed(attempt, reason);
@@ -100,20 +87,18 @@ export class Replacement {
 class Candidate {
   readonly #platform: Platform;
   readonly #at: number;
-  readonly #requestId: number;
   readonly #owner: ReplacementOwner;
   #attempt: ConnectionAttempt | null = null;
   #wire: Wire | null = null;
   /** The keep-alive in flight. */
-  #probe: Probe | null = null;
+  #renewal: Renewal | null = null;
   #timer: Cancel | null = null;
   #pauseMs = FIRST_PAUSE_MS;
   #isStopped = false;
 
-  constructor(platform: Platform, at: number, requestId: number, owner: ReplacementOwner) {
+  constructor(platform: Platform, at: number, owner: ReplacementOwner) {
     this.#platform = platform;
     this.#at = at;
-    this.#requestId = requestId;
     this.#owner = owner;
   }
 
@@ -141,7 +126,12 @@ class Candidate {
     this.#wire = attempt.listen({
       onFrame: frame => {
         try {
-          this.#receive(attempt, welcome, decodeFrame(frame));
+          // Events are ignored, because the client renews its leases and rechecks its grants after
+          // it has switched to a candidate.
+          const messages = decodeFrame(frame);
+          this.#renewal?.receive(messages);
+          if (this.#renewal !== null && this.#renewal.state !== "pending")
+            this.#proceed(attempt, welcome, this.#renewal);
         } catch (error) {
           if (!(error instanceof FrameError || error instanceof MessageError)) throw error;
           this.#failed(attempt, `invalid frame: ${error.message}`);
@@ -149,45 +139,29 @@ class Candidate {
       },
       onClose: reason => this.#failed(attempt, reason),
     });
-    this.#sendProbe(attempt, welcome);
+    this.#proceed(attempt, welcome, attempt.renewal);
   }
 
-  #sendProbe(attempt: ConnectionAttempt, welcome: Welcome): void {
-    this.#probe = this.#owner.probe();
-    if (this.#probe === null) {
-      this.#found(attempt, welcome);
-      return;
-    }
-    this.#after(MAX_SILENCE_MS, () => this.#failed(attempt, "a keep-alive got no response"));
-    const { params } = this.#probe;
-    this.#wire?.send(encodeFrame([{ id: this.#requestId, op: "lease.keepalive", params }]));
-  }
-
-  /**
-   * Handles the messages on a candidate connection. Events are ignored, because the client rechecks
-   * its grants after every reconnect.
-   */
-  #receive(attempt: ConnectionAttempt, welcome: Welcome, messages: readonly unknown[]): void {
-    const response = messages
-      .map(message => fieldsOf(message, "a message"))
-      .find(({ id }) => id === this.#requestId);
-    const probe = this.#probe;
-    if (response === undefined || probe === null) return;
-    this.#probe = null;
-    if (response.ok !== undefined) {
-      probe.onAnswer(fieldsOf(response.ok, "an answer"));
-    } else if (isTransient(errorFrom(fieldsOf(response.error, "an error")).code)) {
-      this.#after(RETRY_MS, () => this.#sendProbe(attempt, welcome));
-      return;
-    }
-    // A permanent error, such as an expired token, is handled once the connection is in use.
-    this.#found(attempt, welcome);
-  }
-
-  #found(attempt: ConnectionAttempt, welcome: Welcome): void {
+  /** Takes the next step, depending on the state of the candidate's latest keep-alive. */
+  #proceed(attempt: ConnectionAttempt, welcome: Welcome, renewal: Renewal | null): void {
     // If the response reported that a lease has ended, a callback of that lease may have stopped
     // the search.
     if (this.#isStopped) return;
+    this.#renewal = renewal?.state === "pending" ? renewal : null;
+    if (renewal?.state === "pending")
+      this.#after(MAX_SILENCE_MS, () => this.#failed(attempt, "a keep-alive got no response"));
+    else if (renewal?.state === "retry") this.#after(RETRY_MS, () => this.#retry(attempt, welcome));
+    // A permanent error, such as an expired token, is handled once the connection is in use.
+    else this.#found(attempt, welcome);
+  }
+
+  #retry(attempt: ConnectionAttempt, welcome: Welcome): void {
+    const renewal = this.#owner.renewal();
+    if (renewal !== null) this.#wire?.send(encodeFrame([renewal.request]));
+    this.#proceed(attempt, welcome, renewal);
+  }
+
+  #found(attempt: ConnectionAttempt, welcome: Welcome): void {
     this.#timer?.();
     if (!attempt.coversAllLeases) {
       // A lease was granted on the old connection in the meantime, and the candidate's hello did

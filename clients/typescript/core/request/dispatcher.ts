@@ -172,7 +172,8 @@ export class Dispatcher {
     this.outbox.flush();
   }
 
-  disconnected(): void {
+  /** If `isMove` is true, the next connection is already open, so no call is stalled. */
+  disconnected(isMove: boolean): void {
     this.outbox.clear();
     this.outage.clear();
     for (const call of this.calls.all()) {
@@ -180,7 +181,7 @@ export class Dispatcher {
         this.fail(call, new UnavailableError({ code: "UNAVAILABLE", message: "disconnected" }));
         continue;
       }
-      call.onStalled?.();
+      if (!isMove) call.onStalled?.();
       if (call.state === "heldBack" || call.state === "done") continue;
       if (call.state === "inFlight") call.isOutcomeUnknown = true;
       call.state = "queued";

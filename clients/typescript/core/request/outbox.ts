@@ -165,7 +165,8 @@ export class Outbox {
       );
     }
     this.#owner.onSent(answerByMs, nowMs);
-    if (this.#queue.length > 0 && this.#bytesInFlight === 0) this.#owner.onResponseNeeded();
+    if (this.#queue.length > 0 && this.#bytesInFlight === 0 && !this.#link.isHolding)
+      this.#owner.onResponseNeeded();
   }
 
   /**
@@ -175,12 +176,13 @@ export class Outbox {
   #takeReady(): Call[] {
     const ready: Call[] = [];
     const rest: Call[] = [];
+    const { isHolding } = this.#link;
     for (const call of this.#queue) {
       if (call.state !== "queued") continue;
       const bytes = sizeOf(call.params);
       const before = this.#bytesInTransfer;
       const fits = before === 0 || before + bytes <= MAX_BYTES_IN_FLIGHT;
-      if (call.policy.overtakes !== true && (rest.length > 0 || !fits)) {
+      if (call.policy.overtakes !== true && (isHolding || rest.length > 0 || !fits)) {
         rest.push(call);
         continue;
       }

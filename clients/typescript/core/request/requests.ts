@@ -45,6 +45,20 @@ export class Requests {
     return this.#dispatcher.calls.size + this.#dispatcher.sinks.size > 0;
   }
 
+  get hasStreams(): boolean {
+    return this.#dispatcher.sinks.size > 0;
+  }
+
+  /**
+   * Whether the connection could be replaced now without affecting any call. Reads and waiting
+   * requests can always be resent. A stream cannot, because its history may have been compacted.
+   */
+  get isDrained(): boolean {
+    for (const call of this.#dispatcher.calls.numbered())
+      if (call.state === "inFlight" && call.isWrite && call.policy.isQueued !== true) return false;
+    return !this.hasStreams;
+  }
+
   get isConnected(): boolean {
     return this.#link.isOpen;
   }
@@ -233,6 +247,7 @@ export class Requests {
 
   /** Sends the queued requests now instead of at the end of this event-loop iteration. */
   flush(): void {
+    this.#link.stay();
     this.#dispatcher.outbox.flush();
   }
 
@@ -284,8 +299,8 @@ export class Requests {
     this.#dispatcher.connected(hasLeader);
   }
 
-  disconnected(): void {
-    this.#dispatcher.disconnected();
+  disconnected(isMove: boolean): void {
+    this.#dispatcher.disconnected(isMove);
   }
 
   /** Handles the messages of one frame. Throws MessageError if a message is invalid. */

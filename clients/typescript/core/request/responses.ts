@@ -18,6 +18,8 @@ const DENIED_PAUSE_MS = 500;
 export interface RequestsWatcher {
   /** Called when a response shows whether the node can serve requests. */
   onService(isServing: boolean): void;
+  /** Called for each successful response to a call that needs a quorum. */
+  onServed(call: Call): void;
 }
 
 /**
@@ -120,6 +122,7 @@ export class Responses {
     if (!call.needsQuorum) return;
     this.#tokens.accepted();
     this.#watcher.onService(true);
+    this.#watcher.onServed(call);
   }
 
   #refused(id: number, wire: TakenError): void {

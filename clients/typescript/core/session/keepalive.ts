@@ -8,7 +8,7 @@
 import { LIMITS } from "holdfast-protocol";
 import { DeadlineTimer } from "../base/deadline-timer.js";
 import type { Welcome } from "../connection/link.js";
-import type { Probe } from "../connection/replacement.js";
+import type { Probe } from "../connection/renewal.js";
 import { type HoldfastError, LockLostError, lossReason } from "../errors.js";
 import type { Platform } from "../platform.js";
 import { blameOf, fieldsOf, isTtlMs, listOf } from "../protocol/parse.js";
@@ -38,6 +38,18 @@ export class LeaseKeepAlive {
   /** The shortest TTL of all leases, or Infinity if there are none. */
   get shortestMs(): number {
     return Math.min(...[...this.#leases.values()].map(lease => lease.ttlMs));
+  }
+
+  /**
+   * The remaining time of the most urgent lease, or Infinity if no lease is valid. Unlike
+   * `Lease.remainingMs`, this getter never fires the signal of a lease.
+   */
+  get leftMs(): number {
+    const nowMs = this.#platform.monotonicMs();
+    let leftMs = Number.POSITIVE_INFINITY;
+    for (const { deadlineMs } of this.#leases.values())
+      if (deadlineMs > nowMs) leftMs = Math.min(leftMs, deadlineMs - nowMs);
+    return leftMs;
   }
 
   get size(): number {
@@ -103,12 +115,13 @@ export class LeaseKeepAlive {
   }
 
   /**
-   * Called for each new connection. Applies the lease statuses in the welcome, renews all leases,
-   * and rechecks their grants and items.
+   * Called for each new connection. Applies the lease statuses in the welcome, renews all leases
+   * that are not in `renewed`, and rechecks all grants and items.
    */
-  connected(welcome: Welcome): void {
+  connected(welcome: Welcome, renewed: readonly string[]): void {
     for (const status of listOf(welcome.leases, "the welcome's leases")) this.#endedIf(status);
-    this.#keepAlive([...this.#leases.values()]);
+    const done = new Set(renewed);
+    this.#keepAlive([...this.#leases.values()].filter(({ id }) => !done.has(id)));
     for (const lease of this.#leases.values()) {
       for (const grant of lease.grants.all()) if (!grant.isLost) this.#confirm(lease, grant.keyId);
       for (const item of lease.items.values()) this.#confirmItem(item);
@@ -277,6 +290,7 @@ export class LeaseKeepAlive {
       this.#retrySoon(lease, sending);
       return;
     }
+    lease.keptAliveAtMs = Math.max(lease.keptAliveAtMs, sending.stamp);
     lease.prove(sending, isTtlMs(ttlMs) ? ttlMs : lease.ttlMs);
     this.#plan(lease, this.#platform.monotonicMs());
   }

@@ -25,7 +25,8 @@ class Attempt:
     def __init__(self, platform: Platform, owner: AttemptOwner, at: int, url: str) -> None:
         self._platform = platform
         self.owner = owner
-        self.started_at = platform.now()
+        #: If True, the hello message is not sent until the owner calls `greet`.
+        self.defers_hello = False
         #: The index of this endpoint in the list of endpoints.
         self.at = at
         self.url = url
@@ -75,10 +76,17 @@ class Attempt:
     def on_open(self) -> None:
         if self._is_over or self.wire is None:
             return
+        if not self.defers_hello:
+            self.greet()
+        self.owner.on_connected()
+
+    def greet(self) -> None:
+        """Sends the hello message on the open connection."""
+        if self.wire is None:
+            return
         leases = self._leases_in_hello = self._leases()
         hello = {**self._hello, "leases": leases} if leases else self._hello
         self.wire.send(frame_of([{"hello": hello}]))
-        self.owner.on_connected()
 
     def on_frame(self, frame: bytes) -> None:
         if self._is_over:

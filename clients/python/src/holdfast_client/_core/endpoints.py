@@ -37,16 +37,19 @@ def shown(url: str) -> str:
     return re.sub(r"^ws", "http", url).replace("/v1/ws", "")
 
 
-def leader_among(urls: list[str], welcome: Fields) -> int:
+def leader_among(urls: list[str], status: Fields) -> int:
     """Returns the index of the leader's URL if another node is the leader, and -1 otherwise.
+
+    `status` is the result of `cluster.status`.
 
     Only the configured endpoints are used. An advertised URL may be unreachable from the client, or
     may belong to a host that should not see the client's token.
     """
-    leader = welcome.get("leader")
-    if leader is None or leader == welcome.get("nodeId"):
+    leader = status.get("leader")
+    if leader is None or leader == status.get("nodeId"):
         return -1
-    for told in welcome.get("leaderUrls") or []:
+    member: Fields = next((m for m in status.get("members") or [] if m.get("id") == leader), {})
+    for told in member.get("clientUrls") or []:
         url = re.sub(r"^http", "ws", str(told)).rstrip("/") + "/v1/ws"
         if url in urls:
             return urls.index(url)

@@ -9,6 +9,7 @@ from ..errors import HoldfastError
 from .failures import closed, nobody_here, refused_by_all
 from .keepalive import KeepAlive
 from .link import Link
+from .placement import Placement
 from .platform import FOREVER, Fields, Platform
 from .replacement import Probe
 from .requests import Requests
@@ -42,6 +43,10 @@ class Engine:
         self.requests = Requests(platform, self.link, self.service.on_service)
         self.keepalive = KeepAlive(platform, self.requests)
         self.streams = Streams(platform, self.requests, self.link)
+        self.placement = Placement(
+            platform, self.link, self.requests, lambda: len(self.streams) > 0
+        )
+        self.requests.on_served = self.placement.served
         self.link.owner = self
         self.requests.on_event = self.keepalive.on_event
         self.service.requests = self.requests
@@ -72,6 +77,11 @@ class Engine:
     def leases(self) -> list[str]:
         return [lease.id for lease in self.keepalive.leases()]
 
+    def lease_left(self) -> float:
+        now = self.platform.now()
+        times = (lease.deadline - now for lease in self.keepalive.leases())
+        return min((left for left in times if left > 0), default=FOREVER)
+
     def probe(self) -> Probe | None:
         return self.keepalive.probe()
 
@@ -89,6 +99,7 @@ class Engine:
             log.warning("connected again")
             self._told_unreachable = False
         self.service.connected(welcome.get("leader"))
+        self.placement.connected(welcome)
         self.requests.connected()
         # Restart streams after the resent requests and in the same frame, so that a watch sees
         # earlier writes.
@@ -98,6 +109,9 @@ class Engine:
 
     def on_messages(self, messages: list[dict[str, Any]]) -> None:
         self.requests.receive(messages)
+
+    def on_moving(self) -> None:
+        self.requests.disconnected()
 
     def on_down(self, reason: str) -> None:
         log.info("the connection was lost: %s", reason)

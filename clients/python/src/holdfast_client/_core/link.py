@@ -1,9 +1,8 @@
 """Manages the client's single connection and the search for a node.
 
 Endpoints are dialled in turn. If an endpoint is slow, the next endpoint is dialled in parallel. The
-client uses the first node that sends a welcome message. If the welcome identifies another endpoint
-as the leader, the client switches to the leader before sending any request. The client dials only
-when a request needs a connection. While a lease is valid, a slow connection stays in use until
+client uses the first node that sends a welcome message; placement.py may move it later. It dials
+only when a request needs a connection. While a lease is valid, a slow connection stays in use until
 replacement.py has found a better connection.
 """
 
@@ -13,8 +12,8 @@ from typing import Any, Callable, Protocol
 
 from ..errors import HoldfastError
 from .attempt import Attempt, AttemptOwner
-from .endpoints import leader_among, shown
-from .platform import Cancel, Fields, Platform
+from .endpoints import shown
+from .platform import FOREVER, Cancel, Fields, Platform
 from .replacement import Probe, Replacement
 from .wire import messages_of
 
@@ -24,13 +23,14 @@ WELCOME_WITHIN_MS = 3000
 #: The longer welcome timeout that applies with TLS or a password. After a node restarts, the
 #: handshakes and logins of all its clients queue up.
 SLOW_WELCOME_WITHIN_MS = 10_000
-#: The timeout for switching to the leader. This timeout is short because any other node can also
-#: serve requests.
-LEADER_WITHIN_MS = 500
 #: A host that is powered off never responds, so after this time the next host is dialled in
 #: parallel.
 NEXT_BESIDE_MS = 300
 NEXT_BESIDE_OPEN_MS = 1200
+#: All clients of a failed node reconnect at once. They wait longer before they dial in parallel, so
+#: that they do not multiply the load on the other nodes.
+MAX_NEXT_BESIDE_MS = 3000
+NEXT_BESIDE_WITHOUT_LEASE_MS = 1000
 #: A connection that breaks within this time counts as a failed connection attempt.
 LASTING_MS = 1000
 #: Rejections within this time of a token refresh are assumed to refer to the old token.
@@ -45,11 +45,13 @@ SMALL_BYTES = 1024
 class LinkOwner(Protocol):
     def is_needed(self) -> bool: ...
     def leases(self) -> list[str]: ...
+    def lease_left(self) -> float: ...
     def probe(self) -> Probe | None: ...
     def next_request_id(self) -> int: ...
     def on_open(self, welcome: Fields) -> None: ...
     def on_messages(self, messages: list[dict[str, Any]]) -> None: ...
     def on_down(self, reason: str) -> None: ...
+    def on_moving(self) -> None: ...
     def on_unreachable(self, for_ms: float, refusal: HoldfastError | None) -> None: ...
 
 
@@ -58,15 +60,17 @@ class Link:
         self, platform: Platform, urls: list[str], client: str, has_password: bool
     ) -> None:
         self._platform = platform
-        self._urls = urls
+        self.urls = urls
         self._client = client
         self._has_password = has_password
         self.owner: LinkOwner
         self._state = "idle"
         # A random start spreads clients with the same list over the nodes.
-        self._next = int(platform.random() * len(urls))
-        #: The number of endpoints left to try in this round.
-        self._left = 0
+        self.home = int(platform.random() * len(urls))
+        #: The endpoint of the current or most recent connection.
+        self.at: int | None = None
+        #: The endpoints that remain to be dialled in this round.
+        self._round: list[int] = []
         self._failed_rounds = 0
         self._since = 0.0
         self._opened_at = 0.0
@@ -78,7 +82,10 @@ class Link:
         self._refusals: list[HoldfastError] = []
         self._failures: dict[str, str] = {}
         self._timer: Cancel | None = None
-        self._seeks_leader = False
+        #: Cancels the move that is in progress. None at all other times.
+        self.stop_move: Callable[[], None] | None = None
+        #: True while new requests must wait, because the connection is about to change.
+        self.is_holding = False
         self._replacement: Replacement | None = None
 
     @property
@@ -140,12 +147,15 @@ class Link:
         """
         if self._current is None:
             return
+        if self.stop_move is not None:
+            # The move is cancelled by its own time limit, and the problem is reported again.
+            return
         if self.probe() is None:
             self._down(reason)
         elif self._replacement is None:
             self.note_failure(self._current, reason)
-            endpoints = [(self._next + n) % len(self._urls) for n in range(len(self._urls))]
-            next_after_ms = NEXT_BESIDE_OPEN_MS if self._has_password else NEXT_BESIDE_MS
+            endpoints = self._order()
+            next_after_ms = max(self._patience, NEXT_BESIDE_OPEN_MS if self._has_password else 0)
             self._replacement = Replacement(
                 self._platform, self, endpoints, next_after_ms, self.owner.next_request_id()
             )
@@ -161,6 +171,27 @@ class Link:
             self._replacement.stop()
             self._replacement = None
 
+    @property
+    def may_move(self) -> bool:
+        is_settled = self.is_open and not self.is_in_doubt and self.stop_move is None
+        return is_settled and len(self.urls) > 1 and not self._has_password
+
+    def stay(self) -> None:
+        """Cancels the move that is in progress, if any. The caller must flush the requests."""
+        if self.stop_move is not None:
+            self.stop_move()
+        self.stop_move = None
+        self.is_holding = False
+
+    def move_to(self, attempt: Attempt, welcome: Fields, rest: list[dict[str, Any]]) -> None:
+        self._drop()
+        self._state = "pausing"
+        self.owner.on_moving()
+        if self._state == "pausing":
+            self._use(attempt, welcome, rest)
+        else:
+            attempt.drop()
+
     def close(self) -> None:
         self._state = "closed"
         self._drop()
@@ -170,6 +201,7 @@ class Link:
         for attempt in self._attempts:
             attempt.drop()
         self._attempts = []
+        self.stay()
         self._stop_replacement()
         if self._current is not None:
             self._current.drop()
@@ -182,30 +214,50 @@ class Link:
 
     # The following methods search for a node.
 
+    def _order(self) -> list[int]:
+        """After a failure, the order starts at a random other endpoint and ends with the same."""
+        count = len(self.urls)
+        if self.at is None:
+            return [(self.home + n) % count for n in range(count)]
+        others = [(self.at + n) % count for n in range(1, count)]
+        first = int(self._platform.random() * len(others))
+        return [*others[first:], *others[:first], self.at]
+
+    @property
+    def _patience(self) -> float:
+        """How long to wait for an endpoint before the next endpoint is dialled in parallel."""
+        left = self.owner.lease_left()
+        if self.at is None:
+            return NEXT_BESIDE_MS
+        if left == FOREVER:
+            return NEXT_BESIDE_WITHOUT_LEASE_MS
+        return min(max(left / 4, NEXT_BESIDE_MS), MAX_NEXT_BESIDE_MS)
+
     def _begin_round(self) -> None:
-        self._left = len(self._urls)
+        self._round = self._order()
         self._refusals = []
         if not self._failures:
             self._since = self._platform.now()
         self._dial_next()
 
-    def _dial_next(self, within_ms: float | None = None) -> None:
+    def _dial_next(self) -> None:
         self._state = "dialling"
-        at = self._next
-        self._next = (at + 1) % len(self._urls)
-        self._left -= 1
-        attempt = Attempt(self._platform, self, at, self._urls[at])
+        at = self._round.pop(0)
+        attempt = Attempt(self._platform, self, at, self.urls[at])
         self._attempts.append(attempt)
         self._plan_next(NEXT_BESIDE_MS)
-        self._start(attempt, within_ms)
+        self.start(attempt)
 
-    def _start(self, attempt: Attempt, within_ms: float | None = None) -> None:
+    def start(self, attempt: Attempt) -> None:
         is_slow = self._has_password or attempt.url.startswith("wss:")
         usual = SLOW_WELCOME_WITHIN_MS if is_slow else WELCOME_WITHIN_MS
-        attempt.start(within_ms or usual, self._client, lambda: self.owner.leases()[:10_000])
+        # An abandoned handshake loses its place in the node's queue, so wait if the leases allow.
+        left = self.owner.lease_left()
+        within_ms = usual if left == FOREVER else min(max(usual, left / 2), SLOW_WELCOME_WITHIN_MS)
+        attempt.start(within_ms, self._client, lambda: self.owner.leases()[:10_000])
 
     def _plan_next(self, after_ms: float) -> None:
-        self._plan(self._dial_next if self._left > 0 else None, after_ms)
+        self._plan(self._dial_next if self._round else None, max(after_ms, self._patience))
 
     def on_connected(self) -> None:
         """Allows extra time for the welcome, since the node may check leases or a password."""
@@ -216,16 +268,15 @@ class Link:
         self.note_failure(attempt, reason)
         if refusal is not None:
             self._refusals.append(refusal)
-        if self._left > 0:
+        if self._round:
             self._dial_next()
         elif not self._attempts:
             self._round_failed()
 
     def _round_failed(self) -> None:
-        self._seeks_leader = False
         self._failed_rounds += 1
         self._state = "pausing"
-        is_refused = len(self._refusals) == len(self._urls)
+        is_refused = len(self._refusals) == len(self.urls)
         refusal = self._refusals[0] if is_refused else None
         self.owner.on_unreachable(self._platform.now() - self._since, refusal)
         if self._state != "pausing":
@@ -242,30 +293,14 @@ class Link:
             self._begin_round()
 
     def on_welcome(self, attempt: Attempt, welcome: Fields, rest: list[dict[str, Any]]) -> None:
-        # If connecting is slow and a lease is at risk, do not switch to the leader just to save a
-        # network hop.
-        is_slow = self._platform.now() - attempt.started_at > LEADER_WITHIN_MS
-        is_urgent = is_slow and self.probe() is not None
-        may_seek = not (self._seeks_leader or self._has_password or is_urgent)
-        leader = leader_among(self._urls, welcome) if may_seek else -1
-        self._seeks_leader = leader >= 0 and leader != attempt.at
         self._attempts.remove(attempt)
-        if self._seeks_leader:
-            attempt.drop()
-            self._drop()
-            self._next = leader
-            self._left = len(self._urls)
-            self._refusals = []
-            self._dial_next(LEADER_WITHIN_MS)
-            return
         self._drop()
         self._use(attempt, welcome, rest)
 
     def _use(self, attempt: Attempt, welcome: Fields, rest: list[dict[str, Any]]) -> None:
         attempt.owner = self
         self._current = attempt
-        # If this connection is lost, the search resumes at the following endpoint.
-        self._next = (attempt.at + 1) % len(self._urls)
+        self.at = attempt.at
         self._state = "open"
         self._opened_at = self.heard_at = self._platform.now()
         self._failures.clear()
@@ -276,8 +311,8 @@ class Link:
     # Called by Replacement.
 
     def dial(self, at: int, owner: AttemptOwner) -> Attempt:
-        attempt = Attempt(self._platform, owner, at, self._urls[at])
-        self._start(attempt)
+        attempt = Attempt(self._platform, owner, at, self.urls[at])
+        self.start(attempt)
         return attempt
 
     def probe(self) -> Probe | None:
@@ -329,7 +364,7 @@ class Link:
             self._state = "idle"
         elif has_lasted:
             self._begin_round()
-        elif self._left > 0:
+        elif self._round:
             self._dial_next()
         else:
             self._round_failed()

@@ -100,7 +100,8 @@ class Outbox:
             is_full = self._bytes > 0 and self._bytes + size > MAX_BYTES
             # Releases and keep-alives are always sent. Requests that wait in the cluster do not
             # count towards the limit while they wait.
-            if (rest or is_full) and not call.policy.overtakes:
+            is_held = self._link.is_holding and call.policy is not KEEPALIVE
+            if is_held or ((rest or is_full) and not call.policy.overtakes):
                 rest.append(call)
                 continue
             call.bytes = size

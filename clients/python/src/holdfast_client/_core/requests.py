@@ -47,6 +47,8 @@ class Requests:
         self._probe: Call | None = None
         #: Receives the events that concern leases and grants.
         self.on_event: Callable[[Fields], None] = lambda _event: None
+        #: Called for each successful response to a call that needs a quorum.
+        self.on_served: Callable[[Call], None] = lambda _call: None
         #: Receives the events of streams.
         self.on_stream_event: Callable[[Fields], None] = lambda _event: None
 
@@ -60,6 +62,14 @@ class Requests:
     @property
     def is_connected(self) -> bool:
         return self._link.is_open
+
+    @property
+    def is_drained(self) -> bool:
+        """True if no write is in flight, except for requests that wait in the cluster."""
+        return not any(
+            call.state is State.IN_FLIGHT and call.is_write and not call.policy.is_queued
+            for call in self._calls.numbered()
+        )
 
     # The interface for callers.
 
@@ -164,6 +174,8 @@ class Requests:
             self._put(call)
 
     def flush(self) -> None:
+        """Sends the queued requests now. A move that holds them back is cancelled."""
+        self._link.stay()
         self._outbox.flush()
 
     def disconnected(self) -> None:
@@ -237,6 +249,7 @@ class Requests:
             call.undo(ok)
         if call.needs_quorum:
             self._on_service(True)
+            self.on_served(call)
 
     def _end_doubt(self, call: Call) -> None:
         """Stops the search for a better connection if this response shows that none is needed.

@@ -1,0 +1,86 @@
+/**
+ * Moves a healthy client to another endpoint; placement.ts decides when. A move is optional, so it
+ * must never fail a call or put a lease at risk. The old connection stays in use until the new node
+ * has sent its welcome message, and any obstacle cancels the move.
+ *
+ * Once the new socket is open, the client holds back new requests and waits for the responses to
+ * its writes. No write is therefore resent, except for requests that wait at the cluster. The hello
+ * message is sent only then, so that it lists every lease that those writes have created.
+ */
+import type { Cancel, Platform } from "../platform.js";
+import type { AttemptOwner, ConnectionAttempt, Welcome } from "./connection-attempt.js";
+
+export interface MovePlan {
+  /** The index of the endpoint. */
+  readonly at: number;
+  /** Returns whether the node that sent `welcome` is worth moving to. */
+  accepts(welcome: Welcome): boolean;
+}
+
+export interface MoveOwner {
+  /** Creates an attempt that waits for `greet`, but does not start the attempt. */
+  attempt(at: number, owner: AttemptOwner): ConnectionAttempt;
+  /** Returns whether the connection could be replaced now without affecting any call. */
+  isDrained(): boolean;
+  /** The owner takes over the connection of `attempt`. */
+  onArrived(attempt: ConnectionAttempt, welcome: Welcome, rest: readonly unknown[]): void;
+  /** The owner must call `stop`, and send the requests that it held back. */
+  onFailed(): void;
+}
+
+/** The longest time for which a move holds back requests. */
+const MAX_HOLD_MS = 250;
+const CHECK_EVERY_MS = 1;
+
+export class Move {
+  readonly #platform: Platform;
+  readonly #owner: MoveOwner;
+  #attempt: ConnectionAttempt | null;
+  #cancelLimit: Cancel | null = null;
+  #cancelCheck: Cancel | null = null;
+
+  constructor(platform: Platform, plan: MovePlan, owner: MoveOwner) {
+    this.#platform = platform;
+    this.#owner = owner;
+    this.#attempt = owner.attempt(plan.at, {
+      onOpen: attempt => {
+        this.#cancelLimit = platform.after(MAX_HOLD_MS, () => owner.onFailed());
+        this.#greetWhenDrained(attempt);
+      },
+      onWelcome: (attempt, welcome, rest) => {
+        // A node sends events only for the leases in the hello message.
+        if (!plan.accepts(welcome) || !attempt.coversAllLeases || !owner.isDrained()) {
+          owner.onFailed();
+          return;
+        }
+        this.#attempt = null;
+        owner.onArrived(attempt, welcome, rest);
+      },
+      onFailed: () => owner.onFailed(),
+    });
+  }
+
+  /** Whether new requests must be held back. Keep-alives are exempt. */
+  get isHolding(): boolean {
+    return this.#cancelLimit !== null;
+  }
+
+  start(): void {
+    this.#attempt?.start();
+  }
+
+  /** Closes the new connection, unless the owner has taken it over. */
+  stop(): void {
+    this.#cancelLimit?.();
+    this.#cancelCheck?.();
+    this.#attempt?.drop();
+  }
+
+  #greetWhenDrained(attempt: ConnectionAttempt): void {
+    if (this.#owner.isDrained()) attempt.greet();
+    else
+      this.#cancelCheck = this.#platform.after(CHECK_EVERY_MS, () =>
+        this.#greetWhenDrained(attempt),
+      );
+  }
+}

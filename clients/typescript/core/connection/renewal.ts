@@ -1,0 +1,54 @@
+/**
+ * A keep-alive on a connection that the client does not use yet. The first keep-alive is sent in
+ * the same frame as the hello message, so one round trip both opens the connection and renews the
+ * leases.
+ */
+import { isTransient } from "holdfast-protocol";
+import { errorFrom } from "../errors.js";
+import { fieldsOf } from "../protocol/parse.js";
+import type { Fields } from "../request/call.js";
+
+/** A keep-alive request for the valid leases. */
+export interface Probe {
+  readonly params: { readonly leases: readonly string[]; readonly stamp: number };
+  /** Handles the response to the keep-alive, which extends the leases. */
+  onAnswer(ok: Fields): void;
+}
+
+export class Renewal {
+  /** `retry` stands for a temporary error, and `rejected` for a permanent error. */
+  state: "pending" | "answered" | "retry" | "rejected" = "pending";
+  readonly #id: number;
+  readonly #probe: Probe;
+
+  /** `id` is a request id that the client uses for nothing else. */
+  constructor(id: number, probe: Probe) {
+    this.#id = id;
+    this.#probe = probe;
+  }
+
+  get request(): object {
+    return { id: this.#id, op: "lease.keepalive", params: this.#probe.params };
+  }
+
+  /** The leases whose status the node has reported. */
+  get answeredLeases(): readonly string[] {
+    return this.state === "answered" ? this.#probe.params.leases : [];
+  }
+
+  /** Handles the response if it is among `messages`. Throws MessageError if it is invalid. */
+  receive(messages: readonly unknown[]): void {
+    if (this.state !== "pending") return;
+    const response = messages
+      .map(message => fieldsOf(message, "a message"))
+      .find(({ id }) => id === this.#id);
+    if (response === undefined) return;
+    if (response.ok === undefined) {
+      const { code } = errorFrom(fieldsOf(response.error, "an error"));
+      this.state = isTransient(code) ? "retry" : "rejected";
+      return;
+    }
+    this.#probe.onAnswer(fieldsOf(response.ok, "an answer"));
+    this.state = "answered";
+  }
+}

@@ -1,0 +1,86 @@
+/** Which node a client connects to, and how it reconnects when it is one of many. */
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { orderAfter } from "../../clients/typescript/core/connection/dialling.js";
+import type { Client } from "../../clients/typescript/core/index.js";
+import { Cluster, type FakeNode, watchFate } from "./cluster.js";
+
+let cluster: Cluster;
+let home: FakeNode;
+let leader: FakeNode;
+
+beforeEach(() => {
+  cluster = new Cluster(3);
+  [home, leader] = cluster.nodes as [FakeNode, FakeNode];
+  const leaderUrls = ["http://node1:2379"];
+  for (const [at, node] of cluster.nodes.entries())
+    node.welcome = { nodeId: `a${at}`, leader: "a1", leaderUrls };
+  cluster.scripts["kv.put"] = request => request.ok({ key: "k", revision: 1 });
+  cluster.scripts["cluster.status"] = request => {
+    const members = [{ id: "a1", clientUrls: leaderUrls }];
+    request.ok({ ...request.connection.node.welcome, state: "ready", members });
+  };
+});
+afterEach(() => cluster.close());
+
+async function becomeBusy(client: Client): Promise<void> {
+  for (let n = 0; n < 50; n++) watchFate(client.kv.put("k", "v"));
+  await cluster.advance(10);
+}
+
+test("a quiet client stays at a follower, and a busy client moves to the leader and back", async () => {
+  const client = await cluster.connectWithLease();
+  await cluster.advance(5000);
+  expect(leader.hellos).toEqual([]);
+  const states: string[] = [];
+  client.onState(state => states.push(state));
+  await becomeBusy(client);
+  expect([home.connection.isOpen, leader.connection.isOpen]).toEqual([false, true]);
+  await cluster.advance(70_000);
+  expect([home.connection.isOpen, leader.connection.isOpen]).toEqual([true, false]);
+  expect(states).toEqual([]);
+});
+
+test("a move reports a lock that was lost during the move", async () => {
+  const client = cluster.connect();
+  const held = await cluster.outcome(client.lock("a").acquire());
+  cluster.scripts["lock.check"] = request => request.fail("NOT_HELD", { reason: "broken" });
+  await becomeBusy(client);
+  expect(leader.of("lock.check")).toHaveLength(1);
+  expect(held.signal.aborted).toBe(true);
+});
+
+test("a move is cancelled if a write stays unanswered, and the held requests are sent", async () => {
+  const client = await cluster.connectWithLease();
+  watchFate(client.kv.delete("unanswered"));
+  await becomeBusy(client);
+  const later = watchFate(client.kv.put("k", "v"));
+  await cluster.advance(100);
+  expect(later).toEqual({});
+  await cluster.advance(200);
+  expect(later).toHaveProperty("value");
+  expect(leader.hellos).toEqual([]);
+});
+
+test("a reconnect renews the leases in its first frame", async () => {
+  await cluster.connectWithLease();
+  await cluster.advance(2000);
+  home.connection.cut();
+  await cluster.advance(100);
+  expect(leader.connection.frames[0]?.[1]).toMatchObject({ op: "lease.keepalive" });
+});
+
+test("a client whose lease has time does not dial a second node while the first is slow", async () => {
+  await cluster.connectWithLease();
+  await cluster.advance(2000);
+  leader.isDeaf = true;
+  home.connection.cut();
+  await cluster.advance(2000);
+  expect(cluster.nodes[2]?.hellos).toEqual([]);
+  await cluster.advance(2000);
+  expect(cluster.nodes[2]?.hellos).toHaveLength(1);
+});
+
+test("the clients of a failed node spread over all other nodes", () => {
+  const orders = [0, 1].map(n => orderAfter({ ...cluster.platform, below: () => n }, 3, 1));
+  expect(orders.map(String)).toEqual(["2,0,1", "0,2,1"]);
+});
