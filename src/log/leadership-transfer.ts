@@ -52,6 +52,10 @@ export class LeadershipTransfer {
     return refusal === null ? null : { ok: false, refusal };
   }
 
+  get isIdle(): boolean {
+    return this.#waiting.length === 0;
+  }
+
   ticked(ticks: number): void {
     for (const waiting of this.#waiting) waiting.ticksLeft -= ticks;
   }

@@ -73,6 +73,8 @@ export interface LoopEvents {
   snapshotRequested(request: SnapshotRequest): void;
   /** Called at the end of each pass, after the host's `turnEnded`. */
   passed(): void;
+  /** Returns false while the owner is waiting for something that it measures in ticks. */
+  isIdle(): boolean;
 }
 
 export class Loop {
@@ -118,6 +120,16 @@ export class Loop {
     if (!this.#running) this.#parts.endOfTurn.schedule(this.#pass, STAGE.log);
   }
 
+  /**
+   * Counts the ticks that this node has slept through, and schedules a pass. Call this method
+   * before passing any input to raft. Otherwise those ticks would count against a timeout that the
+   * input starts or resets.
+   */
+  beforeInput(): void {
+    this.#countSkipped();
+    this.wake();
+  }
+
   /** Prepares for a graceful shutdown. Call it before {@link stop}. */
   finish(): void {
     if (!this.#stopped && !this.#frozen) this.#persistQueue.noteCommitted();
@@ -132,8 +144,8 @@ export class Loop {
   step(message: Message): void {
     // Messages are dropped while the log is being replaced. Raft tolerates message loss.
     if (this.#stopped || this.#frozen) return;
+    this.beforeInput();
     this.#parts.raft.step(message);
-    this.wake();
   }
 
   append(payload: Uint8Array, onlyInTerm: Term | null): AppendOutcome {
@@ -200,6 +212,7 @@ export class Loop {
     if (this.#stopped) return;
     const { host, events, reads, ticker } = this.#parts;
     this.#running = true;
+    this.#countSkipped();
     const ticks = ticker.collect();
     if (this.#frozen) {
       reads.refuse();
@@ -220,7 +233,28 @@ export class Loop {
     if (this.#stopped) return;
     if (this.#scheduled) this.#parts.endOfTurn.schedule(this.#pass, STAGE.log);
     events.flush();
+    this.#planNextTick();
   };
+
+  /** Lets the node sleep if the log and the host are both idle. */
+  #planNextTick(): void {
+    const { raft, applyQueue, reads, ticker, host, events } = this.#parts;
+    const isIdle =
+      this.#persistQueue.isQuiet &&
+      !this.#scheduled &&
+      !this.#frozen &&
+      !applyQueue.isHeld &&
+      reads.isIdle &&
+      events.isIdle();
+    const idleTicks = isIdle ? raft.idleTicks : 0;
+    if (idleTicks === 0) ticker.plan();
+    else ticker.plan(idleTicks, host.idleUntilMs?.() ?? 0);
+  }
+
+  #countSkipped(): void {
+    const skipped = this.#parts.ticker.collectSkipped();
+    if (!this.#frozen) this.#tick(skipped);
+  }
 
   #tick(ticks: number): void {
     if (ticks === 0) return;

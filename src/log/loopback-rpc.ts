@@ -39,6 +39,10 @@ export class LoopbackRpc {
     });
   }
 
+  get isIdle(): boolean {
+    return this.#calls.length === 0;
+  }
+
   /** Fails overdue requests and removes answered requests. Called on each tick. */
   expire(): void {
     const nowMs = this.#clock.monotonicMs();

@@ -135,6 +135,10 @@ export class MemberChanges {
     }
   }
 
+  get isIdle(): boolean {
+    return this.#held === null && this.#pending === null;
+  }
+
   ticked(ticks: number): void {
     this.#promoteCaughtUp();
     if (this.#held !== null) this.#held.ticksLeft -= ticks;

@@ -78,6 +78,10 @@ export class PeerSet {
     if (this.#isIncomplete && raft.role === "leader") this.#complete();
   }
 
+  get isIdle(): boolean {
+    return this.#ticksSinceRemoval < 0;
+  }
+
   /** Stops a removed node after a grace period in which it sends its last messages. */
   ticked(ticks: number): void {
     const { self, graceTicks, failed } = this.#parts;

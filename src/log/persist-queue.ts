@@ -67,6 +67,11 @@ export class PersistQueue {
     return this.#unanswered === 0 && this.#late.length === 0;
   }
 
+  /** True if nothing has been written for a while, and no write is waiting for a tick. */
+  get isQuiet(): boolean {
+    return this.#quietTicks >= QUIET_TICKS && this.idle && this.#commitIndex === this.#notedCommit;
+  }
+
   /** Writes the commit index once the log has been quiet for long enough. */
   ticked(ticks: number): void {
     this.#quietTicks += ticks;

@@ -61,6 +61,12 @@ export class Reads {
     this.#limitMs = limitMs;
   }
 
+  /** True if no barrier is waiting to be retried or can time out. */
+  get isIdle(): boolean {
+    const barriers = this.#gatheringBarriers.length + this.#unconfirmed.length;
+    return barriers + this.#asked.size + this.#waiting.length === 0;
+  }
+
   barrier(done: (confirmed: boolean) => void): void {
     this.#gatheringBarriers.push({ done, deadlineMs: this.#clock.monotonicMs() + this.#limitMs });
   }
@@ -103,6 +109,7 @@ export class Reads {
    * on ticks, even while raft is suspended.
    */
   retry(): void {
+    if (this.isIdle) return;
     const nowMs = this.#clock.monotonicMs();
     const late: Barrier[] = [];
     const inTime = (barriers: readonly Barrier[], untilMs: number): Barrier[] => {

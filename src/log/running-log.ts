@@ -213,6 +213,7 @@ export class RunningLog {
         waited: () => this.#loopback.expire(),
         snapshotRequested: request => this.#snapshots.requested(request),
         passed: () => this.#passed(),
+        isIdle: () => this.#isIdle(),
       },
     });
   }
@@ -264,14 +265,14 @@ export class RunningLog {
       leads: () => this.#raft.role === "leader",
       snapshotOffered: (offer, decide) => this.#snapshots.offered(offer, decide),
       up: peer => {
+        this.#loop.beforeInput();
         this.#raft.linkUp(peer);
         this.#peerSet.mayHaveNews();
-        this.#loop.wake();
       },
       down: (peer, startedByUs) => {
+        this.#loop.beforeInput();
         if (startedByUs) this.#raft.unreachable(peer);
         else this.#raft.linkReset(peer);
-        this.#loop.wake();
       },
       fatal: failure => this.#failed(failure),
     };
@@ -362,13 +363,13 @@ export class RunningLog {
    * Transfers the leadership to `to`, or to the best follower, within about an election timeout.
    */
   transferLeadership(to: NodeId | null, done: (outcome: TransferOutcome) => void): void {
+    this.#loop.beforeInput();
     this.#transfer.begin(to, done);
-    this.#loop.wake();
   }
 
   changeMembers(change: MemberChange, done: (outcome: ChangeOutcome) => void): void {
+    this.#loop.beforeInput();
     this.#changes.begin(change, done);
-    this.#loop.wake();
   }
 
   /** Makes the final write before a graceful {@link halt}. */
@@ -424,6 +425,18 @@ export class RunningLog {
     this.#peerSet.ticked(ticks);
     this.#notes.ticked(ticks, this.#peerSet.peers);
     this.#snapshots.ticked(ticks);
+  }
+
+  /** Covers every component in `#ticked` that can act on a tick while nothing is being written. */
+  #isIdle(): boolean {
+    return (
+      this.#admission.mayVote &&
+      this.#loopback.isIdle &&
+      this.#changes.isIdle &&
+      this.#transfer.isIdle &&
+      this.#peerSet.isIdle &&
+      this.#snapshots.isIdle
+    );
   }
 
   #passed(): void {

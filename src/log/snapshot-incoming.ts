@@ -67,6 +67,10 @@ export class IncomingSnapshots {
     else this.#offered(offer, decide);
   }
 
+  get isIdle(): boolean {
+    return this.#current === null;
+  }
+
   /** Drops a partial snapshot that is not resumed, or that is no longer needed. */
   tick(ticks: number): void {
     const current = this.#current;

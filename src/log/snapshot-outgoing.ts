@@ -95,6 +95,10 @@ export class OutgoingSnapshots {
     return this.#waiting.size > 0;
   }
 
+  get isIdle(): boolean {
+    return this.#waiting.size + this.#sending.size === 0;
+  }
+
   /** Resumes or abandons broken streams. Called on each tick. */
   tick(ticks: number): void {
     for (const transfer of [...this.#sending.values()]) {

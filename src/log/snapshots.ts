@@ -125,6 +125,10 @@ export class LogSnapshots {
     this.#incoming.offered(offer, decide);
   }
 
+  get isIdle(): boolean {
+    return this.#outgoing.isIdle && this.#incoming.isIdle;
+  }
+
   ticked(ticks: number): void {
     this.#outgoing.tick(ticks);
     this.#incoming.tick(ticks);

@@ -220,7 +220,8 @@ export class Channel implements ConnectionEvents {
   }
 
   #pinged(body: Uint8Array): void {
-    this.sendNumbered(FRAME.pong, readU32(body, 1), NO_PARTS);
+    // Pings from this side already show that it is alive, so a pong would only wake the peer.
+    if (this.#pings === 0) this.sendNumbered(FRAME.pong, readU32(body, 1), NO_PARTS);
     this.#isReadBothWays = true;
     try {
       const rest = body.subarray(PLAIN_PING_BYTES + READS_BOTH_WAYS.length);

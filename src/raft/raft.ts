@@ -14,7 +14,7 @@ import {
   onVoteReply,
 } from "./election/answers.js";
 import { countVotes, startPreVote } from "./election/campaign.js";
-import { leaderLost, tick } from "./election/timers.js";
+import { idleTicks, leaderLost, tick } from "./election/timers.js";
 import { admitted, type ChangeRefusal, isChanging } from "./membership/admission.js";
 import { isSameMembership, type MembershipChange } from "./membership/change.js";
 import { encodeConfiguration } from "./message/configuration.js";
@@ -170,6 +170,14 @@ export class Raft {
    */
   tick(): void {
     tick(this.core);
+  }
+
+  /**
+   * The number of upcoming ticks that have no visible effect. The caller may deliver these ticks
+   * late, provided that it delivers them before any other input.
+   */
+  get idleTicks(): number {
+    return idleTicks(this.core);
   }
 
   /**

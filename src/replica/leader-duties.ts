@@ -76,6 +76,18 @@ export class LeaderDuties {
     return true;
   }
 
+  /** The earliest monotonic time at which a tick has work to do. */
+  get nextDueMs(): number {
+    if (this.#servingTerm === null) return Number.POSITIVE_INFINITY;
+    const { clusterTime, core, entryFormat, time } = this.#parts;
+    if (!this.keepAlives.isIdle || !entryFormat.isNewest) return 0;
+    const { machine } = core();
+    const deadlineMs = nextDeadlineMs(machine.state, time.wallMs());
+    if (deadlineMs === Number.POSITIVE_INFINITY) return this.leaseClock.nextDueMs;
+    const entryAtMs = Math.min(deadlineMs, machine.clusterTimeMs + TIME_EVERY_MS);
+    return Math.min(this.leaseClock.nextDueMs, time.nowMs() + entryAtMs - clusterTime.stampMs());
+  }
+
   /** Runs first in a tick, before any overdue call is answered. */
   tickLeases(): void {
     if (this.leaseClock.tick()) this.#expireSoon();

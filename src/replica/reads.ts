@@ -163,6 +163,10 @@ export class Reads {
     if (this.#long.length > 0) this.#scheduler.schedule();
   }
 
+  get isIdle(): boolean {
+    return this.#pending === 0;
+  }
+
   tick(nowMs: number): void {
     this.#failDue(nowMs);
     if (this.#waiting.length > 0) this.#scheduler.schedule();

@@ -34,6 +34,7 @@ import { NEVER_MEASURED } from "./fitting-state.js";
 import type { FlushScheduler } from "./flush-scheduler.js";
 import { copyKeyspace } from "./keyspace-copy.js";
 import type { LeaderDuties } from "./leader-duties.js";
+import { nextDueMs } from "./next-due.js";
 import { dispatcher } from "./operations/dispatcher.js";
 import { keysIn } from "./operations/kv.js";
 import { queueMetrics } from "./operations/queue.js";
@@ -55,6 +56,8 @@ import { statusOf } from "./status.js";
 const EARLIEST_TICK = 0.8;
 /** After this many missed ticks from the log, the replica uses its own timer. */
 const TICKS_OF_SILENCE = 10;
+/** The log wakes from a sleep within this time, so the replica's own timer is not needed. */
+const MAX_SLEEP_MS = 1_000;
 /** The interval, in ticks, between checks for whether a snapshot is due. */
 const SNAPSHOT_TICKS = 10;
 /**
@@ -85,6 +88,10 @@ class Running implements Replica, Coordinator, LogHost {
   #failed = false;
   /** The time of the last tick, or Infinity until the replica has started. */
   #tickedMs = Number.POSITIVE_INFINITY;
+  /** True if the flush phases have run since the last tick. */
+  #wasActive = false;
+  /** True if the log may be sleeping, because it has called `idleUntilMs` since its last pass. */
+  #isAsleep = false;
   #entries = 0;
 
   constructor(options: ReplicaOptions) {
@@ -316,6 +323,7 @@ class Running implements Replica, Coordinator, LogHost {
   turnEnded(): void {
     // Run the replica's tick together with the log's tick, so that an idle node wakes up only once
     // per tick interval.
+    this.#isAsleep = false;
     const sinceMs = this.#clock.monotonicMs() - this.#tickedMs;
     const isDue = sinceMs >= this.#core.limits.tickMs * EARLIEST_TICK;
     if (isDue && !this.#failed) this.#tick();
@@ -325,6 +333,12 @@ class Running implements Replica, Coordinator, LogHost {
     this.#batcher.flushHeld();
     this.#core.watches.flush();
     this.#core.outbox.flush();
+  }
+
+  idleUntilMs(): number {
+    if (this.#wasActive || this.#life.phase !== "running") return 0;
+    this.#isAsleep = true;
+    return nextDueMs(this.#core, this.#leader);
   }
 
   leadershipChanged(now: Leadership): void {
@@ -368,6 +382,7 @@ class Running implements Replica, Coordinator, LogHost {
 
   #defineTurn(): void {
     this.#scheduler.define([
+      () => this.#becameActive(),
       // Process keep-alives first, so that a lease renewed in this iteration does not expire.
       () => this.#core.keepAlives.flush(),
       () => this.#core.remaining.flush(),
@@ -385,6 +400,14 @@ class Running implements Replica, Coordinator, LogHost {
     ]);
   }
 
+  /** Wakes a sleeping log, because the new work may have a deadline before the end of the sleep. */
+  #becameActive(): void {
+    this.#wasActive = true;
+    if (!this.#isAsleep) return;
+    this.#isAsleep = false;
+    this.#core.log.resumeApplying?.();
+  }
+
   /**
    * Schedules a fallback tick in case the log does not tick. Normally, the log's ticks drive the
    * replica through {@link turnEnded}.
@@ -392,6 +415,10 @@ class Running implements Replica, Coordinator, LogHost {
   #tickLater(delayMs: number): void {
     this.#clock.after(delayMs, () => {
       if (this.#failed) return;
+      if (this.#isAsleep) {
+        this.#tickLater(MAX_SLEEP_MS);
+        return;
+      }
       const { tickMs } = this.#core.limits;
       const isLogSilent = this.#clock.monotonicMs() - this.#tickedMs >= tickMs;
       if (isLogSilent) this.#tick();
@@ -401,6 +428,7 @@ class Running implements Replica, Coordinator, LogHost {
 
   #tick(): void {
     this.#tickedMs = this.#clock.monotonicMs();
+    this.#wasActive = false;
     const nowMs = this.#core.time.nowMs();
     this.#leader.tickLeases();
     this.#core.proposals.tick(nowMs);
@@ -416,7 +444,7 @@ class Running implements Replica, Coordinator, LogHost {
     this.#core.diagnosis.tick(nowMs);
     this.#core.longPolls.tick(nowMs);
     this.#leader.tick();
-    this.#stateLimits.tick(this.#leader.servingTerm);
+    this.#stateLimits.tick(this.#leader.servingTerm, nowMs);
     this.#ticks++;
     if (this.#ticks % SNAPSHOT_TICKS === 0) this.#snapshots.look(nowMs);
   }

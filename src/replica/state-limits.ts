@@ -21,7 +21,7 @@ const HISTORY_SHARE = 16;
 /** Replaces `HISTORY_SHARE` if an operator has configured a larger history. */
 const WANTED_HISTORY_SHARE = 4;
 /** The time between two rounds of requests. */
-const ASK_EVERY_TICKS = 50;
+const ASK_EVERY_MS = 1_000;
 /**
  * The heap usage of one lease timer on the leader (`leases/lease-clock.ts`). Followers count the
  * timers too, because a follower needs room for all timers if it becomes the leader.
@@ -57,7 +57,7 @@ export class StateLimits {
   #isLoading = false;
   /** The largest state that each other member can hold, according to its last reply. */
   readonly #replies = new Map<NodeId, number>();
-  #ticks = 0;
+  #askAtMs = 0;
   #isProposed = false;
 
   constructor(core: ReplicaCore, liveHeap: () => LiveHeap) {
@@ -96,7 +96,7 @@ export class StateLimits {
    */
   begin(term: Term): void {
     this.#replies.clear();
-    this.#ticks = 0;
+    this.#askAtMs = 0;
     this.#isProposed = false;
     const { historyRevisions } = this.#core.limits;
     const revisions = historyRevisions === null ? {} : { historyRevisions };
@@ -104,13 +104,14 @@ export class StateLimits {
   }
 
   /** `term` is the term in which this node is the serving leader, or null if it is not. */
-  tick(term: Term | null): void {
+  tick(term: Term | null, nowMs: number): void {
     this.#leads = term !== null;
     const { heapBytes } = this.#core.limits;
     if (this.#isLoading || heapBytes === Number.POSITIVE_INFINITY) return;
     // Measure immediately, so that the heap size and the state size are from the same moment.
     this.#fittingHere();
-    if (term === null || this.#ticks++ % ASK_EVERY_TICKS !== 0) return;
+    if (term === null || nowMs < this.#askAtMs) return;
+    this.#askAtMs = nowMs + ASK_EVERY_MS;
     this.#ask(term);
     const wanted = this.#wantedBytes();
     if (wanted !== null) this.#configure(term, this.#limitsFor(wanted));

@@ -49,6 +49,8 @@ class ListHost implements LogHost {
   restores = 0;
   wanted = 0;
   turns = 0;
+  /** The host's next deadline. A deadline in the past keeps the log awake. */
+  dueMs = Number.POSITIVE_INFINITY;
   onWanted: (() => void) | null = null;
   onAsked: ((question: string, answer: (bytes: Uint8Array) => void) => void) | null = null;
   onCommitted: ((entry: Applied) => void) | null = null;
@@ -86,6 +88,10 @@ class ListHost implements LogHost {
 
   turnEnded(): void {
     this.turns += 1;
+  }
+
+  idleUntilMs(): number {
+    return this.dueMs;
   }
 
   leadershipChanged(now: Leadership): void {

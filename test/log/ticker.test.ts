@@ -44,13 +44,20 @@ function ticking(): { clock: StandingClock; ticker: Ticker; woken: () => number 
   return { clock, ticker, woken: () => woken };
 }
 
+/** Does what a pass of the loop does, and returns the number of ticks. */
+function pass(ticker: Ticker, idleTicks = 0, untilMs = Number.POSITIVE_INFINITY): number {
+  const ticks = ticker.collectSkipped() + ticker.collect();
+  ticker.plan(idleTicks, untilMs);
+  return ticks;
+}
+
 describe("ticks", () => {
   test("follow the clock and are not lost by late timers", () => {
     const { clock, ticker } = ticking();
     let ticks = 0;
     for (let at = 0; at < 100; at++) {
       clock.pass(7);
-      ticks += ticker.collect();
+      ticks += pass(ticker);
     }
     expect(ticks).toBe(35);
   });
@@ -58,9 +65,9 @@ describe("ticks", () => {
   test("a gap counts as one heartbeat interval at most, and is not made up for later", () => {
     const { clock, ticker } = ticking();
     clock.pass(30_000);
-    expect(ticker.collect()).toBe(3);
+    expect(pass(ticker)).toBe(3);
     clock.pass(20);
-    expect(ticker.collect()).toBe(1);
+    expect(pass(ticker)).toBe(1);
   });
 
   test("a gap of a second and more is reported", () => {
@@ -76,18 +83,18 @@ describe("ticks", () => {
     ticker.start();
     for (const ms of [999, 12_000, 20]) {
       clock.pass(ms);
-      ticker.collect();
+      pass(ticker);
     }
     expect(gaps).toEqual([12_000]);
   });
 
   test("are collected by a pass, never from within the timer", () => {
     const { clock, ticker, woken } = ticking();
-    expect(ticker.collect()).toBe(0);
+    expect(pass(ticker)).toBe(0);
     clock.pass(40);
     expect(woken()).toBe(1);
-    expect(ticker.collect()).toBe(2);
-    expect(ticker.collect()).toBe(0);
+    expect(pass(ticker)).toBe(2);
+    expect(pass(ticker)).toBe(0);
   });
 
   test("end when stopped", () => {
@@ -95,6 +102,48 @@ describe("ticks", () => {
     ticker.stop();
     clock.pass(1_000);
     expect(woken()).toBe(0);
-    expect(ticker.collect()).toBe(0);
+    expect(pass(ticker)).toBe(0);
+  });
+});
+
+describe("a sleep", () => {
+  test("skips the timers of idle ticks, but counts the ticks", () => {
+    const { clock, ticker, woken } = ticking();
+    pass(ticker, 4);
+    clock.pass(99);
+    expect(woken()).toBe(0);
+    clock.pass(1);
+    expect([woken(), pass(ticker)]).toEqual([1, 5]);
+  });
+
+  test("ends at the first tick at or after a deadline", () => {
+    for (const [untilMs, atMs] of [
+      [0, 20],
+      [40, 40],
+      [41, 60],
+      [500, 100],
+    ] as const) {
+      const { clock, ticker } = ticking();
+      pass(ticker, 4, untilMs);
+      expect(clock.due?.atMs).toBe(atMs);
+    }
+  });
+
+  test("that is interrupted by input keeps the ticks at their usual times", () => {
+    const { clock, ticker } = ticking();
+    pass(ticker, 4);
+    clock.pass(47);
+    expect(pass(ticker)).toBe(2);
+    expect(clock.due?.atMs).toBe(60);
+  });
+
+  test("does not let a pause count in full, however much input is waiting", () => {
+    const { clock, ticker } = ticking();
+    pass(ticker, 4);
+    clock.nowMs += 30_000;
+    let ticks = 0;
+    for (let input = 0; input < 10; input++) ticks += pass(ticker, 4);
+    clock.pass(1);
+    expect(ticks + pass(ticker)).toBe(4 + 3);
   });
 });

@@ -385,6 +385,7 @@ export class SimNode {
       },
       mayApply: index => !process.isAlive || host.mayApply?.(index) !== false,
       isBusy: () => host.isBusy?.() === true,
+      idleUntilMs: () => host.idleUntilMs?.() ?? 0,
       turnEnded: () => {
         if (process.isAlive) host.turnEnded();
       },

@@ -91,6 +91,12 @@ export interface LogHost {
    */
   turnEnded(): void;
   /**
+   * Called when the log is about to sleep. Returns the monotonic time until which the host needs no
+   * call of `turnEnded`. If the host gets new work during the sleep, it calls `resumeApplying` to
+   * wake the log. A sleep lasts for at most five ticks. Without this method, the log never sleeps.
+   */
+  idleUntilMs?(): number;
+  /**
    * Called when the term, the leader or `serving` has changed. Any `committed` calls that led to
    * the change come first.
    */
@@ -250,7 +256,10 @@ export interface ReplicatedLog {
    */
   confirmLeadership(done: (confirmedIn: Term | null) => void): void;
   leadership(): Leadership;
-  /** Offers the host the entry that `mayApply` declined, so that the host can now accept it. */
+  /**
+   * Offers the host the entry that `mayApply` declined, so that the host can now accept it. Also
+   * wakes a sleeping log, which then calls `idleUntilMs` again.
+   */
   resumeApplying?(): void;
   /**
    * Sends a request to `node`, which may be this node. Calls `done` with the response, or with null

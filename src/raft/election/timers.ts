@@ -12,6 +12,32 @@ export function tick(core: Core): void {
   else tickOther(core);
 }
 
+/**
+ * A follower expects a heartbeat within this many ticks of the heartbeat interval. After that it
+ * takes every tick separately, so that a pause cannot count as much of the election timeout.
+ */
+const HEARTBEAT_SLACK_TICKS = 2;
+
+/**
+ * Returns how many of the next ticks will only advance counters, provided that there is no other
+ * input. This function must cover every action that `tick` can take.
+ */
+export function idleTicks(core: Core): number {
+  const { heartbeatTicks, electionTicksMin } = core.options;
+  let untilAction: number;
+  if (core.isLeader) {
+    if (core.transferee !== null) return 0;
+    if (core.tracker.list.some(({ state }) => state === "snapshot")) return 0;
+    const untilQuorumCheck = electionTicksMin - core.electionElapsed;
+    untilAction = Math.min(heartbeatTicks - core.heartbeatElapsed, untilQuorumCheck);
+  } else {
+    if (core.leader === null || core.failoverTicks >= 0 || !core.forwarding.isIdle) return 0;
+    const expectedBy = Math.min(heartbeatTicks + HEARTBEAT_SLACK_TICKS, electionTicksMin);
+    untilAction = expectedBy - core.electionElapsed;
+  }
+  return Math.max(0, untilAction - 1);
+}
+
 function tickOther(core: Core): void {
   if (core.failoverTicks > 0) core.failoverTicks -= 1;
   // Hold the election timer until the new term is durable. Otherwise, if a disk write took longer

@@ -30,6 +30,10 @@ export class Forwarding {
     return this.batch;
   }
 
+  get isIdle(): boolean {
+    return this.out.length === 0 && this.waiting.length === 0;
+  }
+
   get hasNext(): boolean {
     return this.out.length === 0 && this.waiting.length > 0;
   }

@@ -99,6 +99,10 @@ export class KeepAliveService {
     });
   }
 
+  get isIdle(): boolean {
+    return this.#underWay.size === 0;
+  }
+
   /**
    * Drops the keep-alives for which the log has not confirmed leadership in time. Their senders
    * have already given up.

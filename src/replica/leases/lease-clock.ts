@@ -274,6 +274,12 @@ export class LeaseClock {
     for (const one of heard) one.heard--;
   }
 
+  /** The earliest monotonic time at which `tick` has work to do. */
+  get nextDueMs(): number {
+    if (this.#unbegun !== null) return 0;
+    return this.#lookedAtMs + this.#heap.nextDeadline() - this.nowMs;
+  }
+
   /**
    * Advances the time. Returns true if a lease may be due, in which case the caller must handle
    * pending input and then call `expireDue`.

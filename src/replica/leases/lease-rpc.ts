@@ -131,6 +131,10 @@ export class LeaseRpc {
     }
   }
 
+  get isIdle(): boolean {
+    return this.#leases === 0;
+  }
+
   tick(nowMs: number): void {
     this.#tellDue(nowMs);
     if (this.#waiting.length > 0) this.#scheduler.schedule();

@@ -60,9 +60,14 @@ export class EntryFormat {
     return Math.max(this.#ports.applied(), BASE_ENTRY_FORMAT);
   }
 
+  /** True once the log uses the newest format that this node knows. */
+  get isNewest(): boolean {
+    return this.#ports.applied() >= ENTRY_FORMAT;
+  }
+
   /** `term` is the term in which this node is the serving leader, or null if it is not. */
   tick(term: Term | null): void {
-    if (term === null || this.#ports.applied() >= ENTRY_FORMAT) return;
+    if (term === null || this.isNewest) return;
     if (this.#agreedIn === term) {
       this.#ports.appendTime(term);
       return;

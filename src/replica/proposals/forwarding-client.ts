@@ -95,6 +95,11 @@ export class ForwardingClient {
     if (returned) this.#outcome.ready();
   }
 
+  /** True if `tick` has no channel to reopen and no blockage to measure. */
+  get isIdle(): boolean {
+    return this.#leader === null || (this.#channel === "open" && !this.#isRejected);
+  }
+
   get ready(): boolean {
     return this.#leader !== null && this.#channel === "open";
   }

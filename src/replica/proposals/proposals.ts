@@ -223,6 +223,10 @@ export class Proposals implements BatchSource, ForwardingOutcome {
     });
   }
 
+  get isIdle(): boolean {
+    return this.pending === 0 && this.#forwardingClient.isIdle;
+  }
+
   /** Runs once per tick. Fails overdue commands and retries rejected commands. */
   tick(nowMs: number): void {
     this.#forwardingClient.tick(nowMs, this.pending > 0);

@@ -70,7 +70,10 @@ export class ItemWaits {
     this.#waiters.set(waiterId, waiter);
     this.#core.rechecks.add(waiter);
     this.#waitingFor(queue).waiters.set(waiterId, waiterId);
-    if (dueMs !== Number.POSITIVE_INFINITY) this.#due.set(waiterId, dueMs);
+    if (dueMs === Number.POSITIVE_INFINITY) return;
+    this.#due.set(waiterId, dueMs);
+    // A sleeping node must learn of the new deadline.
+    this.#schedule();
   }
 
   leave(waiter: ItemWaiter): void {
@@ -99,6 +102,10 @@ export class ItemWaits {
   /** Called after a snapshot has replaced the state. */
   restored(): void {
     for (const queue of this.#queues.keys()) this.changed(queue);
+  }
+
+  get nextDueMs(): number {
+    return this.#due.nextDeadline();
   }
 
   tick(nowMs: number): void {

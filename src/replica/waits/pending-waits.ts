@@ -279,6 +279,15 @@ export class PendingWaits {
     }
   }
 
+  get nextDueMs(): number {
+    return Math.min(
+      this.#due.nextDeadline(),
+      this.#keepAliveDue.nextDeadline(),
+      this.#cancelDue.nextDeadline(),
+      this.#releaseDue.nextDeadline(),
+    );
+  }
+
   tick(nowMs: number): void {
     for (let id = this.#due.popDue(nowMs); id !== undefined; id = this.#due.popDue(nowMs)) {
       this.#waiters.get(id)?.due(nowMs);
