@@ -38,6 +38,7 @@ const Code = Type.Union(
     Type.Literal("dead-items"),
     Type.Literal("run-failed"),
     Type.Literal("run-late"),
+    Type.Literal("run-long"),
   ],
   { description: "The kind of finding. See docs/operating/stuck-lock.md for the list." },
 );

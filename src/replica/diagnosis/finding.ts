@@ -29,6 +29,7 @@ export const FINDING_CODES: readonly FindingCode[] = [
   "queue-paused",
   "run-failed",
   "run-late",
+  "run-long",
   "dead-items",
 ];
 

@@ -1,30 +1,45 @@
 /**
- * Findings about scheduled runs. The cluster is not given a job's schedule, so it infers the
- * schedule from the intervals between recent runs.
+ * Findings about scheduled runs. If the cluster does not know a job's schedule, it can only compare
+ * the present with the job's past, and the findings say so.
  */
 import { formatDuration } from "holdfast-protocol";
 import type { SlotRun } from "../../state/index.js";
 import { command, type Finding, type Moment } from "./finding.js";
 import { isTime, timeText } from "./runs.js";
-import { plural, shownText } from "./words.js";
+import { shownText } from "./words.js";
 
 /** The number of runs needed to predict the next run. */
 const FEWEST_RUNS = 4;
-/** The number of recent runs that are examined. */
-export const RUNS_LOOKED_AT = 9;
+/** The number of runs that are always examined. Older runs are read only to confirm a silence. */
+const RECENT_RUNS = 9;
+const ALL_RUNS = 1_024;
 /**
- * A run may start late by this fraction of the usual interval or by `MIN_LATE_MS`, whichever is
- * greater.
+ * A silence may exceed the longest earlier silence by this fraction or by `MIN_LATE_MS`, whichever
+ * is greater.
  */
 const LATE_PART = 0.25;
 const MIN_LATE_MS = 60_000;
-/** After this many missed runs, the job has probably been retired. */
-const GIVEN_UP = 10;
+/**
+ * A run is reported when it has taken `LONG_FACTOR` times as long as the longest recent success,
+ * and at least `MIN_LONG_MS`.
+ */
+const LONG_FACTOR = 3;
+const MIN_LONG_MS = 300_000;
+const FEWEST_SUCCESSES = 3;
 
-/** `runs` is sorted newest first. */
-export function jobFindings(moment: Moment, name: string, runs: readonly SlotRun[]): Finding[] {
-  const found = [failedRun(moment, name, runs), lateRun(moment, name, runs)];
-  return found.filter(one => one !== null);
+/** `latestRuns` returns up to `limit` runs of the job, newest first. */
+export function jobFindings(
+  moment: Moment,
+  name: string,
+  latestRuns: (limit: number) => readonly SlotRun[],
+): Finding[] {
+  const recent = latestRuns(RECENT_RUNS);
+  const seemsLate = lateRun(moment, name, recent) !== null;
+  return [
+    failedRun(moment, name, recent),
+    longRun(moment, name, recent),
+    seemsLate ? lateRun(moment, name, latestRuns(ALL_RUNS)) : null,
+  ].filter(one => one !== null);
 }
 
 function failedRun(moment: Moment, name: string, [last]: readonly SlotRun[]): Finding | null {
@@ -50,37 +65,62 @@ function failedRun(moment: Moment, name: string, [last]: readonly SlotRun[]): Fi
   };
 }
 
-/**
- * Returns the longest interval between recent runs. Using the longest interval keeps a regular
- * break, such as a weekend, from counting as missed runs.
- */
-export function usualGapMs(runs: readonly SlotRun[]): number | null {
-  if (runs.length < FEWEST_RUNS || !runs.every(({ slot }) => isTime(slot))) return null;
-  const gaps = runs.slice(1).map((run, at) => (runs[at]?.slot ?? 0) - run.slot);
-  return Math.max(...gaps);
+function longRun(moment: Moment, name: string, runs: readonly SlotRun[]): Finding | null {
+  const run = runs.findLast(({ state }) => state === "running");
+  if (run === undefined) return null;
+  const usual = runs.flatMap(({ state, heldMs }) => (state === "done" ? (heldMs ?? []) : []));
+  const { heldMs: sinceMs = 0 } = run;
+  const longestMs = Math.max(...usual);
+  if (usual.length < FEWEST_SUCCESSES || sinceMs < Math.max(MIN_LONG_MS, LONG_FACTOR * longestMs))
+    return null;
+  const which = isTime(run.slot) ? `scheduled for ${timeText(run.slot)}` : `for slot ${run.slot}`;
+  const host = run.owner === "" ? "" : ` on ${shownText(moment.bytes, run.owner)}`;
+  return {
+    kind: "job",
+    name,
+    code: "run-long",
+    severity: "warning",
+    cause: `The run ${which} has been in progress${host} for ${formatDuration(sinceMs)}. The last ${usual.length} successful runs took at most ${formatDuration(longestMs)}.`,
+    sinceMs,
+    waitingCount: 0,
+    advice: "Check whether the process hangs, and stop it if it does.",
+    ...command(moment, "who", name),
+  };
 }
 
+/**
+ * Returns when a run started. A slot can be hours earlier than that: the slot of a daily job is
+ * midnight, whatever the time in its crontab line.
+ */
+const startMs = ({ slot, endedWallMs = slot, heldMs = 0 }: SlotRun): number =>
+  Math.max(slot, endedWallMs - heldMs);
+
+/**
+ * Returns the longest interval between two runs, so that a regular break, such as a night or a
+ * weekend, does not count as missed runs. Returns null if the runs allow no prediction.
+ */
+function longestGapMs(runs: readonly SlotRun[]): number | null {
+  if (runs.length < FEWEST_RUNS || !runs.every(({ slot }) => isTime(slot))) return null;
+  return Math.max(...runs.slice(1).map((run, at) => (runs[at]?.slot ?? 0) - run.slot));
+}
+
+/** The finding stays a warning however long the silence lasts, so that its alert keeps firing. */
 function lateRun(moment: Moment, name: string, runs: readonly SlotRun[]): Finding | null {
   const [last] = runs;
-  const gapMs = usualGapMs(runs);
+  const gapMs = longestGapMs(runs);
   if (moment.isQuiet || last === undefined || gapMs === null || last.state === "running")
     return null;
-  const dueMs = last.slot + gapMs;
-  const lateMs = moment.wallMs - dueMs;
+  const silentMs = moment.wallMs - startMs(last);
+  const lateMs = silentMs - gapMs;
   if (lateMs < Math.max(MIN_LATE_MS, gapMs * LATE_PART)) return null;
-  const missed = Math.floor(lateMs / gapMs);
-  const times =
-    missed > 0
-      ? `, and ${plural(missed, "later run")} ${missed === 1 ? "was" : "were"} also missed`
-      : "";
   return {
     kind: "job",
     name,
     code: "run-late",
-    severity: missed >= GIVEN_UP ? "notice" : "warning",
-    cause: `The run that was due at ${timeText(dueMs)}, ${formatDuration(lateMs)} ago, has not started${times}.`,
+    severity: "warning",
+    cause: `No run has started for ${formatDuration(silentMs)}, and the last ${runs.length} runs were at most ${formatDuration(gapMs)} apart. That a run is late is a guess, because the cluster does not know this job's schedule.`,
     sinceMs: lateMs,
-    waitingCount: missed + 1,
+    waitingCount: Math.floor(silentMs / gapMs),
     advice:
       "Check that cron, or the service that starts the job, is running. If the job has been retired, use holdfast runs --forget.",
     ...command(moment, "runs", name),

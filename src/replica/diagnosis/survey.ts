@@ -19,7 +19,7 @@ import {
 } from "../../state/index.js";
 import type { SilentLease } from "../leases/last-keepalives.js";
 import { byUrgency, type Finding, type Moment } from "./finding.js";
-import { jobFindings, RUNS_LOOKED_AT } from "./job-findings.js";
+import { jobFindings } from "./job-findings.js";
 import { isElection, longWait, mayWaitLong, silentHolder, stuckProgress } from "./lock-findings.js";
 import type { WaitingWorker } from "./node-report.js";
 import { queueFindings } from "./queue-findings.js";
@@ -255,4 +255,4 @@ function* jobs({ machine, moment }: SurveyInput, all: Collected) {
 }
 
 export const findingsOfJob = (machine: StateMachine, moment: Moment, name: string): Finding[] =>
-  jobFindings(moment, name, listSlotRuns(machine.state, name, null, RUNS_LOOKED_AT).runs);
+  jobFindings(moment, name, limit => listSlotRuns(machine.state, name, null, limit).runs);
