@@ -83,9 +83,12 @@ export class LeaderDuties {
     if (!this.keepAlives.isIdle || !entryFormat.isNewest) return 0;
     const { machine } = core();
     const deadlineMs = nextDeadlineMs(machine.state, time.wallMs());
-    if (deadlineMs === Number.POSITIVE_INFINITY) return this.leaseClock.nextDueMs;
+    // A deadline by the wall clock is not part of `deadlineMs` until it has passed.
+    const wallInMs = machine.state.workQueues.dueByWall.nextDeadline() - time.wallMs();
+    const dueMs = Math.min(this.leaseClock.nextDueMs, time.nowMs() + wallInMs);
+    if (deadlineMs === Number.POSITIVE_INFINITY) return dueMs;
     const entryAtMs = Math.min(deadlineMs, machine.clusterTimeMs + TIME_EVERY_MS);
-    return Math.min(this.leaseClock.nextDueMs, time.nowMs() + entryAtMs - clusterTime.stampMs());
+    return Math.min(dueMs, time.nowMs() + entryAtMs - clusterTime.stampMs());
   }
 
   /** Runs first in a tick, before any overdue call is answered. */
