@@ -90,6 +90,7 @@ const Lists = ({ view }: { readonly view: string }) => (
 );
 
 logins.subscribe(() => {
+  document.title = "Holdfast";
   setUnlocked(false);
   proposed.value = null;
   notice.value = "";
@@ -100,9 +101,11 @@ export const App = () => (needsLogin.value ? <Login /> : <Frame key={logins.valu
 
 function Frame() {
   const here = place.value;
+  const findings = useRead("diagnosis.list", {}).result?.findings ?? [];
+  const count = findings.filter(({ severity }) => severity !== "notice").length;
   useEffect(() => {
-    document.title = `${"name" in here ? shown(here.name) : here.view === "overview" ? "Overview" : LABELS[here.view]} · Holdfast`;
-  }, [here]);
+    document.title = `${count > 0 ? `(${count}) ` : ""}${"name" in here ? shown(here.name) : here.view === "overview" ? "Overview" : LABELS[here.view]} · Holdfast`;
+  }, [here, count]);
   // Move the focus to the new view, so that a screen reader does not start again at the top.
   const main = useRef<HTMLElement>(null);
   const first = useRef(here);

@@ -275,7 +275,11 @@ export const QueueListResult = record({
 });
 export const QueueItemsParams = record({
   name: QueueName,
-  state: Type.Optional(Type.Literal("dead", { description: "Only dead items." })),
+  state: Type.Optional(
+    Type.Union([Type.Literal("dead"), Type.Literal("delayed")], {
+      description: "Only items in this state.",
+    }),
+  ),
   afterId: Type.Optional(count("Start after this id. Used for pagination.")),
   limit: Type.Optional(Limit),
 });

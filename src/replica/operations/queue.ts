@@ -236,7 +236,8 @@ export const list: Handler<"queue.list"> = (call, params) =>
 
 export const items = reading<"queue.items">(
   ({ core }, { name, afterId = 0, limit = DEFAULT_SHOWN, state }) => {
-    const found = listQueueItems(core.machine.state, name, afterId, limit, state === "dead");
+    const [isDead, isDelayed] = [state === "dead", state === "delayed"];
+    const found = listQueueItems(core.machine.state, name, afterId, limit, isDead, isDelayed);
     return { items: found.items.map(item => itemView(core, item)), more: found.more };
   },
   isLongList,

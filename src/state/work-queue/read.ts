@@ -127,6 +127,7 @@ export function listQueueItems(
   after: number,
   limit: number,
   onlyDead: boolean,
+  onlyDelayed = false,
 ): QueueItemList {
   const { workQueues } = state;
   const queue = workQueues.get(name);
@@ -144,6 +145,7 @@ export function listQueueItems(
   const from = itemKey(queue.number, after + 1);
   const to = itemKey(queue.number + 1, 0);
   if (onlyDead) workQueues.dead.scan(from, to, visit);
+  else if (onlyDelayed) workQueues.delayed.scan(from, to, visit);
   else workQueues.items.scan(from, to, visit);
   return { items, more };
 }

@@ -48,6 +48,8 @@ export class WorkQueues {
   readonly #tokensOfLease = new Map<string, Set<number>>();
   /** Ids of dead items, by the items' keys. */
   readonly dead = new KeyMap<number>();
+  /** Ids of delayed items, by the items' keys. */
+  readonly delayed = new KeyMap<number>();
   /**
    * The deadlines of items and dedupe keys. An item is identified by its item key, and a dedupe key
    * by its name with the prefix `d`.
@@ -180,6 +182,8 @@ export class WorkQueues {
     this.#putClaim(prev, item);
     reschedule(this.due, key, prev?.dueMs, item?.dueMs);
     reschedule(this.dueByWall, key, prev?.atMs, item?.atMs);
+    if (item !== null && stateOf(item) === "delayed") this.delayed.set(key, id);
+    else if (prev !== null && stateOf(prev) === "delayed") this.delayed.delete(key);
     const isDead = item?.dead === true;
     if (isDead === (prev?.dead === true)) return;
     if (isDead) this.dead.set(key, id);

@@ -106,12 +106,17 @@ const Reason = ({ isWanted, user }: ReasonProps) => (
     {user === undefined && (
       <label>
         Your name
-        <input name="by" required maxLength={100} value={localStorage.getItem(OWN_NAME) ?? ""} />
+        <input
+          name="by"
+          required
+          maxLength={100}
+          defaultValue={localStorage.getItem(OWN_NAME) ?? ""}
+        />
       </label>
     )}
     <label>
       {isWanted ? "Reason" : "Reason (optional)"}
-      <input name="why" required={isWanted} maxLength={300} autocomplete="off" />
+      <input name="why" required={isWanted} pattern=".*\S.*" maxLength={300} autocomplete="off" />
     </label>
   </>
 );
@@ -119,13 +124,39 @@ const Reason = ({ isWanted, user }: ReasonProps) => (
 const Input = ({ field: { name, label, kind, value, hint } }: { readonly field: Field }) =>
   kind === "flag" ? (
     <label class="flag">
-      <input type="checkbox" name={`field-${name}`} value="yes" checked={value === "yes"} />
+      <input type="checkbox" name={`field-${name}`} value="yes" defaultChecked={value === "yes"} />
       {label}
     </label>
   ) : (
     <label>
       {label}
-      <input name={`field-${name}`} type="number" min={0} step="any" value={value} required />
+      <input
+        name={`field-${name}`}
+        type="number"
+        min={0}
+        step="any"
+        defaultValue={value}
+        required
+      />
       {hint !== undefined && <small class="soft">{hint}</small>}
     </label>
   );
+
+/** A button that opens the dialog of an action. */
+export const ActionButton = ({
+  label,
+  action,
+}: {
+  readonly label: string;
+  readonly action: Action;
+}) => (
+  <button
+    type="button"
+    class={action.isDangerous === true ? "danger" : ""}
+    onClick={() => {
+      proposed.value = action;
+    }}
+  >
+    {label}
+  </button>
+);

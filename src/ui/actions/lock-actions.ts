@@ -16,6 +16,9 @@ export interface Grant {
   readonly remainingMs?: number | undefined;
   /** The owner of the first waiting request, if any. */
   readonly next?: string | undefined;
+  readonly cannotBeNotified?: boolean | undefined;
+  /** Whether only an immediate break has any effect. */
+  readonly force?: boolean | undefined;
 }
 
 /** How long the dialog waits for a break to complete. */
@@ -32,6 +35,7 @@ export const grantOf = (
   key: holder.key,
   owner: ownerText(holder.owner),
   ttlMs: holder.ttlMs,
+  cannotBeNotified: holder.cannotBeNotified,
   remainingMs: holder.remainingMs,
   next: next === undefined ? undefined : ownerText(next.owner),
 });
@@ -67,7 +71,9 @@ export function breakLock(grant: Grant): Action {
     title: "Break the lock",
     name,
     effects: [
-      `${owner} is asked to release the lock, and loses it after its remaining lease time${within}.`,
+      grant.cannotBeNotified === true
+        ? `${owner} is an etcd client, which cannot be notified and keeps working after the break. Stop its process first.`
+        : `Unless you break the lock immediately, ${owner} is asked to release it, and loses it after its remaining lease time${within}.`,
       next === undefined ? "The lock is then free." : `The lock then passes to ${next}.`,
       "A frozen holder may still believe that it holds the lock when it resumes. Resources that check fencing tokens reject its writes.",
     ],
@@ -79,7 +85,7 @@ export function breakLock(grant: Grant): Action {
         name: "force",
         label: "Break immediately, without asking the holder",
         kind: "flag",
-        value: "",
+        value: grant.force === true ? "yes" : "",
       },
     ],
     run: said => takeAway(grant, said),
@@ -98,7 +104,7 @@ async function takeAway({ name, key, owner }: Grant, { by, why, values }: Said):
   void ended.catch(() => {}).then(() => client.close());
   return (await Promise.race([ended, late]))
     ? `${owner} no longer holds the lock.`
-    : `${owner} was asked to release the lock, and will lose it when the grace period is over.`;
+    : `${owner} will lose the lock when the grace period is over.`;
 }
 
 export const configureLock = (name: Text, rule: Rule): Action => ({

@@ -8,7 +8,8 @@ import type { Action, Field } from "./action.js";
 type Queue = WireResultOf<"queue.inspect">;
 
 export const mayConfigure = (name: Text): boolean => may(["configure"], name);
-export const mayWork = (name: Text): boolean => may(["work", "write"], name);
+/** Retrying and deleting items requires `write`. */
+export const mayWork = (name: Text): boolean => may(["write"], name);
 
 export const pauseQueue = (name: Text): Action => ({
   title: "Pause the queue",
@@ -59,16 +60,69 @@ export const requeue = (name: Text, id?: number): Action => ({
   },
 });
 
-export const deleteItem = (name: Text, id: number, value: string): Action => ({
-  title: "Delete the dead item",
-  name,
-  effects: [`Item ${id} will be deleted permanently. Its value is: ${value}`],
+/** The selected items, or all items in the state if `ids` is null. */
+export interface Chosen {
+  readonly name: string;
+  readonly state: "dead" | "delayed";
+  readonly ids: readonly number[] | null;
+  readonly count: number;
+}
+
+/**
+ * Passes the chosen items to `change` in batches, and returns the number of changed items. Each
+ * batch is read just before it is changed, so that items that have left the state are skipped.
+ */
+async function inBatches(
+  { name, state, ids, count }: Chosen,
+  change: (ids: number[]) => Promise<number>,
+): Promise<number> {
+  const lastId = ids === null ? Number.POSITIVE_INFINITY : Math.max(...ids);
+  let afterId = ids === null ? 0 : Math.min(...ids) - 1;
+  let changed = 0;
+  while (changed < count && afterId < lastId) {
+    const { items, more } = await hf().call("queue.items", { name, state, afterId, limit: 500 });
+    const batch = items.map(({ id }) => id).filter(id => ids?.includes(id) ?? true);
+    if (batch.length > 0) changed += await change(batch.slice(0, count - changed));
+    afterId = more ? (items.at(-1)?.id ?? lastId) : lastId;
+  }
+  return changed;
+}
+
+export const retryItems = (chosen: Chosen): Action => ({
+  title: `Retry ${countText(chosen.count, `${chosen.state} item`)}`,
+  name: chosen.name,
+  effects: ["The items become ready now. The attempt counts of dead items are reset."],
+  verb: "Retry",
+  run: async () => {
+    const { name } = chosen;
+    const count = await inBatches(
+      chosen,
+      async ids => (await hf().call("queue.requeue", { name, ids })).requeued,
+    );
+    return `Requeued ${countText(count, "item")}.`;
+  },
+});
+
+export const deleteItems = (chosen: Chosen): Action => ({
+  title: `Delete ${countText(chosen.count, `${chosen.state} item`)}`,
+  name: chosen.name,
+  effects: [
+    "The items are deleted permanently.",
+    ...(chosen.state === "delayed"
+      ? ["An item that becomes due during the deletion may be deleted too."]
+      : []),
+  ],
   verb: "Delete",
   reason: "wanted",
   isDangerous: true,
   run: async ({ by, why }) => {
-    await hf().call("queue.purge", { name: asText(name), ids: [id], state: "dead", by, why });
-    return `Item ${id} was deleted.`;
+    const { name, state } = chosen;
+    const params = { name, by, why, ...(state === "dead" ? { state } : {}) };
+    const count = await inBatches(
+      chosen,
+      async ids => (await hf().call("queue.purge", { ...params, ids })).purged,
+    );
+    return `Deleted ${countText(count, "item")}.`;
   },
 });
 

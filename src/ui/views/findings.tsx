@@ -1,16 +1,17 @@
 /**
  * Problems that need attention, each with its cause, advice and a button for the suggested action.
  */
-import type { WireResultOf } from "holdfast-protocol";
-import { type Action, proposed } from "../actions/action.js";
+import type { Action } from "../actions/action.js";
+import { type Finding, mayMute, mute, unmute } from "../actions/diagnosis-actions.js";
+import { ActionButton } from "../actions/dialog.js";
 import { askToYield, breakLock, type Grant, mayBreak } from "../actions/lock-actions.js";
 import { mayConfigure, mayWork, requeue, resumeQueue } from "../actions/queue-actions.js";
-import { Command, Link, UserText } from "../parts.js";
+import { Command, Link, Named, Rest, UserText } from "../parts.js";
 import { thing } from "../route.js";
 
-type Finding = WireResultOf<"diagnosis.list">["findings"][number];
-
-const grantOf = ({ name, key = "", waiters }: Finding): Grant => ({
+const grantOf = ({ name, key = "", waiters, force, cannotBeNotified }: Finding): Grant => ({
+  force,
+  cannotBeNotified,
   name,
   key,
   owner: "The holder",
@@ -42,15 +43,45 @@ const KINDS = {
 
 const SEVERITIES = { critical: "Urgent", warning: "Needs attention", notice: "Notice" } as const;
 
+const LockName = ({ name }: { readonly name: Finding["name"] | undefined }) =>
+  name === undefined ? <span class="soft">a hidden lock</span> : <Named kind="lock" name={name} />;
+
+const Details = ({ finding: { cycle, muted } }: { readonly finding: Finding }) => (
+  <>
+    {cycle !== undefined && (
+      <ol class="cycle" aria-label="The cycle of waits">
+        {cycle.map(({ owner, holds, waitsFor }, at) => (
+          <li key={at}>
+            <UserText text={owner} /> holds <LockName name={holds} /> and waits for{" "}
+            <LockName name={waitsFor} />
+          </li>
+        ))}
+      </ol>
+    )}
+    {muted !== undefined && (
+      <p class="soft">
+        Muted by <UserText text={muted.by ?? "an operator"} /> for another{" "}
+        <Rest ms={muted.endsInMs} />: <UserText text={muted.why} />
+      </p>
+    )}
+  </>
+);
+
+const Pending = ({ finding: { pending } }: { readonly finding: Finding }) =>
+  pending === undefined ? null : (
+    <p class="warn">
+      A {pending.action} requested by <UserText text={pending.by ?? "an operator"} /> is pending,
+      with <Rest ms={pending.endsInMs} /> left.
+    </p>
+  );
+
 const FindingRow = ({ finding, isOwnPage }: { readonly finding: Finding; isOwnPage: boolean }) => {
   const { severity, kind, name, cause, advice, command } = finding;
-  // Omit these buttons in the lock view, which already shows them next to the holder.
-  const isTwice = isOwnPage && (finding.action === "break" || finding.action === "yield");
-  const offered = isTwice ? null : actionOf(finding);
+  const offered = actionOf(finding);
   return (
     <li class={`finding ${severity}`}>
       <div class="grow">
-        {!isOwnPage && (
+        {(!isOwnPage || kind === "cluster") && (
           <div class="subject">
             <span class="soft">{KINDS[kind]}</span>{" "}
             {kind !== "cluster" && (
@@ -67,19 +98,19 @@ const FindingRow = ({ finding, isOwnPage }: { readonly finding: Finding; isOwnPa
           </strong>{" "}
           <UserText text={advice} />
         </p>
-        {offered === null && !isOwnPage && <Command text={command} />}
+        <Details finding={finding} />
+        <Pending finding={finding} />
+        {offered === null && <Command text={command} />}
       </div>
-      {offered !== null && (
-        <button
-          type="button"
-          class={finding.action === "break" ? "danger" : ""}
-          onClick={() => {
-            proposed.value = offered.action;
-          }}
-        >
-          {offered.label}
-        </button>
-      )}
+      <div class="buttons">
+        {offered !== null && <ActionButton {...offered} />}
+        {mayMute(finding) &&
+          (finding.muted === undefined ? (
+            <ActionButton label="Mute…" action={mute(finding)} />
+          ) : (
+            <ActionButton label="Unmute…" action={unmute(finding)} />
+          ))}
+      </div>
     </li>
   );
 };

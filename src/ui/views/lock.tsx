@@ -16,7 +16,7 @@ import { LockActivity } from "./activity.js";
 import { Blocking } from "./blocking.js";
 import { isSilent } from "./locks.js";
 import { PastHolders } from "./past-holders.js";
-import { Explained, Title } from "./title.js";
+import { DeclareButton, Explained, Title } from "./title.js";
 
 type Lock = WireResultOf<"lock.inspect">;
 type Request = WireForm<Holder>;
@@ -98,6 +98,14 @@ const HolderRow = ({ name, holder, next }: HolderProps) => (
           )}
         </p>
       )}
+      {holder.cannotBeNotified === true && (
+        <p class="soft">This etcd client cannot be notified of a yield request or a break.</p>
+      )}
+      {holder.shutForMs !== undefined && (
+        <p class="warn">
+          The lease has expired. The lock delay ends in <Rest ms={holder.shutForMs} />.
+        </p>
+      )}
       {holder.asked !== undefined && (
         <p class="warn">
           Release requested by <Owner owner={holder.asked.by} />
@@ -114,9 +122,11 @@ const HolderRow = ({ name, holder, next }: HolderProps) => (
         </p>
       )}
     </div>
-    {mayBreak(name) && typeof name === "string" && (
+    {mayBreak(name) && holder.shutForMs === undefined && typeof name === "string" && (
       <div class="buttons">
-        <Offer action={askToYield(grantOf(name, holder, next))} />
+        {holder.cannotBeNotified !== true && (
+          <Offer action={askToYield(grantOf(name, holder, next))} />
+        )}
         <Offer action={breakLock(grantOf(name, holder, next))} isDangerous />
       </div>
     )}
@@ -191,7 +201,9 @@ export function LockView({ name }: { readonly name: Text }) {
   const lock = useRead("lock.inspect", { name, limit: MAX_SHOWN });
   return (
     <>
-      <Title kind="Lock" list="locks" name={name} />
+      <Title kind="Lock" list="locks" name={name}>
+        <DeclareButton kind="lock" name={name} />
+      </Title>
       <Explained name={name} />
       <Shown of={lock}>{found => <LockBody lock={found} />}</Shown>
       <Blocking name={name} />

@@ -1,9 +1,9 @@
 /** The overview: problems that need attention, followed by the first entries of each list. */
 import type { ComponentChildren } from "preact";
 import { useRead } from "../live.js";
-import { Card, Command, Link, Shown } from "../parts.js";
+import { Card, Command, Link, Named, Shown, UserText } from "../parts.js";
 import { type List, listOf } from "../route.js";
-import { countText } from "../words.js";
+import { countText, timeText } from "../words.js";
 import { ElectionTable } from "./elections.js";
 import { Findings } from "./findings.js";
 import { JobTable } from "./jobs.js";
@@ -59,6 +59,31 @@ function NeedsAttention() {
   );
 }
 
+const PastFindings = () => (
+  <Shown of={useRead("diagnosis.history", { limit: MAX_FINDINGS })}>
+    {({ findings, total }) =>
+      total > 0 && (
+        <Card title="Resolved in the last day">
+          {findings.map(({ code, kind, name, cause, startedWallMs, endedWallMs }) => (
+            <div key={`${code} ${kind} ${String(name)} ${startedWallMs}`}>
+              <Named kind={kind} name={name} />{" "}
+              <span class="soft">
+                {timeText(startedWallMs)} to {timeText(endedWallMs)}
+              </span>
+              <p>
+                <UserText text={cause} />
+              </p>
+            </div>
+          ))}
+          {total > findings.length && (
+            <p class="soft">And {countText(total - findings.length, "earlier finding")}.</p>
+          )}
+        </Card>
+      )
+    }
+  </Shown>
+);
+
 const First = () => (
   <Card title="No activity yet">
     <p>Acquire a lock to see it here:</p>
@@ -80,6 +105,7 @@ export function Overview() {
     <>
       <h1 class="hidden">Overview</h1>
       <NeedsAttention />
+      <PastFindings />
       {isEmpty && <First />}
       <Shown of={locks}>
         {({ locks: found }) => (

@@ -1,44 +1,15 @@
 /** The queue view: item counts by state, workers, dead items and the next items. */
-import type { WireResultOf } from "holdfast-protocol";
-import { type Action, proposed } from "../actions/action.js";
-import {
-  configureQueue,
-  deleteItem,
-  mayConfigure,
-  mayWork,
-  pauseQueue,
-  requeue,
-  resumeQueue,
-} from "../actions/queue-actions.js";
+import { formatDuration, type WireResultOf } from "holdfast-protocol";
+import { ActionButton } from "../actions/dialog.js";
+import { configureQueue, mayConfigure, pauseQueue, resumeQueue } from "../actions/queue-actions.js";
 import { useRead } from "../live.js";
-import { Age, Card, Command, Empty, Owner, Shown, UserText } from "../parts.js";
+import { Age, Card, Command, Shown, UserText } from "../parts.js";
 import { asText, commandText, countText, numberText, shown, type Text } from "../words.js";
 import { QueueActivity } from "./activity.js";
-import { Explained, Title } from "./title.js";
+import { Items } from "./items.js";
+import { DeclareButton, Explained, Title } from "./title.js";
 
 type Queue = WireResultOf<"queue.inspect">;
-type Item = WireResultOf<"queue.items">["items"][number];
-
-/**
- * More items are read than shown, because the list of next items omits any dead items in the
- * result.
- */
-const ITEMS_READ = 50;
-const ITEMS_SHOWN = 15;
-const SHOWN_LETTERS = 300;
-const valueText = ({ value }: Item): string => shown(value).slice(0, SHOWN_LETTERS);
-
-const Button = ({ label, action, kind = "" }: { label: string; action: Action; kind?: string }) => (
-  <button
-    type="button"
-    class={kind}
-    onClick={() => {
-      proposed.value = action;
-    }}
-  >
-    {label}
-  </button>
-);
 
 const PARTS = [
   ["claimed", "in progress", "accent"],
@@ -69,6 +40,13 @@ function Amounts({ queue }: { readonly queue: Queue }) {
           </li>
         ))}
       </ul>
+      {queue.rate !== undefined && (
+        <p class={queue.rate.limitedForMs > 0 ? "warn" : "soft"}>
+          Rate limit: {numberText(queue.rate.used)} of{" "}
+          {countText(queue.settings.rateLimit ?? 0, "claim")} per{" "}
+          {formatDuration(queue.settings.rateWindowMs ?? 0)} used.
+        </p>
+      )}
       <p class="soft">
         {countText(queue.workerCount ?? 0, "worker")}
         {(queue.workers ?? []).length > 0 && (
@@ -86,92 +64,9 @@ function Amounts({ queue }: { readonly queue: Queue }) {
   );
 }
 
-const ItemRow = ({ name, item }: { readonly name: Text; readonly item: Item }) => (
-  <tr>
-    <td data-label="">
-      <code>
-        <UserText text={valueText(item)} />
-      </code>
-      {item.group !== undefined && (
-        <div class="soft">
-          group <UserText text={item.group} />
-        </div>
-      )}
-      {item.error !== undefined && (
-        <div class="bad">
-          <UserText text={item.error} />
-        </div>
-      )}
-    </td>
-    <td data-label="State">
-      {item.state}
-      {item.owner !== undefined && (
-        <div class="soft">
-          <Owner owner={item.owner} />
-        </div>
-      )}
-    </td>
-    <td class="n" data-label="Attempts">
-      {item.attempt}
-    </td>
-    <td class="n" data-label="Age">
-      <Age ms={item.ageMs} />
-    </td>
-    <td class="n" data-label="">
-      {item.state === "dead" && mayWork(name) && (
-        <span class="buttons">
-          <Button label="Retry…" action={requeue(name, item.id)} />
-          <Button
-            label="Delete…"
-            action={deleteItem(name, item.id, valueText(item))}
-            kind="danger"
-          />
-        </span>
-      )}
-    </td>
-  </tr>
-);
-
-function Items({ name, isDead }: { readonly name: Text; readonly isDead: boolean }) {
-  const only = isDead ? { state: "dead" as const } : {};
-  const reading = useRead("queue.items", { name: asText(name), limit: ITEMS_READ, ...only });
-  return (
-    <Shown of={reading}>
-      {({ items: found, more }) => {
-        const fitting = found.filter(({ state }) => isDead || state !== "dead");
-        const items = fitting.slice(0, ITEMS_SHOWN);
-        return items.length === 0 ? (
-          <Empty>None.</Empty>
-        ) : (
-          <>
-            <table>
-              <thead>
-                <tr>
-                  <th>Item</th>
-                  <th>State</th>
-                  <th class="n">Attempts</th>
-                  <th class="n">Age</th>
-                  <th />
-                </tr>
-              </thead>
-              <tbody>
-                {items.map(item => (
-                  <ItemRow key={item.id} name={name} item={item} />
-                ))}
-              </tbody>
-            </table>
-            {(more || fitting.length > items.length) && (
-              <p class="soft">Showing the first {items.length} items.</p>
-            )}
-          </>
-        );
-      }}
-    </Shown>
-  );
-}
-
 const QueueBody = ({ queue }: { readonly queue: Queue }) => {
-  const { name, dead } = queue;
+  const { dead, delayed } = queue;
+  const name = asText(queue.name);
   return (
     <>
       <Card
@@ -180,11 +75,11 @@ const QueueBody = ({ queue }: { readonly queue: Queue }) => {
           mayConfigure(name) && (
             <div class="buttons">
               {queue.settings.paused ? (
-                <Button label="Resume…" action={resumeQueue(name)} />
+                <ActionButton label="Resume…" action={resumeQueue(name)} />
               ) : (
-                <Button label="Pause…" action={pauseQueue(name)} />
+                <ActionButton label="Pause…" action={pauseQueue(name)} />
               )}
-              <Button label="Settings…" action={configureQueue(queue)} />
+              <ActionButton label="Settings…" action={configureQueue(queue)} />
             </div>
           )
         }
@@ -192,17 +87,9 @@ const QueueBody = ({ queue }: { readonly queue: Queue }) => {
         <Amounts queue={queue} />
       </Card>
       <QueueActivity name={name} />
-      {dead > 0 && (
-        <Card
-          title="Dead items"
-          aside={mayWork(name) && <Button label="Retry all…" action={requeue(name)} />}
-        >
-          <Items name={name} isDead />
-        </Card>
-      )}
-      <Card title="Next items">
-        <Items name={name} isDead={false} />
-      </Card>
+      {dead > 0 && <Items title="Dead items" name={name} state="dead" count={dead} />}
+      {delayed > 0 && <Items title="Delayed items" name={name} state="delayed" count={delayed} />}
+      <Items title="All items" name={name} />
     </>
   );
 };
@@ -211,7 +98,9 @@ export function QueueView({ name }: { readonly name: Text }) {
   const queue = useRead("queue.inspect", { name: asText(name), workers: true });
   return (
     <>
-      <Title kind="Queue" list="queues" name={name} />
+      <Title kind="Queue" list="queues" name={name}>
+        <DeclareButton kind="queue" name={name} />
+      </Title>
       <Explained name={name} />
       <Shown of={queue}>{found => <QueueBody queue={found} />}</Shown>
       <Card title="On the command line">

@@ -1,5 +1,8 @@
 /** The header of a lock, queue or job view: its name and the diagnosis. */
 import type { ComponentChildren } from "preact";
+import { may } from "../access.js";
+import { declareNormal } from "../actions/diagnosis-actions.js";
+import { ActionButton } from "../actions/dialog.js";
 import { useRead } from "../live.js";
 import { Link, Shown, UserText } from "../parts.js";
 import { type List, listOf } from "../route.js";
@@ -27,12 +30,25 @@ export const Title = ({ kind, list, name, children }: TitleProps) => (
   </div>
 );
 
+export function DeclareButton({
+  kind,
+  name,
+}: {
+  readonly kind: "lock" | "queue";
+  readonly name: Text;
+}) {
+  const { result } = useRead("diagnosis.explain", { name });
+  if (result === null || !may(["configure"], name)) return null;
+  const use = result.uses.find(one => (one.kind === "election" ? "lock" : one.kind) === kind);
+  return <ActionButton label="What is normal…" action={declareNormal(kind, name, use?.expected)} />;
+}
+
 /** Shows the same explanation as `holdfast why NAME`. */
 export function Explained({ name }: { readonly name: Text }) {
   return (
     <Shown of={useRead("diagnosis.explain", { name })}>
       {({ answer, findings, uses }) => {
-        const own = findings.filter(({ kind }) => kind !== "member" && kind !== "cluster");
+        const own = findings.filter(({ kind }) => kind !== "member");
         return own.length > 0 ? (
           <div class="card">
             <Findings findings={own} isOwnPage />

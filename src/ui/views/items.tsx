@@ -1,0 +1,161 @@
+/** Pages through the items of a queue. Dead and delayed items can be retried or deleted in bulk. */
+import type { WireResultOf } from "holdfast-protocol";
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { ActionButton } from "../actions/dialog.js";
+import { type Chosen, deleteItems, mayWork, retryItems } from "../actions/queue-actions.js";
+import { useRead } from "../live.js";
+import { Age, Card, Empty, Owner, Rest, Shown, UserText } from "../parts.js";
+import { shown } from "../words.js";
+
+type Item = WireResultOf<"queue.items">["items"][number];
+
+const PAGE = 15;
+const MAX_LETTERS = 300;
+
+function valueText({ value }: Item): string {
+  const text = shown(value);
+  return text.length > MAX_LETTERS ? `${text.slice(0, MAX_LETTERS)}…` : text;
+}
+
+const ItemRow = ({
+  item,
+  children,
+}: {
+  readonly item: Item;
+  readonly children: ComponentChildren;
+}) => (
+  <tr>
+    <td data-label="">
+      {children} {item.id}
+    </td>
+    <td data-label="">
+      <code>
+        <UserText text={valueText(item)} />
+      </code>
+      {item.group !== undefined && (
+        <div class="soft">
+          group <UserText text={item.group} />
+        </div>
+      )}
+      {item.error !== undefined && (
+        <div class="bad">
+          <UserText text={item.error} />
+        </div>
+      )}
+    </td>
+    <td data-label="State">
+      {item.state}
+      {item.state === "delayed" && item.dueInMs !== undefined && (
+        <>
+          , due in <Rest ms={item.dueInMs} />
+        </>
+      )}
+      {item.owner !== undefined && (
+        <div class="soft">
+          <Owner owner={item.owner} />
+        </div>
+      )}
+    </td>
+    <td class="n" data-label="Attempts">
+      {item.attempt}
+    </td>
+    <td class="n" data-label="Age">
+      <Age ms={item.ageMs} />
+    </td>
+  </tr>
+);
+
+const HEAD = (
+  <thead>
+    <tr>
+      <th>Id</th>
+      <th>Value</th>
+      <th>State</th>
+      <th class="n">Attempts</th>
+      <th class="n">Age</th>
+    </tr>
+  </thead>
+);
+
+function Bulk({ chosen }: { readonly chosen: Chosen }) {
+  const which = chosen.ids === null ? "all" : `${chosen.count} selected`;
+  return (
+    <div class="buttons">
+      <ActionButton label={`Retry ${which}…`} action={retryItems(chosen)} />
+      <ActionButton label={`Delete ${which}…`} action={deleteItems(chosen)} />
+    </div>
+  );
+}
+
+interface Props {
+  readonly title: string;
+  readonly name: string;
+  readonly state?: Chosen["state"];
+  readonly count?: number;
+}
+
+export function Items({ title, name, state, count = 0 }: Props) {
+  /** The last id of each earlier page. */
+  const [pages, setPages] = useState<readonly number[]>([]);
+  const [ticked, setTicked] = useState<readonly number[]>([]);
+  const only = state === undefined ? {} : { state };
+  const reading = useRead("queue.items", {
+    name,
+    limit: PAGE,
+    afterId: pages.at(-1) ?? 0,
+    ...only,
+  });
+  const ids = ticked.filter(id => reading.result?.items.some(item => item.id === id));
+  const chosen =
+    state === undefined || !mayWork(name)
+      ? null
+      : ids.length > 0
+        ? { name, state, ids, count: ids.length }
+        : { name, state, ids: null, count };
+  const toggle = (id: number): void =>
+    setTicked(ids.includes(id) ? ids.filter(one => one !== id) : [...ids, id]);
+  return (
+    <Card title={title} aside={chosen !== null && <Bulk chosen={chosen} />}>
+      <Shown of={reading}>
+        {({ items, more }) => (
+          <>
+            {items.length === 0 ? (
+              <Empty>None.</Empty>
+            ) : (
+              <table>
+                {HEAD}
+                <tbody>
+                  {items.map(item => (
+                    <ItemRow key={item.id} item={item}>
+                      {chosen !== null && (
+                        <input
+                          type="checkbox"
+                          aria-label={`Select item ${item.id}`}
+                          checked={ids.includes(item.id)}
+                          onChange={() => toggle(item.id)}
+                        />
+                      )}
+                    </ItemRow>
+                  ))}
+                </tbody>
+              </table>
+            )}
+            <div class="buttons">
+              {pages.length > 0 && (
+                <button type="button" onClick={() => setPages(pages.slice(0, -1))}>
+                  Back
+                </button>
+              )}
+              {more && (
+                <button type="button" onClick={() => setPages([...pages, items.at(-1)?.id ?? 0])}>
+                  Next
+                </button>
+              )}
+            </div>
+          </>
+        )}
+      </Shown>
+    </Card>
+  );
+}

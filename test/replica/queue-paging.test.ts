@@ -1,0 +1,18 @@
+import { expect, it } from "vitest";
+import { Cluster } from "./cluster.js";
+
+it("pages through delayed items, and omits those that are no longer delayed", () => {
+  const s = new Cluster();
+  const [client, name] = [s.client(), "q"];
+  const items = [60_000, 0, 1_000, 60_000, 60_000].map((delayMs, i) => ({
+    value: `${i}`,
+    delayMs,
+  }));
+  s.result(client.call("queue.push", { name, items }));
+  s.loop.advance(5_000);
+  const page = (afterId: number) =>
+    s.result(client.call("queue.items", { name, state: "delayed", afterId, limit: 2 }));
+  const first = page(0);
+  expect(first).toMatchObject({ items: [{ value: "0" }, { value: "3" }], more: true });
+  expect(page(first.items[1]!.id)).toMatchObject({ items: [{ value: "4" }], more: false });
+});
