@@ -97,6 +97,8 @@ export default defineConfig({
         test: {
           ...shared,
           name: "unit",
+          // These workers compute for minutes, so they need V8's optimizing compiler early.
+          env: { ...TEST_ENVIRONMENT, NODE_OPTIONS: "" },
           setupFiles: ["test/seed.ts"],
           include: ["test/**/*.test.ts"],
           exclude: ["test/{e2e,browser,compat,conformance,etcd,redlock}/**"],

@@ -59,7 +59,8 @@ async function run(
   }: { runtime?: string; flags?: readonly string[]; endpoints?: string } = {},
 ): Promise<string> {
   writeFileSync(join(directory, file), code);
-  const env = { ...process.env, HOLDFAST_ENDPOINTS: endpoints };
+  // The tests' preloaded script is outside the folder, so a restricted program could not read it.
+  const env = { ...process.env, NODE_OPTIONS: "", HOLDFAST_ENDPOINTS: endpoints };
   const options = { cwd: directory, env, timeout: LIMIT_MS };
   return (await execute(runtime, [...flags, file], options)).stdout.trim();
 }

@@ -34,5 +34,7 @@ def kill_leader(client: Client, cluster: Cluster) -> None:
             return cluster.kill_leader(client)
         except (HoldfastError, RuntimeError):
             return None  # there is none at the moment
+        except ProcessLookupError:
+            return None  # the leader was restarted, and its new pid has not been reported yet
 
     until(killed)
