@@ -42,11 +42,15 @@ const LONG = [
   "test/e2e/{crash,crowd,damaged-files,histories,lock-queue,mixed,partitions,pauses}.test.ts",
   "test/e2e/{members,members-by-hand,queue-kills,replaced,size,streams,ticks}.test.ts",
   "test/e2e/{example-fleet,example-queues,example-scheduler,install}.test.ts",
+  "test/browser/{hidden,ui}.test.ts",
+  "test/etcd/{etcdctl,go}.test.ts",
+  "test/e2e/cli-{dev,held,keys,once,queue,watchdog,who,why}.test.ts",
+  "test/e2e/{backup,bad-input,descriptors,disk-full,lagging-follower,orderly-stop}.test.ts",
+  "test/e2e/{skipped-commands,small-heap,stuck-lock,testing-kit,tls-members}.test.ts",
 ];
 
 /** Those of the other projects that take longest. */
-const SLOW =
-  /\/(chaos|fuzz|sim|cli-held|cli-once|cli-who|clocks|disk-full|example-page)\.test\.ts$/;
+const SLOW = /\/(chaos|fuzz|sim|clocks|example-page)\.test\.ts$/;
 
 /**
  * The longest files begin first: a run ends no sooner than a long one that began last. By itself
