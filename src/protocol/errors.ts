@@ -110,6 +110,8 @@ export const ERRORS = {
     "Another client has claimed this run and is working on it.",
     "job, slot, holders",
   ),
+  NO_RUN_DUE: refusedNow(409, "No run of the job became available within `waitMs`.", "job"),
+  NO_SUCH_JOB: refused(404, "The job has no definition.", "job"),
   SLOT_CLOSED: refused(
     409,
     "This run has already finished, or is too old to be claimed.",

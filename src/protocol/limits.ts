@@ -69,6 +69,8 @@ export const LIMITS = {
   /** The highest rate limit of a work queue, in claims per window. */
   queueRateLimit: 1_000_000_000,
   queueItems: 1_000_000_000,
+  /** The maximum `retries` of a job. */
+  jobRetries: 100,
   /** The maximum count of numbers that one request may allocate from a sequence. */
   numbersPerDraw: 1_000_000,
   /** The maximum number of peer URLs per member. */

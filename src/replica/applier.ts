@@ -18,13 +18,16 @@ import type {
   YieldAsk,
 } from "../state/index.js";
 import type { ReplicaCore } from "./core.js";
+import type { JobScheduler } from "./jobs/scheduler.js";
 import type { LeaseClock } from "./leases/lease-clock.js";
 
 export class Applier implements MachineOutput {
   readonly #core: ReplicaCore;
   readonly #leaseClock: LeaseClock;
+  readonly #jobs: JobScheduler;
 
-  constructor(core: ReplicaCore, leaseClock: LeaseClock) {
+  constructor(core: ReplicaCore, leaseClock: LeaseClock, jobs: JobScheduler) {
+    this.#jobs = jobs;
     this.#core = core;
     this.#leaseClock = leaseClock;
   }
@@ -99,6 +102,11 @@ export class Applier implements MachineOutput {
 
   itemsClaimable(queue: string): void {
     this.#core.itemWaits.changed(queue);
+  }
+
+  jobChanged(job: string): void {
+    this.#core.runWaits.changed(job);
+    this.#jobs.changed(job);
   }
 
   claimEnded(end: ClaimEnd): void {

@@ -6,7 +6,7 @@
 import { Writer } from "../base/codec.js";
 import type { NodeId, Term } from "../base/ids.js";
 import type { ReplicatedLog } from "../log/port/index.js";
-import { EntryBuilder, StateMachine } from "../state/index.js";
+import { claimableItems, claimableRunCount, EntryBuilder, StateMachine } from "../state/index.js";
 import { Audit } from "./access/audit.js";
 import { Identification } from "./access/identification.js";
 import { Rechecks } from "./access/rechecks.js";
@@ -78,11 +78,10 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
   const leader = new LeaderDuties({
     ...forLeases,
     time,
+    ...shared,
     clusterTime,
-    limits,
-    scheduler,
-    batcher,
     entryFormat,
+    warn: options.onWarning ?? (() => {}),
   });
   const local: LocalLeases = {
     barrier: done => log.barrier(done),
@@ -115,7 +114,8 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
   };
   const core: ReplicaCore = new ReplicaCore(parts, machine, {
     waits: core => new PendingWaits(core),
-    itemWaits: core => new ItemWaits(core, () => scheduler.schedule()),
+    itemWaits: core => new ItemWaits(core, claimableItems, () => scheduler.schedule()),
+    runWaits: core => new ItemWaits(core, claimableRunCount, () => scheduler.schedule()),
     watches: core => new WatchHub(core, () => scheduler.schedule()),
     identification: core => new Identification(core, options.localAdminToken ?? null),
     diagnosis: core => new Diagnosis(core, rpc, options.health),

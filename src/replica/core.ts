@@ -88,6 +88,7 @@ class IndependentParts {
 interface DependentParts {
   waits(core: ReplicaCore): PendingWaits;
   itemWaits(core: ReplicaCore): ItemWaits;
+  runWaits(core: ReplicaCore): ItemWaits;
   watches(core: ReplicaCore): WatchHub;
   identification(core: ReplicaCore): Identification;
   diagnosis(core: ReplicaCore): Diagnosis;
@@ -105,6 +106,7 @@ export class ReplicaCore extends IndependentParts {
   #formatAwaitedUntilMs: number | null = null;
   readonly waits: PendingWaits;
   readonly itemWaits: ItemWaits;
+  readonly runWaits: ItemWaits;
   readonly grantEnds: GrantEndWaiters;
   readonly lockMetrics: LockMetrics;
   readonly watches: WatchHub;
@@ -126,6 +128,7 @@ export class ReplicaCore extends IndependentParts {
     this.machine = machine;
     this.waits = create.waits(this);
     this.itemWaits = create.itemWaits(this);
+    this.runWaits = create.runWaits(this);
     this.grantEnds = new GrantEndWaiters(this);
     this.lockMetrics = new LockMetrics(() => parts.log.leadership().serving);
     this.watches = create.watches(this);

@@ -1,14 +1,15 @@
 /**
  * The duties of the serving leader, which times leases, advances cluster time, answers keep-alives,
- * expires leases and switches to the newest log entry format. replica.ts drives these duties.
+ * expires leases, makes runs of jobs due and switches to the newest log entry format. replica.ts drives these duties.
  */
 
-import type { Term } from "../base/ids.js";
+import type { NodeId, Term } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
 import type { Leadership, ReplicatedLog } from "../log/port/index.js";
 import { leaseEndReason, nextDeadlineMs } from "../state/index.js";
 import type { ReplicaCore } from "./core.js";
 import type { FlushScheduler } from "./flush-scheduler.js";
+import { JobScheduler } from "./jobs/scheduler.js";
 import { proposeExpiry } from "./leases/expiry.js";
 import { KeepAliveService } from "./leases/keepalive-service.js";
 import { LeaseClock } from "./leases/lease-clock.js";
@@ -32,6 +33,8 @@ export interface LeaderDutiesParts {
   readonly batcher: EntryBatcher;
   readonly entryFormat: EntryFormat;
   readonly rpc: PeerRpc;
+  readonly self: () => NodeId;
+  readonly warn: (message: string) => void;
   /** Returns the core. Called only after the replica has been fully constructed. */
   readonly core: () => ReplicaCore;
 }
@@ -39,6 +42,7 @@ export interface LeaderDutiesParts {
 export class LeaderDuties {
   readonly leaseClock: LeaseClock;
   readonly keepAlives: KeepAliveService;
+  readonly jobs: JobScheduler;
   readonly #parts: LeaderDutiesParts;
   #servingTerm: Term | null = null;
   #leaseDue = false;
@@ -51,6 +55,7 @@ export class LeaderDuties {
     const endOf = (lease: string) => leaseEndReason(core().machine.state, lease) ?? "forgotten";
     const service = new KeepAliveService(log, this.leaseClock, limits, scheduler, endOf);
     this.keepAlives = service;
+    this.jobs = new JobScheduler({ ...parts, schedule: () => scheduler.schedule() });
     rpc.serve(KEEP_ALIVE, (leases, respond) => service.keepAlive(leases, respond));
     rpc.serve(REMAINING, (leases, respond) => service.remaining(leases, respond));
   }
@@ -68,11 +73,13 @@ export class LeaderDuties {
       clusterTime.end();
       this.leaseClock.end();
       this.keepAlives.end();
+      this.jobs.end();
     }
     if (!serving || this.#servingTerm !== null) return false;
     this.#servingTerm = term;
     clusterTime.begin();
     this.leaseClock.begin(term, core().machine.state.leases);
+    this.jobs.begin(term);
     return true;
   }
 
@@ -99,6 +106,7 @@ export class LeaderDuties {
   /** Runs last in a tick. */
   tick(): void {
     this.#bringTime();
+    this.jobs.tick();
     this.#parts.entryFormat.tick(this.#servingTerm);
   }
 

@@ -11,7 +11,7 @@ import type { LeaderDuties } from "./leader-duties.js";
 
 /** Returns the monotonic time of the next deadline, or 0 if the replica needs every tick. */
 export function nextDueMs(core: ReplicaCore, leader: LeaderDuties): number {
-  const { proposals, keepAlives, remaining, reads, waits, itemWaits } = core;
+  const { proposals, keepAlives, remaining, reads, waits, itemWaits, runWaits } = core;
   if (!proposals.isIdle || !keepAlives.isIdle || !remaining.isIdle || !reads.isIdle) return 0;
-  return Math.min(waits.nextDueMs, itemWaits.nextDueMs, leader.nextDueMs);
+  return Math.min(waits.nextDueMs, itemWaits.nextDueMs, runWaits.nextDueMs, leader.nextDueMs);
 }

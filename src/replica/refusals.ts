@@ -37,6 +37,7 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
     (d.outcome === undefined ? "it is older than every recorded run" : shown(d, "outcome")),
   SLOT_LATE: d =>
     `run ${shown(d, "slot")} of ${shown(d, "job")} is ${shown(d, "lateMs")} ms late, which exceeds lateMs`,
+  NO_SUCH_JOB: d => `job ${shown(d, "job")} has no definition; start a worker for it first`,
   NOT_A_CLAIM: d => `${shown(d, "key")} is not a claim on a run; release it with lock.release`,
   NOT_CLAIMED: d =>
     `claim ${shown(d, "token")} on an item of ${shown(d, "name")} has ended; stop working on it`,

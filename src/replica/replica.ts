@@ -116,7 +116,7 @@ class Running implements Replica, Coordinator, LogHost {
       () => core.machine,
       () => this.#stateLimits.isCrowded,
     );
-    this.#applier = new Applier(core, leader.leaseClock);
+    this.#applier = new Applier(core, leader.leaseClock, leader.jobs);
     this.#applyBudget = new ApplyBudget(time, limits.applyMs);
     this.#skipped = new SkippedCommands({
       log,
@@ -277,6 +277,7 @@ class Running implements Replica, Coordinator, LogHost {
         this.#core.rechecks.permissionsRevoked(null);
         this.#core.waits.restored();
         this.#core.itemWaits.restored();
+        this.#core.runWaits.restored();
         this.#core.grantEnds.restored();
         this.#core.watches.restored();
         this.#core.activity.restored();
@@ -374,6 +375,7 @@ class Running implements Replica, Coordinator, LogHost {
   /** Fails all calls. The log has stopped, so there are no more ticks to time the calls out. */
   #endCalls(): void {
     this.#skipped.stop();
+    this.#leader.jobs.end();
     this.#core.proposals.stopped();
     this.#core.reads.stop();
     this.#core.keepAlives.stop();
@@ -387,7 +389,9 @@ class Running implements Replica, Coordinator, LogHost {
       () => this.#core.keepAlives.flush(),
       () => this.#core.remaining.flush(),
       () => this.#leader.expire(),
+      () => this.#leader.jobs.flush(),
       () => this.#core.itemWaits.flush(),
+      () => this.#core.runWaits.flush(),
       () => this.#core.proposals.flush(this.#core.time.nowMs()),
       () => this.#batcher.flush(),
       () => this.#leader.keepAlives.flush(),
@@ -438,6 +442,7 @@ class Running implements Replica, Coordinator, LogHost {
     this.#core.reads.tick(nowMs);
     this.#core.waits.tick(nowMs);
     this.#core.itemWaits.tick(nowMs);
+    this.#core.runWaits.tick(nowMs);
     this.#core.watches.tick(nowMs);
     const { identification } = this.#core;
     this.#core.rechecks.eachUsed(USERS_PER_TICK, caller => identification.uses(caller));

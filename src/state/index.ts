@@ -6,6 +6,7 @@ export { type Permissions, permissionsOf } from "./access/permissions.js";
 export { HELD_FOR_MS } from "./access/revocations.js";
 export type { Permission, Role } from "./access/role.js";
 export { bitsOf, NEED, type Need, verbsOf } from "./access/verbs.js";
+export { ByteBudget } from "./byte-budget.js";
 export * from "./command/command.js";
 export { encodeCommand } from "./command/encode.js";
 export {
@@ -23,6 +24,7 @@ export { type Usual, usualOf } from "./diagnosis/durations.js";
 export { type Expectation, expectationOf } from "./diagnosis/expectations.js";
 export { muteOf } from "./diagnosis/mutes.js";
 export { nextDeadlineMs } from "./due.js";
+export * from "./job/read.js";
 export type * from "./kv/command-types.js";
 export type * from "./kv/declarations.js";
 export type { KeyspaceView } from "./kv/keyspace-stream.js";

@@ -343,21 +343,23 @@ export class StateMachine {
   }
 }
 
+type WaitingClaim = CommandOf<"queue.claim" | "job.claim">;
+
 /**
- * Whether a claim found no item, and the node that proposed the claim will retry it under the same
+ * Whether a claim found no work, and the node that proposed the claim will retry it under the same
  * request identity.
  */
-function asksAgain(command: Command, result: CommandResult): command is CommandOf<"queue.claim"> {
-  if (command.kind !== "queue.claim" || result.kind !== "claimed") return false;
-  return command.asksAgain && result.count === 0;
+function asksAgain(command: Command, result: CommandResult): command is WaitingClaim {
+  if (command.kind !== "queue.claim" && command.kind !== "job.claim") return false;
+  return command.asksAgain && result.kind === "claimed" && result.count === 0;
 }
 
 /**
- * Builds a placeholder response for a claim that is waiting for items. The placeholder reserves
+ * Builds a placeholder response for a claim that is waiting for work. The placeholder reserves
  * room in the client's window for the real response, no matter how many other requests the client
  * makes in the meantime.
  */
-const openClaim = ({ lease }: CommandOf<"queue.claim">): ClaimedResult => ({
+const openClaim = ({ lease }: WaitingClaim): ClaimedResult => ({
   kind: "claimed",
   token: 0,
   count: 0,

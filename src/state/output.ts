@@ -99,6 +99,8 @@ export interface MachineOutput {
   claimEnded(end: ClaimEnd): void;
   /** An item was added, removed or requeued, or it failed. The backlog excludes dead items. */
   backlogChanged(queue: string, before: number, after: number, outcome: ItemOutcome): void;
+  /** The job's schedule or open runs have changed, or the job was forgotten. */
+  jobChanged(job: string): void;
   /**
    * These callers may have lost permissions, so their open streams and waits must be rechecked.
    * `from` lists user and token ids, or is null if any caller may be affected.
@@ -121,6 +123,7 @@ export const SILENT: MachineOutput = {
   itemsClaimable() {},
   claimEnded() {},
   backlogChanged() {},
+  jobChanged() {},
   permissionsRevoked() {},
 };
 

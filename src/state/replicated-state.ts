@@ -13,6 +13,7 @@ import { DedupTable } from "./dedup/dedup-table.js";
 import { DurationTable } from "./diagnosis/durations.js";
 import type { Expectation } from "./diagnosis/expectations.js";
 import type { Mute } from "./diagnosis/mutes.js";
+import { Jobs } from "./job/jobs.js";
 import type { Clearing } from "./kv/clearing.js";
 import { KeyMap } from "./kv/key-map.js";
 import { type KvRecord, NO_GROUP } from "./kv/record.js";
@@ -53,6 +54,7 @@ export class ReplicatedState {
   /** Configured lock settings, by lock name. */
   readonly lockSettings = new KeyMap<LockSettings>();
   readonly slots = new Slots();
+  readonly jobs = new Jobs();
   readonly quietTime = new QuietTime();
   readonly workQueues = new WorkQueues();
   readonly access = new Access();
@@ -183,6 +185,7 @@ type Table =
   | "endedLeases"
   | "endedRequests"
   | "history"
+  | "jobs"
   | "leaseKeys"
   | "leases"
   | "lockSettings"

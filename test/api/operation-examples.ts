@@ -129,6 +129,21 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
   ],
   "slot.jobs": [[{}, { prefix: "a", after: "b", limit: 5 }], [{ limit: 0 }]],
   "slot.forget": [[{ job: "a" }], [{}, { job: "" }]],
+  "job.define": [
+    [
+      { job: "a", cron: "0 3 * * 1-5", tz: "Europe/Berlin", overlap: "wait", retries: 2 },
+      { job: "a", everyMs: 60_000, ifAbsent: true },
+    ],
+    [{ job: "a" }, { job: "a", everyMs: 1500 }, { job: "a", cron: "* * * * *", everyMs: 1000 }],
+  ],
+  "job.claim": [[{ job: "a", ttlMs: 1000, waitMs: -1 }], [{ job: "a" }]],
+  "job.get": [[{ job: "a", runs: 20 }], [{}, { job: "a", runs: 21 }]],
+  "job.list": [[{}, { prefix: "a", limit: 1, runs: 0 }], [{ limit: 0 }]],
+  "job.runs": [[{ job: "a", before: 5, limit: 1 }], [{}]],
+  "job.pause": [[{ job: "a", by: "b", why: "c", ifNoWorker: true }], [{ job: "" }]],
+  "job.resume": [[{ job: "a" }], [{}]],
+  "job.run": [[{ job: "a" }], [{}]],
+  "job.forget": [[{ job: "a" }], [{}]],
   "election.campaign": [[{ name: "a", lease: "a", value: "b" }], [{ names: ["a"], lease: "a" }]],
   "election.proclaim": [
     [

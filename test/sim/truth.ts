@@ -294,6 +294,7 @@ export class Truth implements MachineOutput, Conditions {
   claimEnded(): void {}
   backlogChanged(): void {}
   waitersChanged(): void {}
+  jobChanged(): void {}
 
   permissionsRevoked(): void {
     this.#entriesUntilJudged = 2;

@@ -74,6 +74,7 @@ class Recorder implements MachineOutput {
   claimEnded(): void {}
   backlogChanged(): void {}
   waitersChanged(): void {}
+  jobChanged(): void {}
   permissionsRevoked(): void {
     this.permissionsWereRevoked = true;
   }

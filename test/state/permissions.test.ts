@@ -14,6 +14,7 @@ import { Driver } from "./driver.js";
 import { accessPermissions } from "./examples/access.js";
 import { diagnosisPermissions } from "./examples/diagnosis.js";
 import { ADMIN, ANYBODY, LEASE, type PermissionCases } from "./examples/example.js";
+import { jobPermissions } from "./examples/job.js";
 import { kvPermissions, steps } from "./examples/kv.js";
 import { leasePermissions } from "./examples/lease.js";
 import { lockPermissions } from "./examples/lock.js";
@@ -57,6 +58,7 @@ const CASES: PermissionCases<CommandKind> = {
   ...diagnosisPermissions(),
   ...lockPermissions({ ana, bo }),
   ...slotPermissions({ ana, bo }),
+  ...jobPermissions(),
   ...queuePermissions(),
 };
 const cases = Object.values(CASES).flat() as readonly (readonly [Command, string])[];

@@ -8,6 +8,7 @@ import { ACTIVITY_OPERATIONS } from "./activity.js";
 import { ADMIN_OPERATIONS } from "./admin-operations.js";
 import { DIAGNOSIS_OPERATIONS } from "./diagnosis-operations.js";
 import { ELECTION_OPERATIONS } from "./election.js";
+import { JOB_OPERATIONS } from "./job.js";
 import { KV_OPERATIONS } from "./kv.js";
 import { LEASE_OPERATIONS } from "./lease.js";
 import { LOCK_OPERATIONS } from "./lock.js";
@@ -25,6 +26,7 @@ export const OPERATIONS = {
   ...LEASE_OPERATIONS,
   ...LOCK_OPERATIONS,
   ...SLOT_OPERATIONS,
+  ...JOB_OPERATIONS,
   ...ELECTION_OPERATIONS,
   ...QUEUE_OPERATIONS,
   ...DIAGNOSIS_OPERATIONS,

@@ -74,6 +74,14 @@ export const leaseRule: Rule = ({ lease, ttlMs }) => {
   return expiring({ lease, ttlMs });
 };
 
+export const scheduleRule: Rule = ({ cron, everyMs }) => {
+  if ((cron === undefined) === (everyMs === undefined))
+    return invalid("cron", "give either cron or everyMs");
+  if (typeof everyMs === "number" && everyMs % 1000 !== 0)
+    return invalid("everyMs", "the interval must be a whole number of seconds");
+  return null;
+};
+
 const polled: Rule = ({ pollMs, waitMs }) => {
   if (pollMs !== undefined && (waitMs === undefined || waitMs === 0))
     return invalid(

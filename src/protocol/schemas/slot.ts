@@ -48,6 +48,11 @@ export const SlotClaimParams = record({
   retry: Type.Optional(
     flag("Also claim a run that failed or was abandoned. Its previous outcome is discarded."),
   ),
+  asJob: Type.Optional(
+    flag(
+      "Obey the job's definition: reject the claim with `SLOT_CLOSED` if the job is paused, the run would overlap another, or the time is recorded as missed.",
+    ),
+  ),
   lateMs: Type.Optional(
     count("Reject the claim if the cluster's wall clock is more than this far past the slot."),
   ),
@@ -168,6 +173,7 @@ export const SLOT_OPERATIONS = {
       "SLOT_TAKEN",
       "SLOT_CLOSED",
       "SLOT_LATE",
+      "NO_SUCH_JOB",
       "RULE_MISMATCH",
       "NOT_HELD",
       "LEASE_EXISTS",

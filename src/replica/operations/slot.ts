@@ -126,7 +126,13 @@ const DEFAULT_SHOWN = 1000;
 
 export const list = reading<"slot.list">(
   ({ core }, { job, before = null, limit = DEFAULT_SHOWN }) => {
-    const { runs, more, floor } = listSlotRuns(core.machine.state, job, before, limit);
+    const { runs, more, floor } = listSlotRuns(
+      core.machine.state,
+      job,
+      before,
+      limit,
+      core.clusterNowMs(),
+    );
     return {
       runs: runs.map(runOf),
       more,
@@ -153,7 +159,15 @@ export const jobs = reading<"slot.jobs">(
         ...(last === null ? {} : { lastSlot: last.slot, lastState: last.outcome }),
         ...(shown === 0
           ? {}
-          : { lastRuns: listSlotRuns(machine.state, name, null, shown).runs.map(runOf) }),
+          : {
+              lastRuns: listSlotRuns(
+                machine.state,
+                name,
+                null,
+                shown,
+                call.core.clusterNowMs(),
+              ).runs.map(runOf),
+            }),
       })),
       ...place,
       ...diagnosis.lastKnown(),

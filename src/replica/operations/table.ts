@@ -6,6 +6,7 @@ import { CLIENT_OPERATIONS } from "./clients.js";
 import { CLUSTER_OPERATIONS } from "./cluster.js";
 import { DIAGNOSIS_OPERATIONS } from "./diagnosis.js";
 import { ELECTION_OPERATIONS } from "./election.js";
+import { JOB_OPERATIONS } from "./job.js";
 import { KV_OPERATIONS } from "./kv.js";
 import { LEASE_OPERATIONS } from "./lease.js";
 import { LIVE_OPERATIONS } from "./live.js";
@@ -23,6 +24,7 @@ export const OPERATIONS: { readonly [Name in OperationName]: Operation<Name> } =
   ...LEASE_OPERATIONS,
   ...LOCK_OPERATIONS,
   ...SLOT_OPERATIONS,
+  ...JOB_OPERATIONS,
   ...ELECTION_OPERATIONS,
   ...QUEUE_OPERATIONS,
   ...CLUSTER_OPERATIONS,

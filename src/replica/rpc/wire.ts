@@ -21,8 +21,9 @@ export const RPC = {
   /** Nodes that run 0.2.0 or earlier do not answer the following requests. */
   status: 11,
   fittingState: 12,
-  /** Nodes that run 0.3.0 or earlier do not answer this request. */
+  /** Nodes that run 0.3.0 or earlier do not answer the following requests. */
   skipReport: 20,
+  wallClock: 30,
 } as const;
 
 const VERSION = 1;

@@ -1,13 +1,15 @@
 /**
- * Tracks this node's calls that are waiting for a work queue item, in order of arrival. The calls
- * wait in memory instead of in the log. As a result, no item is given to a worker that has
+ * Tracks this node's calls that are waiting for a work queue item, in order of arrival. A second
+ * instance tracks the calls that are waiting for a run of a job, whose name takes the queue's place.
+ *
+ * The calls wait in memory instead of in the log. As a result, no item is given to a worker that has
  * disconnected, and a wait leaves no trace in the state.
  *
  * When items become claimable, one call per item is woken and makes a claim through the log. If
  * workers on several nodes compete for the same items, some workers get nothing and keep waiting.
  */
 import { DeadlineHeap } from "../../base/deadline-heap.js";
-import { claimableItems, type StateMachine } from "../../state/index.js";
+import type { ReadonlyState, StateMachine } from "../../state/index.js";
 import type { Rechecked, Rechecks } from "../access/rechecks.js";
 
 export interface ItemWaiter extends Rechecked {
@@ -30,6 +32,9 @@ interface ItemWaitsCore {
   readonly rechecks: Rechecks;
 }
 
+/** Returns the number of items that can be claimed now. */
+type Claimable = (state: ReadonlyState, queue: string) => number;
+
 class Waiting {
   /** Ordered by waiter number, which is the order of arrival. */
   readonly waiters = new DeadlineHeap<number>();
@@ -39,14 +44,16 @@ class Waiting {
 
 export class ItemWaits {
   readonly #core: ItemWaitsCore;
+  readonly #claimable: Claimable;
   readonly #schedule: () => void;
   readonly #queues = new Map<string, Waiting>();
   readonly #waiters = new Map<number, ItemWaiter>();
   readonly #due = new DeadlineHeap<number>();
   readonly #changed = new Set<string>();
 
-  constructor(core: ItemWaitsCore, schedule: () => void) {
+  constructor(core: ItemWaitsCore, claimable: Claimable, schedule: () => void) {
     this.#core = core;
+    this.#claimable = claimable;
     this.#schedule = schedule;
   }
 
@@ -127,7 +134,7 @@ export class ItemWaits {
   }
 
   #wake(queue: string, { waiters, claiming }: Waiting): void {
-    const items = claimableItems(this.#core.machine.state, queue) - claiming;
+    const items = this.#claimable(this.#core.machine.state, queue) - claiming;
     const share = Math.ceil(items / waiters.size);
     for (let woken = 0; woken < items; woken++) {
       const waiter = this.#waiters.get(waiters.nextId() ?? 0);

@@ -71,6 +71,7 @@ export type StateErrorCode = Extract<
   | "SLOT_TAKEN"
   | "SLOT_CLOSED"
   | "SLOT_LATE"
+  | "NO_SUCH_JOB"
   | "NOT_A_CLAIM"
   | "NOT_CLAIMED"
   | "QUEUE_FULL"

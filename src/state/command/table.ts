@@ -6,6 +6,7 @@
 import { ACCESS, ACCESS_RESULTS, APPLY_ACCESS } from "../access/declarations.js";
 import { permissionsOf } from "../access/permissions.js";
 import { APPLY_DIAGNOSIS, DIAGNOSIS, DIAGNOSIS_RESULTS } from "../diagnosis/declarations.js";
+import { APPLY_JOB, JOB, JOB_RESULTS } from "../job/declarations.js";
 import { APPLY_KV, KV, KV_RESULTS, KV_STEP_RESULTS } from "../kv/declarations.js";
 import { APPLY_LEASE, LEASE, LEASE_RESULTS } from "../lease/declarations.js";
 import { APPLY_LOCK, LOCK, LOCK_RESULTS } from "../lock/declarations.js";
@@ -33,12 +34,14 @@ export const COMMANDS = {
   ...QUEUE,
   ...ACCESS,
   ...DIAGNOSIS,
+  ...JOB,
 };
 const APPLY: Applied<typeof COMMANDS> = {
   ...APPLY_KV,
   ...APPLY_LEASE,
   ...APPLY_LOCK,
   ...APPLY_SLOT,
+  ...APPLY_JOB,
   ...APPLY_SYSTEM,
   ...APPLY_QUEUE,
   ...APPLY_ACCESS,
@@ -51,6 +54,7 @@ export const RESULTS = {
   ...LEASE_RESULTS,
   ...LOCK_RESULTS,
   ...SLOT_RESULTS,
+  ...JOB_RESULTS,
   ...SYSTEM_RESULTS,
   ...QUEUE_RESULTS,
   ...ACCESS_RESULTS,

@@ -11,18 +11,11 @@ import { EndedRequest } from "../lock/ended.js";
 import type { LockQueue } from "../lock/lock-queue.js";
 import type { RequestEnd } from "../output.js";
 import type { ReplicatedState } from "../replicated-state.js";
-import type { ClaimOutcome } from "../slot/slots.js";
+import { closeSlot } from "../slot/close.js";
 import { type Cause, Change } from "../watch/change.js";
 import { endClaims } from "../work-queue/changes.js";
 import type { PutCause } from "./command-types.js";
-import {
-  DEFAULTS,
-  type KvRecord,
-  type LockRequest,
-  labelBytes,
-  recordBytes,
-  type SlotClaim,
-} from "./record.js";
+import { DEFAULTS, type KvRecord, type LockRequest, labelBytes, recordBytes } from "./record.js";
 import type { Removal } from "./removal.js";
 
 const LEASE_BYTES = 200;
@@ -223,33 +216,3 @@ function reportEnd(
 }
 
 const withoutCause = ({ cause: _cause, ...rest }: Extract<Removal, { cause: "broken" }>) => rest;
-
-/**
- * Ends the claim on a scheduled run. If the holder reported no outcome, `onAbandon` decides whether
- * the run is closed.
- */
-function closeSlot(
-  state: ReplicatedState,
-  record: KvRecord,
-  claim: SlotClaim,
-  outcome: ClaimOutcome | null,
-): void {
-  const { wallTimeMs, limits } = state;
-  const claimedMs = record.request?.grantedMs ?? state.now.ms;
-  if (outcome === null && claim.onAbandon === "reclaim") return;
-  if (outcome?.outcome === "unused") return;
-  const { job, slot } = claim;
-  state.slots.close(
-    {
-      job,
-      slot,
-      outcome: outcome?.outcome ?? "abandoned",
-      note: outcome?.note ?? "",
-      token: record.createRevision,
-      owner: record.request?.owner ?? "",
-      endedWallMs: wallTimeMs,
-      heldMs: state.applying.format < 3 ? null : Math.max(0, state.now.ms - claimedMs),
-    },
-    limits.slotsPerJob,
-  );
-}

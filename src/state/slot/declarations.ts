@@ -8,6 +8,7 @@ import {
   byteStringOrNone,
   count,
   either,
+  type Field,
   flagged,
   flags,
   lease,
@@ -18,9 +19,9 @@ import {
 import { grant, labels } from "../command/parts.js";
 import type { ResultTable } from "../command/result.js";
 import * as shape from "../command/shape.js";
+import { forgetRuns, forgetWork } from "../job/job-commands.js";
 import { grantWork } from "../lock/estimate-work.js";
-import { WORK } from "../work.js";
-import { applySlotClaim, applySlotFinish, applySlotForget } from "./slot-commands.js";
+import { applySlotClaim, applySlotFinish } from "./slot-commands.js";
 
 export const SLOT = {
   /**
@@ -38,6 +39,11 @@ export const SLOT = {
        * outcome is discarded.
        */
       retry: option(8, 3),
+      /** Obeys the pause and the overlap setting in the job's definition. */
+      asJob: {
+        ...option(16, 5),
+        newer: (asJob, format, name) => (asJob === true && format < 5 ? name : null),
+      } satisfies Field<boolean | undefined>,
       job: byteString,
       slot: count,
       /**
@@ -73,7 +79,7 @@ export const SLOT = {
   "slot.forget": command(30, 3, struct({ job: byteString }), {
     dedupReserve: true,
     permission: ({ job }, permissions) => permissions.name(NEED.write, job),
-    work: ({ job }, state) => (state.slots.job(job)?.closed ?? 0) * WORK.change,
+    work: ({ job }, state) => forgetWork(state, job),
   }),
 };
 
@@ -88,5 +94,5 @@ export const SLOT_RESULTS = {
 export const APPLY_SLOT: Applied<typeof SLOT> = {
   "slot.claim": applySlotClaim,
   "slot.finish": applySlotFinish,
-  "slot.forget": applySlotForget,
+  "slot.forget": (state, { job }) => forgetRuns(state, job),
 };

@@ -48,12 +48,16 @@ export interface SlotRunList {
 const MAX_EXAMINED = 10_000;
 const RUN_BYTES = 128;
 
-/** Lists runs, highest slot first. If `before` is given, only lower slots are listed. */
+/**
+ * Lists runs, highest slot first. If `before` is given, only lower slots are listed. `nowMs` is the
+ * current cluster time, which is later than the last entry's if the cluster is quiet.
+ */
 export function listSlotRuns(
   state: ReadonlyState,
   job: string,
   before: number | null,
   limit: number,
+  nowMs: number = state.clusterTimeMs,
 ): SlotRunList {
   const budget = new ByteBudget(state.limits.maxRangeBytes);
   const runs: SlotRun[] = [];
@@ -64,7 +68,7 @@ export function listSlotRuns(
     if (!more) runs.push(run);
     return !more;
   };
-  const claimed = claimedRuns(state, job, before ?? Number.MAX_SAFE_INTEGER);
+  const claimed = claimedRuns(state, job, before ?? Number.MAX_SAFE_INTEGER, nowMs);
   const showClaimedAbove = (slot: number): boolean => {
     while ((claimed.at(-1)?.slot ?? -1) > slot) if (!show(claimed.pop() as SlotRun)) return false;
     return true;
@@ -81,12 +85,7 @@ export function listSlotRuns(
 export function listJobs(state: ReadonlyState, ...page: Page): JobList {
   const { found, more } = pageByName(state.slots.jobs, page, state.limits.maxRangeBytes, RUN_BYTES);
   const jobs = found.map(({ name, closed }): JobView => {
-    let last: ClosedSlot | null = null;
-    state.slots.eachBackward(name, null, slot => {
-      last = slot;
-      return false;
-    });
-    return { name, runs: closed, last };
+    return { name, runs: closed, last: state.slots.latest(name, null) ?? null };
   });
   return { jobs, more };
 }
@@ -107,7 +106,7 @@ function heldBefore(state: ReadonlyState, { job, slot, token }: ClosedSlot): { h
 }
 
 /** Returns the currently claimed runs in order of slot. */
-function claimedRuns(state: ReadonlyState, job: string, before: number): SlotRun[] {
+function claimedRuns(state: ReadonlyState, job: string, before: number, nowMs: number): SlotRun[] {
   const runs: SlotRun[] = [];
   let looked = 0;
   state.lockQueues.scan(Slots.queueOf(job, 0), Slots.queueOf(job, before), queue => {
@@ -123,7 +122,7 @@ function claimedRuns(state: ReadonlyState, job: string, before: number): SlotRun
         progress: request.extra.progress,
         token: record.createRevision,
         owner: request.owner,
-        heldMs: Math.max(0, state.clusterTimeMs - request.grantedAt.ms),
+        heldMs: Math.max(0, nowMs - request.grantedAt.ms),
       });
     return ++looked < MAX_EXAMINED;
   });

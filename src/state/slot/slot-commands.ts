@@ -5,52 +5,40 @@
  */
 import type { CommandOf, GrantRef } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
-import { checkLease, checkLeaseRoom, checkName, invalid } from "../kv/check.js";
-import { DEFAULTS } from "../kv/record.js";
+import { checkAsJob, slotClaimed } from "../job/claims.js";
+import { checkName, invalid } from "../kv/check.js";
 import { removeRecord } from "../kv/remove.js";
 import { DIGITS, isSequencedForm, twentyDigits } from "../kv/sequence.js";
-import { checkNewLease, checkShown } from "../lease/lease-commands.js";
-import { enter } from "../lock/enter.js";
 import { grantStatus, holderViews, named, notHeld } from "../lock/grant-status.js";
 import { checkSettings } from "../lock/settings.js";
 import type { ReplicatedState } from "../replicated-state.js";
-import { WORK } from "../work.js";
+import { checkClaimant, enterClaim } from "./enter-claim.js";
 import { type ClosedSlot, Slots } from "./slots.js";
-
-const NO_LABELS = {};
 
 export function applySlotClaim(
   state: ReplicatedState,
   command: CommandOf<"slot.claim">,
 ): CommandResult {
-  const refused = checkClaim(state, command) ?? checkOpen(state, command);
+  const refused =
+    checkClaim(state, command) ?? checkOpen(state, command) ?? checkAsJob(state, command);
   if (refused !== null) return refused;
   const { job, slot, onAbandon } = command;
-  const result = enter(state, command, {
-    names: [Slots.queueOf(job, slot)],
-    isFree: true,
-    options: { ...DEFAULTS, claim: { job, slot, onAbandon } },
-    // Reserve space for the outcome now, because finishing a run is never rejected, even if the
-    // state is full.
-    reserved: state.slots.growth(job, state.limits.maxProgressBytes),
-  });
-  if (result.kind === "granted" && command.retry === true) state.slots.reopen(job, slot);
+  const result = enterClaim(state, command, { job, slot, onAbandon });
+  if (result.kind !== "granted") return result;
+  if (command.retry === true) state.slots.reopen(job, slot);
+  slotClaimed(state, command);
   return result;
 }
 
 function checkClaim(state: ReplicatedState, command: CommandOf<"slot.claim">): Refusal | null {
-  const { job, slot, lease, owner = "", labels = NO_LABELS } = command;
+  const { job, slot } = command;
   if (slot < 0 || !Number.isSafeInteger(slot)) return invalid("slot");
-  const refused =
+  return (
     checkName(state, job) ??
     checkName(state, Slots.queueOf(job, slot)) ??
-    checkShown(state, owner, labels);
-  if (refused !== null) return refused;
-  const unfit =
-    typeof lease === "string"
-      ? (checkLease(state, lease) ?? checkLeaseRoom(state, lease, 1))
-      : checkNewLease(state, lease.id, lease.ttlMs);
-  return unfit ?? checkSettings(state, Slots.queueOf(job, slot), "exclusive", 0);
+    checkClaimant(state, command) ??
+    checkSettings(state, Slots.queueOf(job, slot), "exclusive", 0)
+  );
 }
 
 /** Checks that the run may be claimed now. Lateness is measured only on the wall clock. */
@@ -102,15 +90,6 @@ export function applySlotFinish(
   removeRecord(state, held, { cause: "released", outcome: { outcome, note } });
   const { job, slot } = claim;
   return { kind: "slotFinished", job, slot, outcome };
-}
-
-export function applySlotForget(
-  state: ReplicatedState,
-  { job }: CommandOf<"slot.forget">,
-): CommandResult {
-  const full = state.applying.take((state.slots.job(job)?.closed ?? 0) * WORK.change);
-  if (full !== null) return full;
-  return { kind: "itemsChanged", count: state.slots.forget(job), more: false };
 }
 
 /** Finds the run that this claim closed, by the claim's key or by its name and token. */

@@ -40,6 +40,7 @@ export interface SlotJob {
 
 const JOB_BYTES = 160;
 const SLOT_BYTES = 240;
+const MAX_BELOW_FLOOR = 16;
 
 export class Slots {
   readonly jobs = new KeyMap<SlotJob>();
@@ -57,13 +58,23 @@ export class Slots {
   }
 
   find(job: string, slot: number): ClosedSlot | undefined {
-    return this.closed.get(keyOf(job, slot));
+    return this.closed.get(runKey(job, slot));
   }
 
   /** Visits the job's runs below `before` (all runs if it is null), highest slot first. */
   eachBackward(job: string, before: number | null, visit: (closed: ClosedSlot) => boolean): void {
-    const end = keyOf(job, before ?? Number.MAX_SAFE_INTEGER);
-    this.closed.scanBackward(keyOf(job, 0), end, (_key, closed) => visit(closed));
+    const end = runKey(job, before ?? Number.MAX_SAFE_INTEGER);
+    this.closed.scanBackward(runKey(job, 0), end, (_key, closed) => visit(closed));
+  }
+
+  /** Returns the job's last closed run below `before`. */
+  latest(job: string, before: number | null): ClosedSlot | undefined {
+    let found: ClosedSlot | undefined;
+    this.eachBackward(job, before, closed => {
+      found = closed;
+      return false;
+    });
+    return found;
   }
 
   /**
@@ -74,8 +85,43 @@ export class Slots {
     return this.jobs.get(job) === undefined ? own + JOB_BYTES + job.length : own;
   }
 
-  /** Records a closed run, and drops the job's oldest runs if there are more than `limit`. */
+  /**
+   * Records a closed run. If the job has more than `limit` runs from its floor upwards, the floor
+   * rises. A run can end after the floor has passed it, for example if it lasted for `limit` later
+   * runs. Its outcome is then kept below the floor, among the latest `MAX_BELOW_FLOOR` such runs.
+   */
   close(ended: ClosedSlot, limit: number): void {
+    const { job, slot } = ended;
+    this.reopen(job, slot);
+    this.add(ended);
+    let { floor, closed } = this.jobs.get(job) ?? { floor: 0, closed: 0 };
+    closed++;
+    const drop = (run: ClosedSlot): void => {
+      this.closed.delete(runKey(job, run.slot));
+      this.bytes -= slotBytes(run);
+      closed--;
+    };
+    const below = (): number =>
+      floor === 0 ? 0 : this.closed.count(runKey(job, 0), runKey(job, floor));
+    while (closed > limit && closed - below() > limit) {
+      const oldest = this.#oldest(job, floor) as ClosedSlot;
+      floor = oldest.slot + 1;
+      if (oldest !== ended) drop(oldest);
+    }
+    if (slot < floor && below() > MAX_BELOW_FLOOR) {
+      const oldest = this.#oldest(job) as ClosedSlot;
+      drop(oldest === ended ? (this.#oldest(job, slot + 1) as ClosedSlot) : oldest);
+    }
+    this.setJob({ name: job, floor, closed });
+  }
+
+  /** Makes the job known, even if it has no closed run. */
+  ensureJob(name: string): void {
+    if (!this.jobs.has(name)) this.setJob({ name, floor: 0, closed: 0 });
+  }
+
+  /** Like `close`, but loses the outcome of a run that the floor has passed. */
+  closeBeforeFormat5(ended: ClosedSlot, limit: number): void {
     const { job, slot } = ended;
     const known = this.jobs.get(job);
     if (known !== undefined && slot < known.floor) return;
@@ -85,7 +131,7 @@ export class Slots {
     while (closed > limit) {
       const oldest = this.#oldest(job);
       if (oldest === undefined) break;
-      this.closed.delete(keyOf(job, oldest.slot));
+      this.closed.delete(runKey(job, oldest.slot));
       this.bytes -= slotBytes(oldest);
       floor = oldest.slot + 1;
       closed--;
@@ -98,7 +144,7 @@ export class Slots {
     const known = this.jobs.get(job);
     const closed = this.find(job, slot);
     if (known === undefined || closed === undefined) return;
-    this.closed.delete(keyOf(job, slot));
+    this.closed.delete(runKey(job, slot));
     this.bytes -= slotBytes(closed);
     this.setJob({ ...known, closed: known.closed - 1 });
   }
@@ -108,7 +154,7 @@ export class Slots {
     const known = this.jobs.get(job);
     if (known === undefined) return 0;
     for (let one = this.#oldest(job); one !== undefined; one = this.#oldest(job)) {
-      this.closed.delete(keyOf(job, one.slot));
+      this.closed.delete(runKey(job, one.slot));
       this.bytes -= slotBytes(one);
     }
     this.jobs.delete(job);
@@ -118,7 +164,7 @@ export class Slots {
 
   /** Stores a run without updating its job. The snapshot loader uses this too. */
   add(ended: ClosedSlot): void {
-    this.closed.set(keyOf(ended.job, ended.slot), ended);
+    this.closed.set(runKey(ended.job, ended.slot), ended);
     this.bytes += slotBytes(ended);
   }
 
@@ -127,9 +173,9 @@ export class Slots {
     this.jobs.set(job.name, job);
   }
 
-  #oldest(job: string): ClosedSlot | undefined {
+  #oldest(job: string, from = 0): ClosedSlot | undefined {
     let found: ClosedSlot | undefined;
-    this.closed.scan(keyOf(job, 0), null, (_key, slot) => {
+    this.closed.scan(runKey(job, from), null, (_key, slot) => {
       found = slot;
       return false;
     });
@@ -146,6 +192,6 @@ function slotBytes({ job, note, owner }: ClosedSlot): number {
  * length, the keys of a job could interleave with those of a job whose name is longer but starts
  * with the same bytes.
  */
-function keyOf(job: string, slot: number): string {
+export function runKey(job: string, slot: number): string {
   return `${twentyDigits(job.length)}${job}${twentyDigits(slot)}`;
 }

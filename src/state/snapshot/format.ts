@@ -49,6 +49,9 @@ export const ITEM = {
   mute: 51,
   durations: 52,
   durationsSwept: 53,
+  jobDefinition: 40,
+  jobGap: 41,
+  jobAttempt: 42,
 } as const;
 
 const MAX_STRING_BYTES = 16 * 1024 * 1024;

@@ -3,6 +3,7 @@
 import { ACCESS_CONTROL } from "../access/snapshot.js";
 import { RESPONSES } from "../dedup/snapshot.js";
 import { DIAGNOSIS_DATA } from "../diagnosis/snapshot.js";
+import { JOBS } from "../job/snapshot.js";
 import { CLEARINGS, KEYS } from "../kv/snapshot.js";
 import { ENDED_LEASES, LEASES } from "../lease/snapshot.js";
 import { ENDED_REQUESTS, LOCK_SETTINGS } from "../lock/snapshot.js";
@@ -17,6 +18,7 @@ export const SECTIONS: readonly Section[] = [
   LEASES,
   LOCK_SETTINGS,
   SLOTS,
+  JOBS,
   QUIET_TIME,
   WORK_QUEUES,
   ACCESS_CONTROL,

@@ -64,6 +64,10 @@ export function endQuietTime(state: ReplicatedState): void {
   quietTime.settledTo = next ?? "";
   if (next !== null) return;
   quietTime.untilMs = 0;
+  state.jobs.defined.scan("", null, (name, { open }) => {
+    if (open.length > 0) applying.out.jobChanged(name);
+    return true;
+  });
   workQueues.records.scan("", null, name => {
     const queue = workQueues.get(name);
     if (queue !== undefined) announce(state, queue);

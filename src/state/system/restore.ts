@@ -14,6 +14,7 @@
  */
 import type { CommandOf } from "../command/command.js";
 import type { CommandResult } from "../command/result.js";
+import { restoreJobs } from "../job/due.js";
 import { invalid } from "../kv/check.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { longestHoldMs } from "./quiet-time.js";
@@ -46,6 +47,7 @@ export function applyRestore(
       ? Math.max(untilMs, quietTime.untilMs, clusterTimeMs + longestHoldMs(state))
       : untilMs;
   quietTime.settledTo = "";
+  restoreJobs(state);
   return { kind: "configured" };
 }
 

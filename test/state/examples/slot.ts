@@ -16,6 +16,7 @@ export function slotCommands(of: Subjects): Recipes<Kind> {
         lease: of.anyLease(),
         onAbandon: dice.one("reclaim", "close"),
         ...dice.maybe(5, () => ({ retry: true })),
+        ...dice.maybe(5, () => ({ asJob: true })),
         ...dice.maybe(8, () => ({ lateMs: 60_000 })),
         ...of.shown(),
       }),

@@ -4,6 +4,7 @@ import type { Command, CommandKind } from "../../../src/state/index.js";
 import { accessCommands } from "../examples/access.js";
 import { diagnosisCommands } from "../examples/diagnosis.js";
 import type { Recipes } from "../examples/example.js";
+import { jobCommands } from "../examples/job.js";
 import { kvCommands } from "../examples/kv.js";
 import { leaseCommands } from "../examples/lease.js";
 import { lockCommands } from "../examples/lock.js";
@@ -20,6 +21,7 @@ export function commandsOf(of: Subjects, hasGroups: boolean): () => Command {
     ...diagnosisCommands(of),
     ...lockCommands(of, hasGroups),
     ...slotCommands(of),
+    ...jobCommands(of),
     ...queueCommands(of),
   };
   const all = Object.values(recipes) as (readonly [number, () => Command])[];

@@ -44,6 +44,7 @@ export class Subjects {
   shown = (): { readonly owner?: string; readonly labels?: Labels } =>
     this.dice.maybe(4, () => ({ owner: this.value(), labels: { zone: this.value() } }));
 
+  job = (name: string) => this.#machine().state.jobs.get(name);
   recent = (): number => Math.max(2, this.#machine().revision - this.dice.below(12) + 1);
 
   lease = (): string => {

@@ -1,0 +1,93 @@
+/** Describes jobs and their runs for clients. */
+import type { ResultOf } from "holdfast-protocol";
+import {
+  type Job,
+  type JobAttempt,
+  type JobRun,
+  listJobRuns,
+  liveWorkers,
+  type ReadonlyState,
+} from "../../state/index.js";
+import { given } from "../given.js";
+import type { NodeTime } from "../time.js";
+import { timetableOf } from "./timetable.js";
+
+export type JobStatus = ResultOf<"job.list">["jobs"][number];
+type ShownRun = JobStatus["lastRuns"][number];
+
+export interface StatusCore {
+  readonly machine: { readonly state: ReadonlyState };
+  readonly time: NodeTime;
+  clusterNowMs(): number;
+}
+
+/** The state stores an absent value as "" or 0, and responses omit it. */
+const some = <T extends string | number>(value: T): T | undefined => value || undefined;
+
+/** Describes a job, which need not have a definition, with its latest `runs` runs. */
+export function jobStatus(core: StatusCore, name: string, runs: number): JobStatus {
+  const { state } = core.machine;
+  const job = state.jobs.get(name);
+  const last =
+    runs === 0 ? [] : listJobRuns(state, name, { limit: runs }, core.clusterNowMs()).runs;
+  const lastRuns = last.map(shownRun);
+  if (job === undefined) return { job: name, workers: [], lastRuns };
+  const { cron, everyMs, tz, lateMs, overlap, onAbandon, retries, maxRunMs, isExternal } =
+    job.definition;
+  const timetable = timetableOf(job.definition);
+  const pause = given({ by: some(job.pausedBy), why: some(job.pausedWhy) });
+  return {
+    job: name,
+    definition: {
+      ...given({ cron: some(cron), everyMs: some(everyMs) }),
+      ...{ tz, overlap, onAbandon, retries },
+      ...given({
+        lateMs: some(lateMs),
+        maxRunMs: some(maxRunMs),
+        external: isExternal || undefined,
+      }),
+    },
+    changedAtMs: job.changedWallMs,
+    ...given({
+      changedBy: some(job.changedBy),
+      formerZone: job.formerTz === "" ? undefined : { tz: job.formerTz, by: job.formerBy },
+      paused: job.isPaused ? { ...pause, atMs: job.pausedWallMs } : undefined,
+      nextRunAtMs: timetable.next(Math.max(job.throughMs, core.time.wallMs())) ?? undefined,
+      lastSuccessAtMs: some(job.lastSuccessWallMs),
+      outsideClaim: outsideClaim(job),
+    }),
+    workers: liveWorkers(state, job).map(({ lease, owner }) => ({
+      lease,
+      ...given({ owner: some(owner) }),
+    })),
+    lastRuns,
+  };
+}
+
+/** The latest plain claim, if it was made under the current definition and does not fit it. */
+function outsideClaim({ plainClaim, changedWallMs, definition }: Job): JobStatus["outsideClaim"] {
+  const { slot, owner, wallMs } = plainClaim;
+  if (wallMs === 0 || wallMs < changedWallMs) return undefined;
+  // A slot can be any number, and only a plausible time can be looked up in a calendar.
+  const isScheduled = slot <= 2 * wallMs && timetableOf(definition).latest(slot) === slot;
+  return isScheduled ? undefined : { slot, atMs: wallMs, ...given({ owner: some(owner) }) };
+}
+
+export function shownRun({ slot, lastSlot, state, note, retryAtMs, attempts }: JobRun): ShownRun {
+  return {
+    slot,
+    state,
+    ...given({
+      lastSlot: lastSlot === slot ? undefined : lastSlot,
+      note: some(note),
+      retryAtMs: some(retryAtMs),
+    }),
+    attempts: attempts.map(shownAttempt),
+  };
+}
+
+function shownAttempt(attempt: JobAttempt): ShownRun["attempts"][number] {
+  const { state, token, owner, note, progress, heldMs, endedWallMs: endedAtMs } = attempt;
+  const texts = { owner: some(owner), note: some(note), progress: some(progress) };
+  return { state, token, ...given({ ...texts, heldMs, endedAtMs }) };
+}

@@ -1,0 +1,122 @@
+/** Operations on jobs whose schedule is stored in the cluster. */
+
+import type { ParamsOf, ResultOf } from "holdfast-protocol";
+import { CronError, checkZone, parseCron } from "../../cron/index.js";
+import {
+  ByteBudget,
+  type Command,
+  type CommandResult,
+  listJobNames,
+  listJobRuns,
+  NEED,
+  type Permissions,
+  refuse,
+} from "../../state/index.js";
+import { seeingList } from "../access/operation-permissions.js";
+import type { Failure } from "../coordinator/index.js";
+import { claimRun } from "../jobs/claim.js";
+import { jobStatus, shownRun } from "../jobs/status.js";
+import { isLongList, reading, writing } from "./call.js";
+import { pageFor } from "./diagnosis.js";
+import { inLog, needing, type Operations } from "./operation.js";
+
+const DEFAULT_LIMIT = 100;
+const DEFAULT_RUNS = 5;
+
+/** Spellings are normalized, so that two hosts that mean the same schedule do not redefine it. */
+function defineCommand(params: ParamsOf<"job.define">): Command | Failure {
+  const { job, ifAbsent = false, by = "", everyMs = 0, lateMs = 0, maxRunMs = 0 } = params;
+  const { overlap = "skip", onAbandon = "reclaim", retries = 0, external = false } = params;
+  let parameter = "cron";
+  try {
+    const cron = params.cron === undefined ? "" : parseCron(params.cron).text;
+    parameter = "tz";
+    const tz = checkZone(params.tz ?? "UTC");
+    const settings = { lateMs, overlap, onAbandon, retries, maxRunMs, isExternal: external };
+    return {
+      kind: "job.define",
+      job,
+      ifAbsent,
+      by,
+      definition: { cron, everyMs, tz, ...settings },
+    };
+  } catch (error) {
+    if (!(error instanceof CronError)) throw error;
+    return { code: "INVALID_PARAMETER", message: error.message, details: { parameter } };
+  }
+}
+
+const changed = (result: CommandResult): { changed: boolean } | null =>
+  result.kind === "jobChanged" ? { changed: result.changed } : null;
+
+const get = reading<"job.get">(({ core }, { job, runs = DEFAULT_RUNS }) => {
+  const { jobs, slots } = core.machine.state;
+  const status = jobStatus(core, job, Math.max(1, runs));
+  const exists = jobs.get(job) ?? slots.job(job) ?? status.lastRuns[0];
+  if (exists === undefined) return refuse("NO_SUCH_JOB", { job });
+  return { ...status, lastRuns: status.lastRuns.slice(0, runs), ...core.diagnosis.lastKnown() };
+});
+
+const list = reading<"job.list">((call, params) => {
+  const {
+    prefix = "",
+    after = "",
+    limit = DEFAULT_LIMIT,
+    runs = DEFAULT_RUNS,
+    onlyVisible,
+  } = params;
+  const { core } = call;
+  const { state } = core.machine;
+  const { items, ...place } = pageFor(call, { after, limit, onlyVisible }, page => {
+    const { names, more } = listJobNames(state, prefix, page.after, page.limit);
+    return { items: names.map(name => ({ name })), more };
+  });
+  const budget = new ByteBudget(state.limits.maxRangeBytes);
+  const jobs: ResultOf<"job.list">["jobs"][number][] = [];
+  for (const { name } of items) {
+    const status = jobStatus(core, name, runs);
+    if (!budget.take(JSON.stringify(status).length)) break;
+    jobs.push(status);
+  }
+  const last = jobs.at(-1)?.job ?? after;
+  const rest = jobs.length < items.length || (place.more && place.next === undefined);
+  return { jobs, ...(rest ? { more: true, next: last } : place), ...core.diagnosis.lastKnown() };
+}, isLongList);
+
+const runs = reading<"job.runs">(({ core }, { job, before, limit = DEFAULT_LIMIT }) => {
+  const found = listJobRuns(core.machine.state, job, { before, limit }, core.clusterNowMs());
+  return { runs: found.runs.map(shownRun), more: found.more, ...core.diagnosis.lastKnown() };
+}, isLongList);
+
+const seeing = ({ job }: { readonly job: string }, permissions: Permissions) =>
+  permissions.name(NEED.see, job);
+
+export const JOB_OPERATIONS: Operations<"job"> = {
+  "job.define": inLog(writing<"job.define">(defineCommand, changed)),
+  "job.claim": inLog(claimRun),
+  "job.get": needing(seeing, get),
+  "job.list": needing(seeingList, list),
+  "job.runs": needing(seeing, runs),
+  "job.pause": inLog(
+    writing<"job.pause">(
+      ({ job, by = "", why = "", ifNoWorker = false }) => ({
+        kind: "job.pause",
+        ...{ job, by, why, ifNoWorker },
+      }),
+      changed,
+    ),
+  ),
+  "job.resume": inLog(writing<"job.resume">(({ job }) => ({ kind: "job.resume", job }), changed)),
+  "job.run": inLog(
+    writing<"job.run">(
+      ({ job }) => ({ kind: "job.run", job }),
+      result => (result.kind === "jobStarted" ? { slot: result.slot, state: result.state } : null),
+    ),
+  ),
+  "job.forget": inLog(
+    writing<"job.forget">(
+      ({ job }) => ({ kind: "job.forget", job }),
+      result => (result.kind === "itemsChanged" ? { forgotten: result.count } : null),
+    ),
+  ),
+};

@@ -1,0 +1,79 @@
+/** Decides what becomes of a run when a claim on it ends. Applies since log entry format 5. */
+import type { SlotClaim } from "../kv/record.js";
+import type { ReplicatedState } from "../replicated-state.js";
+import type { ClosedSlot } from "../slot/slots.js";
+import { isHeldByPause } from "./due.js";
+import { type Attempt, isWaiting, type Job, type OpenRun } from "./job.js";
+import { closeRun, counted, giveUp, save, withoutRun, withRun } from "./runs.js";
+
+/** A run is not taken over again after this many lost attempts, because it may crash its hosts. */
+const MAX_ABANDONED = 3;
+const FIRST_RETRY_MS = 1_000;
+const MAX_RETRY_MS = 600_000;
+
+export interface EndedClaim extends Omit<Attempt, "outcome"> {
+  readonly outcome: ClosedSlot["outcome"] | "unused";
+}
+
+export function claimEnded(state: ReplicatedState, claim: SlotClaim, ended: EndedClaim): void {
+  const job = state.jobs.get(claim.job);
+  const run = job?.open.find(({ slot }) => slot === claim.slot);
+  const { outcome } = ended;
+  if (outcome === "unused") {
+    if (job !== undefined && run !== undefined) save(state, givenBack(state, job, run));
+    return;
+  }
+  const closed = { ...ended, outcome };
+  const retryAtMs = job && run ? nextAttemptMs(state, job, run, claim, outcome) : null;
+  const staysOpen = outcome === "abandoned" && claim.onAbandon === "reclaim";
+  if (outcome !== "done" && job !== undefined && retryAtMs !== null) {
+    state.jobs.attempts.set({ ...ended, outcome });
+    save(state, waitAgain(state, job, { slot: claim.slot, claimedBy: "nobody", retryAtMs }));
+  } else if (staysOpen && run?.claimedBy !== "worker") {
+    // No worker takes this run over, but any client may still claim it.
+    state.slots.ensureJob(claim.job);
+    state.jobs.attempts.set({ ...ended, outcome });
+    if (job !== undefined) save(state, counted(withoutRun(job, claim.slot), outcome));
+  } else if (job === undefined) {
+    state.slots.close(closed, state.limits.slotsPerJob);
+  } else {
+    save(state, closeRun(state, job, closed));
+  }
+}
+
+/** Returns when a worker may attempt the run again (0 for at once), or null if none may. */
+function nextAttemptMs(
+  state: ReplicatedState,
+  job: Job,
+  run: OpenRun,
+  claim: SlotClaim,
+  outcome: ClosedSlot["outcome"],
+): number | null {
+  const { isExternal, onAbandon, retries } = job.definition;
+  if (outcome === "done" || isExternal) return null;
+  const earlier = state.jobs.attempts.of(job.name, run.slot);
+  const count = earlier.filter(attempt => attempt.outcome === outcome).length + 1;
+  if (outcome === "abandoned") {
+    const isReclaimed = onAbandon === "reclaim" && claim.onAbandon === "reclaim";
+    return isReclaimed && count < MAX_ABANDONED ? 0 : null;
+  }
+  if (run.claimedBy !== "worker" || count > retries) return null;
+  return state.wallTimeMs + Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** (count - 1));
+}
+
+/** The work never began, so the run is as it was before the claim. */
+function givenBack(state: ReplicatedState, job: Job, run: OpenRun): Job {
+  // A run that was claimed ahead of its time becomes due at that time.
+  const isAhead = run.claimedBy === "other" && run.slot > job.throughMs;
+  if (isAhead) return withoutRun(job, run.slot);
+  return waitAgain(state, job, { ...run, claimedBy: "nobody" });
+}
+
+/** Makes the run wait for a worker, unless the job is paused or a later run has replaced it. */
+function waitAgain(state: ReplicatedState, job: Job, run: OpenRun): Job {
+  if (isHeldByPause(job, run.slot)) return giveUp(state, job, run.slot, { reason: "paused" });
+  const isReplaced =
+    job.definition.overlap !== "allow" &&
+    job.open.some(other => other.slot > run.slot && isWaiting(other));
+  return isReplaced ? giveUp(state, job, run.slot, { reason: "skipped" }) : withRun(job, run);
+}

@@ -1,0 +1,122 @@
+/** Commands of jobs whose schedule is stored in the cluster. */
+
+import { existingLease } from "../access/permission-checks.js";
+import type { Permissions } from "../access/permissions.js";
+import { NEED } from "../access/verbs.js";
+import { type Applied, command, onlyNodes } from "../command/declare.js";
+import {
+  byteString,
+  byteStringOrNone,
+  count,
+  flags,
+  lease,
+  list,
+  struct,
+  volatile,
+  yesOrNo,
+} from "../command/field.js";
+import { labels } from "../command/parts.js";
+import type { Refusal, ResultTable } from "../command/result.js";
+import * as shape from "../command/shape.js";
+import { applyJobClaim } from "./claims.js";
+import { applyJobDue, DUE_WORK } from "./due.js";
+import { definition } from "./job.js";
+import {
+  applyJobDefine,
+  applyJobForget,
+  applyJobPause,
+  applyJobResume,
+  applyJobRun,
+  forgetWork,
+} from "./job-commands.js";
+
+/** Every worker declares its job, so whoever may work on a job may also control it. */
+const mayWork = ({ job }: { readonly job: string }, permissions: Permissions): Refusal | null =>
+  permissions.name(NEED.lock, job);
+const CONTROL = { dedupReserve: true, permission: mayWork };
+
+export const JOB = {
+  /** The proposing node has validated the schedule and normalized its spelling. */
+  "job.define": command(
+    70,
+    5,
+    struct({ job: byteString, ifAbsent: yesOrNo, by: byteString, definition }),
+    CONTROL,
+  ),
+  /** Claims the oldest run that is due. If there is none, the result is an empty `claimed`. */
+  "job.claim": command(
+    71,
+    5,
+    struct({
+      job: byteString,
+      flags,
+      lease: lease(1),
+      owner: byteStringOrNone,
+      labels,
+      /** Whether the node repeats the command under the same identity if it finds no run. */
+      asksAgain: volatile(yesOrNo),
+      /** Claims nothing, and removes the lease from the job's workers. */
+      leaves: volatile(yesOrNo),
+    }),
+    {
+      dedupReserve: true,
+      permission: (claim, permissions) =>
+        mayWork(claim, permissions) ?? permissions.lease(existingLease(claim.lease)),
+    },
+  ),
+  /**
+   * The leader reports the scheduled times that have passed. For each job, the command covers the
+   * job's oldest period, or the current schedule if the job has no periods.
+   */
+  "job.due": command(
+    72,
+    5,
+    struct({
+      /** The wall time that the leader trusts, which the entry's header may not contain. */
+      nowMs: count,
+      jobs: list(
+        struct({
+          job: byteString,
+          version: count,
+          /** The command reports all times after the job's `throughMs` and up to this time. */
+          throughMs: count,
+          /** The first of the times, or 0 if there are none. */
+          firstMs: count,
+          /** The time before `lastMs`, if there are several. */
+          previousMs: count,
+          lastMs: count,
+        }),
+        6,
+      ),
+    }),
+    { dedupReserve: true, permission: onlyNodes, work: ({ jobs }) => jobs.length * DUE_WORK },
+  ),
+  "job.pause": command(
+    73,
+    5,
+    struct({ job: byteString, by: byteString, why: byteString, ifNoWorker: yesOrNo }),
+    CONTROL,
+  ),
+  "job.resume": command(74, 5, struct({ job: byteString }), CONTROL),
+  "job.run": command(75, 5, struct({ job: byteString }), CONTROL),
+  "job.forget": command(76, 5, struct({ job: byteString }), {
+    dedupReserve: true,
+    permission: ({ job }, permissions) => permissions.name(NEED.write, job),
+    work: ({ job }, state) => forgetWork(state, job),
+  }),
+};
+
+export const JOB_RESULTS = {
+  jobChanged: { changed: shape.flag },
+  jobStarted: { slot: shape.count, state: shape.oneOf("due", "skipped") },
+} satisfies ResultTable;
+
+export const APPLY_JOB: Applied<typeof JOB> = {
+  "job.define": applyJobDefine,
+  "job.claim": applyJobClaim,
+  "job.due": applyJobDue,
+  "job.pause": applyJobPause,
+  "job.resume": applyJobResume,
+  "job.run": applyJobRun,
+  "job.forget": applyJobForget,
+};

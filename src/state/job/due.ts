@@ -1,0 +1,110 @@
+/** Applies the leader's decisions about which scheduled times have passed. */
+import type { CommandOf } from "../command/command.js";
+import type { CommandResult } from "../command/result.js";
+import type { ReplicatedState } from "../replicated-state.js";
+import { WORK } from "../work.js";
+import { isManual, isWaiting, type Job, type Period } from "./job.js";
+import {
+  giveUpWaiting,
+  makeDue,
+  recordGap,
+  save,
+  startsByMs,
+  whyNotStarted,
+  withRun,
+} from "./runs.js";
+
+export type PassedTimes = CommandOf<"job.due">["jobs"][number];
+
+export const DUE_WORK = 2 * WORK.change;
+const RESTORED = "the cluster was restored from a backup";
+
+export function applyJobDue(
+  state: ReplicatedState,
+  { nowMs, jobs }: CommandOf<"job.due">,
+): CommandResult {
+  state.applying.spend(jobs.length * DUE_WORK);
+  for (const passed of jobs) {
+    const job = state.jobs.get(passed.job);
+    if (job?.version !== passed.version || !isPlausible(job, passed)) continue;
+    const [period, ...periods] = job.periods;
+    const times = period?.times ?? (job.isPaused ? "paused" : "due");
+    const recorded = passed.firstMs === 0 ? job : recordTimes(state, job, passed, times);
+    const throughMs = Math.max(job.throughMs, passed.throughMs);
+    const moved = { ...recorded, periods, throughMs, version: state.appliedIndex };
+    save(state, advanceWaiting(state, moved, nowMs));
+  }
+  return { kind: "configured" };
+}
+
+/** A leader never proposes other times. The check keeps `apply` safe for any bytes. */
+function isPlausible(job: Job, { firstMs, previousMs, lastMs, throughMs }: PassedTimes): boolean {
+  if (firstMs === 0) return true;
+  const hasPrevious = firstMs <= previousMs && previousMs < lastMs;
+  return firstMs > job.throughMs && lastMs <= throughMs && (firstMs === lastMs || hasPrevious);
+}
+
+function recordTimes(
+  state: ReplicatedState,
+  job: Job,
+  { firstMs, previousMs, lastMs }: PassedTimes,
+  times: Period["times"],
+): Job {
+  const all = { slot: firstMs, lastSlot: lastMs };
+  if (times === "none") return job;
+  if (times === "missed")
+    return recordGap(state, job, { ...all, reason: "missed", note: RESTORED });
+  // A pause does not affect a manual run, which may therefore go on waiting.
+  if (times === "paused" || job.isPaused)
+    return recordGap(state, job, { ...all, reason: "paused" });
+  const why = whyNotStarted(job);
+  let next = giveUpWaiting(state, job, why, run => run.slot < lastMs);
+  if (firstMs < lastMs)
+    next = recordGap(state, next, { slot: firstMs, lastSlot: previousMs, ...why });
+  return makeDue(state, next, lastMs);
+}
+
+/** Gives up the runs that are too late to start, and ends the delays of retries. */
+export function advanceWaiting(state: ReplicatedState, job: Job, nowMs: number): Job {
+  const isLate = (run: Job["open"][number]): boolean => nowMs > startsByMs(state, job, run);
+  let next = giveUpWaiting(state, job, whyNotStarted(job), isLate);
+  for (const run of next.open)
+    if (isWaiting(run) && run.retryAtMs > 0 && run.retryAtMs <= nowMs)
+      next = withRun(next, { ...run, retryAtMs: 0 });
+  return next;
+}
+
+/**
+ * The lost cluster may have done any run up to the restore, so none of them is started again. The
+ * period has no end of its own: the leader ends it at the time at which it first sees it.
+ */
+export function restoreJobs(state: ReplicatedState): void {
+  const all: Job[] = [];
+  state.jobs.defined.scan("", null, (_name, job) => all.push(job) > 0);
+  for (const job of all) {
+    const next = giveUpWaiting(state, job, { reason: "missed", note: RESTORED }, () => true);
+    const lost = (period: Period): Period =>
+      period.times === "due" ? { ...period, times: "missed" } : period;
+    const sinceBackup: Period = {
+      schedule: scheduleOf(job),
+      untilMs: Number.MAX_SAFE_INTEGER,
+      times: job.isPaused ? "paused" : "missed",
+    };
+    save(state, {
+      ...next,
+      // The lost cluster may have finished the claimed runs, so they are not taken over either.
+      open: [],
+      periods: [...job.periods.map(lost), sinceBackup],
+      version: state.appliedIndex,
+    });
+  }
+}
+
+export const scheduleOf = ({ definition: { cron, everyMs, tz } }: Job): Period["schedule"] => ({
+  cron,
+  everyMs,
+  tz,
+});
+
+/** Whether a pause stops this run from starting. */
+export const isHeldByPause = (job: Job, slot: number): boolean => job.isPaused && !isManual(slot);

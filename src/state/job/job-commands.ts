@@ -1,0 +1,177 @@
+/** Applies the commands that define, pause, start and forget jobs. */
+import { LIMITS } from "holdfast-protocol";
+import type { CommandOf } from "../command/command.js";
+import { type CommandResult, type Refusal, refuse } from "../command/result.js";
+import { checkName, checkRoom, invalid } from "../kv/check.js";
+import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
+import { Slots } from "../slot/slots.js";
+import { WORK } from "../work.js";
+import { liveWorkers } from "./claims.js";
+import { isHeldByPause, scheduleOf } from "./due.js";
+import { isManual, isWaiting, type Job, type JobDefinition, type Period } from "./job.js";
+import { jobBytes, MAX_JOBS } from "./jobs.js";
+import { giveUpWaiting, hasRecord, makeDue, save } from "./runs.js";
+
+/** The leader removes a period within milliseconds, so periods accumulate only if it is stuck. */
+const MAX_PERIODS = 16;
+
+const changed = (isChanged: boolean): CommandResult => ({ kind: "jobChanged", changed: isChanged });
+const noSuchJob = (job: string): Refusal => refuse("NO_SUCH_JOB", { job });
+
+export function applyJobDefine(
+  state: ReplicatedState,
+  { job: name, definition, ifAbsent, by }: CommandOf<"job.define">,
+): CommandResult {
+  const refused = checkName(state, name) ?? checkName(state, Slots.queueOf(name, 0));
+  if (refused !== null) return refused;
+  if (definition.retries > LIMITS.jobRetries) return invalid("retries");
+  const before = state.jobs.get(name);
+  if (before !== undefined && (ifAbsent || isSame(before.definition, definition)))
+    return changed(false);
+  if (before === undefined && state.jobs.defined.size >= MAX_JOBS)
+    return refuse("STATE_FULL", { limit: MAX_JOBS });
+  const base =
+    before === undefined ? newJob(state, name, definition) : redefined(state, before, definition);
+  const job = { ...base, changedBy: by, changedWallMs: state.wallTimeMs };
+  const full = checkRoom(state, jobBytes(job) - (before === undefined ? 0 : jobBytes(before)));
+  if (full !== null) return full;
+  save(state, job);
+  return changed(true);
+}
+
+function isSame<T extends object>(a: T, b: T): boolean {
+  return (Object.keys(a) as (keyof T)[]).every(field => a[field] === b[field]);
+}
+
+function newJob(state: ReplicatedState, name: string, definition: JobDefinition): Job {
+  const job: Job = {
+    name,
+    definition,
+    changedBy: "",
+    changedWallMs: 0,
+    formerTz: "",
+    formerBy: "",
+    isPaused: false,
+    pausedBy: "",
+    pausedWhy: "",
+    pausedWallMs: 0,
+    version: 0,
+    throughMs: 0,
+    periods: [],
+    open: [],
+    workers: [],
+    plainClaim: { slot: 0, owner: "", wallMs: 0 },
+    lastSuccessWallMs: 0,
+    totals: { done: 0, failed: 0, abandoned: 0, missed: 0, skipped: 0, paused: 0 },
+  };
+  return endPeriod(state, job, "none");
+}
+
+function redefined(state: ReplicatedState, job: Job, definition: JobDefinition): Job {
+  const isMoved = job.definition.tz !== definition.tz;
+  const former = {
+    formerTz: isMoved ? job.definition.tz : "",
+    formerBy: isMoved ? job.changedBy : "",
+  };
+  const next = { ...job, ...former, definition };
+  if (isSame(scheduleOf(job), scheduleOf(next))) return next;
+  return { ...endPeriod(state, job, job.isPaused ? "paused" : "due"), ...former, definition };
+}
+
+/** Ends the period in which the job's current schedule and pause have applied. */
+function endPeriod(state: ReplicatedState, job: Job, times: Period["times"]): Job {
+  const untilMs = state.wallTimeMs;
+  const isEmpty = job.periods.at(-1)?.untilMs === untilMs;
+  const periods =
+    isEmpty || job.periods.length >= MAX_PERIODS
+      ? job.periods
+      : [...job.periods, { schedule: scheduleOf(job), untilMs, times }];
+  return { ...job, periods, version: state.appliedIndex };
+}
+
+export function applyJobPause(
+  state: ReplicatedState,
+  { job: name, by, why, ifNoWorker }: CommandOf<"job.pause">,
+): CommandResult {
+  const job = state.jobs.get(name);
+  if (job === undefined) return noSuchJob(name);
+  if (job.isPaused || (ifNoWorker && liveWorkers(state, job).length > 0)) return changed(false);
+  // A pause is how an operator stops a job, so it is not rejected when the state is full.
+  const pause = { isPaused: true, pausedBy: by, pausedWhy: why, pausedWallMs: state.wallTimeMs };
+  const paused = { ...job, ...pause };
+  const isHeld = ({ slot }: { readonly slot: number }): boolean => isHeldByPause(paused, slot);
+  save(state, giveUpWaiting(state, paused, { reason: "paused" }, isHeld));
+  return changed(true);
+}
+
+export function applyJobResume(
+  state: ReplicatedState,
+  { job: name }: CommandOf<"job.resume">,
+): CommandResult {
+  const job = state.jobs.get(name);
+  if (job === undefined) return noSuchJob(name);
+  if (!job.isPaused) return changed(false);
+  const resumed = { isPaused: false, pausedBy: "", pausedWhy: "", pausedWallMs: 0 };
+  save(state, { ...endPeriod(state, job, "paused"), ...resumed });
+  return changed(true);
+}
+
+export function applyJobRun(
+  state: ReplicatedState,
+  { job: name }: CommandOf<"job.run">,
+): CommandResult {
+  const job = state.jobs.get(name);
+  if (job === undefined) return noSuchJob(name);
+  if (job.definition.isExternal) {
+    const problem = "another scheduler starts this job's runs, so it has no worker to run it now";
+    return refuse("INVALID_PARAMETER", { parameter: "job", problem });
+  }
+  const due = job.open.find(
+    run => isWaiting(run) && state.jobs.attempts.of(name, run.slot).length === 0,
+  );
+  if (due !== undefined) return { kind: "jobStarted", slot: due.slot, state: "due" };
+  const full = checkRoom(state, state.slots.growth(name, 0));
+  if (full !== null) return full;
+  const slot = manualSlot(state, job);
+  const replaced = giveUpWaiting(state, job, { reason: "skipped" }, () => true);
+  const next = makeDue(state, replaced, slot);
+  save(state, next);
+  const isDue = next.open.some(run => run.slot === slot);
+  return { kind: "jobStarted", slot, state: isDue ? "due" : "skipped" };
+}
+
+/** Returns the current millisecond, or the next one that no scheduled or earlier run can have. */
+function manualSlot(state: ReplicatedState, job: Job): number {
+  const isTaken = (slot: number): boolean =>
+    hasRecord(state, job, slot) || state.jobs.gaps.of(job.name, slot).length > 0;
+  let slot = Math.min(state.wallTimeMs, 2 ** 52);
+  while (!isManual(slot) || isTaken(slot)) slot++;
+  return slot;
+}
+
+export function applyJobForget(
+  state: ReplicatedState,
+  { job: name }: CommandOf<"job.forget">,
+): CommandResult {
+  const job = state.jobs.get(name);
+  if (job === undefined && state.slots.job(name) === undefined) return noSuchJob(name);
+  const result = forgetRuns(state, name);
+  if (result.kind === "refused" || job === undefined) return result;
+  state.jobs.delete(job);
+  state.applying.out.jobChanged(name);
+  return result;
+}
+
+export function forgetWork({ jobs, slots }: ReadonlyState, name: string): number {
+  const records = (slots.job(name)?.closed ?? 0) + jobs.gaps.count(name);
+  return (records + jobs.attempts.count(name)) * WORK.change;
+}
+
+/** Deletes the history of a job. */
+export function forgetRuns(state: ReplicatedState, name: string): CommandResult {
+  const full = state.applying.take(forgetWork(state, name));
+  if (full !== null) return full;
+  state.jobs.gaps.forget(name);
+  state.jobs.attempts.forget(name);
+  return { kind: "itemsChanged", count: state.slots.forget(name), more: false };
+}

@@ -1,0 +1,127 @@
+/**
+ * The stored form of a job. Each type is declared as a field codec, so one declaration gives the
+ * TypeScript type and the encoding in commands and snapshots. All values are immutable, and all
+ * times are on the leader's wall clock.
+ */
+import { byteString, count, list, type Of, oneOf, struct, yesOrNo } from "../command/field.js";
+
+/**
+ * Says when a job runs. The state never evaluates a schedule, because time zone data can differ
+ * between nodes. The leader evaluates it and writes the resulting times to the log.
+ */
+const scheduleFields = {
+  /** The cron expression, or "" if the job has an interval. */
+  cron: byteString,
+  everyMs: count,
+  tz: byteString,
+};
+const schedule = struct(scheduleFields);
+export type Schedule = Of<typeof schedule>;
+
+export const definition = struct({
+  ...scheduleFields,
+  /** 0 means no limit. The same holds for `maxRunMs`. */
+  lateMs: count,
+  overlap: oneOf(["skip", "wait", "allow"]),
+  onAbandon: oneOf(["reclaim", "close"]),
+  retries: count,
+  maxRunMs: count,
+  /** Whether another scheduler starts the runs, so that no worker is expected. */
+  isExternal: yesOrNo,
+});
+export type JobDefinition = Of<typeof definition>;
+
+/**
+ * A period that has ended, but whose scheduled times the leader may not have recorded yet. For
+ * example, 03:00 passes while there is no leader, and the first command afterwards changes the
+ * schedule. The 03:00 run is still due, so the old schedule is kept until the leader has seen it.
+ */
+const period = struct({
+  schedule,
+  untilMs: count,
+  /** What becomes of the period's times. `none` is the time before the job was defined. */
+  times: oneOf(["due", "paused", "missed", "none"]),
+});
+export type Period = Of<typeof period>;
+
+/** A run that has become due and has no final outcome yet. */
+const openRun = struct({
+  slot: count,
+  /** `worker` means `job.claim`, `other` means `slot.claim`. */
+  claimedBy: oneOf(["nobody", "worker", "other"]),
+  /** When a failed run may be claimed again, or 0 if it may be claimed now. */
+  retryAtMs: count,
+});
+export type OpenRun = Of<typeof openRun>;
+
+const worker = struct({ lease: byteString, owner: byteString });
+export type JobWorker = Of<typeof worker>;
+
+export const job = struct({
+  name: byteString,
+  definition,
+  changedBy: byteString,
+  changedWallMs: count,
+  /** The zone before the last change of the definition, or "" if that change kept the zone. */
+  formerTz: byteString,
+  formerBy: byteString,
+  isPaused: yesOrNo,
+  pausedBy: byteString,
+  pausedWhy: byteString,
+  pausedWallMs: count,
+  /**
+   * The index of the last log entry that changed the schedule, `periods` or `throughMs`. The leader
+   * names the version that it evaluated, so an evaluation of an older version has no effect.
+   */
+  version: count,
+  /** Every scheduled time up to this time has a record. It never decreases. */
+  throughMs: count,
+  /** Oldest first. The current schedule applies after the last period. */
+  periods: list(period, 5),
+  /** In order of slot. */
+  open: list(openRun, 3),
+  /** May include workers whose lease has ended. Use `liveWorkers` to read the list. */
+  workers: list(worker, 2),
+  /** The latest claim that ignored the definition. `wallMs` is 0 if there has been none. */
+  plainClaim: struct({ slot: count, owner: byteString, wallMs: count }),
+  lastSuccessWallMs: count,
+  /** The number of runs by final outcome. Times that are recorded together count once. */
+  totals: struct({
+    done: count,
+    failed: count,
+    abandoned: count,
+    missed: count,
+    skipped: count,
+    paused: count,
+  }),
+});
+export type Job = Of<typeof job>;
+
+/** Consecutive scheduled times at which no run started, all for the same reason. */
+export const gap = struct({
+  job: byteString,
+  slot: count,
+  lastSlot: count,
+  reason: oneOf(["missed", "skipped", "paused"]),
+  note: byteString,
+});
+export type Gap = Of<typeof gap>;
+
+/** An attempt that did not close its run. The attempt that closes a run is its `ClosedSlot`. */
+export const attempt = struct({
+  job: byteString,
+  slot: count,
+  outcome: oneOf(["failed", "abandoned"]),
+  note: byteString,
+  token: count,
+  owner: byteString,
+  endedWallMs: count,
+  heldMs: count,
+});
+export type Attempt = Of<typeof attempt>;
+
+/** Scheduled times are whole seconds, and `job.run` never uses a whole second. */
+export const isManual = (slot: number): boolean => slot % 1000 !== 0;
+
+export const isWaiting = (run: OpenRun): boolean => run.claimedBy === "nobody";
+export const isClaimed = (run: OpenRun): boolean => run.claimedBy !== "nobody";

@@ -1,0 +1,140 @@
+/**
+ * The tables of jobs: their definitions, and the parts of their history that `Slots` does not
+ * store. A scheduled time is recorded as an open run of its job, as a closed slot, or in a gap.
+ */
+import { KeyMap } from "../kv/key-map.js";
+import { twentyDigits } from "../kv/sequence.js";
+import { runKey } from "../slot/slots.js";
+import type { Attempt, Gap, Job } from "./job.js";
+
+// These limits affect the results of commands, so they are part of log entry format 5.
+export const MAX_JOBS = 100_000;
+/** The number of gaps, and of attempts, that are remembered for each job. */
+const MAX_REMEMBERED = 1_024;
+
+const JOB_BYTES = 900;
+const PART_BYTES = 100;
+const RECORD_BYTES = 200;
+const LAST_SLOT = Number.MAX_SAFE_INTEGER;
+
+interface OfRun {
+  readonly job: string;
+  readonly slot: number;
+  readonly note: string;
+}
+
+/** Records that are sorted by job and slot. Each job keeps only its latest records. */
+export class RunTable<T extends OfRun> {
+  readonly all = new KeyMap<T>();
+  bytes = 0;
+  readonly #keyOf: (record: T) => string;
+  readonly #ownBytes: (record: T) => number;
+
+  constructor(suffixOf: (record: T) => string, ownBytes: (record: T) => number) {
+    this.#keyOf = record => runKey(record.job, record.slot) + suffixOf(record);
+    this.#ownBytes = ownBytes;
+  }
+
+  set(record: T): void {
+    this.delete(record);
+    this.all.set(this.#keyOf(record), record);
+    this.bytes += this.#bytesOf(record);
+    if (this.count(record.job) <= MAX_REMEMBERED) return;
+    const oldest = this.all.get(this.all.firstKey(runKey(record.job, 0), null) ?? "");
+    if (oldest !== undefined) this.delete(oldest);
+  }
+
+  delete(record: T): void {
+    const key = this.#keyOf(record);
+    const stored = this.all.get(key);
+    if (stored === undefined) return;
+    this.all.delete(key);
+    this.bytes -= this.#bytesOf(stored);
+  }
+
+  count(job: string): number {
+    return this.all.count(runKey(job, 0), endOf(job, LAST_SLOT));
+  }
+
+  /** Returns the records of one run, in order. */
+  of(job: string, slot: number): T[] {
+    const found: T[] = [];
+    this.all.scan(runKey(job, slot), endOf(job, slot), (_key, record) => found.push(record) > 0);
+    return found;
+  }
+
+  /** Visits the job's records whose slot is at most `slot`, highest slot first. */
+  eachBackward(job: string, slot: number, visit: (record: T) => boolean): void {
+    this.all.scanBackward(runKey(job, 0), endOf(job, slot), (_key, record) => visit(record));
+  }
+
+  /** Returns the job's last record whose slot is at most `slot`. */
+  latest(job: string, slot: number): T | undefined {
+    let found: T | undefined;
+    this.eachBackward(job, slot, record => {
+      found = record;
+      return false;
+    });
+    return found;
+  }
+
+  forget(job: string): void {
+    for (let one = this.latest(job, LAST_SLOT); one; one = this.latest(job, LAST_SLOT))
+      this.delete(one);
+  }
+
+  #bytesOf(record: T): number {
+    return RECORD_BYTES + 2 * record.job.length + record.note.length + this.#ownBytes(record);
+  }
+}
+
+/** Returns a key after all records of this run. Suffixes are digits, which sort before a colon. */
+const endOf = (job: string, slot: number): string => `${runKey(job, slot)}:`;
+
+export class Jobs {
+  readonly defined = new KeyMap<Job>();
+  readonly gaps = new RunTable<Gap>(
+    () => "",
+    () => 0,
+  );
+  /** Jobs without a definition have attempts too. */
+  readonly attempts = new RunTable<Attempt>(
+    ({ token }) => twentyDigits(token),
+    ({ owner }) => owner.length,
+  );
+  #definedBytes = 0;
+
+  get bytes(): number {
+    return this.#definedBytes + this.gaps.bytes + this.attempts.bytes;
+  }
+
+  get(name: string): Job | undefined {
+    return this.defined.size === 0 ? undefined : this.defined.get(name);
+  }
+
+  set(job: Job): void {
+    const before = this.defined.get(job.name);
+    this.#definedBytes += jobBytes(job) - (before === undefined ? 0 : jobBytes(before));
+    this.defined.set(job.name, job);
+  }
+
+  delete(job: Job): void {
+    this.defined.delete(job.name);
+    this.#definedBytes -= jobBytes(job);
+  }
+
+  /** Returns the gap that contains this time. */
+  gapAt(job: string, slot: number): Gap | undefined {
+    const gap = this.gaps.latest(job, slot);
+    return gap !== undefined && gap.lastSlot >= slot ? gap : undefined;
+  }
+}
+
+export function jobBytes(job: Job): number {
+  const { name, definition, changedBy, formerBy, pausedBy, pausedWhy, plainClaim } = job;
+  const texts = [name, definition.cron, changedBy, formerBy, pausedBy, pausedWhy, plainClaim.owner];
+  let bytes = JOB_BYTES + PART_BYTES * (job.periods.length + job.open.length);
+  for (const text of texts) bytes += text.length;
+  for (const { owner } of job.workers) bytes += PART_BYTES + owner.length;
+  return bytes;
+}

@@ -1,0 +1,155 @@
+/** Reads jobs, and merges the records of their runs into one history. */
+import { ByteBudget, type Page, pageByName } from "../byte-budget.js";
+import type { ReadonlyState } from "../replicated-state.js";
+import { listSlotRuns, type SlotRun } from "../slot/read.js";
+import { type Attempt, isWaiting, type Job } from "./job.js";
+import { claimableRuns, startsByMs } from "./runs.js";
+
+export { liveWorkers } from "./claims.js";
+export type { PassedTimes } from "./due.js";
+export type { Gap, Job, JobDefinition, JobWorker, OpenRun, Schedule } from "./job.js";
+
+/** One attempt of a run. */
+export type JobAttempt = Omit<SlotRun, "slot">;
+
+/** The record of one scheduled time, or of consecutive times at which no run started. */
+export interface JobRun {
+  readonly slot: number;
+  /** Equal to `slot` unless the record covers several times. */
+  readonly lastSlot: number;
+  readonly state: SlotRun["state"] | "due" | "retrying" | "missed" | "skipped" | "paused";
+  readonly note: string;
+  /** When the next attempt becomes due, or 0. */
+  readonly retryAtMs: number;
+  /** Oldest first. */
+  readonly attempts: readonly JobAttempt[];
+}
+
+const RUN_BYTES = 128;
+const LAST_SLOT = Number.MAX_SAFE_INTEGER;
+
+/**
+ * Lists the records of a job, highest slot first. The job needs no definition. `nowMs` is the
+ * current cluster time, which determines the duration of attempts in progress.
+ */
+export function listJobRuns(
+  state: ReadonlyState,
+  name: string,
+  { before = LAST_SLOT, limit }: { readonly before?: number | undefined; readonly limit: number },
+  nowMs: number,
+): { runs: JobRun[]; more: boolean } {
+  const claims = listSlotRuns(state, name, before, limit, nowMs);
+  const found = new Map<number, JobRun>();
+  const add = (run: JobRun): void => {
+    if (run.slot < before && !found.has(run.slot)) found.set(run.slot, run);
+  };
+  // If a time has several sources, the first one decides. For example, a host with its own timer
+  // can claim a time that was recorded as missed.
+  for (const { slot, ...last } of claims.runs) add(attempted(state, name, slot, last));
+  for (const run of state.jobs.get(name)?.open.filter(isWaiting) ?? []) {
+    const waiting = run.retryAtMs === 0 ? "due" : "retrying";
+    add({ ...attempted(state, name, run.slot, null), state: waiting, retryAtMs: run.retryAtMs });
+  }
+  // Below the floor, the closed runs are forgotten. The records that remain there would mislead.
+  const limited = <T extends { readonly slot: number }>(make: (one: T) => JobRun) => {
+    const slots = new Set<number>();
+    return (one: T): boolean => {
+      if (one.slot < claims.floor) return false;
+      if (!found.has(one.slot)) add(make(one));
+      return slots.add(one.slot).size <= limit + 1;
+    };
+  };
+  const lost = ({ slot }: Attempt): JobRun => attempted(state, name, slot, null);
+  state.jobs.attempts.eachBackward(name, before, limited(lost));
+  state.jobs.gaps.eachBackward(
+    name,
+    before,
+    limited(({ slot, lastSlot, reason, note }) => ({
+      ...{ slot, lastSlot, note },
+      state: reason,
+      retryAtMs: 0,
+      attempts: [],
+    })),
+  );
+  const oldest = claims.more ? (claims.runs.at(-1)?.slot ?? 0) : 0;
+  const all = [...found.values()].sort((a, b) => b.slot - a.slot);
+  const budget = new ByteBudget(state.limits.maxRangeBytes);
+  const runs = all.filter(
+    (run, at) => at < limit && run.slot >= oldest && budget.take(runBytes(run)),
+  );
+  return { runs, more: claims.more || runs.length < all.length };
+}
+
+/** Builds the record of a run from its earlier attempts and, if there is one, its last claim. */
+function attempted(
+  state: ReadonlyState,
+  name: string,
+  slot: number,
+  claim: JobAttempt | null,
+): JobRun {
+  const attempts = state.jobs.attempts.of(name, slot).map(
+    ({ outcome, note, token, owner, heldMs, endedWallMs }): JobAttempt => ({
+      ...{ note, token, owner, heldMs, endedWallMs },
+      state: outcome,
+      progress: "",
+    }),
+  );
+  if (claim !== null) attempts.push(claim);
+  const { state: last = "due", note = "" } = attempts.at(-1) ?? {};
+  return { slot, lastSlot: slot, state: last, note, retryAtMs: 0, attempts };
+}
+
+/** The approximate size of a run in a response. */
+export function runBytes({ note, attempts }: JobRun): number {
+  let bytes = RUN_BYTES + note.length;
+  for (const one of attempts)
+    bytes += RUN_BYTES + one.note.length + one.owner.length + one.progress.length;
+  return bytes;
+}
+
+/** Lists the names of the jobs that have a definition or a history. */
+export function listJobNames(
+  state: ReadonlyState,
+  ...page: Page
+): { names: string[]; more: boolean } {
+  const { maxRangeBytes } = state.limits;
+  const pages = [
+    pageByName<{ name: string }>(state.jobs.defined, page, maxRangeBytes, RUN_BYTES),
+    pageByName<{ name: string }>(state.slots.jobs, page, maxRangeBytes, RUN_BYTES),
+  ];
+  const all = [...new Set(pages.flatMap(({ found }) => found.map(({ name }) => name)))].sort();
+  // A name after the end of an incomplete page may have predecessors that are not on that page.
+  const isCovered = (name: string): boolean =>
+    pages.every(({ found, more }) => !more || name <= (found.at(-1)?.name ?? ""));
+  const names = all.filter(isCovered).slice(0, page[2]);
+  return { names, more: names.length < all.length || pages.some(({ more }) => more) };
+}
+
+/**
+ * Returns how many waiting workers should claim now. If the job does not exist, all of them should,
+ * so that they learn of it.
+ */
+export function claimableRunCount(state: ReadonlyState, name: string): number {
+  const job = state.jobs.get(name);
+  return job === undefined ? Number.POSITIVE_INFINITY : claimableRuns(state, job).length;
+}
+
+/** Returns the wall time at which a waiting run becomes too late or its retry becomes due. */
+export function nextRunDeadlineMs(state: ReadonlyState, job: Job): number {
+  let nextMs = Number.POSITIVE_INFINITY;
+  for (const run of job.open.filter(isWaiting))
+    nextMs = Math.min(nextMs, run.retryAtMs || startsByMs(state, job, run) + 1);
+  return nextMs;
+}
+
+/** Describes the attempt that a grant of `job.claim` stands for, or returns null if it has ended. */
+export function attemptOf(
+  state: ReadonlyState,
+  key: string,
+): { slot: number; attempt: number; maxRunMs: number } | null {
+  const claim = state.kv.get(key)?.request?.extra.claim ?? null;
+  if (claim === null) return null;
+  const { job, slot } = claim;
+  const maxRunMs = state.jobs.get(job)?.definition.maxRunMs ?? 0;
+  return { slot, attempt: state.jobs.attempts.of(job, slot).length + 1, maxRunMs };
+}

@@ -1,0 +1,141 @@
+/**
+ * The life of a run: it becomes due, is claimed, may be attempted again, and gets a final record.
+ * The functions here take a job and return the changed job, which the caller passes to `save`. They
+ * write gaps, attempts and closed slots directly.
+ */
+import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
+import { type ClosedSlot, Slots } from "../slot/slots.js";
+import { type Gap, isClaimed, isManual, isWaiting, type Job, type OpenRun } from "./job.js";
+
+/** The number of runs of one job that may be claimed at once if `overlap` is `allow`. */
+const MAX_OVERLAPPING = 100;
+
+export function save(state: ReplicatedState, job: Job): void {
+  state.jobs.set(job);
+  state.applying.out.jobChanged(job.name);
+}
+
+/** Returns how many more runs may be claimed while the current claims last. */
+export function room({ definition, open }: Job): number {
+  const limit = definition.overlap === "allow" ? MAX_OVERLAPPING : 1;
+  return Math.max(0, limit - open.filter(isClaimed).length);
+}
+
+/** Returns the runs that workers may claim now, oldest first. */
+export function claimableRuns(state: ReadonlyState, job: Job): OpenRun[] {
+  if (state.isQuiet || job.open.length === 0) return [];
+  return job.open.filter(run => isWaiting(run) && run.retryAtMs === 0).slice(0, room(job));
+}
+
+/** Returns the time after which the run may no longer start. Only a first attempt can be late. */
+export function startsByMs(state: ReadonlyState, job: Job, run: OpenRun): number {
+  const { lateMs } = job.definition;
+  const isLimited = lateMs > 0 && state.jobs.attempts.of(job.name, run.slot).length === 0;
+  return isLimited ? run.slot + lateMs : Number.POSITIVE_INFINITY;
+}
+
+export const withoutRun = (job: Job, slot: number): Job => ({
+  ...job,
+  open: job.open.filter(run => run.slot !== slot),
+});
+
+export const withRun = (job: Job, run: OpenRun): Job => ({
+  ...job,
+  open: [...withoutRun(job, run.slot).open, run].sort((a, b) => a.slot - b.slot),
+});
+
+export const counted = (job: Job, outcome: keyof Job["totals"]): Job => ({
+  ...job,
+  totals: { ...job.totals, [outcome]: job.totals[outcome] + 1 },
+});
+
+type Times = Pick<Gap, "slot" | "lastSlot" | "reason"> & { readonly note?: string };
+
+/** Records that no run started at these times. Extends the previous gap if it is adjacent. */
+export function recordGap(state: ReplicatedState, job: Job, times: Times): Job {
+  const gap: Gap = { job: job.name, note: "", ...times };
+  const before = gap.slot === 0 ? undefined : state.jobs.gaps.latest(job.name, gap.slot - 1);
+  const joins = before !== undefined && areAdjacent(state, job, before, gap);
+  state.jobs.gaps.set(joins ? { ...before, lastSlot: gap.lastSlot } : gap);
+  return counted(job, gap.reason);
+}
+
+/** Every scheduled time has a record, so two gaps are adjacent if no record lies between them. */
+function areAdjacent(state: ReplicatedState, job: Job, before: Gap, gap: Gap): boolean {
+  if (before.reason !== gap.reason || before.note !== gap.note) return false;
+  if (isManual(before.slot) || isManual(gap.slot) || before.lastSlot >= gap.slot) return false;
+  const isBetween = (one: { readonly slot: number } | undefined): boolean =>
+    one !== undefined && one.slot > before.lastSlot && one.slot < gap.slot;
+  return !(
+    job.open.some(isBetween) ||
+    isBetween(state.slots.latest(job.name, gap.slot)) ||
+    isBetween(state.jobs.attempts.latest(job.name, gap.slot - 1))
+  );
+}
+
+/** Stores the final outcome of a run. */
+export function closeRun(state: ReplicatedState, job: Job, closed: ClosedSlot): Job {
+  state.slots.close(closed, state.limits.slotsPerJob);
+  const next = counted(withoutRun(job, closed.slot), closed.outcome);
+  return closed.outcome === "done" ? { ...next, lastSuccessWallMs: closed.endedWallMs } : next;
+}
+
+/**
+ * Ends a run that nobody has claimed. If the run has had attempts, the last attempt's outcome
+ * becomes final. Otherwise the run is recorded as a gap with this reason.
+ */
+export function giveUp(
+  state: ReplicatedState,
+  job: Job,
+  slot: number,
+  why: Pick<Times, "reason" | "note">,
+): Job {
+  const last = state.jobs.attempts.of(job.name, slot).at(-1);
+  if (last === undefined)
+    return recordGap(state, withoutRun(job, slot), { slot, lastSlot: slot, ...why });
+  state.jobs.attempts.delete(last);
+  return closeRun(state, job, last);
+}
+
+/** Gives up the waiting runs that `select` accepts. */
+export function giveUpWaiting(
+  state: ReplicatedState,
+  job: Job,
+  why: Pick<Times, "reason" | "note">,
+  select: (run: OpenRun) => boolean,
+): Job {
+  let next = job;
+  for (const run of job.open)
+    if (isWaiting(run) && select(run)) next = giveUp(state, next, run.slot, why);
+  return next;
+}
+
+/** The reason to record for a run that could not start: another run blocked it, or nobody came. */
+export const whyNotStarted = (job: Job): Pick<Times, "reason"> => ({
+  reason: room(job) === 0 ? "skipped" : "missed",
+});
+
+/** Whether the run was started before it became due, which hosts with their own timer may do. */
+export function hasRecord(state: ReplicatedState, job: Job, slot: number): boolean {
+  return (
+    job.open.some(run => run.slot === slot) ||
+    state.slots.find(job.name, slot) !== undefined ||
+    (job.definition.isExternal && state.jobs.attempts.of(job.name, slot).length > 0)
+  );
+}
+
+/** Makes a run due. The caller has given up the older waiting runs. */
+export function makeDue(state: ReplicatedState, job: Job, slot: number): Job {
+  if (hasRecord(state, job, slot)) return job;
+  if (isClaimInProgress(state, job.name, slot))
+    return withRun(job, { slot, claimedBy: "other", retryAtMs: 0 });
+  if (room(job) === 0 && job.definition.overlap !== "wait")
+    return giveUp(state, job, slot, { reason: "skipped" });
+  return withRun(job, { slot, claimedBy: "nobody", retryAtMs: 0 });
+}
+
+function isClaimInProgress(state: ReplicatedState, job: string, slot: number): boolean {
+  const queue = state.lockQueues.get(Slots.queueOf(job, slot));
+  const [key = ""] = queue === undefined || queue.size === 0 ? [] : queue.keys(0, 1);
+  return state.kv.get(key)?.request?.extra.claim?.job === job;
+}

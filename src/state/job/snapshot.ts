@@ -1,0 +1,24 @@
+/** Stores jobs, their gaps and their attempts in a snapshot. They exist since format 5. */
+
+import type { Reader } from "../../base/codec.js";
+import type { Field } from "../command/field.js";
+import { ITEM } from "../snapshot/format.js";
+import type { Section } from "../snapshot/section.js";
+import { attempt, gap, job } from "./job.js";
+
+export const JOBS: Section = {
+  parts: ({ jobs }, out) => [
+    out.all(jobs.defined, ITEM.jobDefinition, job.write),
+    out.all(jobs.gaps.all, ITEM.jobGap, gap.write),
+    out.all(jobs.attempts.all, ITEM.jobAttempt, attempt.write),
+  ],
+  load: state => {
+    const read = <T>(field: Field<T>, from: Reader): T =>
+      field.read(from, "job", { format: state.entryFormat, end: -1 }, 0);
+    return {
+      [ITEM.jobDefinition]: from => state.jobs.set(read(job, from)),
+      [ITEM.jobGap]: from => state.jobs.gaps.set(read(gap, from)),
+      [ITEM.jobAttempt]: from => state.jobs.attempts.set(read(attempt, from)),
+    };
+  },
+};

@@ -1,0 +1,38 @@
+/** Creates the claim on a run, for `slot.claim` and `job.claim`. */
+import type { CommandOf } from "../command/command.js";
+import type { CommandResult, Refusal } from "../command/result.js";
+import { checkLease, checkLeaseRoom } from "../kv/check.js";
+import { DEFAULTS, type SlotClaim } from "../kv/record.js";
+import { checkNewLease, checkShown } from "../lease/lease-commands.js";
+import { enter } from "../lock/enter.js";
+import type { ReplicatedState } from "../replicated-state.js";
+import { Slots } from "./slots.js";
+
+type Claimant = Pick<CommandOf<"slot.claim">, "lease" | "owner" | "labels">;
+
+const NO_LABELS = {};
+
+export function checkClaimant(state: ReplicatedState, claimant: Claimant): Refusal | null {
+  const { lease, owner = "", labels = NO_LABELS } = claimant;
+  const refused = checkShown(state, owner, labels);
+  if (refused !== null) return refused;
+  return typeof lease === "string"
+    ? (checkLease(state, lease) ?? checkLeaseRoom(state, lease, 1))
+    : checkNewLease(state, lease.id, lease.ttlMs);
+}
+
+/** The caller has checked that the run's lock queue is empty. */
+export function enterClaim(
+  state: ReplicatedState,
+  claimant: Claimant,
+  claim: SlotClaim,
+): CommandResult {
+  return enter(state, claimant, {
+    names: [Slots.queueOf(claim.job, claim.slot)],
+    isFree: true,
+    options: { ...DEFAULTS, claim },
+    // Reserve space for the outcome now, because finishing a run is never rejected, even if the
+    // state is full.
+    reserved: state.slots.growth(claim.job, state.limits.maxProgressBytes),
+  });
+}

@@ -1,0 +1,90 @@
+/** Examples of the commands of jobs. */
+import type { JobDefinition } from "../../../src/state/index.js";
+import type { Subjects } from "../random/subjects.js";
+import { ANYBODY, LEASE, type PermissionCases, type Recipes } from "./example.js";
+
+type Kind = keyof typeof import("../../../src/state/job/declarations.js").JOB;
+
+const DEFINITION: JobDefinition = {
+  cron: "* * * * *",
+  everyMs: 0,
+  tz: "UTC",
+  lateMs: 0,
+  overlap: "skip",
+  onAbandon: "reclaim",
+  retries: 0,
+  maxRunMs: 0,
+  isExternal: false,
+};
+
+export function jobCommands(of: Subjects): Recipes<Kind> {
+  const { dice } = of;
+  const definition = (): JobDefinition => ({
+    ...DEFINITION,
+    tz: dice.one("UTC", "Europe/Berlin"),
+    lateMs: dice.one(0, 0, 1_000),
+    overlap: dice.one("skip", "wait", "allow"),
+    onAbandon: dice.one("reclaim", "reclaim", "close"),
+    retries: dice.below(3),
+    isExternal: dice.in(6),
+  });
+  const passed = (job: string) => {
+    const { version = 1, throughMs = 0 } = of.job(job) ?? {};
+    const firstMs = throughMs + 1_000;
+    const lastMs = firstMs + dice.one(0, 0, 3_000);
+    return { job, version, throughMs: lastMs, firstMs, previousMs: lastMs - 1_000, lastMs };
+  };
+  return {
+    "job.define": [
+      2,
+      () => ({
+        kind: "job.define",
+        job: of.name(),
+        ifAbsent: dice.in(4),
+        by: dice.one("", "ana"),
+        definition: definition(),
+      }),
+    ],
+    "job.claim": [
+      3,
+      () => ({
+        kind: "job.claim",
+        job: of.name(),
+        lease: of.anyLease(),
+        asksAgain: dice.in(2),
+        leaves: dice.in(8),
+        ...of.shown(),
+      }),
+    ],
+    "job.due": [
+      3,
+      () => ({ kind: "job.due", nowMs: dice.one(0, 2 ** 50), jobs: [passed(of.name())] }),
+    ],
+    "job.pause": [
+      1,
+      () => ({ kind: "job.pause", job: of.name(), by: "", why: "w", ifNoWorker: dice.in(2) }),
+    ],
+    "job.resume": [1, () => ({ kind: "job.resume", job: of.name() })],
+    "job.run": [1, () => ({ kind: "job.run", job: of.name() })],
+    "job.forget": [1, () => ({ kind: "job.forget", job: of.name() })],
+  };
+}
+
+export const jobPermissions = (): PermissionCases<Kind> => ({
+  "job.define": [
+    [
+      { kind: "job.define", job: "j", ifAbsent: false, by: "", definition: DEFINITION },
+      "lock write",
+    ],
+  ],
+  "job.claim": [
+    [{ kind: "job.claim", job: "j", lease: LEASE, asksAgain: true, leaves: false }, "lock write"],
+  ],
+  "job.due": [[{ kind: "job.due", nowMs: 0, jobs: [] }, ANYBODY]],
+  "job.pause": [
+    [{ kind: "job.pause", job: "j", by: "", why: "", ifNoWorker: false }, "lock write"],
+  ],
+  "job.resume": [[{ kind: "job.resume", job: "j" }, "lock write"]],
+  "job.run": [[{ kind: "job.run", job: "j" }, "lock write"]],
+  "job.forget": [[{ kind: "job.forget", job: "j" }, "write"]],
+});
