@@ -38,6 +38,11 @@ const ANSWERS: Readonly<Record<string, Answer>> = {
     }),
     lease,
   }),
+  "job.define": () => ({ changed: true }),
+  "job.claim": (params, revision) => {
+    const slot = revision() * 60_000;
+    return { ...granted({ ...params, slot }, revision), slot, attempt: 1 };
+  },
   "cluster.status": () => ({ state: "ready", leader: "1", nodeId: "1" }),
 };
 

@@ -128,7 +128,8 @@ export class Player {
     this.#driver.send({ ...command, ...of, as: `${this.#prefix}${call}`, client: this.#prefix });
   }
 
-  async #request({ request, op, params, atMost, again, anew, differs }: Fields): Promise<void> {
+  async #request(step: Fields): Promise<void> {
+    const { request, op, params, atMost, again, anew, differs, same } = step;
     const former = this.#requests.get(String(again ?? anew));
     const found = await this.#until(`a request ${op}`, () =>
       this.#cluster.pending.find(one => !one.isTaken && one.op === op),
@@ -141,6 +142,8 @@ export class Player {
       if (!(Number(found.params[name]) <= Number(most)))
         throw new Error(`params.${name} is ${found.params[name]}`);
     if (former === undefined) return;
+    if (same !== undefined)
+      expectEqual(`params.${same}`, found.params[String(same)], former.params[String(same)]);
     if (differs !== undefined && found.params[String(differs)] === former.params[String(differs)])
       throw new Error(`the request has the same ${differs} as before`);
     if (again !== undefined) expectEqual("the request id", found.id, former.id);
@@ -153,11 +156,14 @@ export class Player {
     return found;
   }
 
-  /** Sends the response of a healthy cluster unless the step specifies `ok` or `error`. */
-  #answer({ answer, ok, error, details }: Fields): void {
+  /**
+   * Sends the response of a healthy cluster, with the fields in `adding`, unless the step specifies
+   * `ok` or `error`.
+   */
+  #answer({ answer, ok, error, details, adding }: Fields): void {
     const request = this.#named(answer);
     const { id, connection } = request;
-    if (error === undefined && ok === undefined) this.#cluster.answer(request);
+    if (error === undefined && ok === undefined) this.#cluster.answer(request, adding as Fields);
     else if (error === undefined) connection.send({ id, ok });
     else connection.send({ id, error: wireError(String(error), details as Fields) });
   }
@@ -169,10 +175,10 @@ export class Player {
     this.#cluster.connection?.send({ event, ...named, ...id, ...fields });
   }
 
-  /** Returns the grant that `call` received. */
+  /** Returns the grant that `call` received, or the first run that a worker started. */
   #grant(call: unknown): Fields {
-    const told = this.#told(String(call)).find(one => "ok" in one);
-    const grant = this.#cluster.grants.get((told?.ok as Fields | undefined)?.token);
+    const told = this.#told(String(call)).find(one => "ok" in one || "token" in one);
+    const grant = this.#cluster.grants.get(told?.token ?? (told?.ok as Fields | undefined)?.token);
     if (grant === undefined) throw new Error(`${call} received no grant`);
     return grant;
   }

@@ -103,9 +103,9 @@ export class ScriptedCluster {
   }
 
   /** Responds as a healthy cluster does. */
-  answer({ id, op, params, connection, atMs }: Pending): void {
+  answer({ id, op, params, connection, atMs }: Pending, adding: Fields = {}): void {
     if (op === "lease.keepalive" || op === "lease.grant") this.renewedAtMs = atMs;
-    const ok = healthyAnswer(op, params, () => ++this.#revision);
+    const ok = { ...healthyAnswer(op, params, () => ++this.#revision), ...adding };
     if (ok.key !== undefined && ok.token !== undefined) this.grants.set(ok.token, ok);
     connection.send({ id, ok });
   }

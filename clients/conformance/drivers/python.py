@@ -16,6 +16,9 @@ class Driver:
         self.clients: dict[str, aio.Client] = {}
         self.results: dict[str, Any] = {}
         self.tasks: dict[str, asyncio.Task[None]] = {}
+        self.stops: dict[str, asyncio.Event] = {}
+        #: The futures that end each worker's runs in progress, oldest first.
+        self.runs: dict[str, list[asyncio.Future[None]]] = {}
 
     def tell(self, of: str, **what: Any) -> None:
         sys.stdout.write(json.dumps({"of": of, **what}) + "\n")
@@ -84,6 +87,36 @@ class Driver:
         changes = self.clients[command["client"]].kv.watch(prefix=command["prefix"])
         async for change in changes:
             self.tell(command["as"], event="change", key=change.key)
+
+    async def do_work(self, command: dict[str, Any]) -> None:
+        name, drain = command["as"], command.get("drainMs")
+        stop = self.stops[name] = asyncio.Event()
+        runs = self.runs[name] = []
+
+        async def perform(run: aio.JobRun) -> None:
+            self.tell(name, event="run", attempt=run.attempt, token=run.token, slot=run.slot)
+            finished = asyncio.get_running_loop().create_future()
+            runs.append(finished)
+            try:
+                await asyncio.shield(finished)
+            except asyncio.CancelledError:
+                self.tell(name, event="interrupted", attempt=run.attempt)
+                await finished
+
+        schedule = self.clients[command["client"]].schedule(
+            command["job"], cron=command["cron"], overlap=command.get("overlap")
+        )
+        await schedule.work(perform, stop=stop, drain=None if drain is None else drain / 1000)
+
+    async def do_finish(self, command: dict[str, Any]) -> None:
+        finished = self.runs[command["of"]].pop(0)
+        if "error" in command:
+            finished.set_exception(Exception(command["error"]))
+        else:
+            finished.set_result(None)
+
+    async def do_drain(self, command: dict[str, Any]) -> None:
+        self.stops[command["of"]].set()
 
     async def do_cancel(self, command: dict[str, Any]) -> None:
         self.tasks[command["of"]].cancel()

@@ -8,6 +8,8 @@ const clients = new Map();
 /** The result and the abort controller of each command, by name. */
 const results = new Map();
 const controllers = new Map();
+/** The functions that end each worker's runs in progress, oldest first. */
+const runs = new Map();
 
 const tell = (of, what) => process.stdout.write(`${JSON.stringify({ of, ...what })}\n`);
 const limits = ({ timeoutMs }) => (timeoutMs === undefined ? {} : { timeoutMs });
@@ -53,6 +55,23 @@ const ACTIONS = {
     for await (const { key } of clients.get(client).kv.watch({ prefix }))
       tell(as, { event: "change", key });
   },
+  work({ as, client, job, cron, overlap, drainMs }, signal) {
+    runs.set(as, []);
+    const perform = run => {
+      const { attempt, token } = run;
+      tell(as, { event: "run", attempt, token, slot: run.scheduledAt.getTime() });
+      run.signal.addEventListener("abort", () => tell(as, { event: "interrupted", attempt }));
+      return new Promise((resolve, reject) => runs.get(as).push({ resolve, reject }));
+    };
+    const schedule = clients.get(client).schedule(job, { cron, overlap });
+    return schedule.work(perform, { signal, drain: drainMs, onError() {} });
+  },
+  finish({ of, error }) {
+    const { resolve, reject } = runs.get(of).shift();
+    if (error === undefined) resolve();
+    else reject(new Error(error));
+  },
+  drain: ({ of }) => controllers.get(of).abort(),
   cancel: ({ of }) => controllers.get(of).abort(),
 };
 

@@ -21,6 +21,8 @@ import { Placement } from "./connection/placement.js";
 import { Service } from "./connection/service.js";
 import { ClientContext, isTimeLimit } from "./context.js";
 import type { HoldfastError } from "./errors.js";
+import { listJobs } from "./job/job-control.js";
+import type { JobInfo, Schedule, ScheduleOptions } from "./job/job-types.js";
 import { KvImpl } from "./kv/kv.js";
 import type { Kv, Registry } from "./kv/kv-types.js";
 import { RegistryImpl } from "./kv/registry.js";
@@ -30,8 +32,6 @@ import type {
   Lock,
   LockOptions,
   LockSummary,
-  Schedule,
-  ScheduleOptions,
 } from "./lock/lock-types.js";
 import { type Platform, randomId } from "./platform.js";
 import { type Page, pageOf } from "./protocol/parse.js";
@@ -153,6 +153,10 @@ class ClientImpl implements Client {
 
   schedule(job: string, options?: ScheduleOptions): Schedule {
     return this.#session.schedule(job, options);
+  }
+
+  jobs(options?: Parameters<Client["jobs"]>[0]): AsyncIterable<JobInfo> {
+    return listJobs(this.#context, options);
   }
 
   queue<T = unknown>(name: string, options?: { readonly codec?: QueueCodec<T> }): Queue<T> {

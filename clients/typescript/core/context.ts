@@ -26,8 +26,8 @@ export class ClientContext {
   readonly timeoutMs: number;
   readonly shown: Readonly<Record<string, unknown>>;
   /**
-   * The close functions of sessions that are still requesting a lease. The client finds all other
-   * sessions through their leases when it closes.
+   * The close functions of job workers, and of sessions that are still requesting a lease. The
+   * client finds all other sessions through their leases when it closes.
    */
   readonly requesting = new Set<() => Promise<void>>();
   /** Set once the client starts closing. No session can obtain a lease afterwards. */

@@ -12,6 +12,7 @@ export {
   WaitTimeoutError,
   YieldAsked,
 } from "./errors.js";
+export type * from "./job/job-types.js";
 export type * from "./kv/kv-types.js";
 export type * from "./lock/lock-types.js";
 export { isSkippedByClocks, tickAt, tickOfCall, zoneNamed } from "./lock/ticks.js";

@@ -5,14 +5,13 @@
  */
 import type { OperationName, WireParamsOf, WireResultOf } from "holdfast-protocol";
 import type { Cluster, Leases } from "./cluster/cluster-types.js";
+import type { JobInfo, Schedule, ScheduleOptions } from "./job/job-types.js";
 import type { Kv, Registry } from "./kv/kv-types.js";
 import type {
   Election,
   Lock,
   LockOptions,
   LockSummary,
-  Schedule,
-  ScheduleOptions,
 } from "./lock/lock-types.js";
 import type { Key, Value } from "./protocol/text.js";
 import type { Queue, QueueCodec, Sequence } from "./queue/queue-types.js";
@@ -108,8 +107,16 @@ export interface Client extends Session {
   /** Creates a separate session, for work whose locks should be released or lost together. */
   session(options?: { readonly ttlMs?: number; readonly marginMs?: number }): Session;
   readonly kv: Kv;
-  /** Returns a handle for the scheduled runs of a job. Claims use the client's default session. */
+  /** Returns a handle for a scheduled job, without sending a request. */
   schedule(job: string, options?: ScheduleOptions): Schedule;
+  /** Lists the jobs that have a definition or have had runs, sorted by name. */
+  jobs(
+    options?: CallOptions & {
+      readonly prefix?: string;
+      /** The number of recent runs to include for each job, from 0 to 20. Default: 5. */
+      readonly runs?: number;
+    },
+  ): AsyncIterable<JobInfo>;
   /** Returns a handle for the work queue with this name, without sending a request. */
   queue<T = unknown>(name: string, options?: { readonly codec?: QueueCodec<T> }): Queue<T>;
   /** Returns a handle for the sequence with this name, without sending a request. */

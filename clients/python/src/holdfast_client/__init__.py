@@ -18,7 +18,7 @@ from ._aio.records import Change, Entry
 from ._aio.registry import Member
 from ._settings import Tls
 from ._sync.client import Client, connect
-from ._sync.held import Held, Item, Leadership, Run
+from ._sync.held import Held, Item, JobRun, Leadership, Run
 from ._sync.kv import Kv, Listing
 from ._sync.live import LiveMap, Members
 from ._sync.lock import Election, Lock
@@ -51,6 +51,7 @@ __all__ = [
     "Held",
     "HoldfastError",
     "Item",
+    "JobRun",
     "Kv",
     "Latch",
     "Leader",

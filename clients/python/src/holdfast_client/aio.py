@@ -6,6 +6,7 @@ from ._aio.client import Client, connect
 from ._aio.election import Election, Leader
 from ._aio.held import Held, Leadership, Run, YieldAsked
 from ._aio.item import Item
+from ._aio.job_run import JobRun
 from ._aio.kv import Kv, Listing, Written
 from ._aio.live import LiveMap
 from ._aio.lock import Lock
@@ -34,6 +35,7 @@ __all__ = [
     "Held",
     "HoldfastError",
     "Item",
+    "JobRun",
     "Kv",
     "Latch",
     "Leader",

@@ -124,7 +124,9 @@ class Cluster:
                 self._pids[back[1]] = int(back[2])
 
     def empty(self, client: Client) -> None:
-        """Deletes keys, queues, sequences and the history of jobs. Locks are released."""
+        """Deletes keys, queues, sequences and jobs. Locks are released."""
+        from holdfast_client import HoldfastError
+
         client.call("kv.delete", {"prefix": ""})
         for listed in _listed(client, "queue.list", "queues", "name"):
             queue = client.queue(listed["name"])
@@ -133,6 +135,14 @@ class Cluster:
             queue.configure(**client.queue(_UNUSED_QUEUE).inspect()["settings"], **unlimited)
         for one in _listed(client, "sequence.list", "sequences", "name"):
             client.sequence(one["name"]).drop(one["nextNumber"])
+        try:
+            defined = [job["job"] for job in client.jobs(runs=0) if "definition" in job]
+        except HoldfastError as error:
+            if error.code != "UNKNOWN_OPERATION":  # Nodes before 0.4.0 store no definitions.
+                raise
+            defined = []
+        for name in defined:
+            client.schedule(name).forget()
         for job in _listed(client, "slot.jobs", "jobs", "job"):
             client.call("slot.forget", {"job": job["job"]})
 

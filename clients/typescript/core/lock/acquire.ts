@@ -45,7 +45,7 @@ export class AcquireFlow<H extends HeldGrant> {
   constructor(
     context: ClientContext,
     session: SessionImpl,
-    op: "lock.acquire" | "election.campaign" | "slot.claim",
+    op: "lock.acquire" | "election.campaign" | "slot.claim" | "job.claim",
     make: MakeHeld<H>,
   ) {
     this.#context = context;
@@ -122,6 +122,15 @@ export class AcquireFlow<H extends HeldGrant> {
     call.lease = lease.id;
     lease.waits += 1;
     call.onDone = () => this.#detach(lease);
+    if (this.#op !== "job.claim") return;
+    // Closing the lease must wait for the response. A run that arrives late is then given back
+    // unused, instead of being abandoned by the revocation.
+    call.bringsItems = true;
+    lease.claims.add(call);
+    call.onDone = () => {
+      lease.claimEnded(call);
+      this.#detach(lease);
+    };
   }
 
   #detach(lease: Lease): void {
@@ -196,7 +205,7 @@ export class AcquireFlow<H extends HeldGrant> {
     // Finish the claim of a scheduled run as unused. A release would count as an abandoned run,
     // which might close the run permanently. Older nodes support only the release.
     const given =
-      this.#op === "slot.claim"
+      this.#op === "slot.claim" || this.#op === "job.claim"
         ? end("slot.finish", { key, outcome: "unused" }).catch(release)
         : release();
     given.catch(() => {});

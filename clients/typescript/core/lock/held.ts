@@ -13,7 +13,8 @@ import { Call, type Fields, RELEASE } from "../request/call.js";
 import { lateOutcome } from "../request/late-outcome.js";
 import type { Lease, LeasedGrant } from "../session/lease.js";
 import type { CallOptions } from "../types.js";
-import type { Claim, Held, Leadership } from "./lock-types.js";
+import type { Claim } from "../job/job-types.js";
+import type { Held, Leadership } from "./lock-types.js";
 
 type Released = { readonly heldToTheEnd: boolean };
 

@@ -1,4 +1,4 @@
-/** Public types of locks, elections and scheduled runs. See `types.ts` for general conventions. */
+/** Public types of locks and elections. See `types.ts` for general conventions. */
 import type { YieldAsked } from "../errors.js";
 import type { Value } from "../protocol/text.js";
 import type { CallOptions } from "../types.js";
@@ -282,79 +282,6 @@ export interface Leadership extends Held {
    * `NOT_MOVABLE`, this client is still the leader.
    */
   handOver(options?: CallOptions & { readonly to?: string }): Promise<void>;
-}
-
-export interface ScheduleOptions {
-  /**
-   * The length of a tick, at least 1 s: `"5m"`, `"1d"`, or a number of milliseconds. The job runs
-   * once per tick. A call claims the current tick, or the tick that contains the given time. All
-   * processes must use the same value.
-   */
-  readonly every?: string | number;
-  /**
-   * The time zone in which ticks are counted, such as `"Europe/Berlin"`. A daily tick begins at
-   * local midnight, even across daylight saving changes. Default: UTC.
-   */
-  readonly tz?: string;
-  /**
-   * What happens to a run whose claim is lost or released without an outcome. With `reclaim`, the
-   * run can be claimed again, so the work may happen twice. With `close`, the run cannot be claimed
-   * again, so the work may not happen at all. Default: `reclaim`.
-   */
-  readonly onAbandon?: "reclaim" | "close";
-  /**
-   * Rejects the claim if the cluster's wall clock is more than this many milliseconds past the
-   * run's scheduled time (its slot).
-   */
-  readonly lateMs?: number;
-  /** Also claims runs that failed or were abandoned. Their earlier outcomes are discarded. */
-  readonly retry?: boolean;
-}
-
-/**
- * The runs of one job. Each run is identified by an integer, its slot, which is normally the
- * scheduled time.
- */
-export interface Schedule {
-  readonly job: string;
-  /**
-   * Claims the run for `slot`, or for the current tick if `slot` is omitted (see {@link
-   * ScheduleOptions.every}). Resolves with null if another client has claimed the run, the run has
-   * finished, or it is too late to claim the run.
-   */
-  claim(slot?: Date | number, options?: CallOptions): Promise<Claim | null>;
-  /**
-   * Runs `fn` for the current tick in only one of the processes that make this call:
-   *
-   *     await hf.schedule("nightly", { every: "1d", tz: "Europe/Berlin" }).run(() => report());
-   *
-   * Call this method from a timer or at startup. It waits for the next tick only if that tick is
-   * less than 1 % of `every` (1 s at most) away, because timers can fire slightly early.
-   */
-  run<T>(fn: (claim: Claim) => T | Promise<T>, options?: CallOptions): Promise<T | null>;
-  /**
-   * Claims the run for `slot`, runs `fn`, and records the outcome. Resolves with the result of
-   * `fn`, or with null if the run could not be claimed. `fn` may also record the outcome itself,
-   * with a note.
-   *
-   * If `fn` throws, the run is marked as failed with the error's message, and the error is
-   * rethrown. If the claim had been lost or the `signal` option had fired by then, the run counts
-   * as abandoned instead (see `onAbandon`). If the claim was lost and `fn` did not throw, rejects
-   * with `LockLostError`.
-   */
-  run<T>(
-    slot: Date | number,
-    fn: (claim: Claim) => T | Promise<T>,
-    options?: CallOptions,
-  ): Promise<T | null>;
-}
-
-/** A claimed run of a job. Releasing the claim without an outcome abandons the run. */
-export interface Claim extends Held {
-  /** Marks the run as done. The run can never be claimed again. */
-  done(note?: string, options?: CallOptions): Promise<void>;
-  /** Marks the run as failed. The run can be claimed again only with the `retry` option. */
-  fail(note?: string, options?: CallOptions): Promise<void>;
 }
 
 export interface Election {

@@ -4,9 +4,10 @@
  */
 
 import { onAbort } from "../base/callbacks.js";
-import { HoldfastError, LockLostError } from "../errors.js";
+import { HoldfastError } from "../errors.js";
 import type { Platform } from "../platform.js";
 import type { SessionImpl } from "../session/session.js";
+import { isWorthAnotherTry } from "../session/temporary-errors.js";
 import type { QueueClaims } from "./queue-claims.js";
 import type { ClaimedItem } from "./queue-item.js";
 import type { Item, WorkOptions } from "./queue-types.js";
@@ -22,20 +23,6 @@ const DRAIN_MS = 30_000;
 const WARN_EVERY_MS = 10_000;
 /** How long handlers have to stop after their signals have fired. */
 const STOP_WITHIN_MS = 5_000;
-
-/**
- * The errors that are temporary, for example because the lease is being replaced or the cluster is
- * out of space for now.
- */
-const PASSING: ReadonlySet<string> = new Set([
-  "STATE_FULL",
-  "NOT_HELD",
-  "LEASE_ENDED",
-  "NO_SUCH_LEASE",
-  "LEASE_FULL",
-  "OUTCOME_UNKNOWN",
-  "REQUEST_EXPIRED",
-]);
 
 /** A session, and the number of its unsettled items. */
 interface Hold {
@@ -263,7 +250,3 @@ export class QueueWorker<T> {
   }
 }
 
-function isWorthAnotherTry(error: unknown): error is HoldfastError {
-  if (!(error instanceof HoldfastError)) return false;
-  return error.retryable || error instanceof LockLostError || PASSING.has(error.code);
-}

@@ -133,8 +133,8 @@ export class Call {
   /** The lease that the call belongs to. When the lease ends, pending releases are dropped. */
   lease = "";
   /**
-   * True for a claim of queue items. Items that arrive too late are returned to the queue, even
-   * while the lease is being closed.
+   * True for a worker's claim of queue items or of a scheduled run. Work that arrives too late is
+   * given back, even while the lease is being closed.
    */
   bringsItems = false;
   /**

@@ -8,8 +8,10 @@ import type { ClientContext } from "../context.js";
 import { type HoldfastError, LockLostError, UnavailableError } from "../errors.js";
 import { ElectionImpl } from "../lock/election.js";
 import { LockImpl } from "../lock/lock.js";
-import type { Election, Lock, LockOptions, Schedule, ScheduleOptions } from "../lock/lock-types.js";
-import { ScheduleImpl } from "../lock/schedule.js";
+import type { Election, Lock, LockOptions } from "../lock/lock-types.js";
+import type { Schedule, ScheduleOptions } from "../job/job-types.js";
+import { ScheduleImpl } from "../job/schedule.js";
+import { WorkerSessions } from "../job/worker-sessions.js";
 import type { CallOptions, Session } from "../types.js";
 import { CLOSE_WITHIN_MS, closeLeases } from "./close-leases.js";
 import type { Lease, LeaseTimes } from "./lease.js";
@@ -28,6 +30,7 @@ export class SessionImpl implements Session {
   #leaseRequest: LeaseRequest | null = null;
   #controller: AbortController | null = null;
   #lost: LockLostError | null = null;
+  #workers: WorkerSessions | null = null;
   #closed = false;
   #closing: Promise<void> | null = null;
 
@@ -54,7 +57,9 @@ export class SessionImpl implements Session {
   }
 
   schedule(job: string, options: ScheduleOptions = {}): Schedule {
-    return new ScheduleImpl(this.#context, this, job, options);
+    const context = this.#context;
+    this.#workers ??= new WorkerSessions(context, () => new SessionImpl(context, this.#times, true));
+    return new ScheduleImpl(context, this, this.#workers, job, options);
   }
 
   election(name: string): Election {

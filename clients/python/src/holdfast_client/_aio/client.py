@@ -19,13 +19,15 @@ from ..errors import HoldfastError, LockLost
 from .context import Context
 from .election import Election
 from .held import Run
+from .job_control import list_jobs
+from .job_worker import Workers
 from .kv import Kv
 from .lock import Lock
 from .own_session import SessionOf, lock_on, semaphore_on
 from .queue import Queue
 from .recipes import Barrier, Counter, DoubleBarrier, Latch
 from .registry import Registry
-from .schedule import Schedule
+from .schedule import Schedule, drain_of
 from .sequence import Sequence as NumberSequence
 from .session import CLOSE_WITHIN, Session
 
@@ -221,19 +223,30 @@ class Client:
         on_abandon: Literal["reclaim", "close"] | None = None,
         late: Duration | None = None,
         retry: bool = False,
+        cron: str | None = None,
+        overlap: Literal["skip", "wait", "allow"] | None = None,
+        retries: int | None = None,
+        max_run: Duration | None = None,
     ) -> Schedule:
-        """Returns the schedule of a job.
+        """Returns the schedule of a job. As a decorator, it calls the function for each run.
 
-        When the schedule is used as a decorator, it runs the function once per tick. A tick is an
-        interval of length `every`.
+        Only one process performs each run. Runs are due at the times of
+        `cron`, or at the start of each tick of length `every`, in the time zone `tz` or in UTC. A
+        run that is overdue by more than `late` is left out. With ``on_abandon="close"``, a run
+        whose process crashed is not taken over.
 
-        Only one process performs each run. Ticks are counted in UTC or in the time zone `tz`, so a
-        daily tick begins at midnight in that zone. A run that is overdue by more than `late` is
-        skipped. With `retry`, failed runs are retried. With ``on_abandon="close"``, a run whose
-        process crashed is not retried.
+        With `cron`, `overlap`, `retries` or `max_run`, the cluster stores the schedule. `overlap`
+        decides what happens to a run while the previous run is in progress (default: skip). A
+        failed run gets `retries` further attempts, and an attempt fails after `max_run`. Without
+        these options, each process follows its own clock, and `retry` repeats failed runs.
         """
-        how: dict[str, Any] = {"on_abandon": on_abandon, "late": late, "retry": retry}
-        return Schedule(self._open()[1], job, every=every, tz=tz, **how)
+        how: dict[str, Any] = {"every": every, "tz": tz, "on_abandon": on_abandon, "late": late}
+        how.update(retry=retry, cron=cron, overlap=overlap, retries=retries, max_run=max_run)
+        return Schedule(self._open()[1], job, **how)
+
+    def jobs(self, prefix: str = "", *, runs: int | None = None) -> AsyncIterator[dict[str, Any]]:
+        """Yields the jobs that have a definition or have had runs, with `runs` recent runs each."""
+        return list_jobs(self.context, prefix, runs)
 
     def queue(self, name: str, codec: Codec[V] = JSON) -> Queue[V]:
         """Returns the named work queue. Values are encoded with `codec`, JSON by default."""
@@ -334,12 +347,28 @@ class Client:
             lambda: context.spawn(self.close()).add_done_callback(lambda _task: done())
         )
 
-    async def run_forever(self) -> None:
-        """Waits until the client is closed. Use this in programs that only run scheduled jobs."""
+    async def run_forever(
+        self, stop: asyncio.Event | None = None, *, drain: Duration | None = None
+    ) -> None:
+        """Waits until `stop` is set or the client is closed. Use this to run scheduled jobs.
+
+        Before returning, stops the decorated jobs whose schedule is stored in the cluster, and lets
+        their runs continue for `drain` (default: no limit). Raises the error of a worker that the
+        cluster has rejected.
+        """
+        within = drain_of(drain)
+        workers = Workers.of(self.context)
         is_closed = asyncio.Event()
-        self._open()
-        self.on_state(lambda state: is_closed.set() if state == "closed" else None)
-        await is_closed.wait()
+        remove = self.on_state(lambda state: is_closed.set() if state == "closed" else None)
+        events = [is_closed, workers.has_failed, *([] if stop is None else [stop])]
+        waits = [asyncio.ensure_future(event.wait()) for event in events]
+        try:
+            await asyncio.wait(waits, return_when=asyncio.FIRST_COMPLETED)
+        finally:
+            remove()
+            for wait in waits:
+                wait.cancel()
+        await workers.stop(within)
 
     async def __aenter__(self) -> Client:
         self._open()

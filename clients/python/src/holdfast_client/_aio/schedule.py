@@ -1,24 +1,35 @@
-"""Scheduled jobs. One client at a time can claim a run, and a finished run is never repeated."""
+"""Scheduled jobs.
+
+With `work`, or with a decorator that has a definition, the cluster decides when a run is due.
+Otherwise each process computes the run from its own clock, and the cluster lets only one process at
+a time claim that run.
+"""
 
 from __future__ import annotations
 
 import asyncio
+import inspect
 import time
 from collections.abc import Awaitable
 from datetime import datetime, tzinfo
 from typing import Any, Callable, Literal, TypeVar, Union
 
+from .._core.platform import FOREVER
 from .._durations import Duration, ms_of
 from .._ticks import Ticks
+from .._zones import zone_name
 from ..errors import HoldfastError, invalid
 from .context import log
 from .held import Run
+from .job_control import JobControl
+from .job_run import JobRun
+from .job_worker import JobWorker, Workers
 from .scope import Scope
 from .session import Session
 from .waiting import wait_for
 
 T = TypeVar("T")
-R = TypeVar("R", bound=Callable[[Run], Awaitable[Any]])
+R = TypeVar("R", bound=Callable[[Any], Awaitable[Any]])
 Slot = Union[datetime, int]
 #: These codes mean that another client has the run, the run is finished, or it is too late to start
 #: it.
@@ -29,7 +40,7 @@ _AGAIN = 5.0
 _MAX_BACKOFF = 3600.0
 
 
-class Schedule:
+class Schedule(JobControl):
     def __init__(
         self,
         session: Session,
@@ -40,17 +51,69 @@ class Schedule:
         on_abandon: Literal["reclaim", "close"] | None = None,
         late: Duration | None = None,
         retry: bool = False,
+        cron: str | None = None,
+        overlap: Literal["skip", "wait", "allow"] | None = None,
+        retries: int | None = None,
+        max_run: Duration | None = None,
     ) -> None:
-        self.job = job
+        super().__init__(session.context, job)
+        if cron is not None and every is not None:
+            raise invalid("cron", "given without every")
+        if tz is not None and cron is None and every is None:
+            raise invalid("tz", "given with cron or every")
         self._session = session
+        self._tz = tz
         self.ticks = None if every is None else Ticks(ms_of("every", every), tz)
-        if tz is not None and every is None:
-            raise invalid("tz", "given with every")
+        #: The settings that only the cluster can apply, and that therefore need a definition.
+        self._stored = {
+            "cron": cron,
+            "overlap": overlap,
+            "retries": retries,
+            "maxRunMs": None if max_run is None else round(ms_of("max_run", max_run, 1)),
+        }
         self._how = {
             "onAbandon": on_abandon,
             "lateMs": None if late is None else int(ms_of("late", late)),
             "retry": retry or None,
         }
+
+    @property
+    def needs_definition(self) -> bool:
+        return any(value is not None for value in self._stored.values())
+
+    def _definition(self) -> dict[str, Any]:
+        if self._stored["cron"] is None and self.ticks is None:
+            raise invalid("cron", "given to schedule(), or else every")
+        if self._how["retry"]:
+            raise invalid("retry", "replaced by retries for a job that the cluster schedules")
+        when = {"everyMs": self.ticks and self.ticks.every, "tz": zone_name(self._tz)}
+        return {"job": self.job, **self._stored, **when, **self._how, "by": self._owner}
+
+    async def define(self, timeout: Duration | None = None) -> bool:
+        """Stores the definition without starting a worker. Returns False if it was unchanged."""
+        return bool((await self._call("job.define", self._definition(), timeout))["changed"])
+
+    async def work(
+        self,
+        work: Callable[[JobRun], Awaitable[Any]],
+        *,
+        stop: asyncio.Event | None = None,
+        drain: Duration | None = None,
+    ) -> None:
+        """Stores the definition, and calls `work` for each run that this worker gets.
+
+        The run is done when `work` returns, and has failed when `work` raises. `work` is cancelled
+        if the claim is lost or `max_run` has passed. The worker outlasts outages of any length, and
+        raises if the definition is invalid or access is denied.
+
+        After `stop` is set, runs may continue for `drain`, by default without a limit. They are
+        then cancelled and abandoned, as they are if this call is cancelled or the client is closed.
+        """
+        _reject_generator(work)
+        await work_until(self.worker(work, cancels=True), stop, drain_of(drain))
+
+    def worker(self, work: Callable[[JobRun], Any], *, cancels: bool) -> JobWorker:
+        return JobWorker(Workers.of(self._context), self._definition(), work, cancels=cancels)
 
     async def claim(self, slot: Slot | None = None, timeout: Duration | None = None) -> Run | None:
         """Claims a run. Returns None if the run is taken, finished or too late to start.
@@ -58,6 +121,9 @@ class Schedule:
         `slot` is the scheduled time of the run. With `every`, the call claims the tick that
         contains `slot`, or by default the current tick.
         """
+        if self.needs_definition:
+            expected = "used with work() or as a decorator; run() and claim() cannot apply them"
+            raise invalid("cron, overlap, retries and max_run", expected)
         number = await self._current_tick() if slot is None else self._number(slot)
         try:
             return await self._claim(number, timeout)
@@ -77,9 +143,14 @@ class Schedule:
         return None if claim is None else await perform(claim, work, cancels=True)
 
     def __call__(self, work: R) -> R:
-        """Decorates `work`, so that it is called at each tick while the client is open."""
+        """Decorates `work`, so that it is called for each run while the client is open."""
+        _reject_generator(work)
+        context = self._context
+        if self.needs_definition:
+            self._definition()  # Reports wrong options now, even if no event loop is running.
+            context.when_running(lambda: Workers.of(context).start(self.worker(work, cancels=True)))
+            return work
         self.regular()
-        context = self._session.context
 
         async def perform_one(claim: Run) -> None:
             await perform_logged(claim, work, cancels=True)
@@ -116,7 +187,7 @@ class Schedule:
 
     def regular(self) -> Ticks:
         if self.ticks is None:
-            raise invalid("every", "given to run a job periodically")
+            raise invalid("cron or every", "given to run a job periodically")
         return self.ticks
 
     async def keep(self, perform_one: Callable[[Run], Awaitable[Any]], stop: asyncio.Event) -> None:
@@ -161,6 +232,34 @@ class Schedule:
     async def _has_run(self) -> bool:
         params = {"job": self.job, "limit": 1}
         return bool((await self._session.context.request("slot.list", params))["runs"])
+
+
+def drain_of(drain: Duration | None) -> float:
+    """Converts a drain time to seconds. The default is no limit."""
+    return FOREVER if drain is None else ms_of("drain", drain) / 1000
+
+
+async def work_until(worker: JobWorker, stop: asyncio.Event | None, drain: float) -> None:
+    """Runs `worker` until `stop` is set."""
+    if stop is not None and stop.is_set():
+        return
+    worker.drain = drain
+
+    async def watch() -> None:
+        await (stop or asyncio.Event()).wait()
+        worker.stop(drain)
+
+    watching = asyncio.ensure_future(watch())
+    try:
+        await worker.run()
+    finally:
+        watching.cancel()
+
+
+def _reject_generator(work: object) -> None:
+    """Calling a generator function does not run its body, so its runs would do nothing."""
+    if not callable(work) or inspect.isasyncgenfunction(work) or inspect.isgeneratorfunction(work):
+        raise invalid("work", "an async function without yield")
 
 
 async def perform(claim: Run, work: Callable[[Run], Awaitable[T]], *, cancels: bool) -> T:

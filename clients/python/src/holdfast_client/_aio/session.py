@@ -287,7 +287,7 @@ class Session:
             return
         params: dict[str, Any] = {"key": ok["key"]}
         releasing = "election.resign" if op == "election.campaign" else "lock.release"
-        if op == "slot.claim":
+        if op in ("slot.claim", "job.claim"):
             releasing, params = "slot.finish", {**params, "outcome": "unused"}
         call = Call(releasing, params, _ignore, RELEASE)
         call.lease = str(ok.get("lease", ""))

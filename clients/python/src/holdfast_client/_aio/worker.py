@@ -34,6 +34,11 @@ _PASSING = frozenset(
 )
 
 
+def is_temporary(error: HoldfastError) -> bool:
+    """Whether a worker should retry after this error."""
+    return error.retryable or error.code in _PASSING or isinstance(error, LockLost)
+
+
 class Source(Protocol):
     name: str
 
@@ -148,7 +153,7 @@ class Worker:
         """Handles a failed claim."""
         if session.context.is_closing:
             return None
-        if not (error.retryable or error.code in _PASSING or isinstance(error, LockLost)):
+        if not is_temporary(error):
             raise error
         log.warning("could not claim items from queue %s: %s", self._queue.name, error)
         await asyncio.wait([stopping], timeout=PAUSE)

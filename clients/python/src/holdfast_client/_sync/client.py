@@ -10,11 +10,12 @@ from types import TracebackType
 from typing import Any, Callable, Literal, Union
 
 from .._aio.client import Client as AioClient
+from .._aio.schedule import drain_of
 from .._durations import Duration
 from .._settings import Secret, Tls, settings_from
 from .._signals import close_at_signals
 from .._values import JSON, Codec, V
-from ..errors import LockLost
+from ..errors import LockLost, Unavailable
 from .blocking import require_blocking
 from .bridge import Bridge
 from .connection import Connection
@@ -138,19 +139,30 @@ class Client(Connection):
         on_abandon: Literal["reclaim", "close"] | None = None,
         late: Duration | None = None,
         retry: bool = False,
+        cron: str | None = None,
+        overlap: Literal["skip", "wait", "allow"] | None = None,
+        retries: int | None = None,
+        max_run: Duration | None = None,
     ) -> Schedule:
-        """Returns the schedule of a job.
+        """Returns the schedule of a job. As a decorator, it calls the function for each run.
 
-        When the schedule is used as a decorator, it runs the function once per tick. A tick is an
-        interval of length `every`.
+        Only one process performs each run, in a separate thread. Runs are due at the times of
+        `cron`, or at the start of each tick of length `every`, in the time zone `tz` or in UTC. A
+        run that is overdue by more than `late` is left out. With ``on_abandon="close"``, a run
+        whose process crashed is not taken over.
 
-        Only one process performs each run, in a separate thread. Ticks are counted in UTC or in the
-        time zone `tz`, so a daily tick begins at midnight in that zone. A run that is overdue by
-        more than `late` is skipped. With `retry`, failed runs are retried. With
-        ``on_abandon="close"``, a run whose process crashed is not retried.
+        With `cron`, `overlap`, `retries` or `max_run`, the cluster stores the schedule. `overlap`
+        decides what happens to a run while the previous run is in progress (default: skip). A
+        failed run gets `retries` further attempts, and an attempt fails after `max_run`. Without
+        these options, each process follows its own clock, and `retry` repeats failed runs.
         """
-        how: dict[str, Any] = {"on_abandon": on_abandon, "late": late, "retry": retry}
-        return Schedule(self, lambda hf: hf.schedule(job, every=every, tz=tz, **how))
+        how: dict[str, Any] = {"every": every, "tz": tz, "on_abandon": on_abandon, "late": late}
+        how.update(retry=retry, cron=cron, overlap=overlap, retries=retries, max_run=max_run)
+        return Schedule(self, lambda hf: hf.schedule(job, **how))
+
+    def jobs(self, prefix: str = "", *, runs: int | None = None) -> Iterator[dict[str, Any]]:
+        """Yields the jobs that have a definition or have had runs, with `runs` recent runs each."""
+        return Bridge(self, lambda hf: hf).each(lambda hf: hf.jobs(prefix, runs=runs))
 
     def queue(self, name: str, codec: Codec[V] = JSON) -> Queue[V]:
         """Returns the named work queue. Values are encoded with `codec`, JSON by default."""
@@ -219,15 +231,32 @@ class Client(Connection):
         """Waits until the cluster can serve requests. Raises :class:`Unavailable` on timeout."""
         self.run(lambda hf: hf.ready(timeout))
 
-    def run_forever(self, stop: Event | None = None) -> None:
+    def run_forever(self, stop: Event | None = None, *, drain: Duration | None = None) -> None:
         """Blocks until `stop` is set, the client is closed, or Ctrl-C is pressed.
 
         Scheduled jobs do not keep the process alive. Call this method in a program that only runs
-        jobs.
+        jobs. Before returning, it stops the decorated jobs whose schedule is stored in the cluster,
+        and lets their runs continue for `drain` (default: no limit). Raises the error of a worker
+        that the cluster has rejected.
         """
+        within = drain_of(drain)
         self.unattended.clear()
-        while self.is_open and not (stop is not None and stop.is_set()):
-            time.sleep(LOOK_EVERY)
+        try:
+            while self.is_open and not (stop is not None and stop.is_set()):
+                if self.workers is not None and self.workers.failure is not None:
+                    break
+                time.sleep(LOOK_EVERY)
+        finally:
+            self._stop_workers(within)
+
+    def _stop_workers(self, drain: float) -> None:
+        workers = self.workers
+        try:
+            if workers is not None:
+                self.run(lambda _hf: workers.stop(drain), cancellable=False)
+        except Unavailable:
+            if self.is_open:
+                raise
 
     def __enter__(self) -> Client:
         return self

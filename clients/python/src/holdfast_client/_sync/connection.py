@@ -12,6 +12,7 @@ from typing import Any, Callable, TypeVar
 
 from .._aio.client import Client as AioClient
 from .._aio.context import log
+from .._aio.job_worker import Workers
 from .._core.failures import closed
 from .._settings import Settings
 from .._threads import Mutex
@@ -39,6 +40,8 @@ class Connection:
         #: The scheduled jobs that the main script defined and that have never run. The client warns
         #: about these jobs at exit. `run_forever` clears the set.
         self.unattended: set[str] = set()
+        #: The workers that decorators have started in this process.
+        self.workers: Workers | None = None
         _connections.add(self)
 
     @property
@@ -81,20 +84,12 @@ class Connection:
         runner, client = self._open()
         return runner.run_until(_called(work, client), stop, tell)
 
-    def keep(self, work: Callable[[AioClient], Coroutine[Any, Any, None]]) -> None:
-        """Runs `work` in the background, in this process only.
-
-        A forked child must not restart the work. The child may exit at any time, and would abandon
-        the scheduled runs that it had claimed.
-        """
-        runner, client = self._open()
-        runner.start(work(client))
-
     def after_fork(self) -> None:
         """Resets the client in a forked child. Any held locks belong to the parent."""
         made, self._made = self._made, None
         self._mutex = Mutex()
         self.unattended.clear()
+        self.workers = None
         if made is not None:
             runner, client = made
             client.forget()

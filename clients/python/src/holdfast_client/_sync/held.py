@@ -12,6 +12,7 @@ from .._aio.held import Run as AioRun
 from .._aio.held import YieldAsked
 from .._aio.item import Item as AioItem
 from .._aio.item import Results
+from .._aio.job_run import JobRun as AioJobRun
 from .._aio.tenancy import Tenancy
 from .._core.wire import Text
 from .._durations import Duration
@@ -227,6 +228,30 @@ class Run(Held):
     def fail(self, note: str | None = None, timeout: Duration | None = None) -> None:
         """Marks the run as failed. The run is repeated only if a later claim sets `retry`."""
         self._run(self._inner.fail(note, timeout))
+
+
+class JobRun(Run):
+    """One attempt at a run of a job whose schedule is stored in the cluster.
+
+    A thread cannot be cancelled, so long-running work should watch `lost`, or call `check` or
+    `on_lost`. These also report that `max_run` or the worker's `drain` time has passed.
+    """
+
+    _inner: AioJobRun
+
+    def __init__(self, client: Connection, inner: AioJobRun) -> None:
+        super().__init__(client, inner)
+        self.job = inner.job
+        #: The scheduled time in UTC, which identifies the run and is the same for all attempts.
+        self.scheduled_at = inner.scheduled_at
+        #: The number of this attempt, starting at 1. Retries and takeovers both count.
+        self.attempt = inner.attempt
+
+    def check(self) -> None:
+        """Raises :class:`LockLost` if the work must stop."""
+        if self._inner.interruption is not None:
+            raise self._inner.interruption
+        super().check()
 
 
 class Item(Holding[AioItem[V]]):

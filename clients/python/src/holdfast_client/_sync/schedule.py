@@ -5,20 +5,24 @@ from __future__ import annotations
 import asyncio
 import signal
 import traceback
+from collections.abc import Iterator
 from typing import Any, Callable, TypeVar, cast
 
 from .._aio.client import Client as AioClient
 from .._aio.held import Run as AioRun
+from .._aio.job_worker import JobWorker, Workers
 from .._aio.schedule import Schedule as AioSchedule
-from .._aio.schedule import Slot, perform, perform_logged
+from .._aio.schedule import Slot, drain_of, perform, perform_logged, work_until
 from .._durations import Duration
+from ..errors import Unavailable
 from .blocking import call_blocking, require_blocking
 from .bridge import Bridge
-from .held import Run
+from .held import JobRun, Run
 from .pool import Exited
+from .queue import Event
 
 T = TypeVar("T")
-F = TypeVar("F", bound=Callable[[Run], Any])
+F = TypeVar("F", bound=Callable[[Any], Any])
 
 
 class Schedule(Bridge[AioSchedule]):
@@ -64,33 +68,117 @@ class Schedule(Bridge[AioSchedule]):
             raise raised
         return cast("T", result)
 
-    def __call__(self, work: F) -> F:
-        """Decorates `work`, so that it is called at each tick in a separate thread."""
+    def work(
+        self,
+        work: Callable[[JobRun], Any],
+        *,
+        stop: Event | None = None,
+        drain: Duration | None = None,
+    ) -> None:
+        """Stores the definition, and calls `work` in a thread for each run that this worker gets.
+
+        The run is done when `work` returns, and has failed when `work` raises. The worker outlasts
+        outages of any length, and raises if the definition is invalid or access is denied.
+
+        After `stop` is set or Ctrl-C is pressed, runs may continue for `drain`, by default without
+        a limit. ``run.lost`` then becomes true, and the runs are abandoned.
+        """
         require_blocking("work", work)
-        job = self._run(_checked)
-        if getattr(work, "__module__", None) == "__main__":
-            self._client.unattended.add(job)
-        self._client.keep(lambda hf: self._keep(hf, work))
+        within = drain_of(drain)
+        stopping: list[asyncio.Event] = []
+
+        def is_stopped() -> bool:
+            return stop is not None and stop.is_set()
+
+        def tell() -> None:
+            stopping[0].set()  # The loop creates the event before this function can be called.
+
+        async def run(hf: AioClient) -> None:
+            stopping.append(asyncio.Event())
+            await work_until(self._worker(self._make(hf), work), stopping[0], within)
+
+        was_open = self._client.is_open
+        try:
+            if not is_stopped():
+                self._client.run_until(run, is_stopped, tell)
+        except Unavailable:
+            if self._client.is_open or not was_open:
+                raise
+
+    def __call__(self, work: F) -> F:
+        """Decorates `work`, so that it is called for each run in a separate thread.
+
+        Raises if the cluster rejects the definition. If the cluster is unreachable, the job is
+        declared as soon as the cluster is back.
+        """
+        require_blocking("work", work)
+        is_script = getattr(work, "__module__", None) == "__main__"
+
+        async def start(hf: AioClient) -> None:
+            schedule = self._make(hf)
+            if schedule.needs_definition:
+                workers = self._client.workers = Workers.of(hf.context)
+                await workers.declare_and_start(self._worker(schedule, work))
+            else:
+                schedule.regular()
+                hf.context.spawn(self._keep(hf, schedule, work))
+            if is_script:
+                self._client.unattended.add(schedule.job)
+
+        # The tasks belong to this process's event loop, so a forked child does not inherit them.
+        self._client.run(start)
         return work
 
-    async def _keep(self, hf: AioClient, work: Callable[[Run], Any]) -> None:
-        schedule = self._make(hf)
-        runner = self._client.runner
+    def define(self, timeout: Duration | None = None) -> bool:
+        """Stores the definition without starting a worker. Returns False if it was unchanged."""
+        return self._run(lambda schedule: schedule.define(timeout))
+
+    def inspect(
+        self, timeout: Duration | None = None, *, runs: int | None = None
+    ) -> dict[str, Any] | None:
+        """Returns the definition, next run, workers and recent runs, or None for an unknown job."""
+        return self._run(lambda schedule: schedule.inspect(timeout, runs=runs))
+
+    def runs(self) -> Iterator[dict[str, Any]]:
+        """Yields the record of every scheduled time, latest first."""
+        return self.each(lambda schedule: schedule.runs())
+
+    def pause(self, timeout: Duration | None = None, *, why: str | None = None) -> bool:
+        """Pauses the job on all hosts. Returns False if the job was already paused."""
+        return self._run(lambda schedule: schedule.pause(timeout, why=why))
+
+    def resume(self, timeout: Duration | None = None) -> bool:
+        """Resumes the job. Paused runs are not made up for. Returns False if it was not paused."""
+        return self._run(lambda schedule: schedule.resume(timeout))
+
+    def run_now(self, timeout: Duration | None = None) -> dict[str, Any]:
+        """Makes a run due now, even if the job is paused. Does not wait for the run.
+
+        Returns the run's ``slot`` and its ``state``, which is ``skipped`` if the run would overlap
+        a run in progress.
+        """
+        return self._run(lambda schedule: schedule.run_now(timeout))
+
+    def forget(self, timeout: Duration | None = None) -> int:
+        """Deletes the definition and the record of runs. Returns the number of forgotten runs.
+
+        Stop the workers first, because a running worker declares the job again.
+        """
+        return self._run(lambda schedule: schedule.forget(timeout))
+
+    def _worker(self, schedule: AioSchedule, work: Callable[[JobRun], Any]) -> JobWorker:
+        return schedule.worker(
+            lambda run: self._in_thread(run.job, work, JobRun(self._client, run)), cancels=False
+        )
+
+    async def _keep(self, hf: AioClient, schedule: AioSchedule, work: Callable[[Run], Any]) -> None:
         stop = asyncio.Event()
 
         async def close() -> None:
             stop.set()
 
         async def in_thread(run: AioRun) -> None:
-            self._client.unattended.discard(schedule.job)
-            try:
-                await runner.loop.application.call(
-                    runner.loop, call_blocking, "work", work, Run(self._client, run)
-                )
-            except Exited as exited:
-                failure = _as_failure(exited.error)
-                if failure is not None:
-                    raise failure from exited.error
+            await self._in_thread(schedule.job, work, Run(self._client, run))
 
         async def perform_one(claim: AioRun) -> None:
             await perform_logged(claim, in_thread, cancels=False)
@@ -98,10 +186,15 @@ class Schedule(Bridge[AioSchedule]):
         hf.context.closing.add(close)
         await schedule.keep(perform_one, stop)
 
-
-async def _checked(schedule: AioSchedule) -> str:
-    schedule.regular()
-    return schedule.job
+    async def _in_thread(self, job: str, work: Callable[[Any], Any], run: Run) -> None:
+        self._client.unattended.discard(job)
+        loop = self._client.runner.loop
+        try:
+            await loop.application.call(loop, call_blocking, "work", work, run)
+        except Exited as exited:
+            failure = _as_failure(exited.error)
+            if failure is not None:
+                raise failure from exited.error
 
 
 def _as_failure(error: BaseException) -> Exception | None:

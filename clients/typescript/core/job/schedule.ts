@@ -1,20 +1,24 @@
 /**
- * Scheduled runs. One client at a time can claim a run, and a finished run is never claimed again.
+ * The handle of a scheduled job. With `work`, the cluster decides when a run is due. With `claim`
+ * and `run`, the caller names the run, and the cluster lets only one client at a time claim it.
  */
 
-import { LIMITS, parseDuration } from "holdfast-protocol";
-import { checkFunction, checkOptions, checkText, invalid } from "../arguments.js";
+import { checkFunction, checkText, invalid } from "../arguments.js";
 import { pause } from "../base/pause.js";
 import type { ClientContext } from "../context.js";
 import { HoldfastError } from "../errors.js";
+import { AcquireFlow } from "../lock/acquire.js";
+import { HeldClaim, isLossOf } from "../lock/held.js";
+import { tickAt, tickOfCall } from "../lock/ticks.js";
 import type { Platform } from "../platform.js";
-import { textWithin } from "../protocol/text.js";
 import type { SessionImpl } from "../session/session.js";
 import type { CallOptions } from "../types.js";
-import { AcquireFlow } from "./acquire.js";
-import { HeldClaim, isLossOf } from "./held.js";
-import type { Claim, Schedule, ScheduleOptions } from "./lock-types.js";
-import { tickAt, tickOfCall, zoneNamed } from "./ticks.js";
+import { JobControl } from "./job-control.js";
+import { noteOf } from "./job-run.js";
+import type { Claim, JobRun, JobWorkOptions, Schedule, ScheduleOptions } from "./job-types.js";
+import { JobWorker } from "./job-worker.js";
+import { ScheduleSettings } from "./settings.js";
+import type { WorkerSessions } from "./worker-sessions.js";
 
 /**
  * The errors for which `claim` returns null. They mean that the run is already claimed, has
@@ -22,7 +26,6 @@ import { tickAt, tickOfCall, zoneNamed } from "./ticks.js";
  */
 const NOT_OURS = ["SLOT_TAKEN", "SLOT_CLOSED", "SLOT_LATE"];
 
-const SCHEDULE_OPTIONS = new Set(["onAbandon", "lateMs", "retry", "every", "tz"]);
 const SECOND_MS = 1000;
 /** Slots below this value are assumed not to be timestamps. */
 const EARLIEST_MS = Date.UTC(2000, 0);
@@ -30,22 +33,28 @@ const EARLIEST_MS = Date.UTC(2000, 0);
 type Slot = Date | number;
 type Work<T> = (claim: Claim) => T | Promise<T>;
 
-export class ScheduleImpl implements Schedule {
-  readonly job: string;
+export class ScheduleImpl extends JobControl implements Schedule {
   readonly #platform: Platform;
   readonly #flow: AcquireFlow<HeldClaim>;
-  readonly #options: ScheduleOptions;
-  /** The tick length and time zone, or null if the caller supplies the slots. */
-  readonly #ticks: { readonly everyMs: number; readonly zone: string } | null;
+  readonly #workers: WorkerSessions;
 
-  constructor(context: ClientContext, session: SessionImpl, job: string, options: ScheduleOptions) {
+  constructor(
+    context: ClientContext,
+    session: SessionImpl,
+    workers: WorkerSessions,
+    job: string,
+    options: ScheduleOptions,
+  ) {
     checkText("job", job);
-    checkOptions(options, SCHEDULE_OPTIONS);
-    this.job = job;
+    super(context, job, new ScheduleSettings(options));
     this.#platform = context.platform;
-    this.#options = options;
-    this.#ticks = ticksOf(options);
+    this.#workers = workers;
     this.#flow = new AcquireFlow(context, session, "slot.claim", HeldClaim);
+  }
+
+  async work(fn: (run: JobRun) => unknown, options: JobWorkOptions = {}): Promise<void> {
+    checkFunction(fn);
+    await new JobWorker(this.context, this.#workers, this.definition(), fn, options).run();
   }
 
   run<T>(fn: Work<T>, options?: CallOptions): Promise<T | null>;
@@ -78,18 +87,12 @@ export class ScheduleImpl implements Schedule {
   }
 
   async claim(slot?: Slot, options?: CallOptions): Promise<HeldClaim | null> {
+    const how = this.settings.forClaim();
     const nowMs = this.#platform.wallMs();
     const at = slot === undefined ? this.#currentTick(nowMs) : this.#slotOf(slot);
     // An aborted signal ends the pause early, and `acquire` then rejects with its reason.
     if (slot === undefined && at > nowMs) await pause(this.#platform, at - nowMs, options?.signal);
-    const { onAbandon, lateMs, retry } = this.#options;
-    const params = {
-      job: this.job,
-      slot: at,
-      ...(onAbandon === undefined ? {} : { onAbandon }),
-      ...(lateMs === undefined ? {} : { lateMs }),
-      ...(retry === undefined ? {} : { retry }),
-    };
+    const params = { job: this.job, slot: at, ...how };
     try {
       return await this.#flow.acquire(params, { ...options, waitMs: 0 });
     } catch (error) {
@@ -99,16 +102,18 @@ export class ScheduleImpl implements Schedule {
   }
 
   #currentTick(nowMs: number): number {
-    if (this.#ticks === null)
+    const { ticks } = this.settings;
+    if (ticks === null)
       throw invalid("slot", "given unless schedule() has the option `every`");
-    return tickOfCall(nowMs, this.#ticks.everyMs, this.#ticks.zone);
+    return tickOfCall(nowMs, ticks.everyMs, ticks.zone);
   }
 
   #slotOf(slot: Slot): number {
     const at = timeOf(slot);
     if (typeof at !== "number" || !Number.isSafeInteger(at) || at < 0)
       throw invalid("slot", "a Date or an integer timestamp in milliseconds");
-    if (this.#ticks !== null) return tickAt(at, this.#ticks.everyMs, this.#ticks.zone);
+    const { ticks } = this.settings;
+    if (ticks !== null) return tickAt(at, ticks.everyMs, ticks.zone);
     if (at >= EARLIEST_MS && at % SECOND_MS !== 0) this.#warnOfMoment(at);
     return at;
   }
@@ -126,21 +131,6 @@ export class ScheduleImpl implements Schedule {
   }
 }
 
-/** Parses the `every` and `tz` options. Throws `INVALID_PARAMETER` if they are invalid. */
-function ticksOf({ every, tz }: ScheduleOptions) {
-  if (every === undefined) {
-    if (tz !== undefined) throw invalid("tz", "used together with `every`");
-    return null;
-  }
-  const everyMs = typeof every === "string" ? parseDuration(every) : every;
-  if (everyMs === null || !Number.isSafeInteger(everyMs) || everyMs < SECOND_MS)
-    throw invalid("every", 'at least 1 s, given as a duration such as "5m" or in milliseconds');
-  if (tz === undefined) return { everyMs, zone: "UTC" };
-  const zone = typeof tz === "string" ? zoneNamed(tz) : null;
-  if (zone === null) throw invalid("tz", 'a time zone such as "Europe/Berlin"');
-  return { everyMs, zone };
-}
-
 /**
  * Settles a claim whose work threw an error. If the work was aborted or the claim was lost, the run
  * is abandoned instead of failed, and `onAbandon` applies. Never throws, because the caller
@@ -156,9 +146,7 @@ async function giveUp(
     await claim[Symbol.asyncDispose]();
     return;
   }
-  const why = error instanceof Error ? error.message : String(error);
-  const note = textWithin(why, LIMITS.remarkBytes);
-  await claim.fail(note, whileClaimed(claim)).catch(() => claim.abandon());
+  await claim.fail(noteOf(error), whileClaimed(claim)).catch(() => claim.abandon());
 }
 
 /**

@@ -1,0 +1,164 @@
+# How a worker of a scheduled job behaves.
+
+- name: a worker declares its job, keeps a claim waiting, and records each outcome
+  why: the cluster alone decides when a run is due and whether runs may overlap
+  hold: [job.define, job.claim, slot.finish]
+  steps:
+    - { call: worker, do: work, job: j, cron: "0 3 * * *" }
+    - { request: define, op: job.define, params: { job: j, cron: "0 3 * * *" } }
+    - { untold: job.claim }
+    - { answer: define }
+    - { request: first, op: job.claim, params: { job: j, waitMs: -1 } }
+    - { answer: first, adding: { attempt: 1 } }
+    - { told: worker, event: run, attempt: 1 }
+    - { request: second, op: job.claim, anew: first, same: lease }
+    - { answer: second, adding: { attempt: 2 } }
+    - { told: worker, event: run, attempt: 2 }
+    - { call: returns, do: finish, of: worker }
+    - { request: done, op: slot.finish, params: { outcome: done } }
+    - { call: throws, do: finish, of: worker, error: the disk is full }
+    - { request: failed, op: slot.finish, params: { outcome: failed }, anew: done, differs: key }
+
+- name: a worker whose definition is rejected fails at once
+  why: a wrong expression must not look like a job that is not due yet
+  hold: [job.define, job.claim]
+  steps:
+    - { call: worker, do: work, job: j, cron: "0 25 * * *" }
+    - { request: define, op: job.define }
+    - { answer: define, error: INVALID_PARAMETER }
+    - { result: worker, error: INVALID_PARAMETER }
+    - { untold: job.claim }
+
+- name: a worker declares its job again only if the definition is gone
+  why: an old worker that reconnects must not undo the definition of a newer worker
+  hold: [job.define, job.claim]
+  steps:
+    - { call: worker, do: work, job: j, cron: "0 3 * * *" }
+    - { request: define, op: job.define }
+    - { answer: define }
+    - { request: first, op: job.claim }
+    - { cut: true }
+    - { request: second, op: job.claim, again: first }
+    - { untold: job.define }
+    - { answer: second, error: NO_SUCH_JOB }
+    - { request: redefine, op: job.define, params: { cron: "0 3 * * *", ifAbsent: true } }
+    - { answer: redefine }
+    - { request: third, op: job.claim, anew: first }
+
+- name: a worker whose lease has ended claims with a new lease
+  why: a worker must outlast outages that are longer than its TTL
+  hold: [job.claim]
+  steps:
+    - { call: worker, do: work, job: j, cron: "0 3 * * *" }
+    - { request: first, op: job.claim }
+    - { hold: job.define }
+    - { answer: first, error: LEASE_ENDED, details: { reason: expired } }
+    - { request: second, op: job.claim, anew: first, differs: lease }
+    - { untold: job.define }
+
+- name: a worker revokes the lease of a claim whose outcome is unknown
+  why: the lease may hold a run that nobody performs, which would block the job
+  hold: [job.claim, lease.revoke]
+  steps:
+    - { call: worker, do: work, job: j, cron: "0 3 * * *" }
+    - { request: first, op: job.claim }
+    - { cut: true }
+    - { request: second, op: job.claim, again: first }
+    - { answer: second, error: REQUEST_EXPIRED }
+    - { request: revoke, op: lease.revoke, anew: first, same: lease }
+    - { answer: revoke }
+    - { request: third, op: job.claim, anew: first, differs: lease }
+
+- name: a run that arrives after the worker was told to stop is given back unused
+  why: a release would use up an attempt, or close the run without anybody having worked on it
+  hold: [job.claim, slot.finish]
+  steps:
+    - { call: worker, do: work, job: j, cron: "0 3 * * *" }
+    - { request: first, op: job.claim }
+    - { call: stop, do: drain, of: worker }
+    - { cancelled: first }
+    - { answer: first }
+    - { request: back, op: slot.finish, params: { outcome: unused } }
+    - { answer: back }
+    - { result: worker }
+
+- name: a worker that is told to stop lets its run finish
+  why: a deployment must not abandon runs
+  hold: [job.claim, slot.finish, lease.revoke]
+  steps:
+    - { call: worker, do: work, job: j, cron: "0 3 * * *" }
+    - { request: first, op: job.claim }
+    - { answer: first }
+    - { told: worker, event: run }
+    - { request: second, op: job.claim }
+    - { call: stop, do: drain, of: worker }
+    - { cancelled: second }
+    - { answer: second, error: CANCELLED }
+    - { untold: lease.revoke }
+    - { call: returns, do: finish, of: worker }
+    - { request: done, op: slot.finish, params: { outcome: done } }
+    - { answer: done }
+    - { request: revoke, op: lease.revoke }
+    - { answer: revoke }
+    - { result: worker }
+    - { untold: job.claim }
+
+- name: a run that outlasts the drain time is abandoned once its work has stopped
+  why: interrupted work may return early, and another worker must not start while it continues
+  hold: [job.claim, slot.finish, lock.release]
+  steps:
+    - { call: worker, do: work, job: j, cron: "0 3 * * *", drainMs: 50 }
+    - { request: first, op: job.claim }
+    - { answer: first }
+    - { told: worker, event: run }
+    - { call: stop, do: drain, of: worker }
+    - { told: worker, event: interrupted }
+    - { untold: lock.release }
+    - { call: returns, do: finish, of: worker }
+    - { request: release, op: lock.release }
+    - { untold: slot.finish }
+
+- name: a run that exceeds maxRunMs has failed once its work has stopped
+  why: the limit comes with the claim, and only the worker can enforce it
+  hold: [job.claim, slot.finish]
+  steps:
+    - { call: worker, do: work, job: j, cron: "0 3 * * *" }
+    - { request: first, op: job.claim }
+    - { answer: first, adding: { maxRunMs: 50 } }
+    - { told: worker, event: interrupted }
+    - { untold: slot.finish }
+    - { call: returns, do: finish, of: worker }
+    - { request: failed, op: slot.finish, params: { outcome: failed } }
+
+- name: a worker claims nothing while the work of a lost run continues
+  why: it would take over its own run, and perform that run twice at the same time
+  hold: [job.claim, slot.finish]
+  steps:
+    - { call: worker, do: work, job: j, cron: "0 3 * * *" }
+    - { request: first, op: job.claim }
+    - { answer: first }
+    - { told: worker, event: run }
+    - { request: second, op: job.claim }
+    - { event: lost, grant: worker, reason: broken }
+    - { told: worker, event: interrupted }
+    - { cancelled: second }
+    - { answer: second, error: CANCELLED }
+    - { untold: job.claim }
+    - { call: returns, do: finish, of: worker }
+    - { request: third, op: job.claim, anew: second }
+    - { untold: slot.finish }
+
+- name: a worker keeps reporting an outcome during an outage
+  why: another worker would repeat a run whose outcome is not recorded
+  client: { timeoutMs: 1000, ttlMs: 60000 }
+  hold: [job.claim, slot.finish]
+  steps:
+    - { call: worker, do: work, job: j, cron: "0 3 * * *" }
+    - { request: first, op: job.claim }
+    - { answer: first }
+    - { told: worker, event: run }
+    - { call: returns, do: finish, of: worker }
+    - { request: done, op: slot.finish }
+    - { pause: 1200 }
+    - { cut: true }
+    - { request: resent, op: slot.finish, again: done }

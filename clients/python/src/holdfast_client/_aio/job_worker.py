@@ -1,0 +1,286 @@
+"""The worker of a job whose schedule is stored in the cluster.
+
+The worker declares the job and then keeps one claim waiting, even while it performs a run. The
+cluster alone decides when a run is due and whether runs may overlap, so the worker follows a
+definition that a newer worker has changed.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Mapping
+from typing import Any, Callable
+
+from .._core.open_calls import MAX_WAITS
+from .._core.platform import FOREVER
+from ..errors import HoldfastError, OutcomeUnknown
+from .context import Context, log
+from .job_run import JobRun
+from .session import Session
+from .waiting import wait_for
+from .worker import PAUSE, STOP_WITHIN, is_temporary
+
+_WARN_EVERY_MS = 60_000
+
+
+class SharedSession:
+    """A session that is closed when the last worker or run has stopped using it."""
+
+    def __init__(self, context: Context) -> None:
+        settings = context.settings
+        self.session = Session(context, settings.ttl, settings.margin, renews=True)
+        self.users = 0
+        self.is_retired = False
+        #: The claims that are waiting on this session.
+        self.claims: set[asyncio.Task[Any]] = set()
+
+    def retire(self) -> None:
+        """Moves all workers to a new session.
+
+        This is necessary after a claim with an unknown outcome, because the session may hold a run
+        that no worker knows about. Closing the session frees that run.
+        """
+        self.is_retired = True
+        for claim in self.claims:
+            claim.cancel()
+
+    async def leave(self) -> None:
+        self.users -= 1
+        if self.users == 0:
+            self.is_retired = True
+            await self.session.close()
+
+
+class Workers:
+    """The job workers of one client. They share a session, so a thousand jobs need one lease."""
+
+    def __init__(self, context: Context) -> None:
+        self.context = context
+        #: The workers that decorators have started, and their tasks.
+        self._background: dict[JobWorker, asyncio.Task[None]] = {}
+        #: The error that stopped a background worker. `run_forever` raises it.
+        self.failure: Exception | None = None
+        self.has_failed = asyncio.Event()
+        #: True if the last declaration failed temporarily.
+        self.is_unreachable = False
+        self._shared: SharedSession | None = None
+        self._next_warning = -FOREVER
+
+    @staticmethod
+    def of(context: Context) -> Workers:
+        """Returns the client's workers. Must be called in the event loop."""
+        if context.workers is None:
+            context.workers = Workers(context)
+        return context.workers
+
+    def enter(self) -> SharedSession:
+        """Returns the session for new claims. The caller must call `leave` on the result."""
+        if self._shared is None or self._shared.is_retired:
+            self._shared = SharedSession(self.context)
+        self._shared.users += 1
+        return self._shared
+
+    def warn_of_retry(self, job: str, error: HoldfastError) -> None:
+        """An outage affects all workers, so the number of warnings is limited."""
+        if self.context.now() >= self._next_warning:
+            self._next_warning = self.context.now() + _WARN_EVERY_MS
+            log.warning("the worker of job %s cannot claim runs and keeps retrying: %s", job, error)
+
+    def start(self, worker: JobWorker) -> None:
+        """Runs `worker` in the background."""
+
+        async def run() -> None:
+            try:
+                await worker.run()
+            except Exception as error:
+                log.error("the worker of job %s has stopped: %s", worker.job, error)
+                self.failure = self.failure or error
+                self.has_failed.set()
+            finally:
+                del self._background[worker]
+
+        self._background[worker] = self.context.spawn(run())
+
+    async def declare_and_start(self, worker: JobWorker) -> None:
+        """Like `start`, but raises the error if the cluster rejects the definition.
+
+        If the cluster is unreachable, the worker declares the job later. Only the first job waits
+        for the timeout, so that an outage does not hold up a program that has many jobs.
+        """
+        if not self.is_unreachable:
+            try:
+                await worker.declare()
+            except HoldfastError as error:
+                if not is_temporary(error):
+                    raise
+                self.warn_of_retry(worker.job, error)
+        self.start(worker)
+
+    async def stop(self, drain: float) -> None:
+        """Stops the background workers, and raises the error if one of them has failed."""
+        for worker in self._background:
+            worker.stop(drain)
+        if self._background:
+            await asyncio.wait(list(self._background.values()))
+        failure, self.failure = self.failure, None
+        self.has_failed.clear()
+        if failure is not None:
+            raise failure
+
+
+class JobWorker:
+    def __init__(
+        self,
+        workers: Workers,
+        definition: Mapping[str, Any],
+        work: Callable[[JobRun], Any],
+        *,
+        cancels: bool,
+    ) -> None:
+        """`cancels` is false for work in threads, which cannot be cancelled."""
+        self.job = str(definition["job"])
+        #: How many seconds runs may continue after the worker has stopped.
+        self.drain = FOREVER
+        self._workers = workers
+        self._context = workers.context
+        self._definition = definition
+        self._work = work
+        self._cancels = cancels
+        self._is_declared = False
+        self._shared: SharedSession | None = None
+        #: The request or wait that `stop` cancels.
+        self._step: asyncio.Task[Any] | None = None
+        self._running: dict[asyncio.Task[None], JobRun] = {}
+        self._stopped = asyncio.Event()
+        self._drained = asyncio.Event()
+        self._is_over = asyncio.Event()
+
+    def stop(self, drain: float) -> None:
+        """Claims nothing more, and lets the runs continue for up to `drain` seconds."""
+        self.drain = drain
+        self._stopped.set()
+        if drain == 0:
+            self._drained.set()
+        if self._step is not None:
+            self._step.cancel()
+
+    async def _close(self) -> None:
+        self.stop(0)
+        await self._is_over.wait()
+
+    async def declare(self) -> None:
+        self._workers.is_unreachable = False
+        try:
+            await self._context.request("job.define", self._definition)
+        except HoldfastError as error:
+            self._workers.is_unreachable = is_temporary(error)
+            raise
+        self._is_declared = True
+
+    async def run(self) -> None:
+        """Works until the worker is stopped, or until the cluster rejects it permanently."""
+        self._context.closing.add(self._close)
+        try:
+            while not self._stopped.is_set() and not self._context.is_closing:
+                await self._try(self._claim() if self._is_declared else self.declare())
+        except asyncio.CancelledError:
+            self.stop(0)
+            raise
+        finally:
+            try:
+                await self._finish_runs()
+            finally:
+                self._context.closing.discard(self._close)
+                if self._shared is not None:
+                    await self._shared.leave()
+                self._is_over.set()
+
+    async def _try(self, work: Awaitable[None]) -> None:
+        """Runs one step. The step may be cancelled, and a temporary failure is only logged."""
+        step = self._step = asyncio.ensure_future(work)
+        await asyncio.wait([step])
+        try:
+            if not step.cancelled():
+                step.result()
+        except HoldfastError as error:
+            if self._context.is_closing:
+                return
+            if not is_temporary(error):
+                raise
+            self._workers.warn_of_retry(self.job, error)
+            await wait_for(self._stopped, PAUSE)
+
+    async def _claim(self) -> None:
+        while lost := self._lost_runs():
+            await asyncio.wait(lost)
+        is_first = self._shared is None
+        if self._shared is None or self._shared.is_retired:
+            if self._shared is not None:
+                self._context.spawn(self._shared.leave())
+            self._shared = self._workers.enter()
+        shared, step = self._shared, self._step
+        assert step is not None
+        timeout = self._context.settings.timeout
+        shared.claims.add(step)
+        try:
+            params = {"job": self.job}
+            run = await shared.session.acquire("job.claim", params, FOREVER, timeout, JobRun)
+        except HoldfastError as error:
+            shared.claims.discard(step)
+            if is_first and error.code == "TOO_MANY_REQUESTS":
+                message = (
+                    f"a client can have {MAX_WAITS} waiting requests, and each worker needs one; "
+                    "use an additional client for further jobs"
+                )
+                raise HoldfastError(message, code=error.code) from error
+            if isinstance(error, OutcomeUnknown):
+                shared.retire()
+            if error.code != "NO_SUCH_JOB":
+                raise
+            # The job was forgotten. Another worker may already have declared a newer definition.
+            await self._context.request("job.define", {**self._definition, "ifAbsent": True})
+            return
+        finally:
+            shared.claims.discard(step)
+        shared.users += 1
+        task = self._context.spawn(self._perform(run, shared))
+        self._running[task] = run
+        task.add_done_callback(self._running.pop)
+        run.claim_lost.add_done_callback(self._on_lost)
+
+    def _lost_runs(self) -> list[asyncio.Task[None]]:
+        """Returns the tasks of lost runs whose work has not stopped yet.
+
+        The cluster considers such a run abandoned, so a claim could start the same run a second
+        time in this process.
+        """
+        if self._definition.get("overlap") == "allow":
+            return []
+        return [task for task, run in self._running.items() if run.loss and not task.done()]
+
+    def _on_lost(self, _lost: object) -> None:
+        if self._step is not None and self._lost_runs():
+            self._step.cancel()
+
+    async def _perform(self, run: JobRun, shared: SharedSession) -> None:
+        try:
+            await run.perform(self._work, cancels=self._cancels)
+        finally:
+            await shared.leave()
+
+    async def _finish_runs(self) -> None:
+        """Lets the runs finish, and interrupts them after the drain time.
+
+        A run that ignores the interruption keeps its claim after the worker has returned, so that
+        no other worker starts a second attempt.
+        """
+        if not self._running:
+            return
+        finished = self._context.spawn(asyncio.wait(list(self._running)))
+        finished.add_done_callback(lambda _task: self._drained.set())
+        try:
+            await wait_for(self._drained, self.drain)
+        finally:
+            for run in self._running.values():
+                run.interrupt(f"the worker of job {self.job} is stopping; stop the work")
+        await asyncio.wait([finished], timeout=STOP_WITHIN)

@@ -1,0 +1,204 @@
+/**
+ * Implements `schedule().work()`. The worker declares the job and then keeps one claim waiting,
+ * even while it performs a run. The cluster alone decides when a run is due and whether runs may
+ * overlap, so the worker follows a definition that a newer worker has changed.
+ */
+import { checkOptions, invalid, isSignal } from "../arguments.js";
+import { notify, onAbort } from "../base/callbacks.js";
+import { afterAny, pause } from "../base/pause.js";
+import { asIs, type ClientContext } from "../context.js";
+import { HoldfastError } from "../errors.js";
+import { AcquireFlow } from "../lock/acquire.js";
+import { isWorthAnotherTry } from "../session/temporary-errors.js";
+import type { Definition } from "./job-control.js";
+import { HeldRun } from "./job-run.js";
+import type { JobRun, JobWorkOptions } from "./job-types.js";
+import { durationOf } from "./settings.js";
+import type { SharedSession, WorkerSessions } from "./worker-sessions.js";
+
+const OPTIONS = new Set(["signal", "drain", "onReady", "onError"]);
+/** The pause after a failed request. */
+const PAUSE_MS = 1_000;
+/** How long `work()` waits for runs whose signals have fired. */
+const STOP_WITHIN_MS = 5_000;
+
+export class JobWorker {
+  readonly #context: ClientContext;
+  readonly #sessions: WorkerSessions;
+  readonly #definition: Definition;
+  readonly #fn: (run: JobRun) => unknown;
+  readonly #options: JobWorkOptions;
+  readonly #drainMs: number;
+  /** Fires when the caller's signal fires or the client closes. */
+  readonly #stop = new AbortController();
+  readonly #running = new Set<HeldRun>();
+  #shared: SharedSession;
+  /** Cancels the claim that is waiting. Null until the first claim. */
+  #cancel: AbortController | null = null;
+  /** Called when a run has finished or the worker is stopped. */
+  #onChange: () => void = () => {};
+
+  constructor(
+    context: ClientContext,
+    sessions: WorkerSessions,
+    definition: Definition,
+    fn: (run: JobRun) => unknown,
+    options: JobWorkOptions,
+  ) {
+    checkOptions(options, OPTIONS);
+    const { signal, drain = Number.POSITIVE_INFINITY } = options;
+    if (signal !== undefined && !isSignal(signal)) throw invalid("signal", "an AbortSignal");
+    if (context.closing !== null) throw context.closing;
+    this.#context = context;
+    this.#sessions = sessions;
+    this.#definition = definition;
+    this.#fn = fn;
+    this.#options = options;
+    this.#drainMs = durationOf("drain", drain);
+    this.#shared = sessions.enter();
+  }
+
+  async run(): Promise<void> {
+    const { signal, onReady } = this.#options;
+    const stop = (): void => {
+      this.#stop.abort();
+      this.#onChange();
+    };
+    const stopListening = signal === undefined ? null : onAbort(signal, stop);
+    const onClose = async (): Promise<void> => stop();
+    if (signal?.aborted === true) stop();
+    this.#context.requesting.add(onClose);
+    try {
+      await this.#retry(() => this.#declare(false));
+      if (onReady !== undefined && !this.#isStopped) notify(onReady, undefined);
+      while (!this.#isStopped) await this.#retry(() => this.#claimAndStart());
+    } finally {
+      stopListening?.();
+      await this.#drain();
+      this.#context.requesting.delete(onClose);
+      await this.#shared.leave();
+    }
+  }
+
+  get #isStopped(): boolean {
+    return this.#stop.signal.aborted || this.#context.closing !== null;
+  }
+
+  /** Repeats `step` until it succeeds, the worker is stopped, or the error is permanent. */
+  async #retry(step: () => Promise<unknown>): Promise<void> {
+    while (!this.#isStopped) {
+      try {
+        await step();
+        return;
+      } catch (error) {
+        if (this.#isStopped) return;
+        if (!isWorthAnotherTry(error)) throw error;
+        this.#sessions.warnOfRetry(this.#definition.job, error);
+        await pause(this.#context.platform, PAUSE_MS, this.#stop.signal);
+      }
+    }
+  }
+
+  #declare(ifAbsent: boolean): Promise<unknown> {
+    const params = ifAbsent ? { ...this.#definition, ifAbsent } : this.#definition;
+    return this.#context.request("job.define", params, { signal: this.#stop.signal }, asIs);
+  }
+
+  async #claimAndStart(): Promise<void> {
+    await this.#until(() => this.#isStopped || !this.#hasLostRun, Number.POSITIVE_INFINITY);
+    if (this.#isStopped) return;
+    if (this.#shared.retired.aborted) {
+      void this.#shared.leave();
+      this.#shared = this.#sessions.enter();
+    }
+    const shared = this.#shared;
+    const isFirst = this.#cancel === null;
+    const cancel = new AbortController();
+    this.#cancel = cancel;
+    const listeners = [this.#stop.signal, shared.retired].map(signal =>
+      onAbort(signal, () => cancel.abort()),
+    );
+    const flow = new AcquireFlow(this.#context, shared.session, "job.claim", HeldRun);
+    try {
+      const run = await flow.acquire({ job: this.#definition.job }, { signal: cancel.signal });
+      if (this.#isStopped || run.remainingMs === 0) run.giveBackUnused();
+      else void this.#perform(run, shared.enter());
+    } catch (error) {
+      if (cancel.signal.aborted) return;
+      if (!(error instanceof HoldfastError)) throw error;
+      if (isFirst && error.code === "TOO_MANY_REQUESTS") throw tooManyWorkers(error);
+      if (error.outcome === "unknown") shared.retire();
+      if (error.code !== "NO_SUCH_JOB") throw error;
+      // The job was forgotten. Another worker may already have declared a newer definition.
+      await this.#declare(true);
+    } finally {
+      for (const stopListening of listeners) stopListening();
+    }
+  }
+
+  /**
+   * Whether the work of a lost run has not stopped yet. The cluster considers that run abandoned,
+   * so a claim could start the same run a second time in this process.
+   */
+  get #hasLostRun(): boolean {
+    return this.#definition.overlap !== "allow" && [...this.#running].some(run => run.isLost);
+  }
+
+  async #perform(run: HeldRun, shared: SharedSession): Promise<void> {
+    this.#running.add(run);
+    run.onLost = () => {
+      if (this.#hasLostRun) this.#cancel?.abort();
+    };
+    await run.perform(this.#fn, error => this.#report(error, run));
+    this.#running.delete(run);
+    void shared.leave();
+    this.#onChange();
+  }
+
+  #report(error: unknown, run: HeldRun): void {
+    if (this.#context.closing !== null) return;
+    const { onError } = this.#options;
+    if (onError !== undefined) {
+      notify(() => onError(error, run), undefined);
+      return;
+    }
+    const { job, scheduledAt, attempt } = run;
+    this.#context.platform.warn?.(
+      `attempt ${attempt} at the run of job ${job} for ${scheduledAt.toISOString()} did not succeed; ` +
+        "pass onError to work() to handle failures",
+      error instanceof Error ? (error.stack ?? String(error)) : String(error),
+    );
+  }
+
+  /**
+   * Lets the runs finish, and interrupts them after the drain time. A run that ignores its signal
+   * keeps its claim after `work()` has resolved, so that no other worker starts a second attempt.
+   */
+  async #drain(): Promise<void> {
+    const isIdle = (): boolean => this.#running.size === 0;
+    await this.#until(() => isIdle() || this.#context.closing !== null, this.#drainMs);
+    for (const run of this.#running) run.interrupt();
+    await this.#until(isIdle, STOP_WITHIN_MS);
+  }
+
+  /** Waits up to `withinMs` for `condition`, which is checked after each change. */
+  #until(condition: () => boolean, withinMs: number): Promise<void> {
+    if (condition()) return Promise.resolve();
+    return new Promise(resolve => {
+      const cancel = afterAny(this.#context.platform, withinMs, resolve);
+      this.#onChange = () => {
+        if (!condition()) return;
+        cancel();
+        resolve();
+      };
+    });
+  }
+}
+
+function tooManyWorkers(cause: HoldfastError): HoldfastError {
+  const { code, details } = cause;
+  const message =
+    `a client can have ${details.limit} waiting requests, and each worker needs one; ` +
+    "use an additional client for further jobs";
+  return new HoldfastError({ code, message, details, cause, retryable: false });
+}
