@@ -27,12 +27,7 @@ import { KvImpl } from "./kv/kv.js";
 import type { Kv, Registry } from "./kv/kv-types.js";
 import { RegistryImpl } from "./kv/registry.js";
 import { infoOf } from "./lock/lock.js";
-import type {
-  Election,
-  Lock,
-  LockOptions,
-  LockSummary,
-} from "./lock/lock-types.js";
+import type { Election, Lock, LockOptions, LockSummary } from "./lock/lock-types.js";
 import { type Platform, randomId } from "./platform.js";
 import { type Page, pageOf } from "./protocol/parse.js";
 import { QueueImpl, SequenceImpl } from "./queue/queue.js";

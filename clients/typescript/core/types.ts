@@ -7,12 +7,7 @@ import type { OperationName, WireParamsOf, WireResultOf } from "holdfast-protoco
 import type { Cluster, Leases } from "./cluster/cluster-types.js";
 import type { JobInfo, Schedule, ScheduleOptions } from "./job/job-types.js";
 import type { Kv, Registry } from "./kv/kv-types.js";
-import type {
-  Election,
-  Lock,
-  LockOptions,
-  LockSummary,
-} from "./lock/lock-types.js";
+import type { Election, Lock, LockOptions, LockSummary } from "./lock/lock-types.js";
 import type { Key, Value } from "./protocol/text.js";
 import type { Queue, QueueCodec, Sequence } from "./queue/queue-types.js";
 

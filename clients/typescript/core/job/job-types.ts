@@ -50,6 +50,8 @@ export interface ScheduleOptions {
    * are discarded.
    */
   readonly retry?: boolean;
+  /** For `claim` and `run`: obeys the pause and the `overlap` of the job's stored definition. */
+  readonly asJob?: boolean;
 }
 
 export interface JobWorkOptions {

@@ -103,8 +103,7 @@ export class ScheduleImpl extends JobControl implements Schedule {
 
   #currentTick(nowMs: number): number {
     const { ticks } = this.settings;
-    if (ticks === null)
-      throw invalid("slot", "given unless schedule() has the option `every`");
+    if (ticks === null) throw invalid("slot", "given unless schedule() has the option `every`");
     return tickOfCall(nowMs, ticks.everyMs, ticks.zone);
   }
 

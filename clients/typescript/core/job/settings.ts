@@ -11,7 +11,7 @@ import type { Duration, ScheduleOptions } from "./job-types.js";
 /** The options that only the cluster can apply, and that therefore need a definition. */
 const DEFINITION_OPTIONS = ["cron", "overlap", "retries", "maxRun"] as const;
 const OPTIONS = new Set([
-  ...["every", "tz", "onAbandon", "late", "lateMs", "retry"],
+  ...["every", "tz", "onAbandon", "late", "lateMs", "retry", "asJob"],
   ...DEFINITION_OPTIONS,
 ]);
 const MIN_EVERY_MS = 1000;
@@ -41,8 +41,8 @@ export class ScheduleSettings {
     for (const name of DEFINITION_OPTIONS)
       if (this.#options[name] !== undefined)
         throw invalid(name, "used with work(), because run() and claim() cannot apply it");
-    const { onAbandon, retry } = this.#options;
-    return present({ onAbandon, lateMs: this.#lateMs, retry });
+    const { onAbandon, retry, asJob } = this.#options;
+    return present({ onAbandon, lateMs: this.#lateMs, retry, asJob });
   }
 
   /** Returns the settings for `job.define`. Throws if an option would be ignored. */

@@ -7,13 +7,13 @@ import { checkText } from "../arguments.js";
 import { notify } from "../base/callbacks.js";
 import { asIs, type ClientContext } from "../context.js";
 import { HoldfastError, LockLostError, lossReason, YieldAsked } from "../errors.js";
+import type { Claim } from "../job/job-types.js";
 import { blameOf, isFields } from "../protocol/parse.js";
 import { textOf, textsOf, textWithin, type Value } from "../protocol/text.js";
 import { Call, type Fields, RELEASE } from "../request/call.js";
 import { lateOutcome } from "../request/late-outcome.js";
 import type { Lease, LeasedGrant } from "../session/lease.js";
 import type { CallOptions } from "../types.js";
-import type { Claim } from "../job/job-types.js";
 import type { Held, Leadership } from "./lock-types.js";
 
 type Released = { readonly heldToTheEnd: boolean };

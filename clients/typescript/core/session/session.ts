@@ -6,12 +6,12 @@ import { LIMITS } from "holdfast-protocol";
 import { checkOptions, invalid } from "../arguments.js";
 import type { ClientContext } from "../context.js";
 import { type HoldfastError, LockLostError, UnavailableError } from "../errors.js";
-import { ElectionImpl } from "../lock/election.js";
-import { LockImpl } from "../lock/lock.js";
-import type { Election, Lock, LockOptions } from "../lock/lock-types.js";
 import type { Schedule, ScheduleOptions } from "../job/job-types.js";
 import { ScheduleImpl } from "../job/schedule.js";
 import { WorkerSessions } from "../job/worker-sessions.js";
+import { ElectionImpl } from "../lock/election.js";
+import { LockImpl } from "../lock/lock.js";
+import type { Election, Lock, LockOptions } from "../lock/lock-types.js";
 import type { CallOptions, Session } from "../types.js";
 import { CLOSE_WITHIN_MS, closeLeases } from "./close-leases.js";
 import type { Lease, LeaseTimes } from "./lease.js";
@@ -58,7 +58,10 @@ export class SessionImpl implements Session {
 
   schedule(job: string, options: ScheduleOptions = {}): Schedule {
     const context = this.#context;
-    this.#workers ??= new WorkerSessions(context, () => new SessionImpl(context, this.#times, true));
+    this.#workers ??= new WorkerSessions(
+      context,
+      () => new SessionImpl(context, this.#times, true),
+    );
     return new ScheduleImpl(context, this, this.#workers, job, options);
   }
 
