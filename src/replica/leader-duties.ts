@@ -6,7 +6,7 @@
 import type { NodeId, Term } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
 import type { Leadership, ReplicatedLog } from "../log/port/index.js";
-import { leaseEndReason, nextDeadlineMs } from "../state/index.js";
+import { leaseEndReason, nextDeadlineMs, type ReadonlyState } from "../state/index.js";
 import type { ReplicaCore } from "./core.js";
 import type { FlushScheduler } from "./flush-scheduler.js";
 import { JobScheduler } from "./jobs/scheduler.js";
@@ -22,6 +22,11 @@ import type { ClusterTime, NodeTime } from "./time.js";
 
 /** The maximum amount of cluster time that can be lost when the leader changes. */
 const TIME_EVERY_MS = 5_000;
+/** The same limit if only displayed ages, and the findings based on them, depend on the time. */
+const AGES_EVERY_MS = 60_000;
+
+const hasAges = ({ lockQueues, workQueues, expectations }: ReadonlyState): boolean =>
+  lockQueues.occupied + expectations.lock.size > 0 || workQueues.items.size > workQueues.dead.size;
 
 export interface LeaderDutiesParts {
   readonly log: ReplicatedLog;
@@ -140,9 +145,10 @@ export class LeaderDuties {
     if (term === null) return;
     const { machine } = core();
     const nextMs = nextDeadlineMs(machine.state, this.#parts.time.wallMs());
-    if (nextMs === Number.POSITIVE_INFINITY) return;
+    const hasDeadline = nextMs !== Number.POSITIVE_INFINITY;
+    if (!hasDeadline && !hasAges(machine.state)) return;
     const nowMs = clusterTime.stampMs();
-    const isOld = machine.clusterTimeMs + TIME_EVERY_MS <= nowMs;
+    const isOld = machine.clusterTimeMs + (hasDeadline ? TIME_EVERY_MS : AGES_EVERY_MS) <= nowMs;
     if (nextMs <= nowMs || isOld) batcher.appendTime(term);
   }
 }

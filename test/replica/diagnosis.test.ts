@@ -78,7 +78,7 @@ describe("locks", () => {
     const { key, token } = held(s, "jobs/import", dead(s, "import@db1", 30 * MINUTE));
     waits(s, "jobs/import", "web2");
     s.loop.advance(10 * MINUTE);
-    expect(findings(s).map(({ code }) => code)).toEqual([]);
+    expect(findings(s).map(({ severity }) => severity)).toEqual(["notice"]);
     s.loop.advance(6 * MINUTE);
     for (const node of [1, 2, 3])
       expect(found(s, node)).toMatchObject({
@@ -93,7 +93,7 @@ describe("locks", () => {
         waiters: ["web2"],
         action: "break",
         key,
-        command: `holdfast break jobs/import --token ${token} --reason 'no keep-alive'`,
+        command: `holdfast break jobs/import --token ${token} --reason 'no keep-alive' --force`,
       });
   });
 
@@ -102,7 +102,7 @@ describe("locks", () => {
     held(s, "a", alive(s, "web1"), "shared");
     const { key } = held(s, "a", dead(s, "db1", 30 * MINUTE), "shared");
     s.loop.advance(16 * MINUTE);
-    expect(found(s).command).toBe(`holdfast break a --key ${key} --reason 'no keep-alive'`);
+    expect(found(s).command).toBe(`holdfast break a --key ${key} --reason 'no keep-alive' --force`);
   });
 
   it("a new leader says how long it has heard nothing, and no more than that", () => {
@@ -129,14 +129,14 @@ describe("locks", () => {
     }
     held(s, "a", lease);
     waits(s, "a", "web2");
-    s.loop.advance(MINUTE);
+    s.loop.advance(MINUTE / 2);
     expect(findings(s)).toEqual([]);
-    s.loop.advance(MINUTE);
+    s.loop.advance(1.5 * MINUTE);
     expect(found(s)).toMatchObject({
       code: "wait-long",
       name: "a",
       cause:
-        "web1 has held the lock for 2 min; recent holders needed at most 30 s. 1 request has been waiting for 2 min.",
+        "web1 has held the lock for 2 min; the usual time is at most 30 s. 1 request has been waiting for 2 min.",
       command: "holdfast yield a",
     });
   });

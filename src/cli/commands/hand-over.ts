@@ -112,6 +112,7 @@ export async function askToYield(
     });
   if (keys.length === 0) return nobodyHolds(context, name);
   const asked = askedHolders(keys.map(keyText), await client.lock(name).inspect());
+  if (asked.some(one => "cannotBeNotified" in one)) context.say(NOT_NOTIFIED);
   if (json) printJson({ name, asked });
   for (const one of json ? [] : asked) print(describeAsked(one));
   return EXIT.done;
@@ -186,10 +187,16 @@ async function announceWait({ client, say }: Context, holder: Holder): Promise<v
   );
   const atMost = Number.isFinite(mostMs) ? `, in at most ${formatDuration(mostMs)}` : "";
   const held = formatDuration(holder.sinceMs);
-  say(`asked ${holderName(holder)} (token ${holder.token}, held for ${held}) to release the lock`);
+  if (holder.cannotBeNotified !== true)
+    say(
+      `asked ${holderName(holder)} (token ${holder.token}, held for ${held}) to release the lock`,
+    );
   say(`the lock will be broken when the holder's remaining lease time runs out${atMost}`);
   say("(Ctrl-C stops waiting; it does not cancel the break)");
 }
+
+const NOT_NOTIFIED =
+  "the holder uses etcd's API and cannot be notified; it keeps working until you stop its process";
 
 interface Broken {
   /** The grant as the user identified it, either by token (such as "token 7") or by key. */
@@ -217,6 +224,7 @@ async function breakGrant(context: Context, name: string, options: BreakOptions)
   const { key } = options;
   const token = options.token ?? holder?.token;
   if (token === undefined && key === undefined) return nobodyHolds(context, name);
+  if (holder?.cannotBeNotified === true) context.say(NOT_NOTIFIED);
   if (holder !== null && !isInLockDelay(holder) && !force) await announceWait(context, holder);
   const which = key === undefined ? { token: token ?? 0 } : { key };
   await lock.break({ ...which, reason, force });

@@ -27,6 +27,14 @@ export const COMMAND_MODULES: readonly CommandModule[] = [
   { names: ["runs"], group: LOCKS, load: async () => [(await import("./runs.js")).runsCommand] },
   { names: ["who"], group: LOCKS, load: async () => [(await import("./who.js")).who] },
   { names: ["why"], group: LOCKS, load: async () => [(await import("./why.js")).why] },
+  {
+    names: ["expect", "mute", "unmute"],
+    group: LOCKS,
+    load: async () => {
+      const { expectCommand, muteCommand, unmuteCommand } = await import("./mute.js");
+      return [expectCommand, muteCommand, unmuteCommand];
+    },
+  },
   { names: ["locks"], group: LOCKS, load: async () => [(await import("./locks.js")).locks] },
   {
     names: ["yield", "break"],

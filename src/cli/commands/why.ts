@@ -1,6 +1,6 @@
 /** `why`: explains why something is stuck, or lists all problems. */
 import type { Command } from "commander";
-import type { WireResultOf } from "holdfast-protocol";
+import { formatDuration, type WireResultOf } from "holdfast-protocol";
 import { type CommonOptions, type Context, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable, terminalColumns, textOf } from "../output/table.js";
@@ -23,6 +23,23 @@ const COLOURS = { critical: "red", warning: "yellow", notice: "green" } as const
 const commandLine = (command: string | undefined): string =>
   command === undefined ? "" : `\n${INDENT}${printable(command)}`;
 
+/** Draws a deadlock as a loop. Each client waits for the lock that the next client holds. */
+function drawCycle({ cycle = [] }: Pick<Finding, "cycle">): string {
+  const lock = (name: unknown): string => (name === undefined ? "a hidden lock" : textOf(name));
+  const lines = cycle.map(({ owner, holds, waitsFor, waitingMs }, at) => {
+    const edge = at === 0 ? "┌─▶" : at === cycle.length - 1 ? "└──" : "│  ";
+    const waits = `waits for ${lock(waitsFor)} (${formatDuration(waitingMs)})`;
+    return `\n${INDENT}${edge} ${printable(`${owner} holds ${lock(holds)}, ${waits}`)}`;
+  });
+  return lines.join("");
+}
+
+function mutedText({ muted }: Finding): string {
+  if (muted === undefined) return "";
+  const by = muted.by === undefined ? "" : ` by ${muted.by}`;
+  return printable(` (muted${by} for another ${formatDuration(muted.endsInMs)}: ${muted.why})`);
+}
+
 /**
  * Formats a finding. The suggested command is printed on a separate line, so that it is easy to
  * copy.
@@ -31,7 +48,7 @@ function describeFinding(finding: Finding, columns: number): string {
   const { severity, kind, name, cause, advice, command } = finding;
   const subject = kind === "cluster" ? "" : ` ${kind} ${printable(textOf(name))}`;
   const says = `${printable(cause)} ${printable(advice)}`;
-  return `${painted(severity, COLOURS[severity])}:${subject}\n${wrap(says, columns, INDENT)}${commandLine(command)}`;
+  return `${painted(severity, COLOURS[severity])}:${subject}${mutedText(finding)}\n${wrap(says, columns, INDENT)}${drawCycle(finding)}${commandLine(command)}`;
 }
 
 export function describeCluster({ cluster }: Pick<List, "cluster">): string {
@@ -67,8 +84,25 @@ async function explain({ client, json, print, printJson }: Context, name: string
   const found = await client.call("diagnosis.explain", { name });
   const text = wrap(printable(`${name}: ${found.answer}`), terminalColumns());
   if (json) printJson(found);
-  else print(text + commandLine(found.command));
+  else print(text + found.findings.map(drawCycle).join("") + commandLine(found.command));
   return found.needsPerson || found.uses.length === 0 ? EXIT.negative : EXIT.done;
+}
+
+const timeText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 19)}Z`;
+
+async function listPast(context: Context, name: string | undefined): Promise<number> {
+  const params = { limit: MOST, ...(name === undefined ? {} : { name }) };
+  const past = await context.client.call("diagnosis.history", params);
+  const shown = past.findings.map(one => {
+    const subject = one.kind === "cluster" ? "" : ` ${one.kind} ${printable(textOf(one.name))}`;
+    const time = `${timeText(one.startedWallMs)} to ${timeText(one.endedWallMs)}`;
+    const cause = wrap(printable(one.cause), terminalColumns(), INDENT);
+    return `${one.severity}${one.wasMuted ? " (muted)" : ""}:${subject}, ${time}\n${cause}`;
+  });
+  const total = `Findings that passed in the last ${formatDuration(past.recordedMs)}: ${past.total}`;
+  if (context.json) context.printJson(past);
+  else context.print([total, ...shown].join("\n\n"));
+  return EXIT.done;
 }
 
 const HELP = `
@@ -76,7 +110,9 @@ NAME is a lock, an election, a work queue or a holdfast once job. The output
 ends with a suggested next command. Without a quorum, the diagnosis is based on
 the last known state.
 Exit codes: 0 no problem was found; 1 there is a problem or the name is unknown.
-Notices do not count as problems, because they may be temporary or intended.`;
+Notices do not count as problems, because they may be temporary or intended.
+Neither do muted findings; see holdfast mute and holdfast expect.
+The web UI shows the same findings at /ui on any client URL.`;
 
 export function why(): Command {
   const command = clusterCommand(
@@ -84,11 +120,15 @@ export function why(): Command {
     "Explain why a lock, queue or job is stuck, and what to do.",
   )
     .argument("[name]", "default: list all problems of the cluster")
+    .option("--history", "list the findings of the last day that have passed")
     .addHelpText("after", HELP);
-  return action<CommonOptions>(command, ([name], options) =>
+  return action<CommonOptions & { readonly history?: boolean }>(command, ([name], options) =>
     withContext(
       options,
-      context => (name === undefined ? listAll(context) : explain(context, name)),
+      context => {
+        if (options.history === true) return listPast(context, name);
+        return name === undefined ? listAll(context) : explain(context, name);
+      },
       { asksNodes: true },
     ),
   );

@@ -13,11 +13,19 @@ import {
   viewWorkQueue,
 } from "../../state/index.js";
 import type { LastKeepAlive } from "../leases/lease-clock.js";
-import { byUrgency, command, type Finding, type Moment, needsPerson } from "./finding.js";
-import { silentHolder } from "./lock-findings.js";
+import { deadlockFinding } from "./deadlocks.js";
+import {
+  byUrgency,
+  command,
+  type Finding,
+  type Moment,
+  needsPerson,
+  type Sees,
+} from "./finding.js";
+import { lockFinding, missingHolder, silentHolder } from "./lock-findings.js";
 import { similarNames } from "./names.js";
 import { runOfLock } from "./runs.js";
-import { findingsOfJob, findingsOfQueue, lockFinding, type Survey } from "./survey.js";
+import { findingsOfJob, findingsOfQueue, type Survey } from "./survey.js";
 import { jobUse, lockUse, queueUse } from "./uses.js";
 import { shownText } from "./words.js";
 
@@ -26,7 +34,11 @@ export type Use = Explained["uses"][number];
 
 export interface ExplainSources {
   readonly machine: StateMachine;
-  readonly diagnosis: { moment(): Moment; clusterFindings(): Finding[] };
+  readonly diagnosis: {
+    moment(): Moment;
+    clusterFindings(): Finding[];
+    withMutes(findings: readonly Finding[]): readonly Finding[];
+  };
   quietForMs(): number;
 }
 
@@ -35,16 +47,16 @@ export interface Question {
   readonly diagnosed: Survey;
   /** The holder's last keep-alive, by lease. */
   readonly lastKeepAlives: ReadonlyMap<string, LastKeepAlive>;
-  readonly sees: (subject: { readonly kind: string; readonly name: string }) => boolean;
+  readonly sees: Sees;
 }
 
 export function explain(core: ExplainSources, question: Question): Explained {
   const { name, diagnosed, sees } = question;
   const { machine } = core;
   const moment = core.diagnosis.moment();
-  const ofCluster = core.diagnosis.clusterFindings();
+  const ofCluster = core.diagnosis.withMutes(core.diagnosis.clusterFindings());
   const uses = usesOf(machine, moment, question);
-  const own = ownFindings(machine, moment, question).sort(byUrgency);
+  const own = core.diagnosis.withMutes(ownFindings(machine, moment, question).sort(byUrgency));
   const lost = ofCluster.find(({ code }) => code === "no-majority");
   const quietForMs = core.quietForMs();
   const similar = uses.length === 0 ? similarNames(diagnosed, name, sees) : [];
@@ -58,12 +70,15 @@ export function explain(core: ExplainSources, question: Question): Explained {
       ? ""
       : `The cluster was restored from a backup and will not grant locks for another ${formatDuration(quietForMs)}.`,
     worst === undefined ? usesText(uses) : `${worst.cause} ${worst.advice}`,
+    worst?.muted === undefined ? "" : mutedText(moment, worst.muted),
     // After describing a problem with the cluster, also describe the last known state.
     lost === undefined ? "" : usesText(uses),
     chain?.cause ?? "",
     uses.length === 0 ? unusedText(moment, similar) : "",
   ];
-  const next = chain?.command ?? worst?.command ?? nextCommand(moment, name, uses, similar);
+  // An action in progress takes precedence over the lock that the holder is waiting for.
+  const first = worst?.pending === undefined ? chain?.command : undefined;
+  const next = first ?? worst?.command ?? nextCommand(moment, name, uses, similar);
   const findings = [...ofCluster, ...own].sort(byUrgency);
   return {
     name,
@@ -76,18 +91,24 @@ export function explain(core: ExplainSources, question: Question): Explained {
   };
 }
 
+function mutedText({ bytes }: Moment, muted: NonNullable<Finding["muted"]>): string {
+  const by = muted.by === undefined ? "" : ` by ${shownText(bytes, muted.by)}`;
+  return `This finding is muted${by} for another ${formatDuration(muted.endsInMs)}: "${shownText(bytes, muted.why)}".`;
+}
+
 const usesText = (uses: readonly Use[]): string => uses.map(({ state }) => state).join(" ");
 
 function usesOf(
   machine: StateMachine,
   moment: Moment,
-  { name, diagnosed, lastKeepAlives }: Question,
+  { name, diagnosed, lastKeepAlives, sees }: Question,
 ) {
   const workers = diagnosed.workers.get(name);
   const uses = [
-    lockUse(machine, moment, name, lastKeepAlives),
-    queueUse(moment, viewWorkQueue(machine.state, name), workers),
-    jobUse(moment, listSlotRuns(machine.state, name, null, 2).runs) ?? returnedRun(machine, name),
+    lockUse(machine, moment, name, lastKeepAlives, sees),
+    queueUse(machine.state, moment, viewWorkQueue(machine.state, name), workers),
+    jobUse(moment, listSlotRuns(machine.state, name, null, 2, moment.nowMs).runs) ??
+      returnedRun(machine, name),
   ];
   return uses.filter(use => use !== null);
 }
@@ -113,21 +134,33 @@ function returnedRun(machine: StateMachine, name: string): Use | null {
 function ownFindings(
   machine: StateMachine,
   moment: Moment,
-  { name, diagnosed, lastKeepAlives }: Question,
+  { name, diagnosed, lastKeepAlives, sees }: Question,
 ): Finding[] {
+  const { state } = machine;
   const facts = lockFacts(machine.state, name);
   const lastKeepAlive = lastKeepAlives.get(facts.holder?.lease ?? "");
   const isSilent = lastKeepAlive !== undefined && lastKeepAlive.silentMs >= lastKeepAlive.ttlMs / 2;
+  const cycle = diagnosed.cycles.find(links =>
+    links.some(({ holds }) => (holds.request.extra.claim?.job ?? holds.request.name) === name),
+  );
   const ofLock = isSilent
     ? silentHolder(moment, facts, lastKeepAlive)
-    : lockFinding(machine, moment, facts);
+    : ((cycle && deadlockFinding(state, moment, cycle, sees)) ??
+      lockFinding(state, moment, facts) ??
+      missingHolder(state, moment, facts));
+  // The survey's oldest claim may have ended since.
+  const claims = diagnosed.claims.get(name);
+  const isClaimed = state.workQueues.claimed(claims?.oldest.token ?? 0) !== undefined;
   const surveyed = diagnosed.findings.filter(
-    one => one.code === "holder-silent" && one.name === name && one.key !== ofLock?.key,
+    ({ code, key, kind, ...one }) =>
+      one.name === name &&
+      (code === "holder-silent" || (code === "progress-stuck" && kind === "job")) &&
+      (key === undefined || (key !== ofLock?.key && state.kv.has(key))),
   );
   return [
     ...(ofLock === null ? [] : [ofLock]),
     ...surveyed,
-    ...findingsOfQueue(machine, moment, viewWorkQueue(machine.state, name)),
+    ...findingsOfQueue(machine, moment, viewWorkQueue(state, name), isClaimed ? claims : undefined),
     ...findingsOfJob(machine, moment, name),
   ];
 }
@@ -143,9 +176,10 @@ function waitsItself(
 ): Pick<Finding, "cause" | "command"> | null {
   const { holder, waiterCount } = lockFacts(machine.state, name);
   if (holder === undefined || waiterCount === 0) return null;
-  const actor = holder.request?.actor;
+  const actor = holder.request.actor;
   const awaited = holdingsOf(machine.state, holder.lease, 100).filter(
-    ({ isHeld, request }) => !isHeld && request?.request.actor === actor,
+    // Tasks that share a lease may take turns at this lock itself.
+    one => !one.isHeld && one.name !== name && one.request?.request.actor === actor,
   );
   if (awaited.length === 0) return null;
   const waits = awaited.find(one => sees({ kind: "lock", name: one.name }));

@@ -1,4 +1,4 @@
-/** Remembers the findings of the last day that have passed. The history is in this node's memory. */
+/** Remembers, in memory, the findings of the last day that have passed. */
 import type { ResultOf } from "holdfast-protocol";
 import { type Finding, SEVERITIES, type Severity } from "./finding.js";
 

@@ -1,18 +1,32 @@
 /** Findings about locks and elections. */
 import { formatDuration } from "holdfast-protocol";
-import type { LockFacts } from "../../state/index.js";
+import {
+  type ActiveRequest,
+  type Expectation,
+  expectationOf,
+  type LockFacts,
+  lastReleaseMs,
+  type ReadonlyState,
+  usualOf,
+} from "../../state/index.js";
 import type { LastKeepAlive } from "../leases/lease-clock.js";
 import { command, type Finding, type Moment } from "./finding.js";
+import { type FirstStep, nextStep } from "./next-step.js";
+import { MIN_OVERDUE_MS, type Overdue, overdue } from "./overdue.js";
 import { ownerText, shownText, waitersText } from "./words.js";
 
 const MINUTE = 60_000;
-/** A wait shorter than this is never reported, regardless of the lock's history. */
-const SHORTEST_LONG_WAIT_MS = MINUTE;
-/** A wait is unusual if it exceeds the longest recent grant by this factor. */
-const USUAL_FACTOR = 3;
 /** How long a holder's progress may stay unchanged, with and without waiting requests. */
 const STUCK_MS = 10 * MINUTE;
 const STUCK_ALONE_MS = 60 * MINUTE;
+/** How long a permanently held lock may be free, for example during a deployment. */
+const NO_HOLDER_MS = MINUTE;
+
+const ASK: FirstStep = {
+  step: "yield",
+  advice: "Check what the holder is doing, or ask it to release the lock.",
+  reason: "held for too long",
+};
 
 /**
  * Elections differ from locks in that a candidate publishes a value and a lock request does not.
@@ -24,39 +38,29 @@ export const isElection = ({ holder, waiter }: Pick<LockFacts, "holder" | "waite
  * Each run of a job has its own lock. Users know the job's name and not the lock's name, so report
  * the job's name.
  */
-function named(facts: LockFacts) {
-  const claim = facts.holder?.request?.extra.claim ?? null;
-  if (claim !== null) return { kind: "job", name: claim.job } as const;
-  return { kind: isElection(facts) ? "election" : "lock", name: facts.name } as const;
+export function named(facts: LockFacts): Pick<Finding, "kind" | "name"> {
+  const claim = facts.holder?.request.extra.claim ?? null;
+  if (claim !== null) return { kind: "job", name: claim.job };
+  return { kind: isElection(facts) ? "election" : "lock", name: facts.name };
 }
 
-type Held = LockFacts & { readonly holder: NonNullable<LockFacts["holder"]> };
-const isHeld = (facts: LockFacts): facts is Held => facts.holder !== undefined;
+export type Held = LockFacts & { readonly holder: ActiveRequest };
+export const isHeld = (facts: LockFacts): facts is Held => facts.holder !== undefined;
 
-/** The fields that all findings about a held lock have. */
-function subject({ bytes, nowMs }: Moment, facts: Held) {
+/** The fields that all findings about a held lock have, and phrases for their sentences. */
+export function subject(moment: Moment, facts: Held) {
   const { holder, waiter, waiterCount } = facts;
-  const owner = waiter?.request?.owner ?? "";
-  const waitedMs = waiter?.request == null ? 0 : Math.max(0, nowMs - waiter.request.enteredMs);
+  const owner = waiter?.request.owner ?? "";
   return {
     ...named(facts),
     waitingCount: waiterCount,
-    ...(owner === "" ? {} : { waiters: [shownText(bytes, owner)] }),
+    ...(owner === "" ? {} : { waiters: [shownText(moment.bytes, owner)] }),
     key: holder.key,
     token: holder.createRevision,
-    waits: waiterCount === 0 ? "" : ` ${waitersText(waiterCount, waitedMs)}`,
-    who: ownerText(bytes, holder.request?.owner ?? "", holder.lease),
+    waits: waiterCount === 0 ? "" : ` ${waitersText(waiterCount, waitOf(moment, facts))}`,
+    who: ownerText(moment.bytes, holder.request.owner, holder.lease),
   } as const;
 }
-
-/**
- * Identifies the grant, so that the suggested command cannot break another holder's grant. The
- * token does not always identify the grant, because readers may share a token.
- */
-const grantOf = ({ holder }: Held): readonly [option: string, value: string] =>
-  holder.request?.mode === "shared"
-    ? ["--key", holder.key]
-    : ["--token", String(holder.createRevision)];
 
 /** Reports a holder that has sent no keep-alive for half of its TTL. */
 export function silentHolder(
@@ -77,56 +81,125 @@ export function silentHolder(
       about.waitingCount > 0 && lastKeepAlive.remainingMs > MINUTE / 2 ? "warning" : "notice",
     cause: `${who} is probably dead: ${silence}, and ${end}.${waits}`,
     sinceMs: lastKeepAlive.silentMs,
-    advice:
-      "Check that the holder's process has exited and then break the lock, or wait for the lease to expire.",
-    action: "break",
-    ...command(moment, "break", facts.name, ...grantOf(facts), "--reason", "no keep-alive"),
+    // A break without force would wait for the rest of the lease, and so gain nothing.
+    ...nextStep(moment, facts.holder, {
+      step: "force",
+      advice:
+        "Check that the holder's process has exited and then break the lock with force, or wait for the lease to expire.",
+      reason: "no keep-alive",
+    }),
   };
 }
 
-export function stuckProgress(moment: Moment, facts: LockFacts): Finding | null {
-  const { progress = "", progressMs = 0 } = facts.holder?.request?.extra ?? {};
+/** Returns the finding, if any, about a lock whose holder is alive. */
+export function lockFinding(
+  state: ReadonlyState,
+  moment: Moment,
+  facts: LockFacts,
+): Finding | null {
+  if (!isHeld(facts)) return null;
+  const expected = expectationOf(state, "lock", facts.name);
+  const stuck = stuckProgress(moment, facts, expected);
+  if (stuck?.severity === "warning") return stuck;
+  const long = longHold(state, moment, facts, expected);
+  return long?.severity === "warning" ? long : (stuck ?? long);
+}
+
+function stuckProgress(moment: Moment, facts: Held, expected?: Expectation): Finding | null {
+  const { progress, progressMs } = facts.holder.request.extra;
   if (progress === "" || progressMs === 0) return null;
   const sinceMs = Math.max(0, moment.nowMs - progressMs);
   if (sinceMs < (facts.waiterCount > 0 ? STUCK_MS : STUCK_ALONE_MS)) return null;
-  const { waits, who, ...about } = subject(moment, facts as Held);
+  const { waits, who, ...about } = subject(moment, facts);
   const said = shownText(moment.bytes, progress);
   return {
     ...about,
     code: "progress-stuck",
-    severity: about.waitingCount > 0 ? "warning" : "notice",
+    // If the hold time is declared, the declaration decides when an operator must act.
+    severity: about.waitingCount > 0 && expected === undefined ? "warning" : "notice",
     cause: `${who} is alive, but its progress "${said}" has not changed for ${formatDuration(sinceMs)}.${waits}`,
     sinceMs,
-    advice: "Check what the holder is doing, or ask it to release the lock.",
-    action: "yield",
-    ...command(moment, "yield", facts.name),
+    ...nextStep(moment, facts.holder, ASK),
   };
 }
 
-/** `usualMs` is the duration of the longest recent grant, or null if it is unknown. */
-export function longWait(moment: Moment, facts: LockFacts, usualMs: number | null): Finding | null {
-  const waitedMs = waitOf(moment, facts);
-  // In an election, it is normal for candidates to wait as long as the elected leader is alive.
-  if (facts.holder === undefined || usualMs === null || isElection(facts)) return null;
-  if (waitedMs < Math.max(SHORTEST_LONG_WAIT_MS, USUAL_FACTOR * usualMs)) return null;
-  const { waits, who, ...about } = subject(moment, facts as Held);
-  const heldMs = Math.max(0, moment.nowMs - (facts.holder.request?.grantedMs ?? 0));
-  const usual = `recent holders needed at most ${formatDuration(usualMs)}`;
+function longHold(
+  state: ReadonlyState,
+  moment: Moment,
+  facts: Held,
+  expected?: Expectation,
+): Finding | null {
+  const { grantedMs, extra } = facts.holder.request;
+  // A run is compared with the other runs of its job, not with the history of its lock.
+  if (expected?.permanent === true || extra.claim !== null) return null;
+  const heldMs = moment.nowMs - grantedMs;
+  const late =
+    expected === undefined
+      ? unusualHold(state, moment, facts)
+      : overdue(heldMs, expected.holdMs, undefined);
+  if (late === null) return null;
+  const { waits, who, ...about } = subject(moment, facts);
+  const declare = late.basis === "declared" ? "" : " If this is normal, use holdfast expect.";
   return {
     ...about,
-    code: "wait-long",
-    severity: "warning",
-    cause: `${who} has held the lock for ${formatDuration(heldMs)}; ${usual}.${waits}`,
-    sinceMs: waitedMs,
-    advice: "Check what the holder is doing, or ask it to release the lock.",
-    action: "yield",
-    ...command(moment, "yield", facts.name),
+    code: facts.waiterCount > 0 ? "wait-long" : "hold-long",
+    severity: late.severity,
+    cause: `${who} has held the lock for ${formatDuration(heldMs)}${late.norm}.${waits}`,
+    sinceMs: heldMs,
+    ...nextStep(moment, facts.holder, { ...ASK, advice: ASK.advice + declare }),
   };
 }
 
-/** Whether the wait is long enough to justify looking up the usual hold time. */
-export const mayWaitLong = (moment: Moment, facts: LockFacts): boolean =>
-  waitOf(moment, facts) >= SHORTEST_LONG_WAIT_MS;
+/** Judges the oldest grant of a lock for which nothing is declared. */
+function unusualHold(state: ReadonlyState, { nowMs }: Moment, facts: Held): Overdue | null {
+  const { grantedMs, extra, mode } = facts.holder.request;
+  const heldMs = nowMs - grantedMs;
+  if (heldMs < MIN_OVERDUE_MS || isElection(facts)) return null;
+  const isProgressing = extra.progressMs > 0 && nowMs - extra.progressMs < STUCK_MS;
+  // A grant with `maxHoldMs` ends without an operator.
+  const isLimited = extra.deadlineMs > 0 && extra.asked === null;
+  if (isProgressing || isLimited) return null;
+  const usual = usualOf(state, "hold", facts.name);
+  const late = overdue(heldMs, 0, usual);
+  if (late === null) return null;
+  if (facts.waiterCount === 0)
+    return late.basis === "usual" && late.severity === "warning"
+      ? { ...late, severity: "notice" }
+      : null;
+  // A semaphore's waiters are not stuck while its other permits change hands.
+  const isMoving =
+    mode === "permit" && overdue(nowMs - facts.lastGrantMs, 0, usual)?.severity !== "warning";
+  return isMoving ? { ...late, severity: "notice" } : late;
+}
+
+/** Reports a lock that is declared to be held permanently and has no holder. */
+export function missingHolder(
+  state: ReadonlyState,
+  moment: Moment,
+  { name, holderCount, waiterCount }: LockFacts,
+): Finding | null {
+  const expected = expectationOf(state, "lock", name);
+  if (expected?.permanent !== true || holderCount > 0 || moment.isQuiet) return null;
+  const releasedMs = lastReleaseMs(state, name);
+  if (moment.nowMs - Math.max(releasedMs ?? 0, expected.declaredMs) < NO_HOLDER_MS) return null;
+  const since = releasedMs === null ? {} : { sinceMs: moment.nowMs - releasedMs };
+  const free =
+    since.sinceMs === undefined
+      ? "has no holder"
+      : `has had no holder for ${formatDuration(since.sinceMs)}`;
+  return {
+    kind: "lock",
+    name,
+    code: "no-holder",
+    severity: "warning",
+    cause: `The lock is expected to be held permanently, but ${free}.`,
+    ...since,
+    waitingCount: waiterCount,
+    advice:
+      "Start the service that holds the lock. If the service was retired, use holdfast expect --clear.",
+    ...command(moment, "who", name),
+  };
+}
 
 export const waitOf = ({ nowMs }: Pick<Moment, "nowMs">, { waiter }: LockFacts): number =>
-  waiter?.request == null ? 0 : Math.max(0, nowMs - waiter.request.enteredMs);
+  waiter === undefined ? 0 : Math.max(0, nowMs - waiter.request.enteredMs);

@@ -1,14 +1,8 @@
-/** Findings about work queues. */
+/** Findings about a work queue's settings and items. See also `worker-findings.ts`. */
 import { formatDuration } from "holdfast-protocol";
 import type { QueueItem, WorkQueueView } from "../../state/index.js";
 import { command, type Finding, type Moment } from "./finding.js";
 import { plural, shownText, waiting } from "./words.js";
-
-/**
- * A waiting worker claims an item immediately. If an item has waited longer than this, no worker is
- * waiting.
- */
-const NO_WORKER_MS = 10_000;
 
 /** `blocking` is a dead item that blocks its group. */
 export function queueFindings(
@@ -18,7 +12,7 @@ export function queueFindings(
 ): Finding[] {
   const { counts } = queue;
   const found: (Finding | null)[] = [
-    queue.settings.paused ? pausedQueue(moment, queue) : withoutWorker(moment, queue),
+    queue.settings.paused ? pausedQueue(moment, queue) : null,
     blocking === undefined ? null : blockedGroup(moment, queue, blocking),
     counts.dead > 0 && blocking === undefined ? deadItems(moment, queue) : null,
   ];
@@ -50,24 +44,6 @@ function pausedQueue(moment: Moment, queue: WorkQueueView): Finding {
     advice: "Resume the queue when the pause is no longer needed.",
     action: "resume",
     ...command(moment, "queue", "configure", queue.name, "--resume"),
-  };
-}
-
-function withoutWorker(moment: Moment, queue: WorkQueueView): Finding | null {
-  const { counts, readySinceMs } = queue;
-  if (moment.isQuiet || counts.ready === 0 || counts.claimed > 0 || readySinceMs === null)
-    return null;
-  const sinceMs = moment.nowMs - readySinceMs;
-  if (Math.min(sinceMs, moment.nowMs - queue.rateLimitedUntilMs) < NO_WORKER_MS) return null;
-  return {
-    ...subject(queue),
-    code: "no-worker",
-    severity: "warning",
-    cause: `No worker is claiming items. ${waiting(counts.ready, "item")} for ${formatDuration(sinceMs)}.`,
-    sinceMs,
-    waitingCount: counts.ready,
-    advice: "Start a worker, or find out why the workers are not running.",
-    ...command(moment, "queue", "items", queue.name),
   };
 }
 

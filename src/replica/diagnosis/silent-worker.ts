@@ -1,6 +1,6 @@
 /** The finding about a worker that holds items and has stopped sending keep-alives. */
 import { formatDuration } from "holdfast-protocol";
-import type { LastKeepAlive } from "../leases/lease-clock.js";
+import type { SilentLease } from "../leases/last-keepalives.js";
 import { command, type Finding, type Moment } from "./finding.js";
 import { ownerText, plural } from "./words.js";
 
@@ -13,7 +13,7 @@ export function silentWorker(
     items,
     owner,
     lastKeepAlive,
-  }: { queue: string; items: number; owner: string; lastKeepAlive: LastKeepAlive },
+  }: { queue: string; items: number; owner: string; lastKeepAlive: SilentLease },
 ): Finding {
   const { silentMs, remainingMs, isKnown } = lastKeepAlive;
   const who = owner === "" ? "A worker" : ownerText(moment.bytes, owner, "");
@@ -30,6 +30,6 @@ export function silentWorker(
     waitingCount: items,
     advice:
       "Wait for the lease to expire, or revoke it once you are sure that the worker has exited.",
-    ...command(moment, "queue", "items", queue),
+    ...command(moment, "lease", "revoke", lastKeepAlive.lease),
   };
 }

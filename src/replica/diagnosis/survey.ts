@@ -11,19 +11,21 @@ import {
   listSlotRuns,
   listWorkQueues,
   lockFacts,
+  type QueueItem,
   type ReadonlyState,
   type StateMachine,
   scanLocks,
-  usualHoldMs,
   type WorkQueueView,
 } from "../../state/index.js";
-import type { SilentLease } from "../leases/last-keepalives.js";
+import { MAX_SILENT, type SilentLease } from "../leases/last-keepalives.js";
+import { type Cycle, deadlockFinding, WaitCycles } from "./deadlocks.js";
 import { byUrgency, type Finding, type Moment } from "./finding.js";
 import { jobFindings } from "./job-findings.js";
-import { isElection, longWait, mayWaitLong, silentHolder, stuckProgress } from "./lock-findings.js";
+import { isElection, lockFinding, missingHolder, silentHolder } from "./lock-findings.js";
 import type { WaitingWorker } from "./node-report.js";
 import { queueFindings } from "./queue-findings.js";
 import { silentWorker } from "./silent-worker.js";
+import { type Claims, workerFindings } from "./worker-findings.js";
 
 /** Limits on how much is examined in one step. */
 const LOCKS_A_STEP = 100;
@@ -36,6 +38,7 @@ const MAX_FINDINGS = 5_000;
 const MAX_IDLE = 20_000;
 /** The maximum number of recently released locks. These locks appear only in search results. */
 const MAX_FREE = 20_000;
+const MAX_CYCLES = 100;
 const MAX_DEAD = 100;
 const MAX_HELD = 100;
 
@@ -65,6 +68,10 @@ export interface Survey {
   readonly free: readonly string[];
   readonly others: readonly NamedRow[];
   readonly workers: ReadonlyMap<string, Workers>;
+  /** The claims of each queue whose workers all send keep-alives. */
+  readonly claims: ReadonlyMap<string, Claims>;
+  /** The cycles behind the `deadlock` findings, which show names that a caller may not see. */
+  readonly cycles: readonly Cycle[];
   /** True if the survey reached a limit and did not examine everything. */
   readonly isPartial: boolean;
 }
@@ -78,7 +85,7 @@ export interface SurveyInput {
 }
 
 class Collected {
-  readonly findings: Finding[] = [];
+  findings: Finding[] = [];
   readonly awaited: LockRow[] = [];
   readonly idle: LockRow[] = [];
   readonly free: string[] = [];
@@ -86,12 +93,23 @@ class Collected {
   readonly workers = new Map<string, Map<string, string>>();
   /** The locks that already have a finding. */
   readonly explained = new Set<string>();
+  readonly silentQueues = new Set<string>();
+  readonly claims = new Map<string, Claims>();
+  readonly waits = new WaitCycles();
   isPartial = false;
 
   add(finding: Finding | null): void {
     if (finding === null) return;
     if (this.findings.length < MAX_FINDINGS) this.findings.push(finding);
     else this.isPartial = true;
+  }
+
+  claim(queue: string, item: QueueItem): void {
+    if (this.silentQueues.has(queue)) return;
+    const found = this.claims.get(queue);
+    if (found === undefined) this.claims.set(queue, { oldest: item, newestMs: item.sinceMs });
+    else if (item.sinceMs < found.oldest.sinceMs) found.oldest = item;
+    else found.newestMs = Math.max(found.newestMs, item.sinceMs);
   }
 
   worker(queue: string, lease: string, owner: string): void {
@@ -111,6 +129,8 @@ export function* takeSurvey(input: SurveyInput): Generator<void, Survey, undefin
   const all = new Collected();
   yield* silentLeases(input, all);
   yield* locks(input, all);
+  const cycles = yield* deadlocks(input, all);
+  yield* permanentLocks(input, all);
   yield* workers(input, all);
   yield* queues(input, all);
   yield* jobs(input, all);
@@ -126,11 +146,14 @@ export function* takeSurvey(input: SurveyInput): Generator<void, Survey, undefin
     free: all.free,
     others: all.others,
     workers: all.workers,
+    claims: all.claims,
+    cycles,
     isPartial: all.isPartial,
   };
 }
 
 function* silentLeases({ machine, moment, silent }: SurveyInput, all: Collected) {
+  if (silent.length >= MAX_SILENT) all.isPartial = true;
   for (const lastKeepAlive of silent) {
     const queues = new Map<string, number>();
     for (const { request, name, isHeld } of holdingsOf(
@@ -148,8 +171,10 @@ function* silentLeases({ machine, moment, silent }: SurveyInput, all: Collected)
       }
     }
     const owner = machine().state.leases.get(lastKeepAlive.lease)?.owner ?? "";
-    for (const [queue, items] of queues)
+    for (const [queue, items] of queues) {
+      all.silentQueues.add(queue);
       all.add(silentWorker(moment, { queue, items, owner, lastKeepAlive }));
+    }
     yield;
   }
 }
@@ -182,18 +207,35 @@ function lock(machine: StateMachine, moment: Moment, facts: LockFacts, all: Coll
   else if (all.idle.length < MAX_IDLE) all.idle.push(row);
   else all.isPartial = true;
   if (holderCount === 0 || all.explained.has(name)) return;
-  all.add(lockFinding(machine, moment, facts));
+  all.add(lockFinding(machine.state, moment, facts));
+  if (isAwaited) all.waits.add(machine.state, moment, facts);
 }
 
-/** Returns the finding, if any, about a lock whose holder is alive. */
-export function lockFinding(
-  machine: StateMachine,
-  moment: Moment,
-  facts: LockFacts,
-): Finding | null {
-  const stuck = stuckProgress(moment, facts);
-  if (stuck !== null || !mayWaitLong(moment, facts)) return stuck;
-  return longWait(moment, facts, usualHoldMs(machine.state, facts.name));
+/** Reports each cycle once. The cycle replaces the findings about its individual locks. */
+function* deadlocks({ machine, moment }: SurveyInput, all: Collected) {
+  const cycles = yield* all.waits.find();
+  if (cycles.length === 0) return cycles;
+  const keys = new Set(cycles.flat().map(({ holds }) => holds.key));
+  all.findings = all.findings.filter(({ key = "" }) => !keys.has(key));
+  if (cycles.length > MAX_CYCLES) all.isPartial = true;
+  const shown = cycles.slice(0, MAX_CYCLES);
+  for (const cycle of shown) {
+    all.add(deadlockFinding(machine().state, moment, cycle, () => true));
+    yield;
+  }
+  return shown;
+}
+
+function* permanentLocks({ machine, moment }: SurveyInput, all: Collected) {
+  for (let from: string | null = ""; from !== null; ) {
+    const { state } = machine();
+    const names: string[] = [];
+    state.expectations.lock.scan(from, null, name => names.push(name) <= LOCKS_A_STEP);
+    from = names[LOCKS_A_STEP] ?? null;
+    for (const name of names.slice(0, LOCKS_A_STEP))
+      all.add(missingHolder(state, moment, lockFacts(state, name)));
+    if (from !== null) yield;
+  }
 }
 
 function* workers({ machine, waiting }: SurveyInput, all: Collected) {
@@ -201,7 +243,9 @@ function* workers({ machine, waiting }: SurveyInput, all: Collected) {
     all.worker(queue, lease === "" ? `waits ${at}` : lease, owner);
   });
   let seen = 0;
-  for (const [queue, lease] of machine().state.workQueues.claims()) {
+  for (const [queue, item] of machine().state.workQueues.claims()) {
+    const { lease } = item;
+    all.claim(queue, item);
     if (!(all.workers.get(queue)?.has(lease) ?? false))
       all.worker(queue, lease, machine().state.leases.get(lease)?.owner ?? "");
     if (++seen % LOCKS_A_STEP === 0) yield;
@@ -215,7 +259,8 @@ function* queues({ machine, moment }: SurveyInput, all: Collected) {
     const { queues: found, more } = listWorkQueues(machine().state, "", after, OTHERS_A_STEP);
     for (const queue of found) {
       all.others.push({ kind: "queue", name: queue.name });
-      for (const one of findingsOfQueue(machine(), moment, queue)) all.add(one);
+      const claims = all.claims.get(queue.name);
+      for (const one of findingsOfQueue(machine(), moment, queue, claims)) all.add(one);
     }
     yield;
     if (!more) return;
@@ -228,15 +273,16 @@ export function findingsOfQueue(
   machine: StateMachine,
   moment: Moment,
   queue: WorkQueueView,
+  claims: Claims | undefined,
 ): Finding[] {
   const { name, counts, settings } = queue;
   const mayBlock = counts.dead > 0 && settings.blockOnDead;
   const dead = mayBlock ? listQueueItems(machine.state, name, 0, MAX_DEAD, true).items : [];
-  return queueFindings(
-    moment,
-    queue,
-    dead.find(({ blocks }) => blocks),
-  );
+  const blocking = dead.find(({ blocks }) => blocks);
+  return [
+    ...workerFindings(machine.state, moment, queue, claims),
+    ...queueFindings(moment, queue, blocking),
+  ];
 }
 
 function* jobs({ machine, moment }: SurveyInput, all: Collected) {

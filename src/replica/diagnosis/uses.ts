@@ -1,14 +1,22 @@
 /** Describes the lock, election, queue or job with a given name in one sentence. */
 import { formatDuration, type ResultOf } from "holdfast-protocol";
 import {
+  type Expectation,
+  expectationOf,
   inspectLock,
+  type LockFacts,
+  listQueueItems,
   lockFacts,
+  type ReadonlyState,
   type SlotRun,
   type StateMachine,
+  stateOf,
+  type Usual,
+  usualOf,
   type WorkQueueView,
 } from "../../state/index.js";
 import type { LastKeepAlive } from "../leases/lease-clock.js";
-import type { Moment } from "./finding.js";
+import type { Moment, Sees } from "./finding.js";
 import { isElection, waitOf } from "./lock-findings.js";
 import { isTime, timeText } from "./runs.js";
 import type { Workers } from "./survey.js";
@@ -16,33 +24,72 @@ import { ownerText, plural, shownText, waitersText } from "./words.js";
 
 type Use = ResultOf<"diagnosis.explain">["uses"][number];
 
+/** The number of a queue's items that are searched for the error of a retry. */
+const MAX_SEARCHED = 100;
+
+/** The fields of a use that say what is normal. */
+function normOf(expected: Expectation | undefined, usual: Usual | undefined): Partial<Use> {
+  const { holdMs = 0, waitMs = 0, permanent = false } = expected ?? {};
+  const declared = {
+    ...(holdMs > 0 ? { holdMs } : {}),
+    ...(waitMs > 0 ? { waitMs } : {}),
+    ...(permanent ? { permanent } : {}),
+  };
+  return {
+    ...(expected === undefined ? {} : { expected: declared }),
+    ...(usual?.isKnown === true ? { usualMs: usual.usualMs } : {}),
+  };
+}
+
 export function lockUse(
-  machine: StateMachine,
+  { state }: StateMachine,
   moment: Moment,
   name: string,
   lastKeepAlives: ReadonlyMap<string, LastKeepAlive>,
+  sees: Sees,
 ): Use | null {
-  const facts = lockFacts(machine.state, name);
+  const facts = lockFacts(state, name);
   const { holder, holderCount, waiterCount } = facts;
   const kind = isElection(facts) ? "election" : "lock";
-  const verb = kind === "election" ? "led" : "held";
+  const [expected, usual] = [expectationOf(state, "lock", name), usualOf(state, "hold", name)];
   const waits = waiterCount === 0 ? "" : ` ${waitersText(waiterCount, waitOf(moment, facts))}`;
-  if (holderCount > 0 && holder?.request != null) {
+  const use = (text: string): Use => ({ kind, state: text, ...normOf(expected, usual) });
+  if (holder !== undefined) {
+    const verb = kind === "election" ? "led" : "held";
     const who = ownerText(moment.bytes, holder.request.owner, holder.lease);
     const heldFor = formatDuration(moment.nowMs - holder.request.grantedMs);
     const more = holderCount > 1 ? ` and ${holderCount - 1} more` : "";
     const life = keepAliveText(lastKeepAlives.get(holder.lease));
-    return { kind, state: `It has been ${verb} by ${who}${more} for ${heldFor}${life}.${waits}` };
+    return use(`It has been ${verb} by ${who}${more} for ${heldFor}${life}.${waits}`);
   }
-  if (holderCount > 0)
-    return { kind, state: `It is in lock-delay because its holder's lease expired.${waits}` };
-  const [last] = inspectLock(machine.state, name, 1).recent;
-  if (last === undefined && waiterCount === 0) return null;
+  const { holders, recent } = inspectLock(state, name, 1);
+  if (holderCount > 0) {
+    const left = formatDuration(Math.max(0, (holders[0]?.shutUntilMs ?? 0) - moment.nowMs));
+    return use(
+      `It is in lock-delay for another ${left} because its holder's lease expired.${waits}`,
+    );
+  }
+  const [last] = recent;
+  if (last === undefined && waiterCount === 0 && (expected ?? usual) === undefined) return null;
   const before =
     last === undefined
       ? ""
       : `; ${ownerText(moment.bytes, last.owner, last.lease)} held it until ${formatDuration(moment.nowMs - last.endedMs)} ago (${last.reason})`;
-  return { kind, state: `It is free${before}.${waits}` };
+  return use(`It is free${before}.${waits}${otherNamesText(state, moment, facts, sees)}`);
+}
+
+/** Explains why a request for several locks waits for a lock that is free. */
+function otherNamesText(
+  state: ReadonlyState,
+  moment: Moment,
+  facts: LockFacts,
+  sees: Sees,
+): string {
+  const names = facts.waiter === undefined ? [] : state.namesOf(state.groupOf(facts.waiter));
+  const busy = names.find(name => lockFacts(state, name).holderCount > 0);
+  if (busy === undefined) return "";
+  const shown = sees({ kind: "lock", name: busy }) ? shownText(moment.bytes, busy) : "another lock";
+  return ` The first request also needs ${shown}, which is held.`;
 }
 
 /**
@@ -57,11 +104,19 @@ function keepAliveText(lastKeepAlive: LastKeepAlive | undefined): string {
     : `; ${ends}`;
 }
 
-export function queueUse(moment: Moment, queue: WorkQueueView, workers?: Workers): Use | null {
+export function queueUse(
+  state: ReadonlyState,
+  moment: Moment,
+  queue: WorkQueueView,
+  workers?: Workers,
+): Use | null {
+  const expected = expectationOf(state, "queue", queue.name);
+  const usual = usualOf(state, "claim", queue.name);
   const { counts, readySinceMs, settings } = queue;
   const { ready, blocked, delayed, claimed, dead } = counts;
   const all = ready + blocked + delayed + claimed + dead;
-  if (all === 0 && workers === undefined && !settings.paused) return null;
+  const isKnown = (workers ?? expected ?? usual) !== undefined || settings.paused;
+  if (all === 0 && !isKnown) return null;
   const parts = Object.entries({ ready, claimed, blocked, delayed, dead }).filter(([, n]) => n > 0);
   const states = parts.map(([state, n]) => `${n} ${state}`).join(", ");
   const items = all === 0 ? "no items" : `${plural(all, "item")} (${states})`;
@@ -70,7 +125,18 @@ export function queueUse(moment: Moment, queue: WorkQueueView, workers?: Workers
       ? ""
       : `; the next item has been waiting for ${formatDuration(moment.nowMs - readySinceMs)}`;
   const who = plural(workers?.size ?? 0, "worker");
-  return { kind: "queue", state: `The queue has ${who} and ${items}${oldest}.` };
+  const text = `The queue has ${who} and ${items}${oldest}.${retryText(state, moment, queue)}`;
+  return { kind: "queue", state: text, ...normOf(expected, usual) };
+}
+
+/** Describes one item that is waiting for a retry, because "delayed" does not suggest failures. */
+function retryText(state: ReadonlyState, moment: Moment, { name, counts }: WorkQueueView): string {
+  const { items } = listQueueItems(state, name, 0, counts.delayed > 0 ? MAX_SEARCHED : 0, false);
+  const item = items.find(one => one.attempt > 0 && stateOf(one) === "delayed");
+  if (item === undefined) return "";
+  const due = formatDuration(Math.max(0, item.dueMs - moment.nowMs));
+  const error = item.error === "" ? "" : `: ${shownText(moment.bytes, item.error)}`;
+  return ` Item ${item.id} failed ${plural(item.attempt, "time")} and is retried in ${due}${error}.`;
 }
 
 /** The runs are sorted newest first. */

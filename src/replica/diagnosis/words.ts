@@ -34,11 +34,22 @@ const PLAIN_WORD = /^[A-Za-z0-9_./:@%+=,][A-Za-z0-9_./:@%+=,-]*$/;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
 const CONTROL = /[\u0000-\u001f\u007f]/;
 
-/** Returns a shell command line, or null if one of the arguments cannot be typed in a shell. */
+/** The commands that are followed by a subcommand. */
+const FAMILIES: ReadonlySet<string> = new Set(["queue", "lease", "job"]);
+const OPTION = /^--[a-z-]+$/;
+
+/**
+ * Returns a shell command line, or null if it would not do what it says. `words` are the command,
+ * the name that it acts on, and further arguments. A name that begins with a dash would be read as
+ * an option even in quotes, and could redirect the command to another server.
+ */
 export function commandText(bytes: Bytes, words: readonly string[]): string | null {
+  const nameAt = FAMILIES.has(words[0] ?? "") ? 2 : 1;
+  if (words.some((word, at) => word.startsWith("-") && (at <= nameAt || !OPTION.test(word))))
+    return null;
   if (words.some(word => CONTROL.test(word) || bytes.utf8Decode(word) === null)) return null;
   const quoted = words.map(word =>
-    PLAIN_WORD.test(word) || /^--[a-z-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`,
+    PLAIN_WORD.test(word) || OPTION.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`,
   );
   return ["holdfast", ...quoted].join(" ");
 }

@@ -6,7 +6,7 @@
 import type { Reader, Writer } from "../../base/codec.js";
 import type { Clock } from "../../base/ports.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
-import type { StateMachine } from "../../state/index.js";
+import { holdingsOf, type StateMachine } from "../../state/index.js";
 import type { Method } from "../rpc/method.js";
 import type { PeerRpc } from "../rpc/peer-rpc.js";
 import { RPC } from "../rpc/wire.js";
@@ -14,6 +14,8 @@ import type { LastKeepAlive, LeaseClock } from "./lease-clock.js";
 
 /** The maximum number of leases in one request. */
 const MAX_LEASES = 1_000;
+/** The maximum number of silent leases in one reply. */
+export const MAX_SILENT = MAX_LEASES;
 /** The number of leases that are visited in one event-loop iteration. */
 const SLICE = 20_000;
 const LEASE_BYTES = 16;
@@ -105,7 +107,7 @@ export interface LastKeepAlivesParts {
   readonly clock: Clock;
   readonly leases: LeaseClock;
   /** Returns the core. Called only after the replica has been fully constructed. */
-  readonly core: () => { readonly machine: Pick<StateMachine, "entryFormat"> };
+  readonly core: () => { readonly machine: Pick<StateMachine, "entryFormat" | "state"> };
 }
 
 /**
@@ -165,7 +167,7 @@ export class LastKeepAlives {
     if (!isSent) done(found);
   }
 
-  /** Reports up to a thousand silent leases, or null if no leader has answered. */
+  /** Reports silent leases that have lock requests or items, or null if no leader has answered. */
   silent(done: (leases: Silent) => void): void {
     const { rpc } = this.#parts;
     const isSent = this.#isUnderstood && rpc.callLeader<"silent", Silent>(SILENT, "silent", done);
@@ -193,7 +195,9 @@ export class LastKeepAlives {
         return;
       }
       const [lease, lastKeepAlive] = next.value;
-      if (lastKeepAlive.silentMs >= lastKeepAlive.ttlMs / 2)
+      if (lastKeepAlive.silentMs < lastKeepAlive.ttlMs / 2) continue;
+      // Nobody renews the lease of a key with a TTL, and such leases must not fill the reply.
+      if (holdingsOf(this.#parts.core().machine.state, lease, 1).length > 0)
         silent.push({ lease, ...lastKeepAlive });
     }
     if (silent.length >= MAX_LEASES) this.#answer(silent);

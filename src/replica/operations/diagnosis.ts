@@ -1,4 +1,4 @@
-/** The diagnosis operations. The reads use this node's own state, so they work without a leader. */
+/** The diagnosis operations. Reads use this node's own state, so they work without a leader. */
 
 import {
   lockFacts,
@@ -8,9 +8,10 @@ import {
   type Refusal,
 } from "../../state/index.js";
 import { anyUser, seeing } from "../access/operation-permissions.js";
+import { deadlockFinding } from "../diagnosis/deadlocks.js";
 import type { Diagnosed } from "../diagnosis/diagnosis.js";
 import { explain } from "../diagnosis/explain.js";
-import type { Finding } from "../diagnosis/finding.js";
+import { byUrgency, type Finding, type Sees } from "../diagnosis/finding.js";
 import { reserveOf } from "../diagnosis/member-findings.js";
 import { findNames } from "../diagnosis/names.js";
 import { overloaded } from "../failure.js";
@@ -22,9 +23,6 @@ const DEFAULT_SHOWN = 100;
 const DEFAULT_MATCHES = 20;
 
 type AnyCall = Pick<PendingCall<"diagnosis.list">, "core" | "caller" | "fail">;
-
-/** Returns whether the caller may see the object with this kind and name. */
-export type Sees = (subject: { readonly kind: string; readonly name: string }) => boolean;
 
 /**
  * Returns the permissions that limit what the caller may see, or null if the caller may see
@@ -79,10 +77,22 @@ export function withSurvey(call: AnyCall, use: (diagnosed: Diagnosed) => void): 
   });
 }
 
+/** A deadlock involves several names, so its finding is built again for each caller. */
+function visibleFindings(call: AnyCall, { findings, cycles }: Diagnosed): Finding[] {
+  const sees = seenBy(call);
+  const others = findings.filter(one => one.code !== "deadlock" && sees(one));
+  if (cycles.length === 0) return others;
+  const { machine, diagnosis } = call.core;
+  const moment = diagnosis.moment();
+  const deadlocks = cycles.map(cycle => deadlockFinding(machine.state, moment, cycle, sees));
+  return [...deadlocks.filter(one => one !== null), ...others].sort(byUrgency);
+}
+
 export const list: Handler<"diagnosis.list"> = (call, { limit = DEFAULT_SHOWN }) =>
-  withSurvey(call, ({ findings, takenMs, isPartial }) => {
+  withSurvey(call, diagnosed => {
     const { core } = call;
-    const seen = core.diagnosis.withMutes(findings).filter(seenBy(call));
+    const { takenMs, isPartial } = diagnosed;
+    const seen = core.diagnosis.withMutes(visibleFindings(call, diagnosed));
     call.succeed({
       findings: seen.slice(0, limit),
       total: seen.length,

@@ -5,7 +5,7 @@
  * until the grant has ended for any reason. See docs/internals/adr/0007-deadline-of-a-break.md.
  */
 
-import type { ParamsOf } from "holdfast-protocol";
+import { LIMITS, type ParamsOf } from "holdfast-protocol";
 import {
   type CommandResult,
   checkGrant,
@@ -79,8 +79,9 @@ class Break implements Proposer, GrantEndWaiter, ConnectionResource, Rechecked {
       this.#propose(UNSEEN_MS);
       return;
     }
+    // A lease may have years left, but a break must take effect within the limit on grace periods.
     withRemaining(this.#call, [standing.request.lease], ([remainingMs = 0]) =>
-      this.#propose(Math.max(1, remainingMs)),
+      this.#propose(Math.min(LIMITS.graceMaxMs, Math.max(1, remainingMs))),
     );
   }
 

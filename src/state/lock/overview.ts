@@ -1,5 +1,5 @@
 /** Reads many lock queues in bounded steps, for listings and diagnosis. */
-import { isActiveRequest, type KvRecord } from "../kv/record.js";
+import { type ActiveRequest, isActiveRequest } from "../kv/record.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import type { LockQueue } from "./lock-queue.js";
 
@@ -9,9 +9,11 @@ export interface LockFacts {
   readonly holderCount: number;
   readonly waiterCount: number;
   /** The first holder. It is undefined if the lock is free or only in its lock delay. */
-  readonly holder: KvRecord | undefined;
+  readonly holder: ActiveRequest | undefined;
   /** The first waiter, which has waited longest. */
-  readonly waiter: KvRecord | undefined;
+  readonly waiter: ActiveRequest | undefined;
+  /** The cluster time at which the newest holder was granted, or 0 if there is no holder. */
+  readonly lastGrantMs: number;
 }
 
 /**
@@ -42,26 +44,33 @@ export const lockFacts = (state: ReadonlyState, name: string): LockFacts =>
 function factsOf(state: ReadonlyState, name: string, queue: LockQueue | undefined): LockFacts {
   const granted = queue?.granted ?? 0;
   const size = queue?.size ?? 0;
-  const recordAt = (position: number): KvRecord | undefined => {
+  const recordAt = (position: number): ActiveRequest | undefined => {
     const key = position < size ? queue?.keyAt(position) : undefined;
     const record = key === undefined ? undefined : state.kv.get(key);
     return isActiveRequest(record) ? record : undefined;
   };
+  const holder = granted === 0 ? undefined : recordAt(0);
   return {
     name,
     holderCount: granted,
     waiterCount: size - granted,
-    holder: granted === 0 ? undefined : recordAt(0),
+    holder,
     waiter: recordAt(granted),
+    lastGrantMs: (granted > 1 ? recordAt(granted - 1) : holder)?.request.grantedMs ?? 0,
   };
 }
 
-/** The number of remembered grants that is needed to estimate the usual hold time. */
-const MIN_SAMPLES = 3;
-
-/** Returns the longest hold time among recent grants, or null if too few grants are remembered. */
-export function usualHoldMs(state: ReadonlyState, name: string): number | null {
-  const held = (state.lockQueues.get(name)?.recent() ?? []).filter(one => one.held);
-  if (held.length < MIN_SAMPLES) return null;
-  return Math.max(...held.map(({ sinceMs, endedMs }) => endedMs - sinceMs));
+/** Returns the active requests among `limit` requests from a position. Holders come first. */
+export function lockRequests(
+  state: ReadonlyState,
+  name: string,
+  position: number,
+  limit: number,
+): ActiveRequest[] {
+  const keys = state.lockQueues.get(name)?.keys(position, limit) ?? [];
+  return keys.map(key => state.kv.get(key)).filter(isActiveRequest);
 }
+
+/** Returns the cluster time at which the lock's last grant ended, or null if it is forgotten. */
+export const lastReleaseMs = (state: ReadonlyState, name: string): number | null =>
+  state.lockQueues.get(name)?.recent()[0]?.endedMs ?? null;

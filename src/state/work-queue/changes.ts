@@ -96,6 +96,7 @@ export function fail(
 ): QueueItem {
   const { workQueues, clusterTimeMs: nowMs } = state;
   const { settings } = queue;
+  queue.lastWorkedMs = nowMs;
   const isReturned = outcome === "return";
   const attempt = isReturned ? item.attempt - 1 : item.attempt;
   const deaths = isDeath ? item.deaths + 1 : 0;
@@ -144,7 +145,10 @@ export function remove(
   why: "done" | "deleted",
 ): void {
   const { workQueues } = state;
-  if (why === "done") recordClaim(state, queue.name, item.sinceMs);
+  if (why === "done") {
+    recordClaim(state, queue.name, item.sinceMs);
+    queue.lastWorkedMs = state.clusterTimeMs;
+  }
   if (stateOf(item) === "ready") queue.ready.remove(item.id, item.turn);
   workQueues.put(queue, item, null);
   if (!item.dead) reportBacklog(state, queue, -1, why === "done" ? why : null);

@@ -204,3 +204,7 @@ export const claimableItems = (state: ReadonlyState, name: string): number =>
 
 export const nextInSequence = (state: ReadonlyState, name: string): number =>
   state.workQueues.sequences.get(name)?.next ?? 1;
+
+/** Returns when a claim of the queue last ended, or 0 if this node does not know. */
+export const lastWorkedMs = (state: ReadonlyState, name: string): number =>
+  state.workQueues.get(name)?.lastWorkedMs ?? 0;

@@ -172,6 +172,11 @@ export class WorkQueue {
   };
   size = 0;
   dedupeKeys = 0;
+  /**
+   * The cluster time at which a claim last ended. It is only a hint for the diagnosis:
+   * snapshots do not contain it, so no command may depend on it.
+   */
+  lastWorkedMs = 0;
 
   constructor(record: QueueRecord) {
     this.record = record;

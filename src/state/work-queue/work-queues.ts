@@ -152,11 +152,11 @@ export class WorkQueues {
   }
 
   /**
-   * Yields the queue and lease of each claimed item. The generator stays valid while entries are
+   * Yields each claimed item with its queue's name. The generator stays valid while entries are
    * applied.
    */
-  *claims(): Generator<readonly [queue: string, lease: string], void, undefined> {
-    for (const item of this.#claims.values()) yield [this.ofItem(item).name, item.lease];
+  *claims(): Generator<readonly [queue: string, item: QueueItem], void, undefined> {
+    for (const item of this.#claims.values()) yield [this.ofItem(item).name, item];
   }
 
   countClaims(lease: string): number {

@@ -64,6 +64,8 @@ export interface Holder {
    * lock. No other client is granted the lock until the delay is over.
    */
   readonly shutForMs?: number;
+  /** True if the holder uses etcd's API, and so is not told about a yield request or a break. */
+  readonly cannotBeNotified?: boolean;
 }
 
 export interface LockOptions {

@@ -1,0 +1,106 @@
+/** `mute`, `unmute` and `expect`, which tell the diagnosis what not to report. */
+import { type Command, Option } from "commander";
+import { HoldfastError } from "holdfast-client";
+import { formatDuration, type WireResultOf } from "holdfast-protocol";
+import { type CommonOptions, type Context, withContext } from "../context.js";
+import { defaultAsker } from "../held/owner.js";
+import { EXIT } from "../output/exit-codes.js";
+import { printable } from "../output/table.js";
+import { action, clusterCommand, durationWithin } from "../program.js";
+
+type Finding = WireResultOf<"diagnosis.list">["findings"][number];
+
+interface SubjectOptions extends CommonOptions {
+  readonly code?: Finding["code"];
+}
+interface MuteOptions extends SubjectOptions {
+  readonly for: number;
+  readonly reason: string;
+  readonly owner?: string;
+}
+interface ExpectOptions extends CommonOptions {
+  readonly hold?: number;
+  readonly wait?: number;
+  readonly permanent?: boolean;
+  readonly clear?: boolean;
+}
+
+const upToAYear = durationWithin("1s", "366d");
+const usage = (message: string): HoldfastError =>
+  new HoldfastError({ code: "INVALID_PARAMETER", message });
+
+const subjectCommand = (name: string, description: string): Command =>
+  clusterCommand(name, description)
+    .argument("<kind>", "lock, election, queue, job, member or cluster")
+    .argument("[name]", "the name that holdfast why shows; omit it for the cluster")
+    .option("--code <code>", "only findings with this code (see holdfast why --json)");
+
+/** The node validates the kind and the code, so that new values need no new command line. */
+const subjectOf = (kind: string, name: string, { code }: SubjectOptions) => ({
+  kind: kind as Finding["kind"],
+  name,
+  ...(code === undefined ? {} : { code }),
+});
+
+function report({ json, print, printJson }: Context, result: object, text: string): void {
+  if (json) printJson(result);
+  else print(printable(text));
+}
+
+export function muteCommand(): Command {
+  const command = subjectCommand("mute", "Exclude findings from exit codes and alerts for a time.")
+    .requiredOption("--for <duration>", "how long the mute lasts (required)", upToAYear)
+    .requiredOption("--reason <text>", "reason shown with the finding (required)")
+    .option("--owner <text>", "your name, shown with the finding (default user@host)");
+  return action<MuteOptions>(command, ([kind = "", name = ""], options) =>
+    withContext(options, async context => {
+      const how = { forMs: options.for, why: options.reason, by: options.owner ?? defaultAsker() };
+      const params = { ...subjectOf(kind, name, options), ...how };
+      await context.client.call("diagnosis.mute", params);
+      report(context, params, `muted for ${formatDuration(options.for)}`);
+      return EXIT.done;
+    }),
+  );
+}
+
+export function unmuteCommand(): Command {
+  const command = subjectCommand("unmute", "Remove mutes before they expire.");
+  return action<SubjectOptions>(command, ([kind = "", name = ""], options) =>
+    withContext(options, async context => {
+      const result = await context.client.call("diagnosis.unmute", subjectOf(kind, name, options));
+      report(context, result, result.unmuted === 0 ? "nothing was muted" : "unmuted");
+      return result.unmuted === 0 ? EXIT.negative : EXIT.done;
+    }),
+  );
+}
+
+export function expectCommand(): Command {
+  const command = clusterCommand("expect", "Tell holdfast why what is normal for a lock or queue.")
+    .argument("<kind>", "lock or queue")
+    .argument("<name>")
+    .option("--hold <duration>", "longest normal time to hold the lock or one item", upToAYear)
+    .option("--wait <duration>", "longest normal wait of an item for a worker", upToAYear)
+    .option("--permanent", "the lock should always be held; waiters are standbys")
+    .addOption(
+      new Option("--clear", "remove the declaration").conflicts(["hold", "wait", "permanent"]),
+    )
+    .addHelpText("after", "\nEach call replaces the earlier declaration. Nothing is enforced.");
+  return action<ExpectOptions>(command, ([kind = "", name = ""], options) =>
+    withContext(options, async context => {
+      const { hold, wait, permanent, clear } = options;
+      if (kind !== "lock" && kind !== "queue") throw usage("the kind must be lock or queue");
+      if ((hold ?? wait ?? permanent ?? clear) === undefined)
+        throw usage("give --hold, --wait, --permanent or --clear");
+      const params = {
+        kind,
+        name,
+        ...(hold === undefined ? {} : { holdMs: hold }),
+        ...(wait === undefined ? {} : { waitMs: wait }),
+        ...(permanent === undefined ? {} : { permanent }),
+      } as const;
+      await context.client.call("diagnosis.expect", params);
+      report(context, params, clear === true ? "cleared" : "declared");
+      return EXIT.done;
+    }),
+  );
+}
