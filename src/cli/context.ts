@@ -66,8 +66,8 @@ export function say(text: string): void {
   process.stderr.write(`${wrap(`holdfast: ${text}`, columnsOf(process.stderr))}\n`);
 }
 
-const print = (text: string): void => void process.stdout.write(`${text}\n`);
-const printJson = (value: unknown): void => print(JSON.stringify(printableJson(value)));
+export const print = (text: string): void => void process.stdout.write(`${text}\n`);
+export const printJson = (value: unknown): void => print(JSON.stringify(printableJson(value)));
 
 /** Throws INVALID_PARAMETER for invalid endpoints. */
 function makeClient(options: CommonOptions, manner: Manner): Client {

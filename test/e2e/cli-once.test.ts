@@ -152,7 +152,7 @@ test("a tick that began too long ago is skipped, with a message", async () => {
   const missed = await run("late", "--late", "30s", "--", "echo", "never");
   expect(missed).toMatchObject({ code: 0, out: "" });
   expect(missed.err).toMatch(
-    /^holdfast: late: not run: it is too late: the tick began \d+ d \d+ h ago$/m,
+    /^holdfast: late: not run: it is too late: the tick began \d+ d \d+ h ago; .*midnight.*--cron/m,
   );
   expect((await run("late", "--late", "30s", "--strict", "--", "echo", "never")).code).toBe(120);
   expect(await run("late", "--late", "200000h", "--", "echo", "ran")).toMatchObject({

@@ -13,19 +13,34 @@ import {
   type LockInfo,
   type Transition,
   tickAt,
+  tickOfCall,
   zoneNamed,
 } from "holdfast-client";
 import { formatDuration } from "holdfast-protocol";
+import { CronError } from "../../cron/index.js";
+import { DEFAULT_TIMEOUT_MS } from "../context.js";
 import type { Announce } from "../held/messages.js";
 import type { GiveBack } from "../held/run.js";
+import { type Start, USE_CRON, whyTickIsUsed, whyTicksDiffer } from "../job/every-warnings.js";
+import { type CronStart, cronStart, declareExternal, whyNotStarted } from "../job/external.js";
+import { cronOption } from "../job/options.js";
 import { HELD_EXIT } from "../output/exit-codes.js";
 import { describeQuiet, holderName } from "../output/holders.js";
 import { runName, tickText, willBeMissed } from "../output/ticks.js";
 import { action, durationMs, timeoutMs } from "../program.js";
-import { type Acquisition, type HeldOptions, heldCommand, runWhileHeld } from "./held.js";
+import {
+  type Acquisition,
+  type HeldOptions,
+  heldCommand,
+  runWhileHeld,
+  type Take,
+  type Taken,
+} from "./held.js";
 
 interface OnceOptions extends HeldOptions {
-  readonly every: number;
+  readonly every?: number;
+  readonly cron?: string;
+  readonly overlap?: "skip" | "allow";
   readonly tz?: string;
   readonly strict?: boolean;
   readonly onAbandon?: "reclaim" | "close";
@@ -34,8 +49,20 @@ interface OnceOptions extends HeldOptions {
   readonly at?: number;
 }
 
+interface EveryOptions extends OnceOptions {
+  readonly every: number;
+}
+
+/** The number of recent runs that the warnings about `--every` consider. */
+const COMPARED_RUNS = 4;
+
 const HELP = `
-A run is identified by the start of its tick, which is this machine's time
+With --cron, pass the expression of the crontab line. The run is identified by
+the latest scheduled time that is at most 5 s ahead of this machine's clock, in
+this machine's zone unless --tz is given. The cluster learns the schedule, so it
+records missed runs, and skips a run while the previous run is in progress.
+
+With --every, a run is identified by the start of its tick: this machine's time
 rounded down to a multiple of --every. The hosts' clocks must differ by less
 than that interval. Ticks are counted in UTC. If the crontab line has a time of
 day, use --tz, so that daily ticks start at midnight in that zone even when
@@ -51,7 +78,7 @@ If another host has claimed or finished the run, this command exits silently
 with 0. With --strict it prints a message and exits with 120.
 CMD also receives HOLDFAST_SLOT, the start of the tick in Unix milliseconds.
 
-A run that takes longer than a tick does not delay the next run. To prevent
+With --every, a run that outlasts its tick does not delay the next run. To prevent
 runs from overlapping, use:
   holdfast once JOB --every 1m -- holdfast lock JOB --try -- CMD
 Each run has its own lock, JOB/<tick as 20 digits>. holdfast who JOB lists the
@@ -83,11 +110,14 @@ function describe({ holders, recent }: LockInfo, slot: number, late: number | un
   // message.
   const agoMs = Date.now() - slot;
   if (late === undefined || agoMs <= late) return "the run has already finished";
-  return `it is too late: the tick began ${formatDuration(agoMs)} ago`;
+  return (
+    `it is too late: the tick began ${formatDuration(agoMs)} ago; --late counts from the start ` +
+    `of the tick (midnight for 1d), not from the time in the crontab; ${USE_CRON}`
+  );
 }
 
 /** Returns an explanation if daylight saving time makes all hosts skip the run, otherwise "". */
-function whySkipped({ every, tz }: OnceOptions): string {
+function whySkipped({ every, tz }: EveryOptions): string {
   const zone = zoneNamed("local");
   if (tz !== undefined || zone === null) return "";
   if (!isSkippedByClocks(Date.now(), every, zone)) return "";
@@ -101,7 +131,7 @@ function whySkipped({ every, tz }: OnceOptions): string {
  * Warns if a daylight saving change will cause a run to be missed. The warning is printed only in
  * the days before the change, because cron sends an email for every warning.
  */
-function warnOfClocks(announce: Announce, { every, tz, at }: OnceOptions): void {
+function warnOfClocks(announce: Announce, { every, tz, at }: EveryOptions): void {
   const zone = zoneNamed("local");
   if (tz !== undefined || at !== undefined || zone === null) return;
   if (!willBeMissed(Date.now(), every, zone)) return;
@@ -118,7 +148,7 @@ function warnOfClocks(announce: Announce, { every, tz, at }: OnceOptions): void 
  * After 1,024 runs of future ticks, the current tick would therefore count as finished, and the job
  * would silently stop running.
  */
-async function whyAhead(client: Client, job: string, { every }: OnceOptions): Promise<string> {
+async function whyAhead(client: Client, job: string, { every }: EveryOptions): Promise<string> {
   // The warning is only advice, so an error here must not change the exit code. The call can fail
   // because version 0.1.0 lacks the operation, or because the user's role permits running the job
   // but not listing its runs.
@@ -132,6 +162,13 @@ async function whyAhead(client: Client, job: string, { every }: OnceOptions): Pr
   );
 }
 
+/** Returns no runs on any error, because they are needed only for warnings. */
+const recentRuns = (client: Client, job: string) =>
+  client.call("job.runs", { job, limit: COMPARED_RUNS }, { timeoutMs: DEFAULT_TIMEOUT_MS }).then(
+    ({ runs }) => runs,
+    () => [],
+  );
+
 /**
  * Reports that the run could not be claimed, and returns the exit code. If this host merely lost
  * the race to another host, nothing is printed and the exit code is 0, so that cron sends no email.
@@ -139,13 +176,17 @@ async function whyAhead(client: Client, job: string, { every }: OnceOptions): Pr
 async function reportTaken(
   { client, announce, json }: Acquisition,
   job: string,
-  slot: number,
-  options: OnceOptions,
+  start: Start,
+  options: EveryOptions,
 ): Promise<number> {
+  const { slot } = start;
   const { strict, late, retry } = options;
   const info = await client.lock(runName(job, slot)).inspect();
   const isMissed = late !== undefined && info.holders.length === 0 && info.recent.length === 0;
-  const problem = whySkipped(options) + (await whyAhead(client, job, options));
+  const used = whyTickIsUsed(start, await recentRuns(client, job), zoneNamed("local") ?? "UTC");
+  const problem =
+    whySkipped(options) + (await whyAhead(client, job, options)) ||
+    (used === "" || retry === true ? "" : `; ${used}; ${USE_CRON}`);
   if (strict === true || retry === true || json || isMissed || problem !== "") {
     const message = `not run: ${describe(info, slot, late)}${problem}`;
     announce("not-acquired", message, { slot, holders: info.holders });
@@ -165,8 +206,9 @@ const finished = (claim: Claim): GiveBack => ({
   },
 });
 
-function scheduleOf(client: Client, job: string, { onAbandon, late, retry }: OnceOptions) {
+function scheduleOf(client: Client, job: string, { cron, onAbandon, late, retry }: OnceOptions) {
   return client.schedule(job, {
+    ...(cron === undefined ? {} : { asJob: true }),
     ...(onAbandon === undefined ? {} : { onAbandon }),
     ...(late === undefined ? {} : { lateMs: late }),
     ...(retry === undefined ? {} : { retry }),
@@ -208,21 +250,77 @@ async function claimRun(
   }
 }
 
+const taken = (claim: Claim, slot: number): Taken => ({
+  held: claim,
+  environment: { HOLDFAST_SLOT: String(slot) },
+  giveBack: finished(claim),
+});
+
+/**
+ * The tick is computed before waiting for the cluster. A long wait could otherwise select the next
+ * tick, which belongs to the next invocation.
+ */
+function takeTick(job: string, options: EveryOptions): Take {
+  const { at, every: everyMs, tz } = options;
+  const atMs = at ?? Date.now();
+  const slot = at === undefined ? tickOfCall(atMs, everyMs, tz) : tickAt(at, everyMs, tz);
+  const start = { atMs, slot, everyMs, tz };
+  return async acquisition => {
+    const { client, announce, signal } = acquisition;
+    const earlyMs = at === undefined && slot > atMs ? slot - Math.max(atMs, Date.now()) : 0;
+    if (earlyMs > 0) await pause(earlyMs, undefined, { signal });
+    const claim = await claimRun(acquisition, job, slot, options);
+    if (claim === null) return reportTaken(acquisition, job, start, options);
+    warnOfClocks(announce, options);
+    const differ = whyTicksDiffer(start, await recentRuns(client, job));
+    if (differ !== "") announce("warning", `${differ}; ${USE_CRON}`, { slot });
+    return taken(claim, slot);
+  };
+}
+
+function takeCronTime(job: string, start: CronStart, options: OnceOptions): Take {
+  const { slot } = start;
+  return async acquisition => {
+    const { client, announce, json } = acquisition;
+    await declareExternal(client, job, start, options);
+    const claim = await claimRun(acquisition, job, slot, options);
+    if (claim !== null) return taken(claim, slot);
+    const { message, isNotable } = await whyNotStarted(client, job, slot);
+    if (isNotable || json || options.strict === true || options.retry === true)
+      announce("not-acquired", `not run: ${message}`, { slot });
+    return options.strict === true ? HELD_EXIT.notAcquired : 0;
+  };
+}
+
+/** Returns the way to claim the run, or a usage error. */
+function takeOf(job: string, options: OnceOptions): Take | string {
+  const { cron, every } = options;
+  if (every !== undefined) return takeTick(job, { ...options, every });
+  if (cron === undefined) return "the schedule is missing; add --cron or --every";
+  try {
+    return takeCronTime(job, cronStart(cron, options), options);
+  } catch (error) {
+    if (error instanceof CronError) return error.message;
+    throw error;
+  }
+}
+
 /** `command` holds the arguments after `--`. */
 export function onceCommand(command: readonly string[]): Command {
   const once = heldCommand("once", "Run CMD once per tick of a job, on one of many hosts.")
     .argument("<job>")
-    .usage("JOB --every DURATION [options] -- CMD [ARG…]")
+    .usage("JOB (--cron EXPRESSION | --every DURATION) [options] -- CMD [ARG…]")
+    .addOption(cronOption("the expression of the crontab line that starts this command"))
+    .option("--every <duration>", "interval between ticks, such as 5m", timeoutMs)
     .addOption(
-      new Option("--every <duration>", "interval between ticks, such as 5m (required)")
-        .argParser(timeoutMs)
-        .makeOptionMandatory(),
+      new Option("--overlap <policy>", "with --cron: whether runs may overlap (default: skip)")
+        .choices(["skip", "allow"])
+        .conflicts("every"),
     )
     .addOption(
-      new Option(
-        "--tz <zone>",
-        "count ticks in the local time of this zone (default UTC)",
-      ).argParser(timeZone),
+      new Option("--tz <zone>", "time zone (default: local for --cron, UTC for --every)").argParser(
+        timeZone,
+      ),
     )
     .option("--strict", "exit with 120 if another host has claimed or finished the run")
     .addOption(
@@ -247,19 +345,9 @@ export function onceCommand(command: readonly string[]): Command {
     .addHelpText("after", HELP);
   return action<OnceOptions>(once, ([job = ""], options) => {
     const usage = "holdfast once report --every 5m -- ./report.sh";
-    // Compute the tick before waiting for the cluster. A long wait could otherwise select the next
-    // tick, which belongs to the next invocation.
-    const slot = tickAt(options.at ?? Date.now(), options.every, options.tz);
-    return runWhileHeld(
-      { names: [job], command, usage, isRecorded: true },
-      options,
-      async acquisition => {
-        const claim = await claimRun(acquisition, job, slot, options);
-        if (claim === null) return reportTaken(acquisition, job, slot, options);
-        warnOfClocks(acquisition.announce, options);
-        const environment = { HOLDFAST_SLOT: String(slot) };
-        return { held: claim, environment, giveBack: finished(claim) };
-      },
-    );
+    const call = { names: [job], command, usage, isRecorded: true };
+    const take = takeOf(job, options);
+    if (typeof take !== "string") return runWhileHeld(call, options, take);
+    return runWhileHeld({ ...call, complaint: take }, options, async () => HELD_EXIT.ownFailure);
   });
 }

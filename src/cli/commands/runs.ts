@@ -3,6 +3,7 @@ import type { Command } from "commander";
 import { type Client, HoldfastError } from "holdfast-client";
 import { formatDuration, type WireResultOf } from "holdfast-protocol";
 import { type CommonOptions, type Context, complain, withContext } from "../context.js";
+import { rowsOfRun } from "../job/tables.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable, table, textOf } from "../output/table.js";
 import { tickText } from "../output/ticks.js";
@@ -26,8 +27,20 @@ const rowOf = (run: Run): readonly string[] => [
   textOf(run.note ?? run.progress),
 ];
 
-const runsTable = (runs: readonly Run[]): string =>
-  table(["TICK", "OUTCOME", "DURATION", "HOST", "NOTE"], runs.map(rowOf), { isWhole: true });
+const HEAD = ["TICK", "OUTCOME", "DURATION", "HOST", "NOTE"];
+
+/** Returns a row for each attempt. Nodes before 0.4.0 report only each run's last outcome. */
+async function attemptRows(client: Client, job: string, limit: number) {
+  try {
+    const { runs, more } = await client.call("job.runs", { job, limit });
+    const timeOf = (slot: number): string => tickText(slot) ?? String(slot);
+    return { rows: runs.flatMap(run => rowsOfRun(run, timeOf)), more };
+  } catch (error) {
+    if (!(error instanceof HoldfastError)) throw error;
+    const { runs, more } = await client.call("slot.list", { job, limit });
+    return { rows: runs.map(rowOf), more };
+  }
+}
 
 /**
  * Describes a job's last run in the output of `who`. Returns "" if the job has no runs or the
@@ -54,12 +67,17 @@ export async function describeLastRun(client: Client, job: string): Promise<stri
 async function listRuns(context: Context, job: string, options: RunsOptions): Promise<number> {
   const { client, json, print, printJson, say } = context;
   const { limit = DEFAULT_SHOWN } = options;
-  const { runs, more } = await client.call("slot.list", { job, limit });
-  if (json) printJson(runs.map(run => ({ ...run, tick: tickText(run.slot) })));
-  else if (runs.length > 0) print(runsTable(runs));
+  if (json) {
+    // The released JSON output keeps its rows. `job show --json` has the attempts.
+    const { runs } = await client.call("slot.list", { job, limit });
+    printJson(runs.map(run => ({ ...run, tick: tickText(run.slot) })));
+    return runs.length > 0 ? EXIT.done : EXIT.negative;
+  }
+  const { rows, more } = await attemptRows(client, job, limit);
+  if (rows.length > 0) print(table(HEAD, rows, { isWhole: true }));
   else say(`no runs of ${printable(job)} are known`);
-  if (more && !json) say(`only the first ${limit} are shown; raise --limit to see more`);
-  return runs.length > 0 ? EXIT.done : EXIT.negative;
+  if (more) say(`only the first ${limit} are shown; raise --limit to see more`);
+  return rows.length > 0 ? EXIT.done : EXIT.negative;
 }
 
 async function listJobs({ client, json, print, printJson, say }: Context): Promise<number> {
@@ -90,9 +108,9 @@ async function forget({ client, json, print, printJson }: Context, job: string):
 }
 
 const HELP = `
-OUTCOME is running, done, failed or abandoned. A run is abandoned if CMD was
-killed or its host was lost, and no host has run that tick since. To retry a
-failed tick, use:
+Each attempt has a row, whose OUTCOME is running, done, failed or abandoned. An
+attempt is abandoned if CMD was killed or its host was lost. For a job with a
+stored schedule, see also holdfast job show. To retry a failed tick, use:
   holdfast once JOB --every DURATION --at TICK --retry -- CMD
 Exit codes: 0 runs were found; 1 no runs were found.`;
 

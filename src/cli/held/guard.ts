@@ -224,14 +224,24 @@ export class Guards {
   readonly ttlMs: number;
   readonly #events: GuardEvents;
   readonly #resting: Guard[] = [];
+  readonly #maxResting: number;
   #isClosed = false;
 
-  constructor(ttlMs: number, say: (text: string) => void) {
+  /** `what` is the word for the claimed work in messages. */
+  constructor(
+    ttlMs: number,
+    say: (text: string) => void,
+    what: "item" | "run" = "item",
+    maxResting = Number.POSITIVE_INFINITY,
+  ) {
     this.ttlMs = ttlMs;
+    this.#maxResting = maxResting;
     this.#events = {
       onDenied: members =>
-        say(`${listed(members)} runs as another user, and cannot be stopped if its item is lost`),
-      onLeft: members => say(`${listed(members)} could not be stopped, and its item is lost`),
+        say(
+          `${listed(members)} runs as another user, and cannot be stopped if its ${what} is lost`,
+        ),
+      onLeft: members => say(`${listed(members)} could not be stopped, and its ${what} is lost`),
     };
   }
 
@@ -247,7 +257,7 @@ export class Guards {
    * claimed.
    */
   giveBack(guard: Guard): void {
-    if (this.#isClosed) {
+    if (this.#isClosed || this.#resting.length >= this.#maxResting) {
       guard.finish();
       return;
     }

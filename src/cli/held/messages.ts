@@ -13,7 +13,8 @@ import { problemOfCommand } from "./script-check.js";
 /**
  * Prints a message. `event` is one of waiting, unreachable, clocks, script-format, granted,
  * not-acquired, asked, not-passed-on, not-stoppable, lost, not-stopped, release-failed, item-failed
- * and failed.
+ * and failed. Workers of jobs also use ready, run-started, run-done, run-failed, run-abandoned,
+ * draining, warning, reloaded, not-reloaded and removed.
  */
 export type Announce = (
   event: string,

@@ -2,6 +2,7 @@
 import type { FuzzTarget } from "../target.js";
 import { client } from "./client.js";
 import { connections } from "./connections.js";
+import { cronExpression, crontab } from "./cron.js";
 import { etcd } from "./etcd.js";
 import { http } from "./http.js";
 import { http2 } from "./http2.js";
@@ -24,4 +25,6 @@ export const TARGETS: readonly FuzzTarget[] = [
   connections,
   etcd,
   client,
+  cronExpression,
+  crontab,
 ];

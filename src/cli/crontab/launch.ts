@@ -1,0 +1,34 @@
+/** Turns a line of a crontab into a process description, with cron's shell and directory. */
+import { existsSync } from "node:fs";
+import type { Launch } from "../job/run-command.js";
+import type { Account } from "./accounts.js";
+import type { CrontabJob } from "./parse.js";
+
+const DEFAULT_SHELL = "/bin/sh";
+
+/** Another user's command must not receive the cluster credentials of `holdfast`. */
+const CREDENTIALS = /^HOLDFAST_(USER|PASSWORD|AUTH_TOKEN|AUTH_TOKEN_FILE|CERT|KEY)$/;
+
+/** `account` is null unless the line names a user. */
+export function launchOf(
+  { command, input, environment }: CrontabJob,
+  account: Account | null,
+  inherited: NodeJS.ProcessEnv = process.env,
+): Launch {
+  const isHidden = (name: string): boolean => account?.isOther === true && CREDENTIALS.test(name);
+  const shell = environment.SHELL || DEFAULT_SHELL;
+  const env: NodeJS.ProcessEnv = {
+    ...Object.fromEntries(Object.entries(inherited).filter(([name]) => !isHidden(name))),
+    ...(account === null ? {} : { HOME: account.home, USER: account.name, LOGNAME: account.name }),
+    ...environment,
+    SHELL: shell,
+  };
+  // System accounts often have no home directory. A HOME in the file, however, must exist.
+  const home = env.HOME ?? "/";
+  const cwd = environment.HOME !== undefined || existsSync(home) ? home : "/";
+  return {
+    command: [...(account?.wrapper ?? []), shell, "-c", command],
+    input,
+    options: { env, cwd, ...account?.ids },
+  };
+}

@@ -1,0 +1,113 @@
+/** Keeps one worker running for each job of a crontab, across reloads of the file. */
+import { isDeepStrictEqual } from "node:util";
+import type { ScheduleOptions } from "holdfast-client";
+import type { JobHost } from "../job/host.js";
+import { announceReady, inspectJob } from "../job/ready.js";
+import type { Launch } from "../job/run-command.js";
+
+export interface Line {
+  readonly job: string;
+  readonly schedule: ScheduleOptions;
+  readonly launch: Launch;
+}
+
+interface Worker {
+  line: Line;
+  readonly stop: AbortController;
+  /** Resolves when the worker has stopped and its runs have finished. */
+  readonly finished: Promise<void>;
+}
+
+/** Marks a pause as automatic, so that only such a pause ends when the line comes back. */
+const REMOVED = "its line was removed from the crontab";
+
+export class CrontabWorkers {
+  readonly #host: JobHost;
+  readonly #onFailure: (job: string, error: unknown) => void;
+  readonly #workers = new Map<string, Worker>();
+  /** Everything that the shutdown waits for, including the workers that a reload has replaced. */
+  readonly #tasks = new Set<Promise<void>>();
+
+  /** `onFailure` is called if a worker stops with a permanent error, such as denied access. */
+  constructor(host: JobHost, onFailure: (job: string, error: unknown) => void) {
+    this.#host = host;
+    this.#onFailure = onFailure;
+  }
+
+  /**
+   * Switches to `lines`. A worker whose schedule is unchanged keeps running, and so does not
+   * declare its job again. Commands in progress always continue.
+   */
+  apply(lines: readonly Line[]): void {
+    const wanted = new Set(lines.map(({ job }) => job));
+    for (const [job, worker] of this.#workers) {
+      if (wanted.has(job)) continue;
+      this.#workers.delete(job);
+      worker.stop.abort();
+      this.#track(worker.finished.then(() => this.#pauseRemoved(job)));
+    }
+    for (const line of lines) {
+      const worker = this.#workers.get(line.job);
+      if (worker !== undefined) worker.line = { ...worker.line, launch: line.launch };
+      if (isDeepStrictEqual(worker?.line.schedule, line.schedule)) continue;
+      worker?.stop.abort();
+      this.#start(line);
+    }
+  }
+
+  /** Stops all workers, and resolves when their runs have finished. */
+  async stop(): Promise<void> {
+    for (const { stop } of this.#workers.values()) stop.abort();
+    await Promise.all(this.#tasks);
+  }
+
+  #start(line: Line): void {
+    const { job, schedule } = line;
+    const stop = new AbortController();
+    const hosted = {
+      job,
+      schedule,
+      launch: () => worker.line.launch,
+      onReady: () => void this.#resumeIfRemoved(job),
+    };
+    const finished = this.#host.work(hosted, stop.signal).catch((error: unknown) => {
+      // The next reload then starts a new worker.
+      if (this.#workers.get(job) === worker) this.#workers.delete(job);
+      this.#onFailure(job, error);
+    });
+    const worker: Worker = { line, stop, finished };
+    this.#workers.set(job, worker);
+    this.#track(finished);
+  }
+
+  #track(task: Promise<void>): void {
+    this.#tasks.add(task);
+    void task.then(() => this.#tasks.delete(task));
+  }
+
+  /** Every host asks for the pause, and the request of the last host takes effect. */
+  async #pauseRemoved(job: string): Promise<void> {
+    if (this.#workers.has(job)) return;
+    const { client, owner } = this.#host;
+    const announce = this.#host.announcerOf(job);
+    try {
+      const params = { job, by: owner, why: REMOVED, ifNoWorker: true };
+      const { changed } = await client.call("job.pause", params);
+      const result = changed ? "the job is now paused" : "this host no longer runs the job";
+      announce("removed", `${REMOVED}; ${result}`, { paused: changed });
+    } catch (error) {
+      const message = `${REMOVED}, but the job could not be paused: ${(error as Error).message}`;
+      announce("removed", message, { paused: false });
+    }
+  }
+
+  async #resumeIfRemoved(job: string): Promise<void> {
+    let info = await inspectJob(this.#host, job);
+    if (info?.paused?.why === REMOVED) {
+      // If this fails, the message below says that the job is still paused.
+      await this.#host.client.call("job.resume", { job }).catch(() => null);
+      info = await inspectJob(this.#host, job);
+    }
+    announceReady(this.#host, job, info);
+  }
+}

@@ -1,0 +1,89 @@
+/** Runs CMD for one claim of a long-running worker: a queue item, or a run of a job. */
+import type { ChildProcess, SpawnOptions } from "node:child_process";
+import { constants } from "node:os";
+import type { Held } from "holdfast-client";
+import { cannotStart, type End, spawnCommand } from "./child.js";
+import type { Guards } from "./guard.js";
+
+/**
+ * How long CMD has to exit after SIGTERM if it is stopped while its claim is still held. This must
+ * be less than 5 s, because the client returns its items to the queue after 5 s, and other workers
+ * may then claim the items.
+ */
+const STOP_WITHIN_MS = 4_000;
+
+export interface ClaimedRun {
+  readonly command: readonly string[];
+  /** CMD is stopped when the claim's signal is aborted. */
+  readonly claim: Pick<Held, "signal" | "remainingMs">;
+  /** The bytes for CMD's standard input. */
+  readonly input: Uint8Array | string;
+  readonly options: Pick<SpawnOptions, "env" | "cwd" | "uid" | "gid">;
+  /** If given, CMD's output goes to pipes, which this function must read. */
+  readonly readOutput?: (child: ChildProcess) => void;
+}
+
+export interface ClaimedEnd extends End {
+  /** Whether the watchdog stopped CMD because the claim was lost or not confirmed in time. */
+  readonly wasEnded: boolean;
+}
+
+/** Exit codes at or above this value mean that a signal killed the process. */
+const KILLED = 128;
+
+/**
+ * Runs CMD until it exits, or rejects with CannotStart. CMD leads its own process group, so Ctrl-C
+ * in a terminal does not interrupt CMD, and CMD can be stopped together with its children. If the
+ * claim is lost, a watchdog stops the group, even if this process has died.
+ */
+export async function runClaimed(run: ClaimedRun, guards: Guards): Promise<ClaimedEnd> {
+  const { claim, options, readOutput } = run;
+  const [program = "", ...args] = run.command;
+  const guard = await guards.take();
+  const stopProving = guard.keepProving(claim, guards.ttlMs);
+  let isLost = false;
+  let wasEnded = false;
+  const onLost = (): void => {
+    isLost = true;
+    // A worker that is shutting down still holds the claim, but must not extend CMD's deadline.
+    stopProving();
+    guard.lost(claim.remainingMs > 0 ? STOP_WITHIN_MS : undefined);
+  };
+  try {
+    const ownGroup = process.platform !== "win32";
+    const output = readOutput === undefined ? "inherit" : "pipe";
+    const child = spawnCommand(program, args, {
+      ...options,
+      env: { ...options.env, ...guard.expect(ownGroup) },
+      stdio: ["pipe", output, output],
+      detached: ownGroup,
+    });
+    if (child.pid !== undefined) guard.watch({ pid: child.pid, ownGroup });
+    readOutput?.(child);
+    // Ignore write errors, because CMD does not have to read its input.
+    child.stdin?.on("error", () => {});
+    child.stdin?.end(run.input);
+    if (claim.signal.aborted) onLost();
+    else claim.signal.addEventListener("abort", onLost, { once: true });
+    const end = await endOf(child, program);
+    // Once the deadline has passed, another worker may take over, even if this process has not
+    // noticed yet.
+    wasEnded = end.code >= KILLED && (isLost || guard.isOverdue);
+    return { ...end, wasEnded };
+  } finally {
+    stopProving();
+    claim.signal.removeEventListener("abort", onLost);
+    if (isLost || wasEnded) await guard.finishOff();
+    else guards.giveBack(guard);
+  }
+}
+
+function endOf(child: ChildProcess, program: string): Promise<End> {
+  return new Promise((resolve, reject) => {
+    child.once("error", error => reject(cannotStart(program, error)));
+    child.once("exit", (code, signal) => {
+      if (signal === null) resolve({ code: code ?? 0, killed: false });
+      else resolve({ code: KILLED + constants.signals[signal], killed: true });
+    });
+  });
+}

@@ -1,0 +1,62 @@
+/** Supports `once --cron`, whose runs are started by the system's cron instead of by a worker. */
+import type { Client } from "holdfast-client";
+import { CronError, checkZone, cronTimetable } from "../../cron/index.js";
+import { defaultAsker } from "../held/owner.js";
+import type { JobSettings } from "./settings.js";
+import { hostZone, isoTime } from "./times.js";
+
+/** A scheduler may start the command slightly before the scheduled time. */
+const MAX_EARLY_MS = 5_000;
+
+export interface CronStart {
+  readonly cron: string;
+  readonly tz: string;
+  readonly slot: number;
+}
+
+/** Returns the scheduled time for which the command was started. Throws `CronError`. */
+export function cronStart(
+  cron: string,
+  options: { readonly tz?: string; readonly at?: number },
+): CronStart {
+  const tz = options.tz === undefined ? hostZone() : checkZone(options.tz);
+  const slot = cronTimetable(cron, tz).latest(options.at ?? Date.now() + MAX_EARLY_MS);
+  if (slot === null) throw new CronError(`"${cron}" has no scheduled time before --at`);
+  return { cron, tz, slot };
+}
+
+export async function declareExternal(
+  client: Client,
+  job: string,
+  { cron, tz }: CronStart,
+  { late, overlap = "skip", onAbandon = "reclaim" }: JobSettings,
+): Promise<void> {
+  const settings = { overlap, onAbandon, ...(late === undefined ? {} : { lateMs: late }) };
+  await client.call("job.define", {
+    job,
+    cron,
+    tz,
+    ...settings,
+    external: true,
+    by: defaultAsker(),
+  });
+}
+
+/** Explains a rejected claim. A lost race or a pause is not notable, so cron sends no email. */
+export async function whyNotStarted(client: Client, job: string, slot: number) {
+  const found = await client
+    .call("job.runs", { job, before: slot + 1, limit: 1 })
+    .catch(() => null);
+  const run = found?.runs.find(each => (each.lastSlot ?? each.slot) >= slot);
+  const subject = `the run for ${isoTime(slot)}`;
+  const attempt = run?.attempts.at(-1);
+  if (found === null) return { message: `${subject} could not be claimed`, isNotable: false };
+  if (attempt !== undefined) {
+    const message = `${attempt.owner ?? "another host"} claimed ${subject} (${attempt.state})`;
+    return { message, isNotable: false };
+  }
+  if (run?.state === "paused") return { message: "the job is paused", isNotable: false };
+  if (run?.state === "skipped")
+    return { message: "the previous run is still in progress", isNotable: true };
+  return { message: `it is too late to start ${subject}`, isNotable: true };
+}

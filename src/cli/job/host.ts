@@ -1,0 +1,208 @@
+/**
+ * The part that `job work` and `cron` share: it runs commands for the client's job workers, reports
+ * each attempt, and shuts down in order.
+ */
+import { type Command, Option } from "commander";
+import type { Client, JobRun, ScheduleOptions } from "holdfast-client";
+import { formatDuration } from "holdfast-protocol";
+import { type CommonOptions, withContext } from "../context.js";
+import { CannotStart } from "../held/child.js";
+import { Guards } from "../held/guard.js";
+import { type Announce, announceError, announcer, watchCluster } from "../held/messages.js";
+import { defaultOwner } from "../held/owner.js";
+import { marginMsOf } from "../held/watchdog-protocol.js";
+import { wantsWholeOutput } from "../output/reader.js";
+import { durationWithin, ttlMs } from "../program.js";
+import { type CommandEnd, type Launch, runCommand } from "./run-command.js";
+import { isoTime } from "./times.js";
+
+export interface HostOptions extends CommonOptions {
+  readonly ttl?: number;
+  readonly owner?: string;
+  readonly drain?: number;
+}
+
+const DEFAULT_TTL_MS = 15_000;
+/** Most jobs run rarely, and each idle watchdog is a Node process. */
+const MAX_IDLE_WATCHDOGS = 2;
+
+export function withHostOptions(command: Command): Command {
+  return command
+    .addOption(
+      new Option(
+        "--ttl <duration>",
+        "time after which another host takes over a run if this host crashes (default 15s)",
+      ).argParser(ttlMs),
+    )
+    .addOption(
+      new Option(
+        "--drain <duration>",
+        "how long runs may continue after SIGTERM (default: no limit)",
+      ).argParser(durationWithin("0", "596h")),
+    )
+    .option("--owner <text>", "name of this worker, shown to others (default user@host:pid)");
+}
+
+/** The message is the run's note. `summary` omits the output, which has been printed already. */
+class CommandFailed extends Error {
+  readonly summary: string;
+  constructor({ code, lastErrors }: CommandEnd) {
+    const summary = `CMD's exit code was ${code}`;
+    super(lastErrors === "" ? summary : `${summary}: ${lastErrors}`);
+    this.summary = summary;
+  }
+}
+
+export interface HostedJob {
+  readonly job: string;
+  readonly schedule: ScheduleOptions;
+  /** Called for each attempt, so that a reload can change the command of a running worker. */
+  launch(): Launch;
+  /** Called when the cluster has accepted the definition. */
+  onReady(): void;
+  /** If given, a command that cannot start is left to other hosts instead of failing the run. */
+  onCannotStart?(error: CannotStart): void;
+}
+
+export class JobHost {
+  readonly client: Client;
+  readonly owner: string;
+  /** Reports an event that concerns the whole process. */
+  readonly announce: Announce;
+  readonly #options: HostOptions;
+  readonly #guards: Guards;
+  readonly #stopping = new AbortController();
+  /** One controller for each command in progress, which stops that command. */
+  readonly #running = new Set<AbortController>();
+  #drainTimer: NodeJS.Timeout | undefined;
+
+  constructor(client: Client, owner: string, announce: Announce, options: HostOptions) {
+    this.client = client;
+    this.owner = owner;
+    this.announce = announce;
+    this.#options = options;
+    const say = (message: string): void => announce("not-stoppable", message);
+    this.#guards = new Guards(options.ttl ?? DEFAULT_TTL_MS, say, "run", MAX_IDLE_WATCHDOGS);
+  }
+
+  /** Fires when the workers must stop claiming runs. */
+  get stopping(): AbortSignal {
+    return this.#stopping.signal;
+  }
+
+  announcerOf(job: string): Announce {
+    return announcer([job], this.#options.json === true);
+  }
+
+  /** Begins the shutdown. The commands in progress have the `--drain` time to finish. */
+  stop(): void {
+    if (this.stopping.aborted) return;
+    this.#stopping.abort();
+    if (this.#running.size === 0) return;
+    const message = "waiting for the runs in progress to finish; a second signal stops them";
+    this.announce("draining", message, { runs: this.#running.size });
+    const { drain } = this.#options;
+    if (drain !== undefined) this.#drainTimer = setTimeout(() => this.stopCommands(), drain);
+  }
+
+  /** Stops the commands in progress. Their runs are abandoned, so other hosts can take over. */
+  stopCommands(): void {
+    for (const controller of this.#running) controller.abort();
+  }
+
+  close(): void {
+    clearTimeout(this.#drainTimer);
+    this.#guards.close();
+  }
+
+  /**
+   * Works on a job until `signal` fires and its runs have finished. The client's own `drain` is not
+   * used, because a reload also replaces workers, and a reload must never stop a command.
+   */
+  work(job: HostedJob, signal: AbortSignal): Promise<void> {
+    return this.client.schedule(job.job, job.schedule).work(run => this.#attempt(job, run), {
+      signal,
+      onReady: () => job.onReady(),
+      onError: (error, run) => {
+        const text = error instanceof Error ? error.message : String(error);
+        const cause = error instanceof CommandFailed ? error.summary : text;
+        if (run.remainingMs === 0) this.#report(run, "lost", `did not finish here: ${cause}`);
+        else this.#report(run, "run-failed", `failed: ${cause}`);
+      },
+    });
+  }
+
+  /** Returns if the run is done or has been given up, and throws if it has failed. */
+  async #attempt(job: HostedJob, run: JobRun): Promise<void> {
+    const startedMs = performance.now();
+    const controller = new AbortController();
+    run.signal.addEventListener("abort", () => controller.abort(), { once: true });
+    this.#running.add(controller);
+    this.#report(run, "run-started", "started");
+    let end: CommandEnd;
+    try {
+      end = await runCommand(job.launch(), run, controller.signal, this.#guards);
+    } catch (error) {
+      if (!(error instanceof CannotStart) || job.onCannotStart === undefined) throw error;
+      job.onCannotStart(error);
+      return await run[Symbol.asyncDispose]();
+    } finally {
+      this.#running.delete(controller);
+    }
+    // The worker knows whether the claim was lost or the time limit has passed, and reports that.
+    if (run.signal.aborted) return;
+    if (controller.signal.aborted || end.wasEnded || end.killed) {
+      const how = controller.signal.aborted || end.wasEnded ? "stopped" : "killed";
+      this.#report(run, "run-abandoned", `is abandoned: CMD was ${how} (exit code ${end.code})`);
+      return await run[Symbol.asyncDispose]();
+    }
+    if (end.code !== 0) throw new CommandFailed(end);
+    this.#report(
+      run,
+      "run-done",
+      `finished after ${formatDuration(performance.now() - startedMs)}`,
+    );
+  }
+
+  #report({ job, scheduledAt, attempt, token }: JobRun, event: string, text: string): void {
+    const slot = scheduledAt.getTime();
+    const which = attempt === 1 ? "the run" : `attempt ${attempt} of the run`;
+    this.announcerOf(job)(event, `${which} for ${isoTime(slot)} ${text}`, { slot, attempt, token });
+  }
+}
+
+/**
+ * Runs `act` with a host that stops at the first of `signals`. The host does not wait for a quorum
+ * first, because a worker must outlast an outage of any length, also one at its start.
+ */
+export function withHost(
+  name: string,
+  options: HostOptions,
+  signals: readonly NodeJS.Signals[],
+  act: (host: JobHost) => Promise<number>,
+): Promise<number> {
+  const { ttl = DEFAULT_TTL_MS, owner = defaultOwner() } = options;
+  const announce = announcer([name], options.json === true);
+  // A log reader that exits must not stop the jobs.
+  wantsWholeOutput();
+  const hosted = async ({ client }: { readonly client: Client }): Promise<number> => {
+    const host = new JobHost(client, owner, announce, options);
+    const onSignal = (): void => (host.stopping.aborted ? host.stopCommands() : host.stop());
+    for (const signal of signals) process.on(signal, onSignal);
+    const stopReports = watchCluster(client, announce, options.endpoints);
+    try {
+      return await act(host);
+    } finally {
+      stopReports();
+      host.close();
+      for (const signal of signals) process.off(signal, onSignal);
+    }
+  };
+  return withContext(options, hosted, {
+    ttlMs: ttl,
+    marginMs: marginMsOf(ttl),
+    owner,
+    asksNodes: true,
+    reportError: error => announceError(announce, error),
+  });
+}

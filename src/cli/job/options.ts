@@ -1,0 +1,39 @@
+/** The options that describe a job's schedule and settings. */
+import { InvalidArgumentError, Option } from "commander";
+import { CronError, checkZone, parseCron } from "../../cron/index.js";
+import { type JobSettings, SETTINGS, SettingError } from "./settings.js";
+import { hostZone } from "./times.js";
+
+/** Makes commander report the errors of `parse` as usage errors. */
+const usage =
+  <T>(parse: (text: string) => T) =>
+  (text: string): T => {
+    try {
+      return parse(text);
+    } catch (error) {
+      if (!(error instanceof CronError || error instanceof SettingError)) throw error;
+      // Commander's message already quotes the value.
+      throw new InvalidArgumentError(`${error.message.replace(/^invalid .*?": /, "")}.`);
+    }
+  };
+
+export const cronOption = (help: string): Option =>
+  new Option("--cron <expression>", help)
+    .argParser(usage(text => parseCron(text).text))
+    .conflicts("every");
+
+export const zoneOption = (): Option =>
+  new Option("--tz <zone>", "time zone, such as Europe/Berlin or local (default UTC)").argParser(
+    usage(text => (text.toLowerCase() === "local" ? hostZone() : checkZone(text))),
+  );
+
+export const settingOptions = (): Option[] =>
+  SETTINGS.map(({ flag, placeholder, help, parse }) =>
+    new Option(`--${flag} <${placeholder}>`, help).argParser(usage(parse)),
+  );
+
+/** Returns only the job settings among a command's options. */
+export const settingsIn = (options: JobSettings): JobSettings =>
+  Object.fromEntries(
+    Object.entries(options).filter(([name]) => SETTINGS.some(({ key }) => key === name)),
+  );

@@ -1,0 +1,64 @@
+/** Runs the command of a job for one attempt, and passes on its output. */
+import type { ChildProcess } from "node:child_process";
+import type { Socket } from "node:net";
+import { setTimeout as pause } from "node:timers/promises";
+import type { JobRun } from "holdfast-client";
+import { LIMITS } from "holdfast-protocol";
+import type { Guards } from "../held/guard.js";
+import { type ClaimedEnd, type ClaimedRun, runClaimed } from "../held/run-claimed.js";
+import { printable } from "../output/table.js";
+import { forwardLines, Tail } from "./output.js";
+
+/** Describes the process to start. */
+export type Launch = Pick<ClaimedRun, "command" | "input" | "options">;
+
+export interface CommandEnd extends ClaimedEnd {
+  /** The last lines of standard error, as one line. */
+  readonly lastErrors: string;
+}
+
+/** How long to wait for output after CMD has exited. A background process may keep the pipes. */
+const OUTPUT_WITHIN_MS = 1_000;
+/** Leaves room in the note for the exit code. */
+const MAX_ERROR_BYTES = LIMITS.remarkBytes - 64;
+
+const environmentOf = (run: JobRun): Readonly<Record<string, string>> => ({
+  HOLDFAST_JOB: run.job,
+  HOLDFAST_SLOT: String(run.scheduledAt.getTime()),
+  HOLDFAST_ATTEMPT: String(run.attempt),
+  HOLDFAST_LOCK_NAME: run.name,
+  HOLDFAST_LOCK_KEY: run.key,
+  HOLDFAST_FENCING_TOKEN: String(run.token),
+});
+
+/** Runs the command under a watchdog, and stops it when `signal` fires. Rejects with CannotStart. */
+export async function runCommand(
+  launch: Launch,
+  run: JobRun,
+  signal: AbortSignal,
+  guards: Guards,
+): Promise<CommandEnd> {
+  const tail = new Tail();
+  const pipes: Socket[] = [];
+  const closed: Promise<void>[] = [];
+  const readOutput = ({ stdout, stderr }: ChildProcess): void => {
+    // The pipes are missing if the process could not be created.
+    if (!stdout || !stderr) return;
+    const prefix = `[${printable(run.job)}] `;
+    stderr.on("data", (chunk: Buffer) => tail.add(chunk));
+    closed.push(forwardLines(stdout, process.stdout, prefix));
+    closed.push(forwardLines(stderr, process.stderr, prefix));
+    pipes.push(stdout as Socket, stderr as Socket);
+  };
+  const claim = {
+    signal,
+    get remainingMs(): number {
+      return run.remainingMs;
+    },
+  };
+  const options = { ...launch.options, env: { ...launch.options.env, ...environmentOf(run) } };
+  const end = await runClaimed({ ...launch, options, claim, readOutput }, guards);
+  await Promise.race([Promise.all(closed), pause(OUTPUT_WITHIN_MS, null, { ref: false })]);
+  for (const pipe of pipes) if (!pipe.destroyed) pipe.unref();
+  return { ...end, lastErrors: tail.text(MAX_ERROR_BYTES) };
+}

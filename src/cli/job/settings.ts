@@ -1,0 +1,84 @@
+/** The settings of a job, which are written as options or in a comment of a crontab. */
+import { formatDuration, LIMITS, parseDuration } from "holdfast-protocol";
+
+/** Durations are in milliseconds. */
+export interface JobSettings {
+  readonly late?: number;
+  readonly overlap?: "skip" | "wait" | "allow";
+  readonly onAbandon?: "reclaim" | "close";
+  readonly retries?: number;
+  readonly maxRun?: number;
+}
+
+export class SettingError extends Error {
+  override readonly name = "SettingError";
+}
+
+interface Setting {
+  readonly key: keyof JobSettings;
+  /** The name of the option, without its dashes. */
+  readonly flag: string;
+  readonly placeholder: string;
+  readonly help: string;
+  /** Throws `SettingError` for an invalid value. */
+  parse(text: string): string | number;
+}
+
+type Kind = Pick<Setting, "flag" | "placeholder" | "parse">;
+
+function kind(
+  flag: string,
+  placeholder: string,
+  expected: string,
+  read: (text: string) => string | number | null,
+): Kind {
+  const parse = (text: string): string | number => {
+    const value = read(text.toLowerCase());
+    if (value === null) throw new SettingError(`${flag} must be ${expected}`);
+    return value;
+  };
+  return { flag, placeholder, parse };
+}
+
+const MIN_DURATION_MS = 1_000;
+
+const duration = (flag: string): Kind =>
+  kind(flag, "duration", `a duration from 1s to ${formatDuration(LIMITS.holdMaxMs)}`, text => {
+    const ms = parseDuration(text);
+    return ms !== null && ms >= MIN_DURATION_MS && ms <= LIMITS.holdMaxMs ? Math.round(ms) : null;
+  });
+
+const choice = (flag: string, ...choices: string[]): Kind =>
+  kind(flag, "policy", `one of ${choices.join(", ")}`, text =>
+    choices.includes(text) ? text : null,
+  );
+
+export const SETTINGS: readonly Setting[] = [
+  {
+    key: "late",
+    help: "how long after its time a run may still start (default: until the next run is due)",
+    ...duration("late"),
+  },
+  {
+    key: "overlap",
+    help: "skip, wait or allow, while the previous run is still in progress (default skip)",
+    ...choice("overlap", "skip", "wait", "allow"),
+  },
+  {
+    key: "onAbandon",
+    help: "reclaim or close a run whose host or CMD was killed (default reclaim)",
+    ...choice("on-abandon", "reclaim", "close"),
+  },
+  {
+    key: "retries",
+    help: "number of further attempts after a failure (default 0)",
+    ...kind("retries", "n", `a whole number from 0 to ${LIMITS.jobRetries}`, text =>
+      /^\d+$/.test(text) && Number(text) <= LIMITS.jobRetries ? Number(text) : null,
+    ),
+  },
+  {
+    key: "maxRun",
+    help: "stop CMD after this time, and count the run as failed (default: no limit)",
+    ...duration("max-run"),
+  },
+];

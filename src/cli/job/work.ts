@@ -1,0 +1,75 @@
+/** `job work NAME -- CMD` declares a job and runs CMD for each run that this host receives. */
+import { type Command, Option } from "commander";
+import { complain } from "../context.js";
+import { warnOfScript } from "../held/messages.js";
+import { EXIT } from "../output/exit-codes.js";
+import { action, clusterCommand, durationWithin } from "../program.js";
+import { endingSignals } from "../signals.js";
+import { type HostedJob, type HostOptions, withHost, withHostOptions } from "./host.js";
+import { cronOption, settingOptions, settingsIn, zoneOption } from "./options.js";
+import { announceReady, inspectJob } from "./ready.js";
+import type { JobSettings } from "./settings.js";
+
+interface WorkOptions extends HostOptions, JobSettings {
+  readonly cron?: string;
+  readonly every?: number;
+  readonly tz?: string;
+}
+
+const EXAMPLE = "holdfast job work report --cron '0 3 * * 1-5' --tz Europe/Berlin -- ./report.sh";
+
+const HELP = `
+Run this command on every host. Each run happens on one host, and another host
+takes over if that host crashes. The worker that started last sets the schedule.
+
+If CMD exits with 0, the run is done. With any other code the run has failed, and
+the last lines of CMD's standard error become its note. If CMD is killed, the run
+is abandoned. CMD receives the environment variables HOLDFAST_JOB, HOLDFAST_SLOT,
+HOLDFAST_ATTEMPT and HOLDFAST_FENCING_TOKEN.
+
+After SIGTERM or Ctrl-C, the runs in progress finish. A second signal stops them.`;
+
+function workOn(job: string, options: WorkOptions, command: readonly string[]): Promise<number> {
+  const { cron, every = 0, tz = "UTC" } = options;
+  const schedule = { ...(cron === undefined ? { every } : { cron }), tz, ...settingsIn(options) };
+  return withHost(job, options, endingSignals(), async host => {
+    let exitCode: number = EXIT.done;
+    const hosted: HostedJob = {
+      job,
+      schedule,
+      launch: () => ({ command, input: "", options: { env: process.env } }),
+      onReady: () => void inspectJob(host, job).then(info => announceReady(host, job, info)),
+      onCannotStart(error) {
+        host.announce("failed", error.message);
+        exitCode = error.exitCode;
+        host.stop();
+      },
+    };
+    warnOfScript(host.announce, command);
+    await host.work(hosted, host.stopping);
+    return exitCode;
+  });
+}
+
+/** `command` holds the arguments after `--`. */
+export function workCommand(command: readonly string[]): Command {
+  const work = clusterCommand("work", "Declare a job, and run CMD for each of its runs.")
+    .usage("NAME (--cron EXPRESSION | --every DURATION) [options] -- CMD [ARG…]")
+    .argument("<name>")
+    .addOption(cronOption("schedule with five fields, or six with the second first"))
+    .addOption(
+      new Option("--every <duration>", "interval between runs, instead of --cron").argParser(
+        durationWithin("1s", "366d"),
+      ),
+    )
+    .addOption(zoneOption())
+    .addHelpText("after", HELP);
+  for (const option of settingOptions()) work.addOption(option);
+  return action<WorkOptions>(withHostOptions(work), async ([job = ""], options) => {
+    if (options.cron === undefined && options.every === undefined)
+      return complain(`the schedule is missing; add --cron or --every, as in ${EXAMPLE}`, options);
+    if (command.length === 0)
+      return complain(`the command to run is missing; put it after --, as in ${EXAMPLE}`, options);
+    return workOn(job, options, command);
+  });
+}

@@ -1,0 +1,166 @@
+/** Crontab files are read as Debian's cron reads them, in the forms in which people save them. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir, userInfo } from "node:os";
+import { join } from "node:path";
+import { afterAll, describe, expect, test } from "vitest";
+import { accountOf } from "../../src/cli/crontab/accounts.js";
+import { launchOf } from "../../src/cli/crontab/launch.js";
+import {
+  type CrontabJob,
+  MAX_CRONTAB_BYTES,
+  MAX_CRONTAB_JOBS,
+  parseCrontab,
+} from "../../src/cli/crontab/parse.js";
+import { readCrontab } from "../../src/cli/crontab/read.js";
+
+const OPTIONS = { name: "app", system: false, hostZone: () => "Asia/Tokyo" };
+const parse = (text: string, system = false) => parseCrontab(text, { ...OPTIONS, system });
+const names = (text: string): string[] => parse(text).jobs.map(({ job }) => job);
+const only = (text: string, system = false) => parse(text, system).jobs[0] as CrontabJob;
+
+const directory = mkdtempSync(join(tmpdir(), "holdfast-crontab-"));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+function read(content: Uint8Array | string) {
+  writeFileSync(join(directory, "file"), content);
+  return readCrontab(join(directory, "file"), OPTIONS);
+}
+
+const SAMPLE = `# m h dom mon dow command
+MAILTO=ops@example.com
+  GREETING = " grüß dich "
+*/5\t*  * * *\techo "$GREETING"  # the shell sees this
+
+CRON_TZ='europe/berlin'
+TZ=UTC
+MAILTO=""
+# holdfast: report overlap=wait MAX-RUN = 1h
+# Finance needs this before 06:00.
+0 3 * * MON-fri ./report.sh a=b
+CRON_TZ=
+@Daily cleanup
+`;
+
+test("variables, zones and comments apply to the lines below them", () => {
+  const { jobs, warnings } = parse(SAMPLE);
+  expect(jobs).toMatchObject([
+    {
+      line: 4,
+      cron: "*/5 * * * *",
+      tz: "Asia/Tokyo",
+      command: expect.stringMatching(/sees this$/),
+    },
+    { job: "report", cron: "0 3 * * mon-fri", tz: "Europe/Berlin", command: "./report.sh a=b" },
+    { line: 13, cron: "@daily", tz: "Asia/Tokyo" },
+  ]);
+  expect(jobs.map(job => job.settings)).toEqual([{}, { overlap: "wait", maxRun: 3_600_000 }, {}]);
+  expect(jobs[0]?.environment).toEqual({ MAILTO: "ops@example.com", GREETING: " grüß dich " });
+  expect(jobs[1]?.environment).toMatchObject({ TZ: "UTC", MAILTO: "" });
+  expect(warnings).toEqual([expect.stringMatching(/^line 2: MAILTO has no effect/)]);
+});
+
+test.each([
+  ["a byte order mark", `\ufeff${SAMPLE}`],
+  ["CRLF", SAMPLE.replaceAll("\n", "\r\n")],
+  ["CR", SAMPLE.replaceAll("\n", "\r")],
+  ["trailing spaces", SAMPLE.replaceAll("\n", " \n")],
+  ["no final newline", SAMPLE.trimEnd()],
+  ["UTF-16LE", Buffer.from(`\ufeff${SAMPLE}`, "utf16le")],
+  ["UTF-16BE without a mark", Buffer.from(SAMPLE, "utf16le").swap16()],
+  ["a Latin-1 comment", Buffer.concat([Buffer.from(SAMPLE), Buffer.from("# für", "latin1")])],
+])("a file with %s has the same jobs", async (_, content) => {
+  expect(await read(content)).toEqual(parse(SAMPLE));
+});
+
+test("a file that cannot be used is rejected with the cause", async () => {
+  await expect(read(Buffer.from(SAMPLE, "latin1"))).rejects.toThrow(/^line 3: .* as UTF-8$/);
+  await expect(read("\n".repeat(MAX_CRONTAB_BYTES + 1))).rejects.toThrow("limit of 256 KiB");
+  await expect(readCrontab(directory, OPTIONS)).rejects.toThrow("this is a directory");
+  await expect(readCrontab(join(directory, "none"), OPTIONS)).rejects.toThrow("does not exist");
+  expect(() => parse("@daily a\n".repeat(MAX_CRONTAB_JOBS + 1))).toThrow("line 1001: a crontab");
+});
+
+test.each([
+  [String.raw`date +\%F`, "date +%F", ""],
+  ["mail ops%Hello,%%bye", "mail ops", "Hello,\n\nbye\n"],
+  ['echo "50%"', 'echo "50', '"\n'],
+  [String.raw`a \n \\%b \% \\ c%`, "a \\n \\", "b % \\\\ c\n"],
+  ["cat%", "cat", ""],
+])("%s is split at its first unescaped percent sign", (text, command, input) => {
+  expect(only(`@daily ${text}`)).toMatchObject({ command, input });
+});
+
+test.each([
+  ["61 * * * * a", 'minute field, "61" is not a number'],
+  ["0 3 * * ./a.sh", 'day of week field, "./a.sh" is not a value'],
+  ["0 3 * * *", "the command is missing"],
+  ["0 3 * * * # a", "the command is missing"],
+  ["0 0 3 * * * a", "no field for seconds"],
+  ["0 0 3 * * mon-fri a", "no field for seconds"],
+  ["@reboot a", "@reboot is an event on one host"],
+  ["export A=b", "expected a schedule and a command"],
+  ['A="b" # c', "no comment may follow"],
+  ["CRON_TZ=Mars/Base", 'invalid time zone "Mars/Base"'],
+  ["# holdfast: a overlap=never", "overlap must be one of skip, wait, allow"],
+  ["# holdfast: a late=10", "late must be a duration"],
+  ["# holdfast: nightly report", '"report" is not a setting'],
+  ["# holdfast: retries=1 retries=2", "retries is given twice"],
+])("the line %j rejects the file", (line, cause) => {
+  expect(() => parse(`@daily ok\n${line}`)).toThrow(/^line 2: /);
+  expect(() => parse(`@daily ok\n${line}`)).toThrow(cause);
+});
+
+describe("the name of a job", () => {
+  test("never changes between releases, because hosts exclude each other by name", () => {
+    expect(names("0 3 * * * cd /srv && ENV=prod /usr/bin/php artisan mail:send --all")).toEqual([
+      "app/php-artisan-mail:send-a4dda6d8",
+    ]);
+  });
+
+  test("depends on the command but not on the time, and repeats are numbered", () => {
+    const [first, second, other] = names("@daily a -x\n@hourly a -x\n@daily a -y");
+    expect(second).toBe(`${first}-2`);
+    expect(other).not.toBe(first);
+    expect(names("# holdfast: named\n1 1 * * * a -x\n2 2 * * * a -x")).toEqual(["named", second]);
+  });
+
+  test.each(["KEY=secret a", "KEY='x secret' a", "curl https://x/secret", "a -p secret"])(
+    "does not reveal the secret in %s",
+    command => expect(names(`@daily ${command}`).join()).not.toContain("secret"),
+  );
+
+  test("does not pass from a line that is commented out to the next line", () => {
+    expect(names("# holdfast: old\n#0 3 * * * old.sh\n@daily a")).toEqual(names("@daily a"));
+  });
+
+  test("is unique in the file", () => {
+    const twice = "# holdfast: a\n@daily x\n# holdfast: a\n@daily y";
+    expect(() => parse(twice)).toThrow("line 4: the job on line 2 already has the name a");
+    expect(() => parse("# holdfast: a\n# holdfast: b\n@daily x")).toThrow("line 2: line 1 already");
+  });
+});
+
+describe("a system crontab", () => {
+  test("has a user before each command", () => {
+    expect(only("@daily www-data a b", true)).toMatchObject({ user: "www-data", command: "a b" });
+    expect(() => parse("@daily /bin/a b", true)).toThrow("a user name and a command must follow");
+    expect(parse("@daily root a").warnings).toEqual([expect.stringContaining("add --system")]);
+  });
+
+  test("needs users that exist", async () => {
+    expect(await accountOf(userInfo().username)).toMatchObject({ isOther: false, wrapper: [] });
+    await expect(accountOf("no-such-user")).rejects.toThrow("no-such-user does not exist");
+  });
+
+  test("gives another user's command that user's home, and no cluster credentials", () => {
+    const ids = { uid: 33, gid: 33 };
+    const account = { name: "web", home: directory, isOther: true, ids, wrapper: [] };
+    const inherited = { HOME: "/root", LANG: "C", HOLDFAST_PASSWORD: "x", SHELL: "/bin/zsh" };
+    const env = { HOME: directory, USER: "web", LOGNAME: "web", LANG: "C", SHELL: "/bin/sh" };
+    expect(launchOf(only("@daily web a", true), account, inherited)).toEqual({
+      command: ["/bin/sh", "-c", "a"],
+      input: "",
+      options: { ...ids, cwd: directory, env },
+    });
+  });
+});
