@@ -67,8 +67,19 @@ describe("once --every", () => {
     expect(warned).toEqual([60, 120]);
   });
 
-  test("warns if the tick's run ended hours ago, but not after a lost race", () => {
-    const runs = [{ slot: MIDNIGHT, attempts: [{ endedAtMs: MIDNIGHT + MINUTE_MS }] }];
+  const ranAt = (...hours: number[]) =>
+    hours
+      .map(hour => MIDNIGHT + hour * 60 * MINUTE_MS)
+      .map(slot => ({ slot, attempts: [{ endedAtMs: slot + MINUTE_MS }] }));
+
+  test("is silent if a daily job is started every hour", () => {
+    for (const runs of [ranAt(0), ranAt(0, -24, -48), ranAt(0, -24, -25)])
+      for (let hour = 1; hour < 24; hour++)
+        expect(whyTickIsUsed(start(hour * 60, 1_440), runs, "UTC")).toBe("");
+  });
+
+  test("warns if an earlier hourly schedule used the tick, but not after a lost race", () => {
+    const runs = ranAt(0, -1, -2);
     expect(whyTickIsUsed(start(18 * 60, 1_440), runs, "UTC")).toContain("a tick has only one run");
     expect(whyTickIsUsed(start(5, 1_440), runs, "UTC")).toBe("");
   });

@@ -82,3 +82,22 @@ test("once --cron runs the latest scheduled time on one host", async () => {
   expect(await once()).toMatchObject({ code: 0, out: "", err: "" });
   expect((await run("once", "x", "--cron", "5/15 * * * *", "--", "true")).code).toBe(125);
 });
+
+test("once --cron keeps the definition of a job that has a worker", async () => {
+  start("job", "work", "mixed", "--cron", RARELY, "--retries", "2", "--", "true");
+  await expect.poll(() => shown("mixed")).toMatch(/Workers +\S+@/);
+  const once = (cron: string) => run("once", "mixed", "--cron", cron, "--tz", "UTC", "--", "true");
+  expect(await once(RARELY)).toMatchObject({ code: 0, err: "" });
+  expect((await once("0 0 1 1 *")).err).toContain("workers follow another schedule");
+  expect(await shown("mixed")).toContain("retries 2");
+});
+
+test("a restart pauses the job of a line that was removed meanwhile", async () => {
+  writeFileSync(file, `${RARELY} echo old`);
+  const before = start("cron", file, "--name", "restart");
+  await before.said(/waiting for runs/);
+  before.signal("SIGTERM");
+  await before.ended;
+  writeFileSync(file, `${RARELY} echo new`);
+  await start("cron", file, "--name", "restart").said(/echo-old-.* the job is now paused/);
+});

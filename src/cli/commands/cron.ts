@@ -24,7 +24,7 @@ interface CronOptions extends HostOptions {
 
 const CHECKED_TIMES = 3;
 const MAX_NAME_LENGTH = 200;
-const KEEP_ALIVE_MS = 3_600_000;
+const RESUME_CHECK_MS = 60_000;
 
 const HELP = `
 Run this command with the same file on every host. Each run happens on one host,
@@ -95,6 +95,7 @@ async function load(path: string, options: CronOptions): Promise<readonly Line[]
 
 async function serve(
   host: JobHost,
+  name: string,
   lines: readonly Line[],
   reread: () => Promise<readonly Line[]>,
 ): Promise<number> {
@@ -124,11 +125,12 @@ async function serve(
   process.on("SIGHUP", () => {
     reloads = reloads.then(reload);
   });
-  // Without jobs, nothing else would keep the process alive until the next reload.
-  const keepAlive = setInterval(() => {}, KEEP_ALIVE_MS);
+  // The timer also keeps the process alive until the next reload if the file has no jobs.
+  const timer = setInterval(() => void workers.resumeOwn(name), RESUME_CHECK_MS);
   workers.apply(lines);
+  void workers.pauseLeftovers(name);
   await once(host.stopping, "abort");
-  clearInterval(keepAlive);
+  clearInterval(timer);
   await workers.stop();
   return exitCode;
 }
@@ -147,7 +149,7 @@ export function cronCommand(): Command {
       const reread = (): Promise<readonly Line[]> => load(path, options);
       const lines = await reread();
       return await withHost(path, options, ["SIGINT", "SIGTERM"], host =>
-        serve(host, lines, reread),
+        serve(host, options.name ?? basename(path), lines, reread),
       );
     } catch (error) {
       if (!(error instanceof CrontabError)) throw error;

@@ -282,7 +282,8 @@ function takeCronTime(job: string, start: CronStart, options: OnceOptions): Take
   const { slot } = start;
   return async acquisition => {
     const { client, announce, json } = acquisition;
-    await declareExternal(client, job, start, options);
+    const warning = await declareExternal(client, job, start, options);
+    if (warning !== "") announce("warning", warning, { slot });
     const claim = await claimRun(acquisition, job, slot, options);
     if (claim !== null) return taken(claim, slot);
     const { message, isNotable } = await whyNotStarted(client, job, slot);

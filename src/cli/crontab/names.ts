@@ -25,6 +25,12 @@ function labelOf(command: string): string {
   return label.join("-").slice(0, MAX_LABEL_LENGTH) || "job";
 }
 
+const DERIVED = new RegExp(`^[^/]+-[0-9a-f]{${HASH_LENGTH}}(-\\d+)?$`);
+
+/** Returns whether `job` has the form of a name that was derived for the crontab `prefix`. */
+export const isDerivedName = (job: string, prefix: string): boolean =>
+  job.startsWith(`${prefix}/`) && DERIVED.test(job.slice(prefix.length + 1));
+
 export class JobNames {
   readonly #prefix: string;
   readonly #counts = new Map<string, number>();

@@ -1,9 +1,10 @@
 /** Keeps one worker running for each job of a crontab, across reloads of the file. */
 import { isDeepStrictEqual } from "node:util";
-import type { ScheduleOptions } from "holdfast-client";
+import type { JobInfo, ScheduleOptions } from "holdfast-client";
 import type { JobHost } from "../job/host.js";
 import { announceReady, inspectJob } from "../job/ready.js";
 import type { Launch } from "../job/run-command.js";
+import { isDerivedName } from "./names.js";
 
 export interface Line {
   readonly job: string;
@@ -53,6 +54,39 @@ export class CrontabWorkers {
       worker?.stop.abort();
       this.#start(line);
     }
+  }
+
+  /**
+   * Pauses the jobs whose lines were removed while this process was not running. Only a derived
+   * name shows which crontab a job came from, so jobs with a chosen name are left alone.
+   */
+  async pauseLeftovers(crontab: string): Promise<void> {
+    for (const { job, definition, paused, workers } of await this.#jobsOf(crontab)) {
+      const needsWorker = definition !== undefined && definition.external !== true;
+      if (needsWorker && paused === undefined && workers.length === 0)
+        await this.#pauseRemoved(job);
+    }
+  }
+
+  /**
+   * Resumes this host's jobs that another host has paused as removed. That can happen while this
+   * host is starting or disconnected, because it then does not count as a worker.
+   */
+  async resumeOwn(crontab: string): Promise<void> {
+    for (const { job, paused } of await this.#jobsOf(crontab))
+      if (paused?.why === REMOVED && this.#workers.has(job)) await this.#resumeIfRemoved(job);
+  }
+
+  async #jobsOf(crontab: string): Promise<JobInfo[]> {
+    const jobs: JobInfo[] = [];
+    try {
+      for await (const info of this.#host.client.jobs({ prefix: `${crontab}/`, runs: 0 }))
+        if (isDerivedName(info.job, crontab)) jobs.push(info);
+    } catch {
+      // The role may not permit listing jobs, or the cluster is unavailable. A job that stays
+      // unpaused is reported as having no worker.
+    }
+    return jobs;
   }
 
   /** Stops all workers, and resolves when their runs have finished. */

@@ -41,6 +41,17 @@ function unevenStep({ atMs, everyMs }: Start): string | null {
   return `${local.getMinutes()} ${local.getHours()} */${everyMs / DAY_MS} * *`;
 }
 
+/** Returns a run within one interval of this tick that another schedule must have started. */
+function foreignRun({ slot, everyMs, tz }: Start, runs: readonly OtherRun[]): OtherRun | undefined {
+  return runs.find(
+    run =>
+      run.attempts.length > 0 &&
+      Math.abs(run.slot - slot) < everyMs &&
+      run.slot !== slot &&
+      tickAt(run.slot, everyMs, tz) !== run.slot,
+  );
+}
+
 /** Explains a start that did nothing because an earlier start had already used its tick. */
 export function whyTickIsUsed(start: Start, runs: readonly OtherRun[], hostZone: string): string {
   const step = unevenStep(start);
@@ -51,6 +62,9 @@ export function whyTickIsUsed(start: Start, runs: readonly OtherRun[], hostZone:
     if (start.atMs - dueMs < MINUTE_MS && previousMs >= start.slot)
       return `if the schedule is "${step}", two of its starts fall into this tick`;
   }
+  // Starting a daily job every hour is a legitimate way to catch up after downtime, so a used tick
+  // is notable only right after a change of the schedule.
+  if (foreignRun(start, runs) === undefined) return "";
   // Hosts that start for the same time are minutes apart at most.
   const endedAtMs = runs.find(({ slot }) => slot === start.slot)?.attempts.at(-1)?.endedAtMs;
   if (endedAtMs === undefined || start.atMs - endedAtMs < HOUR_MS) return "";
@@ -59,14 +73,8 @@ export function whyTickIsUsed(start: Start, runs: readonly OtherRun[], hostZone:
 }
 
 /** Explains a nearby run that is not a tick of this schedule, and so does not exclude this host. */
-export function whyTicksDiffer({ slot, everyMs, tz }: Start, runs: readonly OtherRun[]): string {
-  const other = runs.find(
-    run =>
-      run.attempts.length > 0 &&
-      Math.abs(run.slot - slot) < everyMs &&
-      run.slot !== slot &&
-      tickAt(run.slot, everyMs, tz) !== run.slot,
-  );
+export function whyTicksDiffer(start: Start, runs: readonly OtherRun[]): string {
+  const other = foreignRun(start, runs);
   if (other === undefined) return "";
   return (
     `${other.attempts.at(-1)?.owner ?? "another host"} ran this job for ${isoTime(other.slot)}, ` +

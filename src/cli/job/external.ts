@@ -1,12 +1,14 @@
 /** Supports `once --cron`, whose runs are started by the system's cron instead of by a worker. */
-import type { Client } from "holdfast-client";
-import { CronError, checkZone, cronTimetable } from "../../cron/index.js";
+import { type Client, HoldfastError } from "holdfast-client";
+import { CronError, checkZone, cronTimetable, everyTimetable } from "../../cron/index.js";
 import { defaultAsker } from "../held/owner.js";
 import type { JobSettings } from "./settings.js";
+import { scheduleOf } from "./tables.js";
 import { hostZone, isoTime } from "./times.js";
 
 /** A scheduler may start the command slightly before the scheduled time. */
 const MAX_EARLY_MS = 5_000;
+const UNSEEN: ReadonlySet<string> = new Set(["NO_SUCH_JOB", "PERMISSION_DENIED"]);
 
 export interface CronStart {
   readonly cron: string;
@@ -25,21 +27,34 @@ export function cronStart(
   return { cron, tz, slot };
 }
 
+/**
+ * Declares the job as one that another scheduler starts, unless the job has workers. Such a
+ * declaration would replace the workers' settings and switch off their retries and takeovers.
+ * Returns a warning if the workers follow another schedule, and "" otherwise.
+ */
 export async function declareExternal(
   client: Client,
   job: string,
-  { cron, tz }: CronStart,
+  { cron, tz, slot }: CronStart,
   { late, overlap = "skip", onAbandon = "reclaim" }: JobSettings,
-): Promise<void> {
-  const settings = { overlap, onAbandon, ...(late === undefined ? {} : { lateMs: late }) };
-  await client.call("job.define", {
-    job,
-    cron,
-    tz,
-    ...settings,
-    external: true,
-    by: defaultAsker(),
+): Promise<string> {
+  const stored = await client.call("job.get", { job, runs: 0 }).catch((error: unknown) => {
+    // A role may permit running a job but not inspecting it.
+    if (error instanceof HoldfastError && UNSEEN.has(error.code)) return null;
+    throw error;
   });
+  if (stored?.definition !== undefined && stored.workers.length > 0) {
+    const { cron: theirs, everyMs = 0, tz: zone } = stored.definition;
+    const timetable =
+      theirs === undefined ? everyTimetable(everyMs, zone) : cronTimetable(theirs, zone);
+    if (timetable.latest(slot) === slot) return "";
+    const schedule = `${scheduleOf(stored.definition)} in ${zone}`;
+    return `the job's workers follow another schedule (${schedule}), so the job may run twice`;
+  }
+  const settings = { overlap, onAbandon, ...(late === undefined ? {} : { lateMs: late }) };
+  const by = defaultAsker();
+  await client.call("job.define", { job, cron, tz, ...settings, external: true, by });
+  return "";
 }
 
 /** Explains a rejected claim. A lost race or a pause is not notable, so cron sends no email. */

@@ -9,7 +9,7 @@ type Definition = NonNullable<Job["definition"]>;
 
 const zoneOf = (job: Job): string => job.definition?.tz ?? "UTC";
 
-const scheduleOf = ({ cron, everyMs = 0 }: Definition): string =>
+export const scheduleOf = ({ cron, everyMs = 0 }: Definition): string =>
   cron ?? `every ${formatDuration(everyMs)}`;
 
 /** Returns text such as "by ana@web1 since Sat 2027-03-27 02:30:00 +01:00: migration". */
