@@ -1,6 +1,6 @@
 /**
- * An idle log sleeps through ticks. Each scenario runs twice with the same seed, once with hosts that
- * keep the log awake, and everything must happen at the same time in both runs.
+ * An idle log sleeps through ticks. Each scenario runs twice with the same seed, once with hosts
+ * that keep the log awake, and everything must happen at the same time in both runs.
  */
 import { describe, expect, test } from "vitest";
 import { Cluster, type TestNode } from "./cluster.js";
