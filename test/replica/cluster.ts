@@ -74,6 +74,8 @@ export class Cluster {
   readonly audit: AuditEvent[] = [];
   /** What each node measures of its heap. */
   readonly live: LiveHeap[] = [];
+  /** The error of each node's wall clock. */
+  readonly wallAheadMs: number[] = [];
 
   constructor(
     nodes = 1,
@@ -85,7 +87,11 @@ export class Cluster {
     this.replicas = this.logs.logs.map((log, i) =>
       createReplica({
         log,
-        clock: this.loop,
+        clock: {
+          monotonicMs: () => this.loop.monotonicMs(),
+          wallMs: () => this.loop.wallMs() + (this.wallAheadMs[i] ?? 0),
+          after: (delayMs, callback) => this.loop.after(delayMs, callback),
+        },
         random: new SeededRandom(i + 1),
         bytes: nodeBytes,
         secrets: quickSecrets(new SeededRandom(100 + i)),

@@ -124,7 +124,9 @@ export class TrustedClock {
     for (const { id } of voters) {
       rpc.call(id, WALL_CLOCK, "now", wallMs => {
         comparison.missing--;
-        if (wallMs !== null) comparison.others.set(id, wallMs - time.nowMs());
+        // A slow reply would make the member's clock appear to be behind.
+        const isPrompt = time.nowMs() - comparison.startedMs <= PATIENCE_MS;
+        if (wallMs !== null && isPrompt) comparison.others.set(id, wallMs - time.nowMs());
         if (this.#comparison !== comparison || comparison.verdict !== null) return;
         this.#decide(comparison, false);
         if (comparison.verdict !== null) this.#ports.compared();

@@ -1,0 +1,129 @@
+/** Jobs across leader changes, outages, restores and wrong clocks. */
+import { expect, test } from "vitest";
+import { restoreEntry } from "../../src/server/offline/restore-entry.js";
+import { JobWorld } from "./job-world.js";
+
+const YEAR_MS = 365 * 86_400_000;
+
+test("after an outage, the last time runs and the earlier ones are recorded as missed", () => {
+  const s = new JobWorld();
+  s.logs.depose();
+  s.at(45);
+  s.logs.elect(s.log(2));
+  s.at(46);
+  expect(s.records()).toEqual(["10-30 missed", "40 due"]);
+});
+
+test("a year without a leader costs a few log entries", () => {
+  const s = new JobWorld();
+  s.logs.depose();
+  s.loop.shiftWall(YEAR_MS);
+  s.logs.elect(s.log(2));
+  s.loop.advance(1_000);
+  const year = YEAR_MS / 1000;
+  expect(s.records()).toEqual([`10-${year - 10} missed`, `${year} due`]);
+  expect(s.commandsCommitted().flat().length).toBeLessThan(10);
+});
+
+test("a time that passed before the schedule changed is not lost", () => {
+  const s = new JobWorld();
+  s.logs.depose();
+  s.at(15);
+  // The new leader cannot compare clocks at once, so the new definition is applied first.
+  s.logs.askFate = () => "lose";
+  s.logs.elect(s.log(1));
+  s.define({ cron: "0 3 * * *" });
+  s.at(18);
+  expect(s.records()).toEqual(["10 due"]);
+});
+
+test("a leader whose clock disagrees with the majority makes nothing due, and hands over", () => {
+  const s = new JobWorld();
+  s.log(1).onTransfer = to => {
+    s.loop.defer(() => s.logs.elect(s.log(to ?? 0)));
+    return null;
+  };
+  s.at(5);
+  s.wallAheadMs[0] = 600_000;
+  s.at(15);
+  expect(s.log(1).leadership().serving).toBe(false);
+  expect(s.records()).toEqual(["10 due"]);
+});
+
+test("a single node ignores a jump of its clock that does not last", () => {
+  const s = new JobWorld({}, 1);
+  s.wallAheadMs[0] = YEAR_MS;
+  s.at(25);
+  s.wallAheadMs[0] = 0;
+  s.at(35);
+  expect(s.records()).toEqual(["10-20 missed", "30 due"]);
+});
+
+test("a single node believes a jump after ten minutes", () => {
+  const s = new JobWorld({}, 1);
+  s.wallAheadMs[0] = 7_200_000;
+  s.at(595);
+  expect(s.records().at(-1)).toBe("590 due");
+  s.at(615);
+  expect(s.records()).toEqual(["10-7800 missed", "7810 due"]);
+});
+
+test("no run is repeated when the clock goes back", () => {
+  const s = new JobWorld({}, 1);
+  const a = s.worker("a");
+  a.finish(a.claim());
+  s.loop.shiftWall(-15_000);
+  expect(a.claim().slot).toBe(s.zeroMs + 20_000);
+});
+
+test("times before a restore are recorded as missed, because they may have run", () => {
+  const s = new JobWorld({}, 1);
+  s.at(15);
+  s.loop.shiftWall(30_000);
+  s.log(1).append(restoreEntry({ quietMs: 13_000, wallMs: s.loop.wallMs() }), null);
+  s.loop.settle();
+  const wait = s.worker("a").wait();
+  s.at(52);
+  expect(wait.outcome).toBeNull();
+  expect(s.result(wait).slot).toBe(s.zeroMs + 50_000);
+  expect(s.records()).toEqual(["10-40 missed", "50 running a:running"]);
+});
+
+test("a member that installs a snapshot continues the job as leader", () => {
+  const s = new JobWorld({ retries: 1 });
+  s.logs.isolate(s.log(3));
+  s.at(25);
+  const a = s.worker("a");
+  a.finish(a.claim(), "failed");
+  s.log(1).host.snapshotWanted();
+  s.loop.advance(500);
+  s.log(3).jump(s.log(1));
+  s.logs.rejoin(s.log(3));
+  s.loop.settle();
+  expect(s.replicas[2]?.hash()).toEqual(s.replicas[0]?.hash());
+  s.logs.elect(s.log(3));
+  expect(s.worker("b", 3).claim()).toMatchObject({ slot: s.zeroMs + 20_000, attempt: 2 });
+});
+
+test("a nightly job runs once a day for a year, while workers and leaders are killed", () => {
+  const s = new JobWorld({ cron: "30 2 * * *", tz: "Europe/Berlin" });
+  const dayOf = new Intl.DateTimeFormat("sv", { timeZone: "Europe/Berlin" });
+  const days: string[] = [];
+  let worker = s.worker("w");
+  for (let day = 0; day < 366; day++) {
+    s.loop.shiftWall((s.do("job.get").nextRunAtMs ?? 0) - s.loop.wallMs() - 10);
+    if (day % 5 === 0) s.logs.elect(s.log(1 + (day % 3)));
+    let run = worker.claim();
+    if (day % 7 === 0) {
+      worker.die();
+      worker = s.worker("w", 1 + (day % 3));
+      run = worker.claim();
+    }
+    worker.finish(run);
+    days.push(dayOf.format(run.slot));
+  }
+  expect([days[0], days.at(-1), new Set(days).size]).toEqual(["2023-11-15", "2024-11-14", 366]);
+  expect(s.records().map(record => record.replace(/^\d+ /, ""))).toEqual(
+    days.map((_, day) => (day % 7 === 0 ? "done w:abandoned w:done" : "done w:done")),
+  );
+});
