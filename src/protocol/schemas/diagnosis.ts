@@ -39,6 +39,11 @@ const Code = Type.Union(
     Type.Literal("run-failed"),
     Type.Literal("run-late"),
     Type.Literal("run-long"),
+    Type.Literal("run-missed"),
+    Type.Literal("run-skipped"),
+    Type.Literal("run-unscheduled"),
+    Type.Literal("zone-conflict"),
+    Type.Literal("schedule-unknown"),
   ],
   { description: "The kind of finding. See docs/operating/stuck-lock.md for the list." },
 );

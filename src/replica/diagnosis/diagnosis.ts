@@ -238,6 +238,7 @@ export class Diagnosis {
       machine: () => this.#core.machine,
       moment,
       silent: answers.silent,
+      workerless: this.#last?.workerless,
       waiting: [...answers.reports.values()].flatMap(({ workers }) => workers),
     });
     this.#continue(steps, answers, moment);

@@ -6,7 +6,6 @@
 import { formatDuration, type ResultOf } from "holdfast-protocol";
 import {
   holdingsOf,
-  listSlotRuns,
   lockFacts,
   type StateMachine,
   scanLocks,
@@ -22,11 +21,12 @@ import {
   needsPerson,
   type Sees,
 } from "./finding.js";
+import { findingsOfJob, jobUse } from "./jobs.js";
 import { lockFinding, missingHolder, silentHolder } from "./lock-findings.js";
 import { similarNames } from "./names.js";
 import { runOfLock } from "./runs.js";
-import { findingsOfJob, findingsOfQueue, type Survey } from "./survey.js";
-import { jobUse, lockUse, queueUse } from "./uses.js";
+import { findingsOfQueue, type Survey } from "./survey.js";
+import { lockUse, queueUse } from "./uses.js";
 import { shownText } from "./words.js";
 
 type Explained = ResultOf<"diagnosis.explain">;
@@ -107,15 +107,14 @@ function usesOf(
   const uses = [
     lockUse(machine, moment, name, lastKeepAlives, sees),
     queueUse(machine.state, moment, viewWorkQueue(machine.state, name), workers),
-    jobUse(moment, listSlotRuns(machine.state, name, null, 2, moment.nowMs).runs) ??
-      returnedRun(machine, name),
+    jobUse(machine.state, moment, name) ?? returnedRun(machine, name),
   ];
   return uses.filter(use => use !== null);
 }
 
 /**
- * Detects a job whose claims all ended without an outcome. The only trace of such a job is the
- * locks that were created for its runs.
+ * Detects a job whose claims all ended without an outcome before log entry format 5. The only trace
+ * of such a job is the locks that were created for its runs.
  */
 function returnedRun(machine: StateMachine, name: string): Use | null {
   let isJob = false;
@@ -161,7 +160,7 @@ function ownFindings(
     ...(ofLock === null ? [] : [ofLock]),
     ...surveyed,
     ...findingsOfQueue(machine, moment, viewWorkQueue(state, name), isClaimed ? claims : undefined),
-    ...findingsOfJob(machine, moment, name),
+    ...findingsOfJob(state, moment, name, diagnosed.workerless),
   ];
 }
 

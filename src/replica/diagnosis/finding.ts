@@ -25,6 +25,7 @@ export const FINDING_CODES: readonly FindingCode[] = [
   "wait-long",
   "hold-long",
   "no-holder",
+  "schedule-unknown",
   "no-worker",
   "worker-stuck",
   "backlog-old",
@@ -33,6 +34,10 @@ export const FINDING_CODES: readonly FindingCode[] = [
   "run-failed",
   "run-late",
   "run-long",
+  "run-missed",
+  "run-skipped",
+  "run-unscheduled",
+  "zone-conflict",
   "dead-items",
 ];
 

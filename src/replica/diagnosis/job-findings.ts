@@ -3,7 +3,7 @@
  * the present with the job's past, and the findings say so.
  */
 import { formatDuration } from "holdfast-protocol";
-import type { SlotRun } from "../../state/index.js";
+import type { JobRun, SlotRun } from "../../state/index.js";
 import { command, type Finding, type Moment } from "./finding.js";
 import { isTime, timeText } from "./runs.js";
 import { shownText } from "./words.js";
@@ -11,7 +11,7 @@ import { shownText } from "./words.js";
 /** The number of runs needed to predict the next run. */
 const FEWEST_RUNS = 4;
 /** The number of runs that are always examined. Older runs are read only to confirm a silence. */
-const RECENT_RUNS = 9;
+export const RECENT_RUNS = 9;
 const ALL_RUNS = 1_024;
 /**
  * A silence may exceed the longest earlier silence by this fraction or by `MIN_LATE_MS`, whichever
@@ -26,6 +26,10 @@ const MIN_LATE_MS = 60_000;
 const LONG_FACTOR = 3;
 const MIN_LONG_MS = 300_000;
 const FEWEST_SUCCESSES = 3;
+
+/** Reduces each run to its last attempt, and leaves out the runs that never started. */
+export const lastAttempts = (runs: readonly JobRun[]): SlotRun[] =>
+  runs.flatMap(({ slot, attempts }) => attempts.slice(-1).map(last => ({ ...last, slot })));
 
 /** `latestRuns` returns up to `limit` runs of the job, newest first. */
 export function jobFindings(
@@ -42,7 +46,11 @@ export function jobFindings(
   ].filter(one => one !== null);
 }
 
-function failedRun(moment: Moment, name: string, [last]: readonly SlotRun[]): Finding | null {
+export function failedRun(
+  moment: Moment,
+  name: string,
+  [last]: readonly SlotRun[],
+): Finding | null {
   if (last === undefined || last.state === "running" || last.state === "done") return null;
   const sinceMs = Math.max(0, moment.wallMs - (last.endedWallMs ?? moment.wallMs));
   const host = last.owner === "" ? "" : ` on ${shownText(moment.bytes, last.owner)}`;
@@ -65,7 +73,7 @@ function failedRun(moment: Moment, name: string, [last]: readonly SlotRun[]): Fi
   };
 }
 
-function longRun(moment: Moment, name: string, runs: readonly SlotRun[]): Finding | null {
+export function longRun(moment: Moment, name: string, runs: readonly SlotRun[]): Finding | null {
   const run = runs.findLast(({ state }) => state === "running");
   if (run === undefined) return null;
   const usual = runs.flatMap(({ state, heldMs }) => (state === "done" ? (heldMs ?? []) : []));

@@ -6,9 +6,8 @@
 import {
   holdingsOf,
   type LockFacts,
-  listJobs,
+  listJobNames,
   listQueueItems,
-  listSlotRuns,
   listWorkQueues,
   lockFacts,
   type QueueItem,
@@ -20,7 +19,7 @@ import {
 import { MAX_SILENT, type SilentLease } from "../leases/last-keepalives.js";
 import { type Cycle, deadlockFinding, WaitCycles } from "./deadlocks.js";
 import { byUrgency, type Finding, type Moment } from "./finding.js";
-import { jobFindings } from "./job-findings.js";
+import { findingsOfJob, type Workerless, workerlessSinceMs } from "./jobs.js";
 import { isElection, lockFinding, missingHolder, silentHolder } from "./lock-findings.js";
 import type { WaitingWorker } from "./node-report.js";
 import { queueFindings } from "./queue-findings.js";
@@ -72,6 +71,7 @@ export interface Survey {
   readonly claims: ReadonlyMap<string, Claims>;
   /** The cycles behind the `deadlock` findings, which show names that a caller may not see. */
   readonly cycles: readonly Cycle[];
+  readonly workerless: Workerless;
   /** True if the survey reached a limit and did not examine everything. */
   readonly isPartial: boolean;
 }
@@ -82,6 +82,8 @@ export interface SurveyInput {
   readonly moment: Moment;
   readonly silent: readonly SilentLease[];
   readonly waiting: readonly WaitingWorker[];
+  /** The observations of the previous survey, if there was one. */
+  readonly workerless?: Workerless | undefined;
 }
 
 class Collected {
@@ -96,6 +98,7 @@ class Collected {
   readonly silentQueues = new Set<string>();
   readonly claims = new Map<string, Claims>();
   readonly waits = new WaitCycles();
+  readonly workerless = new Map<string, number>();
   isPartial = false;
 
   add(finding: Finding | null): void {
@@ -122,7 +125,7 @@ class Collected {
 /** Whether a survey could find anything. */
 export const hasSubjects = (state: ReadonlyState): boolean =>
   state.lockQueues.occupied + state.workQueues.records.size + state.expectations.lock.size > 0 ||
-  listJobs(state, "", "", 1).jobs.length > 0;
+  listJobNames(state, "", "", 1).names.length > 0;
 
 /** Each call of the generator's `next` performs one step of the survey. */
 export function* takeSurvey(input: SurveyInput): Generator<void, Survey, undefined> {
@@ -148,6 +151,7 @@ export function* takeSurvey(input: SurveyInput): Generator<void, Survey, undefin
     workers: all.workers,
     claims: all.claims,
     cycles,
+    workerless: all.workerless,
     isPartial: all.isPartial,
   };
 }
@@ -285,20 +289,20 @@ export function findingsOfQueue(
   ];
 }
 
-function* jobs({ machine, moment }: SurveyInput, all: Collected) {
+function* jobs({ machine, moment, workerless = new Map() }: SurveyInput, all: Collected) {
   let after = "";
   for (let seen = 0; seen < MAX_OTHERS; seen += OTHERS_A_STEP) {
-    const { jobs: found, more } = listJobs(machine().state, "", after, OTHERS_A_STEP);
-    for (const { name } of found) {
+    const { state } = machine();
+    const { names, more } = listJobNames(state, "", after, OTHERS_A_STEP);
+    for (const name of names) {
       all.others.push({ kind: "job", name });
-      for (const one of findingsOfJob(machine(), moment, name)) all.add(one);
+      const sinceMs = workerlessSinceMs(state, moment, name, workerless);
+      if (sinceMs !== null) all.workerless.set(name, sinceMs);
+      for (const one of findingsOfJob(state, moment, name, workerless)) all.add(one);
     }
     yield;
     if (!more) return;
-    after = found.at(-1)?.name ?? after;
+    after = names.at(-1) ?? after;
   }
   all.isPartial = true;
 }
-
-export const findingsOfJob = (machine: StateMachine, moment: Moment, name: string): Finding[] =>
-  jobFindings(moment, name, limit => listSlotRuns(machine.state, name, null, limit).runs);

@@ -1,4 +1,4 @@
-/** Describes the lock, election, queue or job with a given name in one sentence. */
+/** Describes the lock, election or queue with a given name in one sentence. */
 import { formatDuration, type ResultOf } from "holdfast-protocol";
 import {
   type Expectation,
@@ -8,7 +8,6 @@ import {
   listQueueItems,
   lockFacts,
   type ReadonlyState,
-  type SlotRun,
   type StateMachine,
   stateOf,
   type Usual,
@@ -18,7 +17,6 @@ import {
 import type { LastKeepAlive } from "../leases/lease-clock.js";
 import type { Moment, Sees } from "./finding.js";
 import { isElection, waitOf } from "./lock-findings.js";
-import { isTime, timeText } from "./runs.js";
 import type { Workers } from "./survey.js";
 import { ownerText, plural, shownText, waitersText } from "./words.js";
 
@@ -137,24 +135,4 @@ function retryText(state: ReadonlyState, moment: Moment, { name, counts }: WorkQ
   const due = formatDuration(Math.max(0, item.dueMs - moment.nowMs));
   const error = item.error === "" ? "" : `: ${shownText(moment.bytes, item.error)}`;
   return ` Item ${item.id} failed ${plural(item.attempt, "time")} and is retried in ${due}${error}.`;
-}
-
-/** The runs are sorted newest first. */
-export function jobUse(
-  { bytes, nowMs: _nowMs, wallMs }: Moment,
-  [last]: readonly SlotRun[],
-): Use | null {
-  if (last === undefined) return null;
-  const run = isTime(last.slot) ? `scheduled for ${timeText(last.slot)}` : `for slot ${last.slot}`;
-  const host = last.owner === "" ? "" : ` on ${shownText(bytes, last.owner)}`;
-  if (last.state === "running")
-    return {
-      kind: "job",
-      state: `The run ${run} has been in progress${host} for ${formatDuration(last.heldMs ?? 0)}.`,
-    };
-  const { endedWallMs = wallMs } = last;
-  const ago = formatDuration(wallMs - endedWallMs);
-  const how =
-    last.state === "done" ? "succeeded" : last.state === "failed" ? "failed" : "was abandoned";
-  return { kind: "job", state: `The last run, ${run}, ${how}${host} ${ago} ago.` };
 }

@@ -65,7 +65,11 @@ export function jobStatus(core: StatusCore, name: string, runs: number): JobStat
 }
 
 /** The latest plain claim, if it was made under the current definition and does not fit it. */
-function outsideClaim({ plainClaim, changedWallMs, definition }: Job): JobStatus["outsideClaim"] {
+export function outsideClaim({
+  plainClaim,
+  changedWallMs,
+  definition,
+}: Job): JobStatus["outsideClaim"] {
   const { slot, owner, wallMs } = plainClaim;
   if (wallMs === 0 || wallMs < changedWallMs) return undefined;
   // A slot can be any number, and only a plausible time can be looked up in a calendar.
