@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Iterator
 from typing import Any, Callable, Protocol
 
 from .._core.platform import FOREVER
@@ -39,12 +39,23 @@ def is_temporary(error: HoldfastError) -> bool:
     return error.retryable or error.code in _PASSING or isinstance(error, LockLost)
 
 
+class Taken(Protocol):
+    """The items of one claim."""
+
+    #: If only the queue's rate limit prevented a claim, the seconds until it allows one.
+    limited_for: float
+
+    def __iter__(self) -> Iterator[Item]: ...
+
+    def __len__(self) -> int: ...
+
+
 class Source(Protocol):
     name: str
 
     async def take(
         self, session: Session, limit: int, wait_ms: float, timeout_ms: float
-    ) -> list[Item]: ...
+    ) -> Taken: ...
 
 
 class Worker:
