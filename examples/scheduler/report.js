@@ -10,26 +10,23 @@ const SHOPS = 5;
 const shopMs = Number(process.env.SHOP_MS ?? 1_000);
 
 /**
- * @param {object} run
- * @param {import("holdfast/client").Client} run.hf
- * @param {string} run.job
- * @param {number} run.tick The scheduled time of the run, in Unix milliseconds.
- * @param {import("holdfast/client").Claim} run.claim
- * @param {AbortSignal} run.signal Aborted if the run is lost. Stop immediately then.
- * @returns {Promise<string>} A note that `holdfast runs` shows.
+ * @param {import("holdfast/client").Client} hf
+ * @param {import("holdfast/client").JobRun} run
  */
-export async function report({ hf, job, tick, claim, signal }) {
-  if (!(shopMs > 0)) throw new Error(`SHOP_MS must be a number: ${process.env.SHOP_MS}`);
+export async function report(hf, run) {
+  const time = run.scheduledAt.toISOString();
+  console.log(`${run.job} of ${time} begins (attempt ${run.attempt})`);
   let sold = 0;
   for (let shop = 1; shop <= SHOPS; shop += 1) {
-    await pause(shopMs, undefined, { signal }); // Simulates a request to the shop.
+    // This simulates a request to the shop. The signal is aborted if the run must stop.
+    await pause(shopMs, undefined, { signal: run.signal });
     sold += shop;
-    claim.annotate(`${shop} of ${SHOPS} shops`); // Shown by `holdfast who`.
+    run.annotate(`${shop} of ${SHOPS} shops`); // Shown by `holdfast who`.
   }
-  // A run may happen twice, so the key contains the tick and a second run writes the same key.
-  // `heldBy` rejects the write if this process was frozen and has lost the run in the meantime. For
-  // writes outside Holdfast, use `claim.token` instead (see docs/concepts/fencing.md).
-  const name = `reports/${job}/${new Date(tick).toISOString()}`;
-  await hf.kv.put(name, `${sold} sold`, { heldBy: claim });
-  return `${sold} sold`;
+  // A run may happen twice, so every attempt writes the same key. `heldBy` rejects the write if
+  // this process was frozen and has lost the run in the meantime. For writes outside Holdfast, use
+  // `run.token` instead (see docs/concepts/fencing.md).
+  await hf.kv.put(`reports/${run.job}/${time}`, `${sold} sold`, { heldBy: run });
+  await run.done(`${sold} sold`);
+  console.log(`${run.job} of ${time} is done`);
 }
