@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import asyncio
 import re
+import subprocess
+import sys
 from contextlib import nullcontext
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+from until import until
 
 ROOT = Path(__file__).parents[2]
 PAGES = [
@@ -52,3 +55,27 @@ def test_the_blocks_of(page, holdfast, holdfast_cluster, monkeypatch):
         names["start_schedules"]()
     assert calls
     names["hf"].close()
+
+
+JOB_GUIDE = (ROOT / "docs/guides/scheduled-jobs.md").read_text(encoding="utf-8")
+
+
+@pytest.mark.parametrize(
+    "program", re.findall(r"```python\n(.*?)```", JOB_GUIDE, re.DOTALL), ids=["threads", "asyncio"]
+)
+def test_the_first_job_performs_a_run_and_exits_after_sigterm(
+    program, holdfast, holdfast_cluster, monkeypatch
+):
+    monkeypatch.setenv("HOLDFAST_ENDPOINTS", holdfast_cluster.endpoints)
+    job = holdfast.schedule("report")
+    with subprocess.Popen([sys.executable, "-c", program], stdout=subprocess.PIPE) as worker:
+        try:
+            until(lambda: (job.inspect() or {}).get("workers"))
+            slot = job.run_now()["slot"]
+            until(lambda: (slot, "done") in [(run["slot"], run["state"]) for run in job.runs()])
+            worker.terminate()
+            output, _ = worker.communicate(timeout=120)
+        finally:
+            worker.kill()
+    assert worker.returncode == 0
+    assert b"attempt 1" in output
