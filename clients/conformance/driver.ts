@@ -38,7 +38,8 @@ export class Driver {
   }
 
   send(command: Fields): void {
-    this.#child.stdin?.write(`${JSON.stringify(command)}\n`);
+    // A scenario that was not selected may still be playing after the driver was closed.
+    if (this.#child.stdin?.writable) this.#child.stdin.write(`${JSON.stringify(command)}\n`);
   }
 
   /** Returns all reports about a command, oldest first. */
