@@ -87,10 +87,17 @@ class Client:
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
         self._made: tuple[Context, Session] | None = None
+        self._workers: Workers | None = None
         self._is_closed = False
         self._on_lost: list[Callable[[LockLost], None]] = []
         self._on_state: list[Callable[[str], None]] = []
         self._closing: asyncio.Task[None] | None = None
+
+    def _job_workers(self) -> Workers:
+        context = self.context
+        if self._workers is None or self._workers.context is not context:
+            self._workers = Workers(context)
+        return self._workers
 
     def _open(self) -> tuple[Context, Session]:
         """Returns the client's context and default session, creating them if necessary.
@@ -242,7 +249,7 @@ class Client:
         """
         how: dict[str, Any] = {"every": every, "tz": tz, "on_abandon": on_abandon, "late": late}
         how.update(retry=retry, cron=cron, overlap=overlap, retries=retries, max_run=max_run)
-        return Schedule(self._open()[1], job, **how)
+        return Schedule(self._open()[1], self._job_workers(), job, **how)
 
     def jobs(self, prefix: str = "", *, runs: int | None = None) -> AsyncIterator[dict[str, Any]]:
         """Yields the jobs that have a definition or have had runs, with `runs` recent runs each."""
@@ -357,7 +364,7 @@ class Client:
         cluster has rejected.
         """
         within = drain_of(drain)
-        workers = Workers.of(self.context)
+        workers = self._job_workers()
         is_closed = asyncio.Event()
         remove = self.on_state(lambda state: is_closed.set() if state == "closed" else None)
         events = [is_closed, workers.has_failed, *([] if stop is None else [stop])]

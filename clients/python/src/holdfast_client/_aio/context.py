@@ -9,7 +9,7 @@ import secrets
 import weakref
 from collections.abc import AsyncGenerator, Awaitable, Mapping
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Callable, Protocol, TypeVar, overload
+from typing import Any, Callable, Protocol, TypeVar, overload
 
 from .._core.call import Call
 from .._core.engine import Engine
@@ -19,9 +19,6 @@ from .._durations import Duration, ms_of
 from .._settings import Settings
 from ..errors import HoldfastError
 from .platform import AsyncioPlatform
-
-if TYPE_CHECKING:
-    from .job_worker import Workers
 
 T = TypeVar("T")
 log = logging.getLogger("holdfast")
@@ -55,8 +52,6 @@ class Context:
         self.closing: set[Callable[[], Awaitable[None]]] = set()
         #: All sessions that may have a lease.
         self.sessions: weakref.WeakSet[Closable] = weakref.WeakSet()
-        #: The workers of scheduled jobs, once there are any.
-        self.workers: Workers | None = None
         self._background: set[asyncio.Task[Any]] = set()
 
     @property

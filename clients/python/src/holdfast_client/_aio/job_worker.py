@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Mapping
+from functools import cached_property
 from typing import Any, Callable
 
 from .._core.open_calls import MAX_WAITS
@@ -60,18 +61,15 @@ class Workers:
         self._background: dict[JobWorker, asyncio.Task[None]] = {}
         #: The error that stopped a background worker. `run_forever` raises it.
         self.failure: Exception | None = None
-        self.has_failed = asyncio.Event()
         #: True if the last declaration failed temporarily.
         self.is_unreachable = False
         self._shared: SharedSession | None = None
         self._next_warning = -FOREVER
 
-    @staticmethod
-    def of(context: Context) -> Workers:
-        """Returns the client's workers. Must be called in the event loop."""
-        if context.workers is None:
-            context.workers = Workers(context)
-        return context.workers
+    @cached_property
+    def has_failed(self) -> asyncio.Event:
+        """Created on first use, because Python 3.9 binds a new event to the current event loop."""
+        return asyncio.Event()
 
     def enter(self) -> SharedSession:
         """Returns the session for new claims. The caller must call `leave` on the result."""

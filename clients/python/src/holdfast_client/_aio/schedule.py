@@ -44,6 +44,7 @@ class Schedule(JobControl):
     def __init__(
         self,
         session: Session,
+        workers: Workers,
         job: str,
         *,
         every: Duration | None = None,
@@ -62,6 +63,7 @@ class Schedule(JobControl):
         if tz is not None and cron is None and every is None:
             raise invalid("tz", "given with cron or every")
         self._session = session
+        self.workers = workers
         self._tz = tz
         self.ticks = None if every is None else Ticks(ms_of("every", every), tz)
         #: The settings that only the cluster can apply, and that therefore need a definition.
@@ -113,7 +115,7 @@ class Schedule(JobControl):
         await work_until(self.worker(work, cancels=True), stop, drain_of(drain))
 
     def worker(self, work: Callable[[JobRun], Any], *, cancels: bool) -> JobWorker:
-        return JobWorker(Workers.of(self._context), self._definition(), work, cancels=cancels)
+        return JobWorker(self.workers, self._definition(), work, cancels=cancels)
 
     async def claim(self, slot: Slot | None = None, timeout: Duration | None = None) -> Run | None:
         """Claims a run. Returns None if the run is taken, finished or too late to start.
@@ -148,7 +150,7 @@ class Schedule(JobControl):
         context = self._context
         if self.needs_definition:
             self._definition()  # Reports wrong options now, even if no event loop is running.
-            context.when_running(lambda: Workers.of(context).start(self.worker(work, cancels=True)))
+            context.when_running(lambda: self.workers.start(self.worker(work, cancels=True)))
             return work
         self.regular()
 

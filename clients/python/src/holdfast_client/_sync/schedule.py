@@ -10,7 +10,7 @@ from typing import Any, Callable, TypeVar, cast
 
 from .._aio.client import Client as AioClient
 from .._aio.held import Run as AioRun
-from .._aio.job_worker import JobWorker, Workers
+from .._aio.job_worker import JobWorker
 from .._aio.schedule import Schedule as AioSchedule
 from .._aio.schedule import Slot, drain_of, perform, perform_logged, work_until
 from .._durations import Duration
@@ -117,7 +117,7 @@ class Schedule(Bridge[AioSchedule]):
         async def start(hf: AioClient) -> None:
             schedule = self._make(hf)
             if schedule.needs_definition:
-                workers = self._client.workers = Workers.of(hf.context)
+                workers = self._client.workers = schedule.workers
                 await workers.declare_and_start(self._worker(schedule, work))
             else:
                 schedule.regular()
