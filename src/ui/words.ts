@@ -58,11 +58,7 @@ export function commandText(...words: readonly Text[]): string | null {
  * The start of the year 2000. A job run's slot that is smaller than this value is assumed not to be
  * a timestamp.
  */
-const EARLIEST_MS = 946_684_800_000;
-
-/** Formats a run's slot, which is normally its scheduled time. */
-export const slotText = (slot: number): string =>
-  slot < EARLIEST_MS ? numberText(slot) : timeText(slot);
+export const EARLIEST_MS = 946_684_800_000;
 
 /** Formats a local time of day, such as `14:31`. */
 export const clockText = (ms: number): string =>

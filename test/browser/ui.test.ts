@@ -92,6 +92,27 @@ test("a break says what will happen, wants a reason, and hands the lock on", asy
   await next.close();
 });
 
+test("a job shows its schedule and attempts in its own zone, and can be run and paused", async () => {
+  const job = "yearly-report";
+  await holder.call("job.define", { job, cron: "0 3 1 1 *", tz: "Asia/Tokyo" });
+  await open("?list=jobs");
+  await shows("table", "1 Jan, 03:00:00");
+  await open(`?job=${job}`);
+  await shows(".facts", "0 3 1 1 * in Asia/Tokyo");
+  await press("Run now…");
+  await press("Unlock", "dialog");
+  await press("Run", "dialog");
+  const { key } = await holder.call("job.claim", { job, ttlMs: 60_000, waitMs: -1, owner: "web1" });
+  await holder.call("slot.finish", { key, outcome: "failed", note: "disk full" });
+  await shows("table", "web1: failed after");
+  await press("Pause…");
+  await type("[name=by]", "ana");
+  await type("[name=why]", "repair");
+  await press("Pause", "dialog");
+  await shows(".facts", "paused by ana");
+  expect(await page.evaluate("violations")).toEqual([]);
+});
+
 test("the last page of a list leads back to the full one before it", async () => {
   const names = Array.from({ length: 52 }, (_, at) => `many/${at}`);
   const locks = await Promise.all(names.map(name => holder.lock(name).acquire()));

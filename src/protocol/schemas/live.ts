@@ -7,6 +7,7 @@ import * as client from "./client.js";
 import * as cluster from "./cluster.js";
 import * as diagnosis from "./diagnosis.js";
 import { count, record, text } from "./fields.js";
+import { JOB_OPERATIONS as JOB } from "./job.js";
 import * as lock from "./lock.js";
 import * as queue from "./queue.js";
 import * as slot from "./slot.js";
@@ -30,6 +31,9 @@ export const LiveNextParams = record({
       read("queue.items", queue.QueueItemsParams),
       read("slot.jobs", slot.SlotJobsParams),
       read("slot.list", slot.SlotListParams),
+      read("job.list", JOB["job.list"].params),
+      read("job.get", JOB["job.get"].params),
+      read("job.runs", JOB["job.runs"].params),
       read("client.list", client.ClientListParams),
       read("activity.lock", activity.ActivityLockParams),
       read("activity.queue", activity.ActivityQueueParams),
@@ -62,6 +66,9 @@ export const LiveNextResult = record({
       answer("queue.items", queue.QueueItemsResult),
       answer("slot.jobs", slot.SlotJobsResult),
       answer("slot.list", slot.SlotListResult),
+      answer("job.list", JOB["job.list"].result),
+      answer("job.get", JOB["job.get"].result),
+      answer("job.runs", JOB["job.runs"].result),
       answer("client.list", client.ClientListResult),
       answer("activity.lock", activity.ActivityLockResult),
       answer("activity.queue", activity.ActivityQueueResult),

@@ -1,71 +1,108 @@
-/** Scheduled jobs with their last runs. */
-import type { WireResultOf } from "holdfast-protocol";
+/** Jobs with their schedules, workers and last runs. */
+import { type Job, jobTime, type Run, runTimes, scheduleText } from "../job-times.js";
 import { useRead } from "../live.js";
 import { Empty, Named, Shown } from "../parts.js";
-import { shown, slotText } from "../words.js";
+import { numberText, shown } from "../words.js";
 import { ListHead, More } from "./list.js";
 
-type Jobs = WireResultOf<"slot.jobs">["jobs"];
-export type Run = WireResultOf<"slot.list">["runs"][number];
+/** The CSS class of each state. */
+export const COLORS: Readonly<Record<Run["state"], string>> = {
+  due: "soft",
+  running: "accent",
+  retrying: "warn",
+  done: "ok",
+  failed: "bad",
+  abandoned: "warn",
+  missed: "warn",
+  skipped: "soft",
+  paused: "soft",
+};
 
-export const STATES = {
-  running: ["running", "accent"],
-  done: ["done", "ok"],
-  failed: ["failed", "bad"],
-  abandoned: ["abandoned", "warn"],
-} as const;
-
-/** Shows one marker per run, newest on the right, with a label for screen readers. */
-const Runs = ({ runs }: { readonly runs: readonly Run[] }) => (
+/** Shows one marker per record, newest on the right, with a label for screen readers. */
+const Runs = ({ job }: { readonly job: Job }) => (
   <span class="runs">
-    {runs.toReversed().map(({ slot, state, note }) => (
-      <span
-        key={slot}
-        class={`run ${STATES[state][1]}`}
-        role="img"
-        aria-label={`${slotText(slot)}: ${state}`}
-        title={`${slotText(slot)}: ${state}${note === undefined ? "" : `, ${shown(note)}`}`}
-      />
-    ))}
+    {job.lastRuns.toReversed().map(run => {
+      const label = `${runTimes(job, run)}: ${run.state}`;
+      return (
+        <span
+          key={run.slot}
+          class={`run ${COLORS[run.state]}`}
+          role="img"
+          aria-label={label}
+          title={run.note === undefined ? label : `${label}, ${shown(run.note)}`}
+        />
+      );
+    })}
   </span>
 );
 
-export const JobTable = ({ jobs }: { readonly jobs: Jobs }) => (
+export function NextRun({ job }: { readonly job: Job }) {
+  if (job.paused !== undefined) return <span class="warn">paused</span>;
+  return <>{job.nextRunAtMs === undefined ? "–" : jobTime(job, job.nextRunAtMs)}</>;
+}
+
+function WorkerCount({ job: { definition, workers, paused } }: { readonly job: Job }) {
+  if (definition === undefined || definition.external === true) return <>–</>;
+  const isLacking = workers.length === 0 && paused === undefined;
+  return <span class={isLacking ? "warn" : ""}>{numberText(workers.length)}</span>;
+}
+
+function JobRow({ job }: { readonly job: Job }) {
+  const { definition, lastRuns } = job;
+  const [last] = lastRuns;
+  return (
+    <tr>
+      <td data-label="">
+        <Named kind="job" name={job.job} />
+      </td>
+      <td data-label="Schedule">
+        {definition === undefined ? (
+          <span class="soft">not stored</span>
+        ) : (
+          <>
+            <code>{scheduleText(definition)}</code> <span class="soft">{definition.tz}</span>
+          </>
+        )}
+      </td>
+      <td data-label="Next run">
+        <NextRun job={job} />
+      </td>
+      <td data-label="Recent runs">
+        <Runs job={job} />{" "}
+        {last !== undefined && (
+          <span class={COLORS[last.state]} title={runTimes(job, last)}>
+            {last.state}
+          </span>
+        )}
+      </td>
+      <td class="n" data-label="Workers">
+        <WorkerCount job={job} />
+      </td>
+    </tr>
+  );
+}
+
+export const JobTable = ({ jobs }: { readonly jobs: readonly Job[] }) => (
   <table>
     <thead>
       <tr>
         <th>Job</th>
+        <th>Schedule</th>
+        <th>Next run</th>
         <th>Recent runs</th>
-        <th class="n">Last run</th>
+        <th class="n">Workers</th>
       </tr>
     </thead>
     <tbody>
-      {jobs.map(({ job, lastRuns = [] }) => {
-        const [last] = lastRuns;
-        return (
-          <tr key={String(job)}>
-            <td data-label="">
-              <Named kind="job" name={job} />
-            </td>
-            <td data-label="Recent runs">
-              <Runs runs={lastRuns} />
-            </td>
-            <td class="n" data-label="Last run">
-              {last !== undefined && (
-                <>
-                  <span class={STATES[last.state][1]}>{last.state}</span> {slotText(last.slot)}
-                </>
-              )}
-            </td>
-          </tr>
-        );
-      })}
+      {jobs.map(job => (
+        <JobRow key={String(job.job)} job={job} />
+      ))}
     </tbody>
   </table>
 );
 
 export function JobsView({ search }: { readonly search: string }) {
-  const reading = useRead("slot.jobs", {
+  const reading = useRead("job.list", {
     limit: 200,
     runs: 12,
     onlyVisible: true,
@@ -78,7 +115,7 @@ export function JobsView({ search }: { readonly search: string }) {
         <Shown of={reading}>
           {({ jobs, more }) =>
             jobs.length === 0 ? (
-              <Empty>{search === "" ? "No job has run." : "No matching jobs."}</Empty>
+              <Empty>{search === "" ? "There are no jobs." : "No matching jobs."}</Empty>
             ) : (
               <>
                 <JobTable jobs={jobs} />

@@ -94,7 +94,7 @@ const First = () => (
 export function Overview() {
   const locks = useRead("lock.list", { orderBy: "wait", limit: FEW });
   const queues = useRead("queue.list", { limit: FEW, workers: true, onlyVisible: true });
-  const jobs = useRead("slot.jobs", { limit: FEW, runs: 12, onlyVisible: true });
+  const jobs = useRead("job.list", { limit: FEW, runs: 12, onlyVisible: true });
   const elections = useRead("election.list", { limit: FEW });
   const isEmpty =
     locks.result?.locks.length === 0 &&
