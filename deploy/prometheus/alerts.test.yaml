@@ -104,3 +104,35 @@ tests:
             exp_annotations:
               summary: Items of mails have waited for 20m 0s
               description: There are too few workers, or the queue is paused.
+
+  - name: jobs that need attention are named
+    interval: 30s
+    input_series:
+      - series: 'holdfast_job_finding{job="holdfast",instance="n1",name="report",code="run-failed"}'
+        values: "1x10"
+      - series: 'holdfast_job_finding{job="holdfast",instance="n1",name="report",code="no-worker"}'
+        values: "1x10"
+      - series: 'holdfast_job_finding{job="holdfast",instance="n1",name="report",code="run-long"}'
+        values: "1x10"
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: HoldfastJobFailed
+        exp_alerts:
+          - exp_labels: { severity: warning, job: holdfast, name: report, code: run-failed }
+            exp_annotations:
+              summary: The last run of job report failed
+              description: Run holdfast why with the job's name to see the cause and the remedy.
+      - eval_time: 2m
+        alertname: HoldfastJobNotRunning
+        exp_alerts:
+          - exp_labels: { severity: warning, job: holdfast, name: report, code: no-worker }
+            exp_annotations:
+              summary: Job report is not running on schedule (no-worker)
+              description: Run holdfast why with the job's name to see the cause and the remedy.
+      - eval_time: 2m
+        alertname: HoldfastJobSlow
+        exp_alerts:
+          - exp_labels: { severity: warning, job: holdfast, name: report, code: run-long }
+            exp_annotations:
+              summary: A run of job report is taking too long (run-long)
+              description: Run holdfast why with the job's name to see the cause and the remedy.

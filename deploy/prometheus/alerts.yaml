@@ -151,3 +151,33 @@ groups:
         annotations:
           summary: "dead items in work queues: {{ $value }}"
           description: These items have used up their attempts. Run holdfast queue list to find their queues.
+
+      - alert: HoldfastJobFailed
+        expr: >-
+          max by (job, name, code)
+          (holdfast_job_finding{code="run-failed"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The last run of job {{ $labels.name }} failed"
+          description: Run holdfast why with the job's name to see the cause and the remedy.
+
+      - alert: HoldfastJobNotRunning
+        expr: >-
+          max by (job, name, code)
+          (holdfast_job_finding{code=~"no-worker|run-missed|run-late|schedule-unknown"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Job {{ $labels.name }} is not running on schedule ({{ $labels.code }})"
+          description: Run holdfast why with the job's name to see the cause and the remedy.
+
+      - alert: HoldfastJobSlow
+        expr: >-
+          max by (job, name, code)
+          (holdfast_job_finding{code=~"run-long|run-skipped"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "A run of job {{ $labels.name }} is taking too long ({{ $labels.code }})"
+          description: Run holdfast why with the job's name to see the cause and the remedy.

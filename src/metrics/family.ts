@@ -4,9 +4,20 @@
  * unsuitable, because the coordinator already keeps the totals and a prom-client `Histogram` cannot
  * be filled from existing buckets.
  */
+import type { FieldCodec } from "../api/calls/byte-strings.js";
+import { encodeBytes } from "../api/http/path.js";
 import type { Counted } from "./histogram.js";
 
 export type Labels = Readonly<Record<string, string>>;
+
+/**
+ * Returns the labels for the name of a queue or job. A name that is not UTF-8 is URL-encoded. It
+ * also gets an extra label, because the encoded name could equal another name.
+ */
+export function nameLabels(label: string, name: string, codec: FieldCodec): Labels {
+  const text = codec.textOf(name);
+  return text === null ? { [label]: encodeBytes(name), encoded: "true" } : { [label]: text };
+}
 
 export interface Sample {
   readonly labels?: Labels;

@@ -6,6 +6,7 @@ import type { CoordinatorStatus } from "../replica/coordinator/index.js";
 import { EtcdMetrics } from "./etcd.js";
 import { type Family, gauge, histogram, type Sample } from "./family.js";
 import type { Counted } from "./histogram.js";
+import { jobMetrics } from "./jobs.js";
 import type { Latencies } from "./latency.js";
 import { lockMetrics } from "./locks.js";
 import { nodeMetrics } from "./node.js";
@@ -72,6 +73,7 @@ export class Metrics {
       ...this.#nodeFamilies(status),
       ...lockMetrics(coordinator.lockMetrics(), jsonCodec),
       ...queueMetrics(coordinator.queueMetrics(), jsonCodec),
+      ...jobMetrics(coordinator.jobMetrics(), jsonCodec),
       gauge(
         "holdfast_findings",
         "Problems that this node has detected. Run holdfast why for details.",

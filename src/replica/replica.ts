@@ -32,6 +32,7 @@ import { countersOf } from "./counters.js";
 import { shuttingDown, starting } from "./failure.js";
 import { NEVER_MEASURED } from "./fitting-state.js";
 import type { FlushScheduler } from "./flush-scheduler.js";
+import { jobMetrics } from "./jobs/metrics.js";
 import { copyKeyspace } from "./keyspace-copy.js";
 import type { LeaderDuties } from "./leader-duties.js";
 import { nextDueMs } from "./next-due.js";
@@ -184,6 +185,12 @@ class Running implements Replica, Coordinator, LogHost {
 
   queueMetrics() {
     return queueMetrics(this.#core);
+  }
+
+  jobMetrics() {
+    const { diagnosis } = this.#core;
+    const findings = this.#core.starting ? [] : (diagnosis.last?.findings ?? []);
+    return jobMetrics(this.#core, diagnosis.withMutes(findings));
   }
 
   probe(done: (confirmed: boolean) => void): void {

@@ -52,6 +52,7 @@ export class FakeConnection {
 export class FakeCoordinator implements Coordinator {
   lineTallies: readonly LockGroupMetrics[] = [];
   workQueues: readonly ResultOf<"queue.inspect">[] = [];
+  jobs: ReturnType<Coordinator["jobMetrics"]> = { defined: 0, jobs: [], findings: [] };
   readonly calls: FakeCall[] = [];
   readonly proofs: (Proof | null)[] = [];
   readonly enforcesPermissions = false;
@@ -168,6 +169,10 @@ export class FakeCoordinator implements Coordinator {
 
   findings() {
     return [{ code: "no-worker", severity: "warning", count: 2 }] as const;
+  }
+
+  jobMetrics(): ReturnType<Coordinator["jobMetrics"]> {
+    return this.jobs;
   }
 
   queueMetrics(): readonly ResultOf<"queue.inspect">[] {

@@ -235,6 +235,25 @@ test("/metrics has the items of each work queue, and how long the next one has w
   ]);
 });
 
+test("/metrics names jobs and their problems", async () => {
+  const times = { lastSuccessMs: 5_000, nextRunMs: 60_000, lastDurationMs: null };
+  node.coordinator.jobs = {
+    defined: 1,
+    jobs: [{ name: "report", totals: { done: 3 }, isPaused: false, workers: 2, ...times }],
+    findings: [{ name: "backup", code: "run-failed" }],
+  };
+  const { text } = await node.ask("GET", "/metrics");
+  expect(text.split("\n").filter(line => line.startsWith("holdfast_job"))).toEqual([
+    "holdfast_jobs_defined 1",
+    'holdfast_job_last_success_timestamp_seconds{name="report"} 5',
+    'holdfast_job_next_run_timestamp_seconds{name="report"} 60',
+    'holdfast_job_workers{name="report"} 2',
+    'holdfast_job_paused{name="report"} 0',
+    'holdfast_job_runs_total{name="report",outcome="done"} 3',
+    'holdfast_job_finding{name="backup",code="run-failed"} 1',
+  ]);
+});
+
 /** As etcd 3.4 to 3.6 have them: the alerts of its mixin and of Helm charts use these. */
 test("/metrics has what alerts and dashboards for etcd ask for", async () => {
   const { coordinator } = node;

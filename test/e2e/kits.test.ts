@@ -17,9 +17,13 @@ beforeAll(async () => {
   cluster = await Cluster.start(1);
   const [node] = cluster.nodes;
   const client = connect(node?.url, PATIENT);
-  // Those of operations, locks and work queues come with the first.
+  // Those of operations, locks, work queues and jobs come with the first.
   await (await client.lock("a").acquire()).release();
   await client.queue("a").push(1);
+  await client.call("job.define", { job: "a", cron: "@yearly" });
+  await client.call("job.run", { job: "a" });
+  const { key } = await client.call("job.claim", { job: "a", ttlMs: 60_000, waitMs: -1 });
+  await client.call("slot.finish", { key, outcome: "done" });
   await client.close();
   text = await (await fetch(`${node?.url}/metrics`)).text();
   metrics = new Set([...text.matchAll(/^([a-z_0-9]+)(?=[{ ])/gim)].map(([, name = ""]) => name));
@@ -28,8 +32,12 @@ afterAll(() => cluster.close());
 
 const METRIC = /\b(?:holdfast|nodejs|process)_[a-z0-9_]+/g;
 
-/** Only nodes with TLS have the one, and the other comes with the first finding. */
-const ABSENT = ["holdfast_certificate_expiry_timestamp_seconds", "holdfast_findings"];
+/** Only nodes with TLS have the first metric, and the others come with the first finding. */
+const ABSENT = [
+  "holdfast_certificate_expiry_timestamp_seconds",
+  "holdfast_findings",
+  "holdfast_job_finding",
+];
 
 const missing = (expressions: readonly string[]): string[] => {
   const named = expressions.flatMap(expression => expression.match(METRIC) ?? []);

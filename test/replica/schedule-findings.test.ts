@@ -169,3 +169,16 @@ test("a schedule in a zone that this node does not know", () => {
     expect.objectContaining({ code: "schedule-unknown" }),
   ]);
 });
+
+test("the metrics count a job's runs, and name its finding until it is muted", () => {
+  const s = new Story().define().run("done").run("failed");
+  s.findings();
+  const metrics = () => s.s.replicas[2]!.coordinator.jobMetrics();
+  expect(metrics()).toMatchObject({
+    defined: 1,
+    jobs: [{ name: job, workers: 1, isPaused: false, totals: { done: 1, failed: 1 } }],
+    findings: [{ name: job, code: "run-failed" }],
+  });
+  s.do("diagnosis.mute", { kind: "job", name: job, forMs: EVERY_MS, why: "known" });
+  expect(metrics().findings).toEqual([]);
+});

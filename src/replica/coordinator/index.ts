@@ -248,6 +248,27 @@ export type KeyRange = Pick<ParamsOf<"kv.range">, "key" | "rangeEnd" | "toEnd" |
 export interface FindingCount extends Pick<Finding, "code" | "severity"> {
   readonly count: number;
 }
+
+/** The figures of a job with a definition. Times are in milliseconds since the Unix epoch. */
+export interface MeasuredJob {
+  readonly name: string;
+  /** The number of runs by final outcome. */
+  readonly totals: Readonly<Record<string, number>>;
+  readonly isPaused: boolean;
+  readonly workers: number;
+  /** 0 if no run has succeeded. */
+  readonly lastSuccessMs: number;
+  readonly nextRunMs: number | null;
+  readonly lastDurationMs: number | null;
+}
+
+export interface JobMetrics {
+  /** The number of jobs with a definition, which may exceed the length of `jobs`. */
+  readonly defined: number;
+  readonly jobs: readonly MeasuredJob[];
+  /** The findings about jobs, with or without a definition, that need attention. */
+  readonly findings: readonly Pick<Finding, "name" | "code">[];
+}
 type Finding = ResultOf<"diagnosis.list">["findings"][number];
 
 /**
@@ -310,6 +331,7 @@ export interface Coordinator {
   /** Returns the lock metrics for /metrics. */
   lockMetrics(): readonly LockGroupMetrics[];
   queueMetrics(): readonly ResultOf<"queue.inspect">[];
+  jobMetrics(): JobMetrics;
   /**
    * Returns the number of findings of each kind in the last diagnosis, or an empty list before the
    * first diagnosis. Also starts a new diagnosis if the last diagnosis is stale.

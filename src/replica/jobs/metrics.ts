@@ -1,0 +1,37 @@
+/** Collects the figures of jobs for /metrics. */
+import { type Job, liveWorkers } from "../../state/index.js";
+import type { JobMetrics, MeasuredJob } from "../coordinator/index.js";
+import { type Finding, needsPerson } from "../diagnosis/finding.js";
+import type { StatusCore } from "./status.js";
+import { timetableOf } from "./timetable.js";
+
+/** The number of jobs that get their own series. The first jobs in name order are chosen. */
+const MAX_MEASURED_JOBS = 500;
+/** The number of findings that get their own series. The most urgent findings are chosen. */
+const MAX_MEASURED_FINDINGS = 500;
+
+/** `findings` are sorted by urgency, and their mutes have been applied. */
+export function jobMetrics(core: StatusCore, findings: readonly Finding[]): JobMetrics {
+  const { defined } = core.machine.state.jobs;
+  const jobs: MeasuredJob[] = [];
+  defined.scan("", null, (_name, job) => jobs.push(measured(core, job)) < MAX_MEASURED_JOBS);
+  // Several runs of a job can have the same finding, but a series must be unique.
+  const unique = new Map<string, Finding>();
+  for (const one of findings)
+    if (one.kind === "job" && needsPerson(one) && unique.size < MAX_MEASURED_FINDINGS)
+      unique.set(`${one.code} ${one.name}`, one);
+  return { defined: defined.size, jobs, findings: [...unique.values()] };
+}
+
+function measured({ machine: { state }, time }: StatusCore, job: Job): MeasuredJob {
+  const { name, totals, isPaused } = job;
+  return {
+    name,
+    totals,
+    isPaused,
+    workers: liveWorkers(state, job).length,
+    lastSuccessMs: job.lastSuccessWallMs,
+    nextRunMs: timetableOf(job.definition).next(Math.max(job.throughMs, time.wallMs())),
+    lastDurationMs: state.slots.latest(name, null)?.heldMs ?? null,
+  };
+}
