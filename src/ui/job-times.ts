@@ -1,13 +1,25 @@
 /** Formats the schedule of a job, and times in the job's zone. */
-import { formatDuration, type WireResultOf } from "holdfast-protocol";
+import type { WireResultOf } from "holdfast-protocol";
 import { EARLIEST_MS, numberText, shown } from "./words.js";
 
 export type Job = WireResultOf<"job.list">["jobs"][number];
 export type Run = Job["lastRuns"][number];
 export type Definition = NonNullable<Job["definition"]>;
 
+const UNITS = [
+  [86_400_000, "d"],
+  [3_600_000, "h"],
+  [60_000, "min"],
+] as const;
+
+/** Uses the largest unit that is exact, because a rounded interval would misstate the schedule. */
+function intervalText(ms: number): string {
+  const [unitMs, unit] = UNITS.find(([size]) => ms % size === 0) ?? [1_000, "s"];
+  return `${ms / unitMs} ${unit}`;
+}
+
 export const scheduleText = ({ cron, everyMs = 0 }: Definition): string =>
-  cron === undefined ? `every ${formatDuration(everyMs)}` : shown(cron);
+  cron === undefined ? `every ${intervalText(everyMs)}` : shown(cron);
 
 const LATEST_MS = Date.UTC(10_000, 0);
 const formats = new Map<string | undefined, Intl.DateTimeFormat>();
