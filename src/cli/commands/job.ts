@@ -79,9 +79,9 @@ const run: Act = async (context, job) => {
 const forget: Act = async (context, job) => {
   const workers = await workerCount(context, job);
   const result = await context.client.call("job.forget", { job });
-  report(context, job, result, `forgot the job and ${result.forgotten} runs`);
+  report(context, job, result, "deleted the job and its record of runs");
   if ((workers ?? 0) > 0)
-    context.say("a worker is still running and will declare the job again; stop it first");
+    context.say("a worker will declare the job again; stop all workers, then repeat this command");
   return EXIT.done;
 };
 
