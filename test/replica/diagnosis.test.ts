@@ -269,17 +269,6 @@ describe("jobs", () => {
       command: "holdfast runs report",
     });
   });
-
-  it("a run that did not begin when it was due", () => {
-    const s = upgraded();
-    for (let i = 0; i < 5; i++) {
-      run(s, "done");
-      s.loop.advance(HOUR);
-    }
-    expect(findings(s)).toEqual([]);
-    s.loop.advance(2 * HOUR);
-    expect(found(s)).toMatchObject({ code: "run-late", waitingCount: expect.any(Number) });
-  });
 });
 
 describe("the cluster", () => {

@@ -9,6 +9,7 @@ type Finding = ResultOf<"diagnosis.list">["findings"][number];
 export class Situation {
   /** Ticks are what makes virtual time expensive, so they are 250 times rarer than usual. */
   readonly s = new Cluster(3, { tickMs: 5_000, maxLeaseGapMs: 5_000, proposalTimeoutMs: MINUTE });
+  #routine = { ms: HOUR, step: (): unknown => null };
 
   constructor() {
     this.pass(MINUTE);
@@ -20,6 +21,11 @@ export class Situation {
 
   pass(ms: number): void {
     this.s.loop.advance(ms);
+  }
+
+  /** Calls `step` after every `ms` of the two hours that `warningsLater` lets pass. */
+  every(ms: number, step: () => unknown): void {
+    this.#routine = { ms, step };
   }
 
   /** Returns a lease that is far from its expiry for as long as any situation lasts. */
@@ -43,9 +49,23 @@ export class Situation {
 
   /** Lets two hours pass, changes the leader halfway, and returns the warnings at the end. */
   warningsLater(): Finding[] {
-    this.pass(HOUR);
+    this.#passHour();
     this.s.logs.elect(this.s.log(2));
-    this.pass(HOUR);
+    this.#passHour();
     return this.findings().filter(({ severity }) => severity !== "notice");
+  }
+
+  /** Returns the warnings that have come and gone without being muted. */
+  pastWarnings(): ResultOf<"diagnosis.history">["findings"] {
+    const { findings } = this.do("diagnosis.history", {});
+    return findings.filter(({ severity, wasMuted }) => severity !== "notice" && !wasMuted);
+  }
+
+  #passHour(): void {
+    const { ms, step } = this.#routine;
+    for (let passedMs = 0; passedMs < HOUR; passedMs += ms) {
+      this.pass(ms);
+      step();
+    }
   }
 }

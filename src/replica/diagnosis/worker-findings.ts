@@ -70,8 +70,11 @@ function withoutWorker(state: ReadonlyState, moment: Moment, queue: WorkQueueVie
 function oldBacklog(state: ReadonlyState, moment: Moment, queue: WorkQueueView): Finding | null {
   const { name, counts, readySinceMs } = queue;
   const declaredMs = expectationOf(state, "queue", name)?.waitMs ?? 0;
-  const waitedMs = moment.nowMs - (readySinceMs ?? moment.nowMs);
-  if (declaredMs === 0 || waitedMs <= declaredMs) return null;
+  if (declaredMs === 0 || readySinceMs === null) return null;
+  // Items that the rate limit holds back are not waiting for a worker.
+  const lateMs = moment.nowMs - Math.max(readySinceMs, queue.rateLimitedUntilMs) - declaredMs;
+  if (lateMs <= 0) return null;
+  const waitedMs = moment.nowMs - readySinceMs;
   return {
     kind: "queue",
     name,
@@ -80,7 +83,7 @@ function oldBacklog(state: ReadonlyState, moment: Moment, queue: WorkQueueView):
     cause:
       `The queue is processed too slowly. ${waiting(counts.ready, "item")} for up to ` +
       `${formatDuration(waitedMs)}, but at most ${formatDuration(declaredMs)} is expected.`,
-    sinceMs: waitedMs - declaredMs,
+    sinceMs: lateMs,
     waitingCount: counts.ready,
     advice: "Add workers, and check whether a setting of the queue limits them.",
     ...command(moment, "queue", "inspect", name),
@@ -90,7 +93,7 @@ function oldBacklog(state: ReadonlyState, moment: Moment, queue: WorkQueueView):
 function stuckWorker(
   state: ReadonlyState,
   moment: Moment,
-  { name, counts }: WorkQueueView,
+  { name, counts, rateLimitedUntilMs }: WorkQueueView,
   { oldest, newestMs }: Claims,
 ): Finding | null {
   const declaredMs = expectationOf(state, "queue", name)?.holdMs ?? 0;
@@ -101,7 +104,7 @@ function stuckWorker(
   const late = overdue(heldMs, declaredMs, usual);
   if (late === null) return null;
   const waitingCount = counts.ready + counts.blocked;
-  const stillMs = moment.nowMs - Math.max(newestMs, lastWorkedMs(state, name));
+  const stillMs = moment.nowMs - Math.max(newestMs, lastWorkedMs(state, name), rateLimitedUntilMs);
   const isStill = waitingCount > 0 && overdue(stillMs, 0, usual)?.severity === "warning";
   // While the rest of the queue moves, one slow item is given as much time as an unknown item.
   const isLost = late.basis === "usual" && overdue(heldMs, 0, undefined)?.severity === "warning";
