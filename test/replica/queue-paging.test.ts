@@ -16,3 +16,16 @@ it("pages through delayed items, and omits those that are no longer delayed", ()
   expect(first).toMatchObject({ items: [{ value: "0" }, { value: "3" }], more: true });
   expect(page(first.items[1]!.id)).toMatchObject({ items: [{ value: "4" }], more: false });
 });
+
+it("deletes only the items that are still delayed when the deletion is applied", () => {
+  const s = new Cluster();
+  const [client, name, state] = [s.client(), "q", "delayed" as const];
+  const items = [1_000, 60_000, 60_000].map((delayMs, i) => ({ value: `${i}`, delayMs }));
+  s.result(client.call("queue.push", { name, items }));
+  const ids = s.result(client.call("queue.items", { name, state })).items.map(({ id }) => id);
+  s.loop.advance(5_000);
+  const purge = (some: object) => s.result(client.call("queue.purge", { name, state, ...some }));
+  expect(purge({ ids: ids.slice(0, 2) }).purged).toBe(1);
+  expect(purge({}).purged).toBe(1);
+  expect(s.result(client.call("queue.items", { name })).items).toMatchObject([{ value: "0" }]);
+});

@@ -323,7 +323,11 @@ export const QueueRequeueResult = record({
 export const QueuePurgeParams = record({
   name: QueueName,
   ids: Type.Optional(Ids),
-  state: Type.Optional(Type.Literal("dead", { description: "Only dead items." })),
+  state: Type.Optional(
+    Type.Union([Type.Literal("dead"), Type.Literal("delayed")], {
+      description: "Delete only items that are in this state when the deletion is applied.",
+    }),
+  ),
   by: Type.Optional(text("Who is deleting the items, for the audit log.")),
   why: Type.Optional(remark("The reason, for the audit log.")),
 });

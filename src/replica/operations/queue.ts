@@ -153,7 +153,13 @@ export const requeue = writing<"queue.requeue">(
 );
 
 export const purge = writing<"queue.purge">(
-  ({ name, ids = [], state }) => ({ kind: "queue.purge", name, ids, onlyDead: state === "dead" }),
+  ({ name, ids = [], state }) => ({
+    kind: "queue.purge",
+    name,
+    ids,
+    onlyDead: state === "dead",
+    ...(state === "delayed" ? { onlyDelayed: true } : {}),
+  }),
   result => (result.kind === "itemsChanged" ? { purged: result.count, more: result.more } : null),
 );
 

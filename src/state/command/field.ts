@@ -170,6 +170,12 @@ export const option = (bit: number, first = 0): Field<boolean | undefined> => ({
   flag: { bits: value => (value === true ? bit : 0), known: since(bit, first) },
 });
 
+/** Like `option`, and reports the option as too new for entries before the format `first`. */
+export const optionSince = (first: number, bit: number): Field<boolean | undefined> => ({
+  ...option(bit, first),
+  newer: (value, format, name) => (value === true && format < first ? name : null),
+});
+
 /** A flag bit that selects one of two values. */
 export const either = <const T>(bit: number, clear: T, set: T): Field<T> => ({
   write: () => {},

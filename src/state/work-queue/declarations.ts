@@ -12,11 +12,13 @@ import {
   byteString,
   byteStringOrNone,
   count,
+  either,
   flagged,
   flags,
   lease,
   list,
   oneOf,
+  optionSince,
   struct,
   volatile,
   yesOrNo,
@@ -53,6 +55,15 @@ function itemWork(
 
 const claimed = { name: byteString, token: count };
 const ids = list(count, 1);
+
+/** Before format 5, the flags byte was the boolean `onlyDead`, which has the same encoding. */
+const purge = struct({
+  name: byteString,
+  flags,
+  onlyDead: either(1, false, true),
+  onlyDelayed: optionSince(5, 2),
+  ids,
+});
 
 export const QUEUE = {
   /** Pushes items atomically: either all items are added or no item is added. */
@@ -138,9 +149,10 @@ export const QUEUE = {
   }),
   /**
    * Deletes the items in `ids`. Without `ids`, deletes one batch of items, which contains only dead
-   * items if `onlyDead` is set.
+   * items if `onlyDead` is set. `onlyDelayed` skips the items in `ids` that are not delayed, or
+   * selects a batch of delayed items.
    */
-  "queue.purge": command(47, 3, struct({ name: byteString, onlyDead: yesOrNo, ids }), {
+  "queue.purge": command(47, 3, purge, {
     dedupReserve: false,
     permission: onName(NEED.write),
     work: itemWork,

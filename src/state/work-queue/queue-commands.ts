@@ -8,8 +8,8 @@ import { checkRoom, invalid } from "../kv/check.js";
 import { applyTxn } from "../kv/txn.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { FREE_CHANGES, WORK } from "../work.js";
-import { dropOldClaims, endClaimLease, MAX_CHANGES } from "./due.js";
 import { announce, endDelay, enter, fail, remove, reportBacklog, tellEnded } from "./changes.js";
+import { dropOldClaims, endClaimLease, MAX_CHANGES } from "./due.js";
 import { itemKey, type QueueItem, stateOf } from "./item.js";
 import { checkQueueName, MAX_DELAY_MS, QueuePlan } from "./plan.js";
 import { DEFAULT_RATE_WINDOW_MS, MAX_RATE_LIMIT, rateBytes } from "./rate.js";
@@ -175,8 +175,8 @@ function checkSettings(settings: Partial<QueueSettings>): Refusal | null {
 function chosen(
   { applying, workQueues }: ReplicatedState,
   { name, ids }: { readonly name: string; readonly ids: readonly number[] },
-  onlyDead: boolean,
-  isMeant: (item: QueueItem) => boolean = item => item.dead || !onlyDead,
+  only: "dead" | "delayed" | null,
+  isMeant: (item: QueueItem) => boolean = item => only === null || stateOf(item) === only,
 ): { readonly items: readonly QueueItem[]; readonly more: boolean } {
   const queue = workQueues.get(name);
   const items: QueueItem[] = [];
@@ -198,7 +198,7 @@ function chosen(
   };
   const from = itemKey(queue.number, 0);
   const to = itemKey(queue.number + 1, 0);
-  if (onlyDead) workQueues.dead.scan(from, to, visit);
+  if (only !== null) workQueues[only].scan(from, to, visit);
   else workQueues.items.scan(from, to, visit);
   return { items, more };
 }
@@ -217,7 +217,7 @@ export function applyQueueRequeue(
   const { items, more } = chosen(
     state,
     command,
-    true,
+    "dead",
     item => item.dead || stateOf(item) === "delayed",
   );
   if (items.length === 0 && command.ids.length > 0)
@@ -257,7 +257,8 @@ export function applyQueuePurge(
 ): CommandResult {
   const { workQueues } = state;
   if (command.ids.length > MAX_CHANGES) return invalid("ids");
-  const { items, more } = chosen(state, command, command.onlyDead);
+  const only = command.onlyDead ? "dead" : command.onlyDelayed === true ? "delayed" : null;
+  const { items, more } = chosen(state, command, only);
   if (items.length === 0 && command.ids.length > 0)
     return refuse("NO_SUCH_ITEM", { name: command.name });
   const full = spend(state, items.length);

@@ -1,7 +1,7 @@
 /** Actions on work queues. */
 import type { WireResultOf } from "holdfast-protocol";
 import { may } from "../access.js";
-import { hf } from "../connection.js";
+import { codeOf, hf } from "../connection.js";
 import { asText, countText, type Text } from "../words.js";
 import type { Action, Field } from "./action.js";
 
@@ -68,6 +68,12 @@ export interface Chosen {
   readonly count: number;
 }
 
+/** The node rejects a batch if all of its items have left the state since they were read. */
+function noneLeft(error: unknown): number {
+  if (codeOf(error) === "NO_SUCH_ITEM") return 0;
+  throw error;
+}
+
 /**
  * Passes the chosen items to `change` in batches, and returns the number of changed items. Each
  * batch is read just before it is changed, so that items that have left the state are skipped.
@@ -82,7 +88,7 @@ async function inBatches(
   while (changed < count && afterId < lastId) {
     const { items, more } = await hf().call("queue.items", { name, state, afterId, limit: 500 });
     const batch = items.map(({ id }) => id).filter(id => ids?.includes(id) ?? true);
-    if (batch.length > 0) changed += await change(batch.slice(0, count - changed));
+    if (batch.length > 0) changed += await change(batch.slice(0, count - changed)).catch(noneLeft);
     afterId = more ? (items.at(-1)?.id ?? lastId) : lastId;
   }
   return changed;
@@ -106,21 +112,15 @@ export const retryItems = (chosen: Chosen): Action => ({
 export const deleteItems = (chosen: Chosen): Action => ({
   title: `Delete ${countText(chosen.count, `${chosen.state} item`)}`,
   name: chosen.name,
-  effects: [
-    "The items are deleted permanently.",
-    ...(chosen.state === "delayed"
-      ? ["An item that becomes due during the deletion may be deleted too."]
-      : []),
-  ],
+  effects: [`The items are deleted permanently, unless they are no longer ${chosen.state}.`],
   verb: "Delete",
   reason: "wanted",
   isDangerous: true,
   run: async ({ by, why }) => {
     const { name, state } = chosen;
-    const params = { name, by, why, ...(state === "dead" ? { state } : {}) };
     const count = await inBatches(
       chosen,
-      async ids => (await hf().call("queue.purge", { ...params, ids })).purged,
+      async ids => (await hf().call("queue.purge", { name, state, ids, by, why })).purged,
     );
     return `Deleted ${countText(count, "item")}.`;
   },
