@@ -1,6 +1,7 @@
 /** Many requests for the diagnosis must not keep a node from serving other clients. */
 import fc from "fast-check";
 import { afterEach, expect, it, vi } from "vitest";
+import { WaitCycles } from "../../src/replica/diagnosis/deadlocks.js";
 import { Diagnosis } from "../../src/replica/diagnosis/diagnosis.js";
 import { editDistance } from "../../src/replica/diagnosis/edit-distance.js";
 import { Cluster } from "./cluster.js";
@@ -30,6 +31,22 @@ it.each(["diagnosis.explain", "live.next"])("calls of %s take turns with other w
     most = Math.max(most, explained - before);
   expect(calls.every(({ outcome }) => outcome?.ok)).toBe(true);
   expect(most).toBe(1);
+});
+
+it("surveys take less than 2 % of the time, however often they are requested", () => {
+  const s = new Cluster();
+  const [surveyMs, find] = [100, WaitCycles.prototype.find];
+  const startsMs: number[] = [];
+  vi.spyOn(WaitCycles.prototype, "find").mockImplementation(function (this: WaitCycles) {
+    startsMs.push(s.loop.monotonicMs());
+    s.loop.stall(surveyMs);
+    return find.call(this);
+  });
+  while (startsMs.length < 2) {
+    s.result(s.client().call("diagnosis.list", {}));
+    s.loop.advance(100);
+  }
+  expect(surveyMs / (startsMs[1]! - startsMs[0]!)).toBeLessThan(0.02);
 });
 
 function fullDistance(left: string, right: string): number {

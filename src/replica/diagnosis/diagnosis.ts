@@ -29,9 +29,9 @@ const FRESH_MS = 1_000;
 const SAMPLE_EVERY_MS = 60_000;
 /**
  * The pause between surveys, as a multiple of a survey's duration. The pause limits the share of
- * CPU time that surveys use.
+ * CPU time that surveys use to just under 2 %.
  */
-const REST = 20;
+const REST = 50;
 /** How long the other members have to respond. */
 const ANSWERS_WITHIN_MS = 300;
 /**
