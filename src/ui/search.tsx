@@ -11,16 +11,15 @@ const TYPED_MS = 120;
 
 /** Returns the matches for `text`, or null while they are loading. */
 function useMatches(text: string): readonly Match[] | null {
-  const [matches, setMatches] = useState<readonly Match[] | null>(null);
+  const [loaded, setLoaded] = useState<{ text: string; matches: readonly Match[] } | null>(null);
   useEffect(() => {
-    setMatches(null);
     if (text === "") return;
     const abort = new AbortController();
     const timer = setTimeout(() => {
       hf()
         .call("diagnosis.find", { text, limit: 8 }, { signal: abort.signal })
         .then(
-          found => setMatches(found.matches),
+          ({ matches }) => setLoaded({ text, matches }),
           () => {},
         );
     }, TYPED_MS);
@@ -29,13 +28,16 @@ function useMatches(text: string): readonly Match[] | null {
       abort.abort();
     };
   }, [text]);
-  return matches;
+  return loaded?.text === text ? loaded.matches : null;
 }
 
 export function Search() {
   const field = useRef<HTMLInputElement>(null);
   const [text, setText] = useState("");
   const [chosen, setChosen] = useState(0);
+  const [hasFocus, setFocus] = useState(false);
+  /** Whether Enter was pressed before the matches arrived, for example right after a paste. */
+  const [isEntered, setEntered] = useState(false);
   const matches = useMatches(text.trim());
   useEffect(() => {
     const listen = (event: KeyboardEvent): void => {
@@ -53,16 +55,22 @@ export function Search() {
     field.current?.blur();
     go(thing(match.kind, match.name));
   };
+  useEffect(() => {
+    if (!isEntered || matches === null) return;
+    setEntered(false);
+    open(matches[0]);
+  });
   const press = (event: KeyboardEvent): void => {
     const count = matches?.length ?? 0;
     if (event.key === "Escape") setText("");
+    else if (event.key === "Enter" && matches === null) setEntered(true);
     else if (event.key === "Enter") open(matches?.[chosen]);
     else if (event.key === "ArrowDown" && count > 0) setChosen((chosen + 1) % count);
     else if (event.key === "ArrowUp" && count > 0) setChosen((chosen + count - 1) % count);
     else return;
     event.preventDefault();
   };
-  const isOpen = text.trim() !== "" && matches !== null;
+  const isOpen = hasFocus && text.trim() !== "" && matches !== null;
   return (
     <search class="find">
       <input
@@ -81,7 +89,11 @@ export function Search() {
         onInput={event => {
           setText(event.currentTarget.value);
           setChosen(0);
+          setEntered(false);
+          setFocus(true);
         }}
+        onFocus={() => setFocus(true)}
+        onBlur={() => setFocus(false)}
         onKeyDown={press}
       />
       <kbd>/</kbd>

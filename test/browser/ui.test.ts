@@ -2,6 +2,7 @@
 import { type Client, connect } from "holdfast-client";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { Cluster, type Node } from "../e2e/harness/cluster.js";
+import { until } from "../e2e/harness/until.js";
 import { Chromium, noChromium } from "./harness/chromium.js";
 import type { Page } from "./harness/page.js";
 
@@ -10,6 +11,7 @@ let browser: Chromium;
 let holder: Client;
 let page: Page;
 
+const STORED_TOKEN = 'sessionStorage.getItem("holdfast-token")';
 const text = (selector: string): string =>
   `(document.querySelector(${JSON.stringify(selector)})?.textContent ?? "")`;
 const shows = (selector: string, part: string): Promise<unknown> =>
@@ -66,6 +68,10 @@ test("a search leads to the page of a lock, which the back button leaves", async
   expect(url.searchParams.get("lock")).toBe(name);
   await page.evaluate("history.back()");
   await shows("[aria-current]", "Overview");
+  // Enter also works before the matches have arrived.
+  await type("[role=combobox]", "jobs/דוח");
+  await page.send("Input.dispatchKeyEvent", { type: "keyDown", ...enter });
+  await shows("h1", name);
   expect(await page.evaluate("violations")).toEqual([]);
 });
 
@@ -113,6 +119,25 @@ test("a job shows its schedule and attempts in its own zone, and can be run and 
   expect(await page.evaluate("violations")).toEqual([]);
 });
 
+test("a finding can be muted, and delayed items can be deleted in bulk", async () => {
+  const name = "mail";
+  const items = [0, 3_600_000, 3_600_000].map(delayMs => ({ value: "x", delayMs }));
+  await holder.call("queue.push", { name, items });
+  await holder.call("queue.configure", { name, paused: true });
+  await open("?queue=mail");
+  await press("Mute…");
+  await press("Unlock", "dialog");
+  await type("[name=by]", "ana");
+  await type("[name=why]", "migration");
+  await press("Mute", "dialog");
+  await shows(".finding.notice", "Muted by ana");
+  await press("Delete all…");
+  await type("[name=why]", "obsolete");
+  await press("Delete", "dialog");
+  await shows("body", "Deleted 2 items.");
+  expect(await holder.call("queue.inspect", { name })).toMatchObject({ ready: 1, delayed: 0 });
+});
+
 test("the last page of a list leads back to the full one before it", async () => {
   const names = Array.from({ length: 52 }, (_, at) => `many/${at}`);
   const locks = await Promise.all(names.map(name => holder.lock(name).acquire()));
@@ -132,6 +157,8 @@ test("the web UI fails over when the node that served it dies", async () => {
   const late = await holder.lock("jobs/late").acquire();
   await shows("table", "jobs/late");
   await late.release();
+  await page.evaluate('document.querySelector("a[href*=members]").click()');
+  await shows("table", "(unreachable)");
 });
 
 test("with access control it requires a login and offers only permitted actions", async () => {
@@ -146,6 +173,7 @@ test("with access control it requires a login and offers only permitted actions"
   await holder.call("user.grant", { user: "ada", role: "viewer" });
   const root = connect(cluster.endpoints, { user: "root", password: "root" });
   await root.call("auth.configure", { mode: "on" });
+  const { token } = await root.call("token.create", { user: "ada" });
   await root.close();
   await open("?lock=jobs/night", node);
   await type("[name=user]", "ada");
@@ -157,4 +185,18 @@ test("with access control it requires a login and offers only permitted actions"
   await open("?list=locks", node);
   await shows("table", "jobs/night");
   expect(await page.evaluate(text("main"))).not.toContain("secret");
+  const session = await page.evaluate<string>(STORED_TOKEN);
+  const statusWith = async (bearer: string): Promise<number> => {
+    const headers = { authorization: `Bearer ${bearer}` };
+    const request = { method: "POST", headers, body: '{"name":"jobs/night"}' };
+    return (await fetch(`${node.url}/v1/lock/inspect`, request)).status;
+  };
+  expect(await statusWith(session)).toBe(200);
+  await press("Log out");
+  await until("the session is revoked", async () => (await statusWith(session)) === 401);
+  await press("Use a token");
+  await type("[name=token]", token);
+  await press("Log in");
+  await shows(".state", "members");
+  expect(await page.evaluate(STORED_TOKEN)).toBe(token);
 });

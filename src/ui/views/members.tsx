@@ -9,6 +9,10 @@ const ROLES = { voter: "voter", learner: "learner", leaving: "leaving" } as cons
 export function MembersView() {
   const status = useRead("cluster.status", {});
   const diagnosis = useRead("diagnosis.list", {});
+  // The findings say which members are away only while the cluster has a majority.
+  const isAway = (member: unknown): boolean =>
+    diagnosis.result?.findings.some(one => one.code === "member-away" && one.name === member) ??
+    false;
   return (
     <>
       <ListHead view="members" title="Members" />
@@ -44,6 +48,7 @@ export function MembersView() {
                           <UserText text={name} />
                         </strong>
                         {id === nodeId && <span class="soft"> (connected)</span>}
+                        {isAway(name) && <span class="bad"> (unreachable)</span>}
                       </td>
                       <td data-label="Role">{id === leader ? "leader" : ROLES[role]}</td>
                       <td data-label="Client URLs">

@@ -15,6 +15,7 @@ export const QueueTable = ({ queues }: { readonly queues: Queues }) => (
         <th>Workers</th>
         <th class="n">Ready</th>
         <th class="n">In progress</th>
+        <th class="n">Delayed</th>
         <th class="n">Dead</th>
         <th class="n">Oldest</th>
       </tr>
@@ -38,6 +39,9 @@ export const QueueTable = ({ queues }: { readonly queues: Queues }) => (
           </td>
           <td class="n" data-label="In progress">
             {numberText(queue.claimed)}
+          </td>
+          <td class="n" data-label="Delayed">
+            {numberText(queue.delayed)}
           </td>
           <td class={queue.dead > 0 ? "n bad" : "n"} data-label="Dead">
             {numberText(queue.dead)}
