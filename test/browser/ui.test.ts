@@ -166,7 +166,9 @@ test("with access control it requires a login and offers only permitted actions"
   await holder.lock("jobs/night").acquire();
   await holder.lock("secret").acquire();
   const users = ["root", "ada"];
-  await Promise.all(users.map(user => holder.call("user.add", { user, password: user })));
+  // Hashing a password takes several seconds on a busy machine.
+  for (const user of users)
+    await holder.call("user.add", { user, password: user }, { timeoutMs: 60_000 });
   await holder.call("user.grant", { user: "root", role: "root" });
   await holder.call("role.add", { role: "viewer" });
   await holder.call("role.grant", { role: "viewer", verbs: ["read"], prefix: "jobs/" });
