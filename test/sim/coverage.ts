@@ -79,6 +79,9 @@ export const RARE = {
   "a claim ended": "of a run that can be claimed again if it is not over",
   "a claim ended and closed its run": "its run is over, with an outcome or without",
   "a closed run was requested": "its claim is refused",
+  "a run was retried": "a worker claims a run whose attempt has failed",
+  "a run was taken over": "a worker claims a run whose attempt was abandoned",
+  "runs of a job overlapped": "the job's definition allows that",
   "a right was revoked during a call": "the call is refused",
 } as const;
 

@@ -33,6 +33,9 @@ const FAR_BEHIND_MS = 10_000;
 /** Time between two writes sent to one node. */
 const ASK_MS = 500;
 
+/** A wall clock that is wrong by this much may differ from others by more than jobs permit. */
+const WRONG_CLOCK_MS = 2_000;
+
 /** Errors that mean that nothing was decided. */
 const NO_PROGRESS = ["UNAVAILABLE", "NO_QUORUM", "OUTCOME_UNKNOWN", "SHUTTING_DOWN"];
 
@@ -225,6 +228,7 @@ export class Health {
       !node.stopping &&
       !node.process.isHalted &&
       !node.awaitsSkip &&
+      !this.#mayHandOver(node) &&
       patient.harms === 0;
     const isAnew = node.starts !== patient.starts || isMember !== patient.isMember;
     if (!isWell || isAnew) patient.wellSinceMs = this.#cluster.nowMs;
@@ -233,6 +237,11 @@ export class Health {
     const { appliedIndex = 0 } = node.log?.status() ?? {};
     if (appliedIndex > patient.appliedIndex) patient.advancedMs = this.#cluster.nowMs;
     patient.appliedIndex = appliedIndex;
+  }
+
+  /** While jobs exist, a leader with a wrong wall clock keeps trying to transfer leadership. */
+  #mayHandOver({ wallAheadMs }: SimNode): boolean {
+    return Math.abs(wallAheadMs) > WRONG_CLOCK_MS && this.#cluster.truth.jobs.names.length > 0;
   }
 
   #ask(patient: Patient): void {

@@ -12,6 +12,7 @@ import { sometimes, takeHits } from "./coverage.js";
 import { PLAIN, type SlowPart } from "./defaults.js";
 import { expectEveryMemberToServe } from "./every-member-serves.js";
 import { Faults } from "./faults.js";
+import { forgetJobs } from "./forget-jobs.js";
 import { contradictionOf, Recorder } from "./history.js";
 import { leaksOf } from "./leaks.js";
 import { Operator } from "./operator.js";
@@ -202,6 +203,7 @@ class Run {
     this.#operator.retire();
     cluster.membership.finish();
     await expectEveryMemberToServe(cluster);
+    await forgetJobs(cluster);
     await this.#nothingLeft();
     if (cluster.nodes.length === 1) sometimes("a cluster of one");
     const { resources } = this.#work;

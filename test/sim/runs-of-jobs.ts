@@ -1,9 +1,10 @@
 /**
  * An independent model of job runs, fed with the effects of the log's entries: one claim at a time,
- * none once the run is over.
+ * none once the run is over. Jobs with a definition have their own model (job-model.ts).
  */
 import type { Change, Command, CommandResult } from "../../src/state/index.js";
 import { sometimes } from "./coverage.js";
+import { JOB_PREFIX } from "./job-schedules.js";
 
 interface Claimed {
   readonly run: string;
@@ -25,7 +26,7 @@ export class RunsOfJobs {
 
   wrote({ key, record, prev }: Change): void {
     const claim = record?.request?.extra.claim ?? null;
-    if (claim !== null && prev === null) {
+    if (claim !== null && prev === null && !claim.job.startsWith(JOB_PREFIX)) {
       const run = runOf(claim);
       const over = this.#over.get(run);
       if (over !== undefined) this.#fail(`${key} claims ${run}, which is over (${over})`);

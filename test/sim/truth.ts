@@ -22,6 +22,7 @@ import {
 import { Audit } from "./audit.js";
 import { sometimes } from "./coverage.js";
 import { Items } from "./items.js";
+import { JobModel } from "./job-model.js";
 import { KeyHistory } from "./key-history.js";
 import { type Conditions, LeaseModel } from "./lease-model.js";
 import { LockModel } from "./lock-model.js";
@@ -60,6 +61,7 @@ export class Truth implements MachineOutput, Conditions {
   readonly leases: LeaseModel;
   readonly locks: LockModel;
   readonly #runs: RunsOfJobs;
+  readonly jobs: JobModel;
   readonly items: Items;
   readonly pacing: Pacing;
   readonly #grantsByName = new Map<string, Grant[]>();
@@ -99,6 +101,7 @@ export class Truth implements MachineOutput, Conditions {
     this.leases = new LeaseModel(this, nowMs, fail);
     this.locks = new LockModel(() => this.#audit, fail);
     this.#runs = new RunsOfJobs(fail);
+    this.jobs = new JobModel(this.machine, fail);
     this.items = new Items(fail);
     this.pacing = new Pacing(fail);
   }
@@ -166,6 +169,7 @@ export class Truth implements MachineOutput, Conditions {
       this.#judgeWaits();
     }
     this.locks.entryOver();
+    this.jobs.entryOver();
     this.pacing.sawTime(this.machine.wallTimeMs);
   }
 
@@ -196,6 +200,7 @@ export class Truth implements MachineOutput, Conditions {
     const { command, again } = this.#audit.answered(result);
     this.locks.answered(command, result, again);
     this.#runs.answered(command, result, again);
+    this.jobs.answered(command, result, again);
     this.items.answered(this.machine, command, result, again);
     this.pacing.answered(this.machine, command, result);
     if (command?.kind === "kv.compact" && result.kind === "compacted")
@@ -209,6 +214,7 @@ export class Truth implements MachineOutput, Conditions {
     if (record !== null) this.#checkGuard(key, record.value);
     if (record !== null && record.request !== null && prev === null)
       this.#standsAnew(record.value, key);
+    this.jobs.wrote(change);
     this.locks.wrote(change);
     this.#runs.wrote(change);
   }
@@ -294,7 +300,10 @@ export class Truth implements MachineOutput, Conditions {
   claimEnded(): void {}
   backlogChanged(): void {}
   waitersChanged(): void {}
-  jobChanged(): void {}
+
+  jobChanged(job: string): void {
+    this.jobs.changed(job);
+  }
 
   permissionsRevoked(): void {
     this.#entriesUntilJudged = 2;

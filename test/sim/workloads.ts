@@ -12,6 +12,7 @@ import { etcdLocks } from "./etcd-locks.js";
 import { hauls, searches } from "./expensive-requests.js";
 import { foreignReleases } from "./foreign-releases.js";
 import { lockCycles } from "./holders.js";
+import { jobAdministrators, jobWorkers } from "./job-workers.js";
 import { multiLocks } from "./multi-locks.js";
 import { oneLease } from "./one-lease.js";
 import { pacedWorkers } from "./paced-workers.js";
@@ -67,6 +68,10 @@ const RARE = {
   etcd: { oneIn: 4, parts: times(2, "etcd", etcdLocks) },
   workers: { oneIn: 8, parts: times(3, "worker", workers) },
   paced: { oneIn: 16, parts: times(2, "paced", pacedWorkers) },
+  jobs: {
+    oneIn: 6,
+    parts: [...times(3, "job", jobWorkers), ...times(1, "jobAdmin", jobAdministrators)],
+  },
   oneLease: { oneIn: 8, parts: times(2, "one", oneLease) },
   /** The other clients may do everything there. */
   users: { oneIn: 8, parts: times(2, "user", users) },

@@ -5,6 +5,7 @@
 import { ACCESS } from "./access.js";
 import type { Bug } from "./bug.js";
 import { CLIENT } from "./client.js";
+import { JOB_BUGS } from "./jobs.js";
 import { LOCKS } from "./locks.js";
 import { MEMBERSHIP } from "./membership.js";
 import { QUEUES } from "./queues.js";
@@ -22,6 +23,7 @@ export const BUGS: readonly Bug[] = [
   ...STATE,
   ...LOCKS,
   ...QUEUES,
+  ...JOB_BUGS,
   ...ACCESS,
   ...CLIENT,
   ...SLOW,

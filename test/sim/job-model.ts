@@ -1,0 +1,209 @@
+/**
+ * An independent model of jobs with a definition, fed with the log's commands and the creation and
+ * deletion of claims. A run has one claim at a time and none after it has finished. Runs overlap
+ * only if the definition allows it, and no run starts early, too late, or during a pause.
+ */
+import type {
+  Change,
+  Command,
+  CommandResult,
+  JobDefinition,
+  StateMachine,
+} from "../../src/state/index.js";
+import { sometimes } from "./coverage.js";
+import { wrongRecord } from "./job-records.js";
+import { JOB_PREFIX, type Timing, timingOf } from "./job-schedules.js";
+
+/** The documented number of lost attempts after which a run is not taken over again. */
+const MAX_ABANDONED = 3;
+/** The wall times of a `job.due` and of its entry differ by less unless a clock has jumped. */
+const SAME_CLOCK_MS = 500;
+
+interface Run {
+  failed: number;
+  abandoned: number;
+  /** The final outcome, if the run has one. */
+  outcome: string | null;
+}
+
+interface Claim {
+  readonly job: string;
+  readonly slot: number;
+  readonly isReclaimed: boolean;
+}
+
+interface ModelJob {
+  definition: JobDefinition;
+  isPaused: boolean;
+  readonly schedules: { readonly fromMs: number; readonly timing: Timing }[];
+  readonly manualSlots: Set<number>;
+  /** The runs that have had an attempt which was not given back. */
+  readonly runs: Map<number, Run>;
+  /** The slot of each claim, by key. */
+  readonly claims: Map<string, number>;
+  /** The wall time of the last event that started a run or may have prevented a start. */
+  changedMs: number;
+}
+
+export class JobModel {
+  readonly #machine: StateMachine;
+  readonly #fail: (what: string) => never;
+  readonly #jobs = new Map<string, ModelJob>();
+  /** Claims that the current command has deleted. Its result tells whether they had an outcome. */
+  #ended: Claim[] = [];
+  readonly #changed = new Set<string>();
+  #wallMs = 0;
+  /** The latest time that a leader has reported in `job.due`. */
+  #reportedMs = 0;
+  #isTimeOrdered = true;
+  /** When a command was last rejected because of a limit. Workers pause after such an error. */
+  #limitedMs = 0;
+
+  constructor(machine: StateMachine, fail: (what: string) => never) {
+    this.#machine = machine;
+    this.#fail = fail;
+  }
+
+  get names(): readonly string[] {
+    return [...this.#jobs.keys()];
+  }
+
+  wrote({ key, record, prev }: Change): void {
+    const claim = (record ?? prev)?.request?.extra.claim ?? null;
+    if (claim === null || !claim.job.startsWith(JOB_PREFIX)) return;
+    const job = this.#jobs.get(claim.job);
+    if (job === undefined) return;
+    if (record === null) {
+      job.claims.delete(key);
+      if (job.definition.overlap !== "allow") job.changedMs = this.#machine.wallTimeMs;
+      this.#ended.push({ ...claim, isReclaimed: claim.onAbandon === "reclaim" });
+    } else if (prev === null) {
+      this.#settle(null);
+      const problem = this.#obstacleTo(job, claim.slot);
+      if (problem !== null) this.#fail(`${key} claims a run ${problem}`);
+      if (job.claims.size > 0) sometimes("runs of a job overlapped");
+      const run = job.runs.get(claim.slot);
+      if (run !== undefined)
+        sometimes(run.failed > 0 ? "a run was retried" : "a run was taken over");
+      job.claims.set(key, claim.slot);
+      job.changedMs = this.#machine.wallTimeMs;
+    }
+  }
+
+  #obstacleTo(job: ModelJob, slot: number): string | null {
+    const { overlap, lateMs } = job.definition;
+    const run = job.runs.get(slot);
+    const isManual = slot % 1_000 !== 0;
+    if (run?.outcome) return `that has finished (${run.outcome})`;
+    for (const [key, claimed] of job.claims) {
+      if (claimed === slot) return `that is already claimed by ${key}`;
+      if (overlap !== "allow") return `that overlaps ${key}`;
+    }
+    if (isManual) {
+      if (!job.manualSlots.has(slot)) return "that nobody requested";
+    } else {
+      if (job.isPaused) return "of a paused job";
+      if (slot > this.#reportedMs) return "before its time";
+    }
+    const isLate = run === undefined && lateMs > 0 && this.#machine.wallTimeMs > slot + lateMs;
+    return isLate ? "that is too late to start" : null;
+  }
+
+  /** Counts the attempts that have ended. A claim that ended without an outcome is abandoned. */
+  #settle(result: CommandResult | null): void {
+    for (const { job: name, slot, isReclaimed } of this.#ended) {
+      const isReported =
+        result?.kind === "slotFinished" && result.job === name && result.slot === slot;
+      const outcome = isReported ? result.outcome : "abandoned";
+      const job = this.#jobs.get(name);
+      if (job === undefined || outcome === "unused") continue;
+      const run = job.runs.get(slot) ?? { failed: 0, abandoned: 0, outcome: null };
+      job.runs.set(slot, run);
+      const { retries, onAbandon } = job.definition;
+      const mayRepeat =
+        outcome === "abandoned"
+          ? ++run.abandoned < MAX_ABANDONED && isReclaimed && onAbandon === "reclaim"
+          : outcome === "failed" && ++run.failed <= retries;
+      if (!mayRepeat) run.outcome = outcome;
+    }
+    this.#ended = [];
+  }
+
+  answered(command: Command | null, result: CommandResult, again: boolean): void {
+    if (this.#ended.length > 0) this.#settle(again ? null : result);
+    const nowMs = this.#machine.wallTimeMs;
+    if (result.kind === "refused") {
+      if (/_FULL$|REQUEST_EXPIRED/.test(result.code)) this.#limitedMs = nowMs;
+      return;
+    }
+    if (again || command === null) return;
+    if (command.kind === "job.due") {
+      this.#reportedMs = Math.max(this.#reportedMs, command.nowMs);
+      if (Math.abs(command.nowMs - nowMs) > SAME_CLOCK_MS) this.#isTimeOrdered = false;
+    } else if (command.kind === "job.forget") {
+      this.#jobs.delete(command.job);
+    } else if (command.kind === "job.run" && result.kind === "jobStarted") {
+      if (result.slot % 1_000 !== 0) this.#jobs.get(command.job)?.manualSlots.add(result.slot);
+    } else if (result.kind === "jobChanged" && result.changed) {
+      this.#control(command, nowMs);
+    }
+  }
+
+  #control(command: Command, nowMs: number): void {
+    if (command.kind === "job.define") {
+      const { job: name, definition } = command;
+      const job: ModelJob = this.#jobs.get(name) ?? {
+        ...{ definition, isPaused: false, schedules: [], changedMs: 0 },
+        ...{ manualSlots: new Set(), runs: new Map(), claims: new Map() },
+      };
+      this.#jobs.set(name, job);
+      // An entry's time can be slightly older than that of a `job.due` before it in the entry.
+      const fromMs = Math.max(nowMs, this.#machine.state.jobs.get(name)?.throughMs ?? 0);
+      job.schedules.push({ fromMs, timing: timingOf(definition) });
+      job.definition = definition;
+      job.changedMs = nowMs;
+    } else if (command.kind === "job.pause" || command.kind === "job.resume") {
+      const job = this.#jobs.get(command.job) ?? this.#fail(`${command.job} is not defined`);
+      job.isPaused = command.kind === "job.pause";
+      job.changedMs = nowMs;
+    }
+  }
+
+  changed(name: string): void {
+    this.#changed.add(name);
+  }
+
+  entryOver(): void {
+    if (this.#ended.length > 0) this.#settle(null);
+    const { state, wallTimeMs } = this.#machine;
+    if (wallTimeMs < this.#wallMs && this.#jobs.size > 0) this.#isTimeOrdered = false;
+    this.#wallMs = wallTimeMs;
+    for (const name of this.#changed) {
+      const job = this.#jobs.get(name);
+      if (job === undefined) continue;
+      const stored = state.jobs.get(name) ?? this.#fail(`${name} has lost its definition`);
+      const problem = wrongRecord(state, stored, {
+        ...job,
+        wasAttempted: slot => job.runs.has(slot),
+        isTimeOrdered: this.#isTimeOrdered,
+      });
+      if (problem !== null) this.#fail(problem);
+    }
+    this.#changed.clear();
+  }
+
+  /**
+   * Returns a scheduled time between the two wall times since which the job has started no run,
+   * although nothing in the log has prevented that. Returns null if there is no such time.
+   */
+  unstarted(name: string, afterMs: number, beforeMs: number): number | null {
+    const job = this.#jobs.get(name);
+    if (job === undefined || job.isPaused || this.#limitedMs > afterMs) return null;
+    if (job.claims.size > 0 && job.definition.overlap !== "allow") return null;
+    const { includes } = timingOf(job.definition);
+    const first = Math.floor(Math.max(afterMs, job.changedMs) / 1_000) + 1;
+    for (let second = first; second * 1_000 < beforeMs; second++)
+      if (includes(second)) return second * 1_000;
+    return null;
+  }
+}

@@ -1,0 +1,71 @@
+/** Bugs in jobs whose schedule is stored in the cluster. */
+import type { Bug } from "./bug.js";
+
+const JOBS = { workloads: ["job", "job", "job", "jobAdmin"], workMs: 12_000 } as const;
+/** These bugs need no faults, and a run without faults is cheaper. */
+const CALM = { ...JOBS, calm: true, operator: false } as const;
+const STATE = "dist/state/job";
+
+export const JOB_BUGS: readonly Bug[] = [
+  {
+    name: "times that pass during an outage get no record",
+    file: `${STATE}/due.js`,
+    find: "if (firstMs < lastMs)",
+    replace: "if (false)",
+    withinSeeds: 15,
+    why: "the history does not show that runs were missed",
+    by: /has no record/,
+    overrides: { ...JOBS, calm: false },
+  },
+  {
+    name: "a run that is given up keeps waiting",
+    file: `${STATE}/runs.js`,
+    find: "recordGap(state, withoutRun(job, slot), {",
+    replace: "recordGap(state, job, {",
+    withinSeeds: 5,
+    why: "a time is recorded as missed or skipped, and its run can still start",
+    by: /several records/,
+    overrides: CALM,
+  },
+  {
+    name: "a run that a worker has claimed stays claimable",
+    file: `${STATE}/claims.js`,
+    find: "const [run] = command.leaves ? [] : claimableRuns(state, job);",
+    replace:
+      "const [run] = command.leaves ? [] : job.open; if (run?.claimedBy === 'worker') return enterClaim(state, command, { job: job.name, slot: run.slot, onAbandon: 'close' });",
+    withinSeeds: 5,
+    why: "two workers perform the same run at once",
+    by: /already claimed/,
+    overrides: CALM,
+  },
+  {
+    name: "a failed run is retried once too often",
+    file: `${STATE}/claim-end.js`,
+    find: "count > retries",
+    replace: "count > retries + 1",
+    withinSeeds: 10,
+    why: "a run that has finally failed is claimed again",
+    by: /has finished \(failed\)/,
+    overrides: CALM,
+  },
+  {
+    name: "a run that should wait overlaps the previous run",
+    file: `${STATE}/runs.js`,
+    find: 'definition.overlap === "allow" ? MAX_OVERLAPPING : 1',
+    replace: 'definition.overlap !== "skip" ? MAX_OVERLAPPING : 1',
+    withinSeeds: 5,
+    why: "two runs of a job are in progress although its definition excludes that",
+    by: /that overlaps/,
+    overrides: CALM,
+  },
+  {
+    name: "waiting workers are not notified of a due run",
+    file: "dist/replica/applier.js",
+    find: "this.#core.runWaits.changed(job);",
+    replace: "",
+    withinSeeds: 5,
+    why: "runs are missed while workers wait",
+    by: /has not started/,
+    overrides: CALM,
+  },
+];
