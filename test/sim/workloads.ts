@@ -68,16 +68,16 @@ const RARE = {
   etcd: { oneIn: 4, parts: times(2, "etcd", etcdLocks) },
   workers: { oneIn: 8, parts: times(3, "worker", workers) },
   paced: { oneIn: 16, parts: times(2, "paced", pacedWorkers) },
-  jobs: {
-    oneIn: 6,
-    parts: [...times(3, "job", jobWorkers), ...times(1, "jobAdmin", jobAdministrators)],
-  },
   oneLease: { oneIn: 8, parts: times(2, "one", oneLease) },
   /** The other clients may do everything there. */
   users: { oneIn: 8, parts: times(2, "user", users) },
   directories: { oneIn: 8, parts: times(2, "tree", directories) },
   poisonings: { oneIn: 16, parts: times(1, "poison", poisonings) },
   suspended: { oneIn: 8, parts: times(2, "suspended", suspendedHolders) },
+  jobWorkers: {
+    oneIn: 6,
+    parts: [...times(3, "job", jobWorkers), ...times(1, "jobAdmin", jobAdministrators)],
+  },
 } as const;
 const RARE_KINDS = Object.keys(RARE) as readonly (keyof typeof RARE)[];
 
