@@ -1,4 +1,4 @@
-/** Deletes the jobs at the end of a run, because a cluster with a job never stops writing its log. */
+/** Deletes the jobs at the end of a run, because a cluster with a job keeps writing its log. */
 import { ADMIN_TOKEN } from "./client-endpoints.js";
 import type { SimCluster } from "./cluster.js";
 import type { SimNode } from "./node.js";

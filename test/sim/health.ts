@@ -33,7 +33,7 @@ const FAR_BEHIND_MS = 10_000;
 /** Time between two writes sent to one node. */
 const ASK_MS = 500;
 
-/** A wall clock that is wrong by this much may differ from others by more than jobs permit. */
+/** Two wall clocks that are wrong by more may differ by more than jobs permit. */
 const WRONG_CLOCK_MS = 2_000;
 
 /** Errors that mean that nothing was decided. */

@@ -32,7 +32,8 @@ export const JOB_BUGS: readonly Bug[] = [
     file: `${STATE}/claims.js`,
     find: "const [run] = command.leaves ? [] : claimableRuns(state, job);",
     replace:
-      "const [run] = command.leaves ? [] : job.open; if (run?.claimedBy === 'worker') return enterClaim(state, command, { job: job.name, slot: run.slot, onAbandon: 'close' });",
+      "const [run] = command.leaves ? [] : job.open; if (run?.claimedBy === 'worker') " +
+      "return enterClaim(state, command, { job: job.name, slot: run.slot, onAbandon: 'close' });",
     withinSeeds: 5,
     why: "two workers perform the same run at once",
     by: /already claimed/,
