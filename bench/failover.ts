@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { type Client, connect } from "holdfast-client";
-import { type PlannedNode, planHoldfast, untilReady } from "./load/cluster.js";
+import { leaderAmong, type PlannedNode, planHoldfast, untilReady } from "./load/cluster.js";
 import { median } from "./load/report.js";
 import { writePerformancePage } from "./performance-page.js";
 import { stopProcess, until } from "./processes.js";
@@ -81,19 +81,6 @@ class Writers {
       this.acknowledged += 1;
     }
   }
-}
-
-async function leaderAmong(nodes: readonly PlannedNode[]): Promise<number> {
-  let found = -1;
-  await until("a leader", async () => {
-    for (const [at, { url }] of nodes.entries()) {
-      const response = await fetch(`${url}/v1/cluster/status`, { method: "POST", body: "{}" });
-      const { leader, nodeId } = (await response.json()) as { leader?: string; nodeId: string };
-      if (leader === nodeId) found = at;
-    }
-    return found >= 0;
-  });
-  return found;
 }
 
 async function killOnce(

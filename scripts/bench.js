@@ -14,6 +14,8 @@ const BENCHMARKS = {
   mixed: node("dist/bench/mixed/main.js"),
   memory: node("dist/bench/memory/main.js"),
   security: node("dist/bench/security/main.js"),
+  jobs: node("dist/bench/jobs/timing.js"),
+  "job-kills": node("dist/bench/jobs/kill-run.js"),
   "queue-kills": node("dist/bench/queues/kill-run.js"),
   "queue-rates": node("dist/bench/queues/rates.js"),
   "queue-depth": node("dist/bench/queues/depth.js"),

@@ -60,6 +60,20 @@ export async function untilReady(endpoints: readonly string[], seconds?: number)
   }
 }
 
+/** Returns the index of the leader. All nodes must be running. */
+export async function leaderAmong(nodes: readonly PlannedNode[]): Promise<number> {
+  let found = -1;
+  await until("a leader", async () => {
+    for (const [at, { url }] of nodes.entries()) {
+      const response = await fetch(`${url}/v1/cluster/status`, { method: "POST", body: "{}" });
+      const { leader, nodeId } = (await response.json()) as { leader?: string; nodeId: string };
+      if (leader === nodeId) found = at;
+    }
+    return found >= 0;
+  });
+  return found;
+}
+
 /** Data and logs are below `directory`, which the caller removes. `program`: of another build. */
 export async function startHoldfast(directory: string, program?: string): Promise<Cluster> {
   const planned = await planHoldfast(directory, "http", [], program);

@@ -1,0 +1,83 @@
+/** Compares what the hosts of `job-kills` did with the records that the cluster has kept. */
+import type { JobRunInfo } from "holdfast-client";
+
+export interface KilledJob {
+  readonly name: string;
+  /** Divides 60, so that the scheduled times are the multiples of this interval. */
+  readonly everyS: number;
+  readonly overlap: "skip" | "wait" | "allow";
+  readonly onAbandon: "reclaim" | "close";
+  readonly workMs: number;
+}
+
+/** A line of the file to which all hosts append when they begin or finish the work of a run. */
+export interface Event {
+  readonly kind: "begin" | "end";
+  readonly job: string;
+  readonly slot: number;
+  readonly token: number;
+  readonly host: string;
+}
+
+export function parseEvents(text: string): Event[] {
+  const lines = text.split("\n").filter(line => line !== "");
+  return lines.map(line => {
+    const [kind, job = "", slot, token, host = ""] = line.split(" ");
+    if (kind !== "begin" && kind !== "end") throw new Error(`invalid line in the log: ${line}`);
+    return { kind, job, slot: Number(slot), token: Number(token), host };
+  });
+}
+
+export const isOpen = ({ state }: JobRunInfo): boolean =>
+  state === "due" || state === "running" || state === "retrying";
+
+export const covers = ({ slot, lastSlot = slot }: JobRunInfo, time: number): boolean =>
+  slot <= time && time <= lastSlot;
+
+/** Returns the violations for one job. `times` are its scheduled times, and `log` is in order. */
+export function judge(
+  job: KilledJob,
+  times: readonly number[],
+  records: readonly JobRunInfo[],
+  log: readonly Event[],
+): string[] {
+  const events = log.filter(event => event.job === job.name);
+  const found: string[] = [];
+  const complain = (slot: number, text: string): void => {
+    found.push(`${job.name} at ${new Date(slot).toISOString()}: ${text}`);
+  };
+  for (const time of times) {
+    const count = records.filter(record => covers(record, time)).length;
+    if (count !== 1) complain(time, `the scheduled time has ${count} records`);
+  }
+  for (const record of records)
+    for (const problem of problemsOf(job, record, events)) complain(record.slot, problem);
+  const begun = new Set<number>();
+  for (const { slot, token, host } of events.filter(({ kind }) => kind === "begin")) {
+    const attempts = records.find(record => record.slot === slot)?.attempts ?? [];
+    if (!attempts.some(attempt => attempt.token === token))
+      complain(slot, `${host} began attempt ${token}, which is not recorded`);
+    if (begun.has(token)) complain(slot, `attempt ${token} began twice`);
+    begun.add(token);
+  }
+  return found;
+}
+
+function* problemsOf(job: KilledJob, record: JobRunInfo, events: readonly Event[]) {
+  const { slot, state, attempts } = record;
+  if (slot % (1_000 * job.everyS) !== 0) yield "the time is not in the schedule";
+  if (isOpen(record)) yield `the run is still ${state}`;
+  if (state === "failed") yield `the run failed, although its work cannot fail: ${record.note}`;
+  if (attempts.slice(0, -1).some(attempt => attempt.state !== "abandoned"))
+    yield "the run was repeated after an attempt that was not abandoned";
+  if (job.onAbandon === "close" && attempts.length > 1) yield "a closed run was taken over";
+  if (state !== "done") return;
+  const token = attempts.at(-1)?.token;
+  const indexOf = (kind: Event["kind"]): number =>
+    events.findIndex(event => event.kind === kind && event.token === token);
+  const [begin, end] = [indexOf("begin"), indexOf("end")];
+  if (begin < 0 || end < 0) yield "the run is recorded as done, but no host finished its work";
+  // A lost attempt may still write its lines, so only later attempts count as overlapping.
+  const isOverlapped = events.slice(0, Math.max(0, end)).some(event => event.token > (token ?? 0));
+  if (job.overlap !== "allow" && isOverlapped) yield "a later run began before this run finished";
+}

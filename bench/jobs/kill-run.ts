@@ -1,0 +1,205 @@
+/**
+ * `npm run bench -- job-kills`: a TypeScript host, a Python host and a host with `holdfast job work`
+ * share the same jobs, while hosts and leaders are killed with SIGKILL. Afterwards, `judge.ts`
+ * compares the work that the hosts logged with the cluster's records. Exits with 1 on a violation.
+ */
+import type { ChildProcess } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
+import { type Client, connect, type JobRunInfo } from "holdfast-client";
+import { randomStream } from "#src/base/random.js";
+import { leaderAmong, type PlannedNode, planHoldfast, untilReady } from "../load/cluster.js";
+import { endedEarly, startProcess, stopProcess, until, workFolder } from "../processes.js";
+import type { HostTask } from "./host.js";
+import { covers, isOpen, judge, type KilledJob, parseEvents } from "./judge.js";
+
+const inRepository = (path: string): string =>
+  fileURLToPath(new URL(`../../../${path}`, import.meta.url));
+
+const { values: flags } = parseArgs({
+  options: {
+    minutes: { type: "string", default: "5" },
+    python: { type: "string", default: inRepository("clients/python/.venv/bin/python") },
+    seed: { type: "string", default: "1" },
+  },
+});
+
+/** After a longer time, the cluster would have forgotten the first runs. */
+const MAX_MINUTES = 30;
+const TTL_MS = 4_000;
+const KILL_HOST_EVERY_MS = 6_000;
+const KILL_LEADER_EVERY_MS = 20_000;
+const JOBS = (
+  [
+    { name: "skipping", everyS: 2, overlap: "skip", onAbandon: "reclaim", workMs: 1_200 },
+    { name: "overlapping", everyS: 2, overlap: "allow", onAbandon: "reclaim", workMs: 2_500 },
+    { name: "at-most-once", everyS: 3, overlap: "wait", onAbandon: "close", workMs: 2_000 },
+  ] satisfies KilledJob[]
+).map(job => ({ ...job, cron: `*/${job.everyS} * * * * *` }));
+
+const random = randomStream(Number(flags.seed), "kills");
+const folder = workFolder();
+const file = join(folder, "executions.log");
+
+async function kill(child: ChildProcess): Promise<void> {
+  const exit = once(child, "exit");
+  if (child.kill("SIGKILL")) await exit;
+}
+
+/** A host consists of one process, or of one `holdfast job work` for each job. */
+class Host {
+  readonly name: string;
+  readonly #commands: readonly (readonly string[])[];
+  #children: ChildProcess[] = [];
+
+  constructor(name: string, commands: readonly (readonly string[])[]) {
+    this.name = name;
+    this.#commands = commands;
+  }
+
+  /** Calls `onExit` if a process exits although the benchmark has not stopped it. */
+  start(onExit: (error: Error) => void): void {
+    this.#children = this.#commands.map(([program = "", ...args]) => {
+      const child = startProcess(program, args, join(folder, `${this.name}.log`));
+      endedEarly(child).catch(error => child.killed || onExit(error));
+      return child;
+    });
+  }
+
+  async stop(how: (child: ChildProcess) => Promise<void>): Promise<void> {
+    await Promise.all(this.#children.map(how));
+  }
+}
+
+function planHosts(endpoints: string): Host[] {
+  const task = JSON.stringify({ endpoints, ttlMs: TTL_MS, file, jobs: JOBS } satisfies HostTask);
+  const log = (kind: string): string =>
+    `echo ${kind} $HOLDFAST_JOB $HOLDFAST_SLOT $HOLDFAST_FENCING_TOKEN command >> "$0"`;
+  const commands = JOBS.map(({ name, cron, overlap, onAbandon, workMs }) => [
+    ...[process.execPath, inRepository("dist/cjs/holdfast.cjs"), "job", "work", name],
+    ...["--endpoints", endpoints, "--ttl", `${TTL_MS}ms`, "--owner", "command"],
+    ...["--cron", cron, "--overlap", overlap, "--on-abandon", onAbandon],
+    ...["--", "sh", "-c", `${log("begin")} && sleep ${workMs / 1_000} && ${log("end")}`, file],
+  ]);
+  return [
+    new Host("typescript", [[process.execPath, inRepository("dist/bench/jobs/host.js"), task]]),
+    new Host("python", [[flags.python, "-B", inRepository("bench/jobs/host.py"), task]]),
+    new Host("command", commands),
+  ];
+}
+
+/** Calls `act` at random intervals around `everyMs` until `endMs`. Returns the number of calls. */
+async function repeat(everyMs: number, endMs: number, act: () => Promise<void>): Promise<number> {
+  for (let count = 0; ; count++) {
+    const waitMs = everyMs / 2 + random.below(everyMs);
+    await pause(Math.max(0, Math.min(waitMs, endMs - Date.now())));
+    if (Date.now() >= endMs - 1) return count;
+    await act();
+  }
+}
+
+async function killLeader(nodes: readonly PlannedNode[], running: ChildProcess[]): Promise<void> {
+  const at = await leaderAmong(nodes);
+  await kill(running[at] as ChildProcess);
+  running[at] = (nodes[at] as PlannedNode).start();
+  await untilReady(nodes.map(({ url }) => url));
+}
+
+async function recordsOf(hf: Client, job: string): Promise<JobRunInfo[]> {
+  const records: JobRunInfo[] = [];
+  for await (const record of hf.schedule(job).runs()) records.push(record);
+  return records;
+}
+
+/** Judges a paused job once its runs have finished, and prints its totals. */
+async function check(
+  hf: Client,
+  job: KilledJob,
+  firstMs: number,
+  endMs: number,
+): Promise<string[]> {
+  const times: number[] = [];
+  for (let time = firstMs; time <= endMs; time += 1_000 * job.everyS) times.push(time);
+  let records: JobRunInfo[] = [];
+  const isSettled = async (): Promise<boolean> => {
+    records = await recordsOf(hf, job.name);
+    return !records.some(isOpen) && records.some(one => covers(one, times.at(-1) ?? 0));
+  };
+  // If the job does not settle, the judge reports the runs that are open or have no record.
+  await until("the runs to finish", isSettled, 30).catch(() => {});
+  const states: Record<string, number> = {};
+  for (const time of times) {
+    const state = records.find(record => covers(record, time))?.state ?? "unrecorded";
+    states[state] = (states[state] ?? 0) + 1;
+  }
+  const takenOver = records.filter(({ attempts }) => attempts.length > 1).length;
+  console.log(JSON.stringify({ job: job.name, times: times.length, ...states, takenOver }));
+  return judge(job, times, records, parseEvents(readFileSync(file, "utf8")));
+}
+
+/** Stores the definitions, and returns the first scheduled time of each job. */
+function defineJobs(hf: Client): Promise<number[]> {
+  return Promise.all(
+    JOBS.map(async ({ name, cron, everyS, overlap, onAbandon }) => {
+      const job = hf.schedule(name, { cron, overlap, onAbandon });
+      await job.define();
+      const definedMs = (await job.inspect())?.changedAtMs ?? 0;
+      return (Math.floor(definedMs / (1_000 * everyS)) + 1) * 1_000 * everyS;
+    }),
+  );
+}
+
+function abort(error: Error): never {
+  console.error(error.message);
+  process.exit(1);
+}
+
+async function main(): Promise<number> {
+  const minutes = Number(flags.minutes);
+  if (!(minutes > 0 && minutes <= MAX_MINUTES))
+    throw new Error(`--minutes must be above 0 and at most ${MAX_MINUTES}`);
+  process.env.PYTHONPATH = inRepository("clients/python/src");
+  writeFileSync(file, "");
+  const nodes = await planHoldfast(folder);
+  const running = nodes.map(node => node.start());
+  const endpoints = nodes.map(({ url }) => url);
+  await untilReady(endpoints);
+  const hf = connect(endpoints, { timeoutMs: 120_000 });
+  const firstTimes = await defineJobs(hf);
+  const hosts = planHosts(endpoints.join());
+  for (const host of hosts) host.start(abort);
+  await until("all hosts to work on all jobs", async () => {
+    const jobs = await Promise.all(JOBS.map(({ name }) => hf.schedule(name).inspect()));
+    return jobs.every(job => new Set(job?.workers.map(one => one.owner)).size === hosts.length);
+  });
+  const endMs = Date.now() + 60_000 * minutes;
+  const [hostKills, leaderKills] = await Promise.all([
+    repeat(KILL_HOST_EVERY_MS, endMs, async () => {
+      const host = hosts[random.below(hosts.length)] as Host;
+      await host.stop(kill);
+      host.start(abort);
+    }),
+    repeat(KILL_LEADER_EVERY_MS, endMs, () => killLeader(nodes, running)),
+  ]);
+  for (const { name } of JOBS) await hf.schedule(name).pause();
+  await Promise.all(hosts.map(host => host.stop(stopProcess)));
+  const violations: string[] = [];
+  for (const [at, job] of JOBS.entries())
+    violations.push(...(await check(hf, job, firstTimes[at] ?? 0, endMs)));
+  const ends = parseEvents(readFileSync(file, "utf8")).filter(({ kind }) => kind === "end");
+  const finished = hosts.map(({ name }) => [name, ends.filter(end => end.host === name).length]);
+  for (const [name, count] of finished)
+    if (count === 0) violations.push(`the ${name} host finished no run, so it was not tested`);
+  const finishedBy = Object.fromEntries(finished);
+  console.log(JSON.stringify({ minutes, hostKills, leaderKills, finishedBy, violations }));
+  await hf.close();
+  await Promise.all(running.map(stopProcess));
+  return violations.length === 0 ? 0 : 1;
+}
+
+// `processes.ts` kills the remaining processes and removes the folder when this process exits.
+process.exitCode = await main().catch(abort);
