@@ -64,7 +64,7 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
   });
   const stamp = {
     clusterTimeMs: () => clusterTime.stampMs(),
-    wallMs: () => time.wallMs(),
+    wallMs: (): number => leader.jobs.wallMs(),
     format: (term: Term) => entryFormat.of(term),
   };
   const batcher = new EntryBatcher(log, new EntryBuilder(bytes), stamp, limits);

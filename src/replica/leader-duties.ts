@@ -94,9 +94,9 @@ export class LeaderDuties {
     const { clusterTime, core, entryFormat, time } = this.#parts;
     if (!this.keepAlives.isIdle || !entryFormat.isNewest) return 0;
     const { machine } = core();
-    const deadlineMs = nextDeadlineMs(machine.state, time.wallMs());
+    const deadlineMs = nextDeadlineMs(machine.state, this.jobs.wallMs());
     // A deadline by the wall clock is not part of `deadlineMs` until it has passed.
-    const wallInMs = machine.state.workQueues.dueByWall.nextDeadline() - time.wallMs();
+    const wallInMs = machine.state.workQueues.dueByWall.nextDeadline() - this.jobs.wallMs();
     const dueMs = Math.min(this.leaseClock.nextDueMs, time.nowMs() + wallInMs);
     if (deadlineMs === Number.POSITIVE_INFINITY) return dueMs;
     const entryAtMs = Math.min(deadlineMs, machine.clusterTimeMs + TIME_EVERY_MS);
@@ -144,7 +144,7 @@ export class LeaderDuties {
     const { batcher, clusterTime, core } = this.#parts;
     if (term === null) return;
     const { machine } = core();
-    const nextMs = nextDeadlineMs(machine.state, this.#parts.time.wallMs());
+    const nextMs = nextDeadlineMs(machine.state, this.jobs.wallMs());
     const hasDeadline = nextMs !== Number.POSITIVE_INFINITY;
     if (!hasDeadline && !hasAges(machine.state)) return;
     const nowMs = clusterTime.stampMs();

@@ -33,6 +33,7 @@ test("a time that passed before the schedule changed is not lost", () => {
   s.logs.askFate = () => "lose";
   s.logs.elect(s.log(1));
   s.define({ cron: "0 3 * * *" });
+  s.logs.askFate = () => "deliver";
   s.at(18);
   expect(s.records()).toEqual(["10 due"]);
 });
@@ -48,6 +49,32 @@ test("a leader whose clock disagrees with the majority makes nothing due, and ha
   s.at(15);
   expect(s.log(1).leadership().serving).toBe(false);
   expect(s.records()).toEqual(["10 due"]);
+});
+
+test("a leader that only one member contradicts makes nothing due early", () => {
+  const s = new JobWorld();
+  s.logs.askFate = (_from, to) => (to === s.log(3) ? "lose" : "deliver");
+  s.wallAheadMs[0] = 3_000_000;
+  s.at(12);
+  s.wallAheadMs[0] = 0;
+  s.at(22);
+  expect(s.records()).toEqual(["10 missed", "20 due"]);
+});
+
+test("a jump that is not believed makes no run late", () => {
+  const s = new JobWorld({ lateMs: 5_000 }, 1);
+  s.wallAheadMs[0] = YEAR_MS;
+  expect(s.worker("a").claim().slot).toBe(s.zeroMs + 10_000);
+});
+
+test("a job whose times are recorded far ahead is reported", () => {
+  const s = new JobWorld();
+  s.worker("a").wait();
+  s.loop.shiftWall(YEAR_MS);
+  s.loop.advance(2_000);
+  s.loop.shiftWall(-YEAR_MS);
+  const { findings } = s.result(s.client().call("diagnosis.list", {}));
+  expect(findings.map(({ cause }) => cause).join()).toMatch(/already recorded up to/);
 });
 
 test("a single node ignores a jump of its clock that does not last", () => {

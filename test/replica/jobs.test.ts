@@ -223,6 +223,14 @@ describe("hosts with their own timer", () => {
     expect(s.do("job.get").outsideClaim).toMatchObject({ owner: "old" });
   });
 
+  test("can make up for a missed time with retry, and the other times stay on record", () => {
+    const s = new JobWorld({ external: true });
+    s.at(45);
+    expect(s.code(s.claimAt(10, { asJob: true }))).toBe("SLOT_CLOSED");
+    s.result(s.claimAt(10, { asJob: true, retry: true, owner: "host" }));
+    expect(s.records()).toEqual(["10 running host:running", "20-30 missed", "40 due"]);
+  });
+
   test("leave a record when they are killed, and the run can still be claimed", () => {
     const s = new JobWorld({ external: true });
     s.at(11);

@@ -28,8 +28,8 @@ export function cronStart(
 }
 
 /**
- * Declares the job as one that another scheduler starts, unless the job has workers. Such a
- * declaration would replace the workers' settings and switch off their retries and takeovers.
+ * Declares the job as one that another scheduler starts, unless workers have declared it. Such a
+ * declaration would switch off their retries and takeovers, even if they are away only briefly.
  * Returns a warning if the workers follow another schedule, and "" otherwise.
  */
 export async function declareExternal(
@@ -43,18 +43,22 @@ export async function declareExternal(
     if (error instanceof HoldfastError && UNSEEN.has(error.code)) return null;
     throw error;
   });
-  if (stored?.definition !== undefined && stored.workers.length > 0) {
+  const redeclare = async (): Promise<string> => {
+    const settings = { overlap, onAbandon, ...(late === undefined ? {} : { lateMs: late }) };
+    const who = { external: true, ifAbsent: stored === null, by: defaultAsker() };
+    await client.call("job.define", { job, cron, tz, ...settings, ...who });
+    return "";
+  };
+  if (stored?.definition !== undefined && stored.definition.external !== true) {
     const { cron: theirs, everyMs = 0, tz: zone } = stored.definition;
     const timetable =
       theirs === undefined ? everyTimetable(everyMs, zone) : cronTimetable(theirs, zone);
     if (timetable.latest(slot) === slot) return "";
+    if (stored.workers.length === 0) return redeclare();
     const schedule = `${scheduleOf(stored.definition)} in ${zone}`;
     return `the job's workers follow another schedule (${schedule}), so the job may run twice`;
   }
-  const settings = { overlap, onAbandon, ...(late === undefined ? {} : { lateMs: late }) };
-  const by = defaultAsker();
-  await client.call("job.define", { job, cron, tz, ...settings, external: true, by });
-  return "";
+  return redeclare();
 }
 
 /** Explains a rejected claim. A lost race or a pause is not notable, so cron sends no email. */

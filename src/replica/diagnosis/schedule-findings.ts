@@ -83,7 +83,17 @@ function oldestClaim(moment: Moment, { job, runs }: DefinedJob): Finding | null 
   return longRun(moment, job.name, lastAttempts(runs(RECENT_RUNS, run.slot + 1)));
 }
 
+/** Differences between the members' clocks up to this size are not worth a finding. */
+const MAX_AHEAD_MS = 60_000;
+
 function unknownSchedule(moment: Moment, job: Job): Finding | null {
+  if (job.throughMs > moment.wallMs + MAX_AHEAD_MS)
+    return warning(moment, job, {
+      code: "run-missed",
+      cause: `The job's times are already recorded up to ${timeText(job.throughMs)}, so no run becomes due before then. Either a leader's clock was ahead, or this node's clock is behind.`,
+      advice:
+        "Check the clocks of all nodes. Once they are right, forget the job: its workers declare it again.",
+    });
   if (timetableOf(job.definition).next(moment.wallMs) !== null) return null;
   return warning(moment, job, {
     code: "schedule-unknown",

@@ -66,6 +66,15 @@ export class JobScheduler {
     this.#wake();
   }
 
+  /**
+   * Returns the wall time for the header of a log entry. Commands of jobs compare it with due
+   * times, so it must not include a jump that the scheduler ignores.
+   */
+  wallMs(): number {
+    const hasJobs = this.#term !== null && this.#ports.core().machine.state.jobs.defined.size > 0;
+    return hasJobs ? this.#clock.believedMs() : this.#ports.time.wallMs();
+  }
+
   tick(): void {
     this.#clock.observe();
   }

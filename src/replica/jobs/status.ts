@@ -24,13 +24,26 @@ export interface StatusCore {
 /** The state stores an absent value as "" or 0, and responses omit it. */
 const some = <T extends string | number>(value: T): T | undefined => value || undefined;
 
+/** Lists the records of a job, latest first. */
+export function jobRuns(
+  core: StatusCore,
+  name: string,
+  before: number | undefined,
+  limit: number,
+): { runs: ShownRun[]; more: boolean } {
+  const { state } = core.machine;
+  const definition = state.jobs.get(name)?.definition;
+  const timeAfter = (slot: number): number | null =>
+    definition === undefined ? null : timetableOf(definition).next(slot);
+  const found = listJobRuns(state, name, { before, limit, timeAfter }, core.clusterNowMs());
+  return { runs: found.runs.map(shownRun), more: found.more };
+}
+
 /** Describes a job, which need not have a definition, with its latest `runs` runs. */
 export function jobStatus(core: StatusCore, name: string, runs: number): JobStatus {
   const { state } = core.machine;
   const job = state.jobs.get(name);
-  const last =
-    runs === 0 ? [] : listJobRuns(state, name, { limit: runs }, core.clusterNowMs()).runs;
-  const lastRuns = last.map(shownRun);
+  const lastRuns = runs === 0 ? [] : jobRuns(core, name, undefined, runs).runs;
   if (job === undefined) return { job: name, workers: [], lastRuns };
   const { cron, everyMs, tz, lateMs, overlap, onAbandon, retries, maxRunMs, isExternal } =
     job.definition;
@@ -77,7 +90,7 @@ export function outsideClaim({
   return isScheduled ? undefined : { slot, atMs: wallMs, ...given({ owner: some(owner) }) };
 }
 
-export function shownRun({ slot, lastSlot, state, note, retryAtMs, attempts }: JobRun): ShownRun {
+function shownRun({ slot, lastSlot, state, note, retryAtMs, attempts }: JobRun): ShownRun {
   return {
     slot,
     state,

@@ -5,8 +5,10 @@
  *
  * - If a majority agrees with the leader, the clock is used.
  * - If a majority agrees on a different time, the leader transfers leadership to one of them.
- * - Otherwise, for example on a single node, the clock is used, but a jump of more than an hour is
- *   believed only after ten minutes. Until then, the time continues from before the jump.
+ * - If no majority agrees, for example because a member is down, the earliest of the clocks is
+ *   used. A run that is due late can be made up for, but a time that was used too early is lost.
+ * - A single node uses its clock, but believes a jump of more than an hour only after ten minutes.
+ *   Until then, the time continues from before the jump.
  */
 import type { NodeId } from "../../base/ids.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
@@ -50,7 +52,7 @@ interface Comparison {
   readonly offsetMs: number;
   readonly others: Map<NodeId, number>;
   missing: number;
-  verdict: "agreed" | "outvoted" | "undecided" | null;
+  verdict: "agreed" | "outvoted" | "unanswered" | "undecided" | null;
 }
 
 export class TrustedClock {
@@ -59,7 +61,7 @@ export class TrustedClock {
   #believedMs: number;
   #jumpedAtMs: number | null = null;
   #comparison: Comparison | null = null;
-  /** The previous comparison, whose verdict holds during a routine comparison. */
+  /** The last comparison with a result, which holds until the next one has a result. */
   #previous: Comparison | null = null;
 
   constructor(ports: TrustedClockPorts) {
@@ -96,11 +98,21 @@ export class TrustedClock {
       one !== null && Math.abs(wallMs - nowMs - one.offsetMs) <= STEP_MS;
     let last = this.#comparison;
     if (last?.verdict === null && nowMs - last.startedMs >= PATIENCE_MS) this.#decide(last, true);
-    const validMs = last?.verdict === "outvoted" ? PATIENCE_MS : COMPARE_EVERY_MS;
+    const validMs = last?.verdict === "agreed" ? COMPARE_EVERY_MS : PATIENCE_MS;
     if (!isCurrent(last) || nowMs - last.startedMs >= validMs) last = this.#compare();
-    const verdict = last.verdict ?? (isCurrent(this.#previous) ? this.#previous.verdict : null);
-    if (verdict === null || verdict === "outvoted") return null;
-    return verdict === "agreed" || this.#jumpedAtMs === null ? wallMs : nowMs + this.#believedMs;
+    const isOpen = last.verdict === null || last.verdict === "unanswered";
+    const known = isOpen ? this.#previous : last;
+    if (!isCurrent(known) || known.verdict === "outvoted") return null;
+    if (known.verdict === "agreed") return wallMs;
+    const others = [...known.others.values()].map(offsetMs => nowMs + offsetMs + TOLERANCE_MS);
+    return Math.min(this.believedMs(), ...others);
+  }
+
+  /** Returns this node's wall time, without a jump that is not believed yet. */
+  believedMs(): number {
+    this.observe();
+    const { time } = this.#ports;
+    return this.#jumpedAtMs === null ? time.wallMs() : time.nowMs() + this.#believedMs;
   }
 
   #offsetMs(): number {
@@ -118,7 +130,8 @@ export class TrustedClock {
       missing: voters.length,
       verdict: null,
     };
-    this.#previous = this.#comparison;
+    const { verdict = null } = this.#comparison ?? {};
+    if (verdict !== null && verdict !== "unanswered") this.#previous = this.#comparison;
     this.#comparison = comparison;
     this.#decide(comparison, false);
     for (const { id } of voters) {
@@ -149,7 +162,9 @@ export class TrustedClock {
     }
     const successor = [...comparison.others].find(([, offsetMs]) => hasMajority(offsetMs));
     if (successor === undefined) {
-      if (isLast || comparison.missing === 0) comparison.verdict = "undecided";
+      const isAlone = offsets.length === 1 && majority > 1;
+      if (isLast || comparison.missing === 0)
+        comparison.verdict = isAlone ? "unanswered" : "undecided";
       return;
     }
     comparison.verdict = "outvoted";

@@ -7,7 +7,6 @@ import {
   type Command,
   type CommandResult,
   listJobNames,
-  listJobRuns,
   NEED,
   type Permissions,
   refuse,
@@ -15,7 +14,7 @@ import {
 import { seeingList } from "../access/operation-permissions.js";
 import type { Failure } from "../coordinator/index.js";
 import { claimRun } from "../jobs/claim.js";
-import { jobStatus, shownRun } from "../jobs/status.js";
+import { jobRuns, jobStatus } from "../jobs/status.js";
 import { isLongList, reading, writing } from "./call.js";
 import { pageFor } from "./diagnosis.js";
 import { inLog, needing, type Operations } from "./operation.js";
@@ -84,8 +83,7 @@ const list = reading<"job.list">((call, params) => {
 }, isLongList);
 
 const runs = reading<"job.runs">(({ core }, { job, before, limit = DEFAULT_LIMIT }) => {
-  const found = listJobRuns(core.machine.state, job, { before, limit }, core.clusterNowMs());
-  return { runs: found.runs.map(shownRun), more: found.more, ...core.diagnosis.lastKnown() };
+  return { ...jobRuns(core, job, before, limit), ...core.diagnosis.lastKnown() };
 }, isLongList);
 
 const seeing = ({ job }: { readonly job: string }, permissions: Permissions) =>

@@ -55,7 +55,9 @@ function nextAttemptMs(
   const count = earlier.filter(attempt => attempt.outcome === outcome).length + 1;
   if (outcome === "abandoned") {
     const isReclaimed = onAbandon === "reclaim" && claim.onAbandon === "reclaim";
-    return isReclaimed && count < MAX_ABANDONED ? 0 : null;
+    if (!isReclaimed || count >= MAX_ABANDONED) return null;
+    // A host with its own timer may have claimed the run ahead of its time.
+    return run.claimedBy === "other" && run.slot > state.wallTimeMs ? run.slot : 0;
   }
   if (run.claimedBy !== "worker" || count > retries) return null;
   return state.wallTimeMs + Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** (count - 1));

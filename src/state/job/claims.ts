@@ -80,14 +80,14 @@ function obstacleTo(
 /** Checks a `slot.claim` against the job's definition, if the command asks for that. */
 export function checkAsJob(
   state: ReplicatedState,
-  { job: name, slot, asJob }: CommandOf<"slot.claim">,
+  { job: name, slot, asJob, retry }: CommandOf<"slot.claim">,
 ): Refusal | null {
   if (asJob !== true) return null;
   const job = state.jobs.get(name);
   if (job === undefined) return refuse("NO_SUCH_JOB", { job: name });
   const gap = state.jobs.gapAt(name, slot);
   const closed = (outcome: string): Refusal => refuse("SLOT_CLOSED", { job: name, slot, outcome });
-  if (gap !== undefined) return closed(gap.reason);
+  if (gap !== undefined && retry !== true) return closed(gap.reason);
   if (isHeldByPause(job, slot)) return closed("paused");
   return room(job) === 0 ? closed("skipped") : null;
 }

@@ -25,6 +25,13 @@ export interface JobRun {
   readonly attempts: readonly JobAttempt[];
 }
 
+export interface RunQuery {
+  readonly before?: number | undefined;
+  readonly limit: number;
+  /** Returns the next scheduled time, which the state cannot compute. */
+  readonly timeAfter?: (slot: number) => number | null;
+}
+
 const RUN_BYTES = 128;
 const LAST_SLOT = Number.MAX_SAFE_INTEGER;
 
@@ -35,7 +42,7 @@ const LAST_SLOT = Number.MAX_SAFE_INTEGER;
 export function listJobRuns(
   state: ReadonlyState,
   name: string,
-  { before = LAST_SLOT, limit }: { readonly before?: number | undefined; readonly limit: number },
+  { before = LAST_SLOT, limit, timeAfter = () => null }: RunQuery,
   nowMs: number,
 ): { runs: JobRun[]; more: boolean } {
   const claims = listSlotRuns(state, name, before, limit, nowMs);
@@ -55,7 +62,7 @@ export function listJobRuns(
     const slots = new Set<number>();
     return (one: T): boolean => {
       if (one.slot < claims.floor) return false;
-      if (!found.has(one.slot)) add(make(one));
+      add(make(one));
       return slots.add(one.slot).size <= limit + 1;
     };
   };
@@ -64,12 +71,13 @@ export function listJobRuns(
   state.jobs.gaps.eachBackward(
     name,
     before,
-    limited(({ slot, lastSlot, reason, note }) => ({
-      ...{ slot, lastSlot, note },
-      state: reason,
-      retryAtMs: 0,
-      attempts: [],
-    })),
+    limited(({ slot: first, lastSlot, reason, note }) => {
+      // A claim on the first time of a gap must not hide the gap's other times.
+      let slot = first;
+      while (slot < lastSlot && found.has(slot))
+        slot = Math.min(timeAfter(slot) ?? lastSlot, lastSlot);
+      return { slot, lastSlot, note, state: reason, retryAtMs: 0, attempts: [] };
+    }),
   );
   const oldest = claims.more ? (claims.runs.at(-1)?.slot ?? 0) : 0;
   const all = [...found.values()].sort((a, b) => b.slot - a.slot);

@@ -110,8 +110,13 @@ export class HeldRun extends HeldClaim implements JobRun {
 }
 
 /** Returns the note of a run that failed with `error`. */
-export const noteOf = (error: unknown): string =>
-  textWithin(error instanceof Error ? error.message : String(error), LIMITS.remarkBytes);
+export function noteOf(error: unknown): string {
+  try {
+    return textWithin(String(error instanceof Error ? error.message : error), LIMITS.remarkBytes);
+  } catch {
+    return "the work threw a value that cannot be converted to text";
+  }
+}
 
 /** Creates an abort reason with one of the names that `AbortSignal` itself uses. */
 const errorNamed = (name: "AbortError" | "TimeoutError", message: string): Error =>
