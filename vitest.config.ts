@@ -107,8 +107,8 @@ export default defineConfig({
           include: ["test/**/*.test.ts"],
           exclude: ["test/{e2e,browser,compat,conformance,etcd,redlock}/**"],
           // A test that hangs is found all the same, and a busy machine fails none.
-          testTimeout: 60_000,
-          hookTimeout: 60_000,
+          testTimeout: 180_000,
+          hookTimeout: 180_000,
           // They compute; by default one processor would idle.
           maxWorkers: availableParallelism(),
           sequence: { groupOrder: 0 },

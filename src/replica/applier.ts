@@ -53,6 +53,8 @@ export class Applier implements MachineOutput {
 
   leaseEnded(lease: LeaseView, reason: EndReason): void {
     this.#leaseClock.ended(lease.id);
+    // A job lists its workers by lease, so a worker must wait again with a new lease.
+    this.#core.runWaits.leaseEnded(lease.id);
     this.#core.subscriptions.leaseEnded(lease, reason);
   }
 

@@ -1,6 +1,7 @@
 /**
  * The duties of the serving leader, which times leases, advances cluster time, answers keep-alives,
- * expires leases, makes runs of jobs due and switches to the newest log entry format. replica.ts drives these duties.
+ * expires leases, makes runs of jobs due and switches to the newest log entry format. replica.ts
+ * drives these duties.
  */
 
 import type { NodeId, Term } from "../base/ids.js";

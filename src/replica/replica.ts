@@ -285,6 +285,7 @@ class Running implements Replica, Coordinator, LogHost {
         this.#core.waits.restored();
         this.#core.itemWaits.restored();
         this.#core.runWaits.restored();
+        this.#core.runWaits.checkLeases();
         this.#core.grantEnds.restored();
         this.#core.watches.restored();
         this.#core.activity.restored();

@@ -184,6 +184,16 @@ describe("a worker", () => {
     expect(s.result(a.wait({ idempotencyKey: "k" }))).toMatchObject({ key, slot });
   });
 
+  test("learns at once that its lease has ended", () => {
+    const s = new JobWorld();
+    const a = s.worker("a", 2);
+    const wait = a.wait();
+    s.at(2);
+    a.die();
+    s.at(3);
+    expect(wait.outcome).toMatchObject({ failure: { code: "LEASE_ENDED" } });
+  });
+
   test("learns that the job was forgotten", () => {
     const s = new JobWorld();
     const wait = s.worker("a", 2).wait();

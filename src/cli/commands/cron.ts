@@ -101,10 +101,10 @@ async function serve(
 ): Promise<number> {
   let exitCode: number = EXIT.done;
   let isFirstVersion = true;
-  const workers = new CrontabWorkers(host, (job, error) => {
+  const workers = new CrontabWorkers(host, (job, error, wasReady) => {
     host.announcerOf(job)("failed", error instanceof Error ? error.message : String(error));
     // A mistake in a reloaded file must not stop the jobs that were running before.
-    if (!isFirstVersion) return;
+    if (!isFirstVersion && !wasReady) return;
     exitCode = EXIT.refused;
     host.stop();
   });

@@ -22,15 +22,18 @@ interface Worker {
 /** Marks a pause as automatic, so that only such a pause ends when the line comes back. */
 const REMOVED = "its line was removed from the crontab";
 
+/** `wasReady` is true if the worker had already declared its job and begun to work. */
+type OnFailure = (job: string, error: unknown, wasReady: boolean) => void;
+
 export class CrontabWorkers {
   readonly #host: JobHost;
-  readonly #onFailure: (job: string, error: unknown) => void;
+  readonly #onFailure: OnFailure;
   readonly #workers = new Map<string, Worker>();
   /** Everything that the shutdown waits for, including the workers that a reload has replaced. */
   readonly #tasks = new Set<Promise<void>>();
 
   /** `onFailure` is called if a worker stops with a permanent error, such as denied access. */
-  constructor(host: JobHost, onFailure: (job: string, error: unknown) => void) {
+  constructor(host: JobHost, onFailure: OnFailure) {
     this.#host = host;
     this.#onFailure = onFailure;
   }
@@ -98,16 +101,20 @@ export class CrontabWorkers {
   #start(line: Line): void {
     const { job, schedule } = line;
     const stop = new AbortController();
+    let wasReady = false;
     const hosted = {
       job,
       schedule,
       launch: () => worker.line.launch,
-      onReady: () => void this.#resumeIfRemoved(job),
+      onReady: () => {
+        wasReady = true;
+        void this.#resumeIfRemoved(job);
+      },
     };
     const finished = this.#host.work(hosted, stop.signal).catch((error: unknown) => {
       // The next reload then starts a new worker.
       if (this.#workers.get(job) === worker) this.#workers.delete(job);
-      this.#onFailure(job, error);
+      this.#onFailure(job, error, wasReady);
     });
     const worker: Worker = { line, stop, finished };
     this.#workers.set(job, worker);

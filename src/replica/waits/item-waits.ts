@@ -1,9 +1,9 @@
 /**
  * Tracks this node's calls that are waiting for a work queue item, in order of arrival. A second
- * instance tracks the calls that are waiting for a run of a job, whose name takes the queue's place.
+ * instance tracks the calls that wait for a run of a job, whose name takes the queue's place.
  *
- * The calls wait in memory instead of in the log. As a result, no item is given to a worker that has
- * disconnected, and a wait leaves no trace in the state.
+ * The calls wait in memory instead of in the log. As a result, no item is given to a worker that
+ * has disconnected, and a wait leaves no trace in the state.
  *
  * When items become claimable, one call per item is woken and makes a claim through the log. If
  * workers on several nodes compete for the same items, some workers get nothing and keep waiting.
@@ -50,6 +50,8 @@ export class ItemWaits {
   readonly #waiters = new Map<number, ItemWaiter>();
   readonly #due = new DeadlineHeap<number>();
   readonly #changed = new Set<string>();
+  readonly #byLease = new Map<string, Set<ItemWaiter>>();
+  readonly #endedLeases = new Set<string>();
 
   constructor(core: ItemWaitsCore, claimable: Claimable, schedule: () => void) {
     this.#core = core;
@@ -76,6 +78,8 @@ export class ItemWaits {
     const { waiterId, queue } = waiter;
     this.#waiters.set(waiterId, waiter);
     this.#core.rechecks.add(waiter);
+    const { lease } = waiter;
+    if (lease !== "") this.#byLease.set(lease, (this.#byLease.get(lease) ?? new Set()).add(waiter));
     this.#waitingFor(queue).waiters.set(waiterId, waiterId);
     if (dueMs === Number.POSITIVE_INFINITY) return;
     this.#due.set(waiterId, dueMs);
@@ -87,6 +91,8 @@ export class ItemWaits {
     const { waiterId, queue } = waiter;
     if (!this.#waiters.delete(waiterId)) return;
     this.#core.rechecks.delete(waiter);
+    const ofLease = this.#byLease.get(waiter.lease);
+    if (ofLease?.delete(waiter) === true && ofLease.size === 0) this.#byLease.delete(waiter.lease);
     this.#due.delete(waiterId);
     this.#queues.get(queue)?.waiters.delete(waiterId);
     this.#forgetIfEmpty(queue);
@@ -104,6 +110,19 @@ export class ItemWaits {
     if (!this.#queues.has(queue)) return;
     this.#changed.add(queue);
     this.#schedule();
+  }
+
+  /** Makes the lease's calls claim, so that they learn that their lease has ended. */
+  leaseEnded(lease: string): void {
+    if (!this.#byLease.has(lease)) return;
+    this.#endedLeases.add(lease);
+    this.#schedule();
+  }
+
+  /** Calls `leaseEnded` for the leases whose end was skipped by a snapshot. */
+  checkLeases(): void {
+    const { leases } = this.#core.machine.state;
+    for (const lease of this.#byLease.keys()) if (!leases.has(lease)) this.leaseEnded(lease);
   }
 
   /** Called after a snapshot has replaced the state. */
@@ -126,6 +145,10 @@ export class ItemWaits {
 
   /** Called at the end of an event-loop iteration. */
   flush(): void {
+    for (const lease of this.#endedLeases) {
+      this.#endedLeases.delete(lease);
+      for (const waiter of this.#byLease.get(lease) ?? []) this.#wakeOne(waiter, 1);
+    }
     for (const queue of this.#changed) {
       this.#changed.delete(queue);
       const waiting = this.#queues.get(queue);
@@ -139,12 +162,16 @@ export class ItemWaits {
     for (let woken = 0; woken < items; woken++) {
       const waiter = this.#waiters.get(waiters.nextId() ?? 0);
       if (waiter === undefined) return;
-      // Increment `claiming` first. Otherwise `leave` would remove the queue's entry when the last
-      // waiter leaves.
-      this.#waitingFor(queue).claiming++;
-      this.leave(waiter);
-      waiter.wake(share);
+      this.#wakeOne(waiter, share);
     }
+  }
+
+  #wakeOne(waiter: ItemWaiter, share: number): void {
+    // Increment `claiming` first. Otherwise `leave` would remove the queue's entry when the last
+    // waiter leaves.
+    this.#waitingFor(waiter.queue).claiming++;
+    this.leave(waiter);
+    waiter.wake(share);
   }
 
   #waitingFor(queue: string): Waiting {
