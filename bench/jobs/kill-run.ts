@@ -1,7 +1,7 @@
 /**
- * `npm run bench -- job-kills`: a TypeScript host, a Python host and a host with `holdfast job work`
- * share the same jobs, while hosts and leaders are killed with SIGKILL. Afterwards, `judge.ts`
- * compares the work that the hosts logged with the cluster's records. Exits with 1 on a violation.
+ * `npm run bench -- job-kills`: three hosts (TypeScript, Python and `holdfast job work`) share the
+ * same jobs, while hosts and leaders are killed with SIGKILL. Afterwards, `judge.ts` compares the
+ * work that the hosts logged with the cluster's records. Exits with 1 if it finds a violation.
  */
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";

@@ -1,4 +1,4 @@
-/** Compiles and runs the TypeScript of docs/guides/scheduled-jobs.md. `test_docs.py` runs its Python. */
+/** Runs the TypeScript of docs/guides/scheduled-jobs.md. `test_docs.py` runs its Python. */
 import { relative } from "node:path";
 import { type Client, connect, type JobRun } from "holdfast-client";
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from "vitest";

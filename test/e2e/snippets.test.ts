@@ -155,7 +155,8 @@ describe("the TypeScript of", () => {
         timeout: LIMIT_MS,
       });
       const called = JSON.parse(stdout.trim().split("\n").at(-1) ?? "") as string[];
-      const named = ["work", "sql"].filter(name => new RegExp(`\\b${name}[(\`]`).test(code));
+      const calls = (name: string): boolean => new RegExp(`(?<![.\\w])${name}[(\`]`).test(code);
+      const named = ["work", "sql"].filter(calls);
       expect(called.sort()).toEqual(named.sort());
       if (!code.includes('"state/42", "done"')) return;
       const { body } = await node.post("/v1/kv/get", { key: "state/42" });
