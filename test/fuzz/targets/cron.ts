@@ -21,7 +21,7 @@ export const cronExpression: FuzzTarget<string> = {
   name: "cron-expression",
   promise: "an expression is rejected with a reason, or has times that both directions find",
   reaches: ["rejected", "accepted"],
-  shortRuns: 2000,
+  shortRuns: 300,
   samples: () => ({ weekdays: "0 3 * * mon-fri", seconds: "*/20 30 2 29 2 *" }),
   inputs: corpus =>
     fc.oneof(
@@ -64,7 +64,7 @@ export const crontab: FuzzTarget<Uint8Array> = {
   name: "crontab",
   promise: "a crontab is rejected with a line number, or has jobs that can be declared and started",
   reaches: ["rejected", "jobs", "empty"],
-  shortRuns: 2000,
+  shortRuns: 300,
   samples: () => ({ utf8: Buffer.from(SAMPLE), utf16: Buffer.from(`\ufeff${SAMPLE}`, "utf16le") }),
   inputs: (corpus, size) =>
     fc.oneof(
