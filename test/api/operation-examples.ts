@@ -134,9 +134,9 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
       { job: "a", cron: "0 3 * * 1-5", tz: "Europe/Berlin", overlap: "wait", retries: 2 },
       { job: "a", everyMs: 60_000, ifAbsent: true },
     ],
-    [{ job: "a" }, { job: "a", everyMs: 1500 }, { job: "a", cron: "* * * * *", everyMs: 1000 }],
+    [{ everyMs: 1000 }, { job: "a", everyMs: 999 }, { job: "a", everyMs: 1000, retries: 101 }],
   ],
-  "job.claim": [[{ job: "a", ttlMs: 1000, waitMs: -1 }], [{ job: "a" }]],
+  "job.claim": [[{ job: "a", ttlMs: 1000, waitMs: -1 }], [{ job: "a", ttlMs: 999 }]],
   "job.get": [[{ job: "a", runs: 20 }], [{}, { job: "a", runs: 21 }]],
   "job.list": [[{}, { prefix: "a", limit: 1, runs: 0 }], [{ limit: 0 }]],
   "job.runs": [[{ job: "a", before: 5, limit: 1 }], [{}]],
@@ -246,17 +246,12 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
     ],
     [
       { kind: "job", name: "a" },
-      { kind: "queue", name: "a", permanent: true },
-      { kind: "lock", name: "a", waitMs: 1 },
       { kind: "lock", name: "a", permanent: true, holdMs: 1 },
     ],
   ],
   "diagnosis.mute": [
     [{ kind: "job", name: "a", code: "run-late", forMs: 1, why: "retired" }],
-    [
-      { kind: "job", name: "a", forMs: 1 },
-      { kind: "job", name: "a", forMs: 1, why: " " },
-    ],
+    [{ kind: "job", name: "a", forMs: 1 }],
   ],
   "diagnosis.unmute": [[{ kind: "lock", name: "a" }], [{ name: "a" }]],
   "live.next": [

@@ -293,3 +293,13 @@ test.for<[string, ScheduleOptions]>([
   expect(a.fate.error).toMatchObject({ code: "INVALID_PARAMETER" });
   expect(await a.job.inspect()).toBeNull();
 });
+
+test("a worker that was frozen for longer than its lease is listed again", async () => {
+  const t = await begin({ nodes: 1 });
+  const a = await startWorker(t, RARELY);
+  t.pause(a.client);
+  await t.advance(2 * TTL_MS);
+  t.resume(a.client);
+  await t.advance(2 * TTL_MS);
+  expect((await t.connect().schedule("report").inspect())?.workers).toHaveLength(1);
+});
