@@ -244,10 +244,7 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
       { kind: "lock", name: "a", permanent: true },
       { kind: "queue", name: "a", holdMs: 1, waitMs: 1 },
     ],
-    [
-      { kind: "job", name: "a" },
-      { kind: "lock", name: "a", permanent: true, holdMs: 1 },
-    ],
+    [{ kind: "job", name: "a" }],
   ],
   "diagnosis.mute": [
     [{ kind: "job", name: "a", code: "run-late", forMs: 1, why: "retired" }],
