@@ -129,7 +129,10 @@ const HEALTHY: [title: string, play: Play][] = [
   ["an empty queue is paused", w => configure(w, { paused: true })],
   ["a dead item blocks nothing", w => [backlog(w, 2), kill(w), work(w)]],
   ["a claim ends at its time limit", w => [configure(w, { maxRunMs: 3 * HOUR }), working(w)]],
-  ["a rate limit holds items back", w => [configure(w, { rateLimit: 1, rateWindowMs: 9 * HOUR }), queue(w, { waitMs: HOUR }), backlog(w, 2), work(w)]],
+  ["a rate limit holds items back", w => [
+    configure(w, { rateLimit: 1, rateWindowMs: 9 * HOUR }),
+    queue(w, { waitMs: HOUR }), backlog(w, 2), work(w),
+  ]],
   ["a slow item has used up the rate limit", w => [configure(w, { rateLimit: 1, rateWindowMs: 9 * HOUR }), working(w)]],
   ["a job has run too rarely to guess its schedule", w => runs(w, 2)],
   ["a job runs every ten minutes", w => w.every(10 * MINUTE, () => run(w, "done"))],
