@@ -3,7 +3,7 @@ import type { JobRunInfo } from "holdfast-client";
 
 export interface KilledJob {
   readonly name: string;
-  /** Divides 60, so that the scheduled times are the multiples of this interval. */
+  /** Divides 60 or is a day, so that the scheduled times are the multiples of this interval. */
   readonly everyS: number;
   readonly overlap: "skip" | "wait" | "allow";
   readonly onAbandon: "reclaim" | "close";

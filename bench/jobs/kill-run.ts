@@ -5,7 +5,7 @@
  */
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
@@ -24,6 +24,7 @@ const { values: flags } = parseArgs({
   options: {
     minutes: { type: "string", default: "5" },
     python: { type: "string", default: inRepository("clients/python/.venv/bin/python") },
+    year: { type: "boolean", default: false },
     seed: { type: "string", default: "1" },
   },
 });
@@ -33,17 +34,26 @@ const MAX_MINUTES = 30;
 const TTL_MS = 4_000;
 const KILL_HOST_EVERY_MS = 6_000;
 const KILL_LEADER_EVERY_MS = 20_000;
-const JOBS = (
+const DAY_MS = 86_400_000;
+const FREQUENT_JOBS = (
   [
     { name: "skipping", everyS: 2, overlap: "skip", onAbandon: "reclaim", workMs: 1_200 },
     { name: "overlapping", everyS: 2, overlap: "allow", onAbandon: "reclaim", workMs: 2_500 },
     { name: "at-most-once", everyS: 3, overlap: "wait", onAbandon: "close", workMs: 2_000 },
   ] satisfies KilledJob[]
 ).map(job => ({ ...job, cron: `*/${job.everyS} * * * * *` }));
+const NIGHTLY_JOBS = (
+  [
+    { name: "nightly", everyS: 86_400, overlap: "skip", onAbandon: "reclaim", workMs: 100 },
+    { name: "at-most-once", everyS: 86_400, overlap: "skip", onAbandon: "close", workMs: 100 },
+  ] satisfies KilledJob[]
+).map(job => ({ ...job, cron: "0 0 * * *" }));
+const JOBS = flags.year ? NIGHTLY_JOBS : FREQUENT_JOBS;
 
 const random = randomStream(Number(flags.seed), "kills");
 const folder = workFolder();
 const file = join(folder, "executions.log");
+const shiftFile = join(folder, "clock-shift");
 
 async function kill(child: ChildProcess): Promise<void> {
   const exit = once(child, "exit");
@@ -158,12 +168,61 @@ function abort(error: Error): never {
   process.exit(1);
 }
 
+interface Faults {
+  killHost(): Promise<void>;
+  killLeader(): Promise<void>;
+}
+
+async function runMinutes(minutes: number, faults: Faults) {
+  const endMs = Date.now() + 60_000 * minutes;
+  const [hostKills, leaderKills] = await Promise.all([
+    repeat(KILL_HOST_EVERY_MS, endMs, faults.killHost),
+    repeat(KILL_LEADER_EVERY_MS, endMs, faults.killLeader),
+  ]);
+  return { minutes, endMs, hostKills, leaderKills };
+}
+
+function shiftClocks(byMs: number): void {
+  writeFileSync(`${shiftFile}.new`, `${byMs}`);
+  renameSync(`${shiftFile}.new`, shiftFile);
+}
+
+/** Moves the clocks from midnight to midnight, and kills a process during some of the runs. */
+async function runYear(hf: Client, firstMs: number, faults: Faults) {
+  const counts = { days: 365, hostKills: 0, leaderKills: 0 };
+  for (let day = 0; day < counts.days; day++) {
+    const slot = firstMs + day * DAY_MS;
+    shiftClocks(slot - Date.now());
+    // The leader would notice the new time only within a second. A change of any job wakes it.
+    await pause(10);
+    await hf.schedule("wake-up", { cron: "0 0 29 2 *", retries: day % 2 }).define();
+    await pause(random.below(100));
+    if (day % 15 === 7) {
+      await faults.killHost();
+      counts.hostKills++;
+    } else if (day % 30 === 15) {
+      await faults.killLeader();
+      counts.leaderKills++;
+    }
+    await until("the runs of a day to finish", async () => {
+      const jobs = await Promise.all(JOBS.map(({ name }) => hf.schedule(name).inspect()));
+      return jobs.every(job => job?.lastRuns.some(run => covers(run, slot) && !isOpen(run)));
+    });
+  }
+  return { ...counts, endMs: firstMs + (counts.days - 1) * DAY_MS };
+}
+
 async function main(): Promise<number> {
   const minutes = Number(flags.minutes);
   if (!(minutes > 0 && minutes <= MAX_MINUTES))
     throw new Error(`--minutes must be above 0 and at most ${MAX_MINUTES}`);
   process.env.PYTHONPATH = inRepository("clients/python/src");
   writeFileSync(file, "");
+  if (flags.year) {
+    shiftClocks(0);
+    process.env.CLOCK_SHIFT_FILE = shiftFile;
+    process.env.NODE_OPTIONS = `--import=${new URL("./shifted-clock.js", import.meta.url)}`;
+  }
   const nodes = await planHoldfast(folder);
   const running = nodes.map(node => node.start());
   const endpoints = nodes.map(({ url }) => url);
@@ -176,15 +235,17 @@ async function main(): Promise<number> {
     const jobs = await Promise.all(JOBS.map(({ name }) => hf.schedule(name).inspect()));
     return jobs.every(job => new Set(job?.workers.map(one => one.owner)).size === hosts.length);
   });
-  const endMs = Date.now() + 60_000 * minutes;
-  const [hostKills, leaderKills] = await Promise.all([
-    repeat(KILL_HOST_EVERY_MS, endMs, async () => {
+  const faults: Faults = {
+    killHost: async () => {
       const host = hosts[random.below(hosts.length)] as Host;
       await host.stop(kill);
       host.start(abort);
-    }),
-    repeat(KILL_LEADER_EVERY_MS, endMs, () => killLeader(nodes, running)),
-  ]);
+    },
+    killLeader: () => killLeader(nodes, running),
+  };
+  const { endMs, ...counts } = flags.year
+    ? await runYear(hf, firstTimes[0] ?? 0, faults)
+    : await runMinutes(minutes, faults);
   for (const { name } of JOBS) await hf.schedule(name).pause();
   await Promise.all(hosts.map(host => host.stop(stopProcess)));
   const violations: string[] = [];
@@ -195,7 +256,7 @@ async function main(): Promise<number> {
   for (const [name, count] of finished)
     if (count === 0) violations.push(`the ${name} host finished no run, so it was not tested`);
   const finishedBy = Object.fromEntries(finished);
-  console.log(JSON.stringify({ minutes, hostKills, leaderKills, finishedBy, violations }));
+  console.log(JSON.stringify({ ...counts, finishedBy, violations }));
   await hf.close();
   await Promise.all(running.map(stopProcess));
   return violations.length === 0 ? 0 : 1;
