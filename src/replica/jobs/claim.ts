@@ -46,12 +46,11 @@ function runOf(
   return {
     lease: grant.lease,
     ttlMs: grant.ttlMs,
-    response: remainingMs => ({
-      ...(grantedOf(grant, remainingMs) as ResultOf<"slot.claim">),
-      slot,
-      attempt,
-      ...(maxRunMs === 0 ? {} : { maxRunMs }),
-    }),
+    response: remainingMs =>
+      Object.assign(
+        grantedOf(grant, remainingMs) as ResultOf<"slot.claim">,
+        maxRunMs === 0 ? { slot, attempt } : { slot, attempt, maxRunMs },
+      ),
     givingBack: () => [{ kind: "slot.finish", grant: { key: grant.key }, outcome: "unused" }],
   };
 }

@@ -29,13 +29,15 @@ export function passedTimes(job: Job, nowMs: number): PassedTimes {
   const [period] = job.periods;
   // A period's end comes from the header of a log entry, whose clock may have been wrong.
   const untilMs = Math.min(period?.untilMs ?? nowMs, nowMs);
-  const none = { job: job.name, version: job.version, firstMs: 0, previousMs: 0, lastMs: 0 };
   const timetable =
     period?.times === "none" ? NEVER : timetableOf(period?.schedule ?? job.definition);
+  const { name, version } = job;
   const firstMs = timetable.next(job.throughMs);
-  if (firstMs === null || firstMs > untilMs)
-    return { ...none, throughMs: period === undefined ? job.throughMs : untilMs };
+  if (firstMs === null || firstMs > untilMs) {
+    const throughMs = period === undefined ? job.throughMs : untilMs;
+    return { job: name, version, throughMs, firstMs: 0, previousMs: 0, lastMs: 0 };
+  }
   const lastMs = timetable.latest(untilMs) ?? firstMs;
   const previousMs = lastMs === firstMs ? 0 : (timetable.latest(lastMs - 1) ?? firstMs);
-  return { ...none, throughMs: untilMs, firstMs, previousMs, lastMs };
+  return { job: name, version, throughMs: untilMs, firstMs, previousMs, lastMs };
 }

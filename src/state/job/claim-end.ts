@@ -23,7 +23,7 @@ export function claimEnded(state: ReplicatedState, claim: SlotClaim, ended: Ende
     if (job !== undefined && run !== undefined) save(state, givenBack(state, job, run));
     return;
   }
-  const closed = { ...ended, outcome };
+  const closed = ended as ClosedSlot;
   const retryAtMs = job && run ? nextAttemptMs(state, job, run, claim, outcome) : null;
   const staysOpen = outcome === "abandoned" && claim.onAbandon === "reclaim";
   if (outcome !== "done" && job !== undefined && retryAtMs !== null) {

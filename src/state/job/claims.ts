@@ -8,7 +8,7 @@ import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { checkClaimant, enterClaim } from "../slot/enter-claim.js";
 import { Slots } from "../slot/slots.js";
 import { isHeldByPause } from "./due.js";
-import { isWaiting, type Job, type JobWorker, type OpenRun } from "./job.js";
+import { advanced, isWaiting, type Job, type JobWorker, type OpenRun } from "./job.js";
 import { jobBytes } from "./jobs.js";
 import { claimableRuns, giveUp, giveUpWaiting, room, save, startsByMs, withRun } from "./runs.js";
 
@@ -43,7 +43,7 @@ export function applyJobClaim(
   }
   const claim: SlotClaim = { job: job.name, slot: run.slot, onAbandon: job.definition.onAbandon };
   const result = enterClaim(state, command, claim);
-  if (result.kind === "granted") save(state, withRun(job, { ...run, claimedBy: "worker" }));
+  if (result.kind === "granted") save(state, withRun(job, { slot: run.slot, claimedBy: "worker", retryAtMs: 0 }));
   return result;
 }
 
@@ -59,7 +59,7 @@ function withWorker(
   const workers = liveWorkers(state, job).filter(worker => worker.lease !== lease);
   if (!leaves && workers.length < MAX_WORKERS)
     workers.push({ lease, owner: owner ?? state.leases.get(lease)?.owner ?? "" });
-  return { ...job, workers };
+  return advanced(job, { workers });
 }
 
 /** Returns why the run can never start. It must then be given up, or workers would ask for ever. */

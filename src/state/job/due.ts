@@ -3,7 +3,7 @@ import type { CommandOf } from "../command/command.js";
 import type { CommandResult } from "../command/result.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
-import { isManual, isWaiting, type Job, type Period } from "./job.js";
+import { advanced, isManual, isWaiting, type Job, type Period } from "./job.js";
 import {
   giveUpWaiting,
   makeDue,
@@ -31,7 +31,7 @@ export function applyJobDue(
     const times = period?.times ?? (job.isPaused ? "paused" : "due");
     const recorded = passed.firstMs === 0 ? job : recordTimes(state, job, passed, times);
     const throughMs = Math.max(job.throughMs, passed.throughMs);
-    const moved = { ...recorded, periods, throughMs, version: state.appliedIndex };
+    const moved = advanced(recorded, { periods, throughMs, version: state.appliedIndex });
     save(state, advanceWaiting(state, moved, nowMs));
   }
   return { kind: "configured" };

@@ -97,6 +97,38 @@ export const job = struct({
 });
 export type Job = Of<typeof job>;
 
+type Progress = Pick<
+  Job,
+  "version" | "throughMs" | "periods" | "open" | "workers" | "lastSuccessWallMs" | "totals"
+>;
+
+/**
+ * Copies a job with changes to the fields that every run affects. V8 spreads an object of this size
+ * many times more slowly, which matters when thousands of runs are due at once.
+ */
+export function advanced(job: Job, progress: Partial<Progress>): Job {
+  return {
+    name: job.name,
+    definition: job.definition,
+    changedBy: job.changedBy,
+    changedWallMs: job.changedWallMs,
+    formerTz: job.formerTz,
+    formerBy: job.formerBy,
+    isPaused: job.isPaused,
+    pausedBy: job.pausedBy,
+    pausedWhy: job.pausedWhy,
+    pausedWallMs: job.pausedWallMs,
+    version: progress.version ?? job.version,
+    throughMs: progress.throughMs ?? job.throughMs,
+    periods: progress.periods ?? job.periods,
+    open: progress.open ?? job.open,
+    workers: progress.workers ?? job.workers,
+    plainClaim: job.plainClaim,
+    lastSuccessWallMs: progress.lastSuccessWallMs ?? job.lastSuccessWallMs,
+    totals: progress.totals ?? job.totals,
+  };
+}
+
 /** Consecutive scheduled times at which no run started, all for the same reason. */
 export const gap = struct({
   job: byteString,

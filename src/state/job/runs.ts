@@ -5,7 +5,7 @@
  */
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { type ClosedSlot, Slots } from "../slot/slots.js";
-import { type Gap, isClaimed, isManual, isWaiting, type Job, type OpenRun } from "./job.js";
+import { advanced, type Gap, isClaimed, isManual, isWaiting, type Job, type OpenRun } from "./job.js";
 
 /** The number of runs of one job that may be claimed at once if `overlap` is `allow`. */
 const MAX_OVERLAPPING = 100;
@@ -34,20 +34,20 @@ export function startsByMs(state: ReadonlyState, job: Job, run: OpenRun): number
   return isLimited ? run.slot + lateMs : Number.POSITIVE_INFINITY;
 }
 
-export const withoutRun = (job: Job, slot: number): Job => ({
-  ...job,
-  open: job.open.filter(run => run.slot !== slot),
-});
+const otherRuns = (job: Job, slot: number): OpenRun[] => job.open.filter(run => run.slot !== slot);
 
-export const withRun = (job: Job, run: OpenRun): Job => ({
-  ...job,
-  open: [...withoutRun(job, run.slot).open, run].sort((a, b) => a.slot - b.slot),
-});
+export const withoutRun = (job: Job, slot: number): Job =>
+  advanced(job, { open: otherRuns(job, slot) });
 
-export const counted = (job: Job, outcome: keyof Job["totals"]): Job => ({
-  ...job,
-  totals: { ...job.totals, [outcome]: job.totals[outcome] + 1 },
-});
+export const withRun = (job: Job, run: OpenRun): Job =>
+  advanced(job, { open: [...otherRuns(job, run.slot), run].sort((a, b) => a.slot - b.slot) });
+
+export function counted(job: Job, outcome: keyof Job["totals"]): Job {
+  const { done, failed, abandoned, missed, skipped, paused } = job.totals;
+  const totals = { done, failed, abandoned, missed, skipped, paused };
+  totals[outcome]++;
+  return advanced(job, { totals });
+}
 
 type Times = Pick<Gap, "slot" | "lastSlot" | "reason"> & { readonly note?: string };
 
@@ -77,7 +77,7 @@ function areAdjacent(state: ReplicatedState, job: Job, before: Gap, gap: Gap): b
 export function closeRun(state: ReplicatedState, job: Job, closed: ClosedSlot): Job {
   state.slots.close(closed, state.limits.slotsPerJob);
   const next = counted(withoutRun(job, closed.slot), closed.outcome);
-  return closed.outcome === "done" ? { ...next, lastSuccessWallMs: closed.endedWallMs } : next;
+  return closed.outcome === "done" ? advanced(next, { lastSuccessWallMs: closed.endedWallMs }) : next;
 }
 
 /**

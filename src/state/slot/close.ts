@@ -1,5 +1,5 @@
 /** Records the end of a claim on a scheduled run. */
-import { claimEnded } from "../job/claim-end.js";
+import { claimEnded, type EndedClaim } from "../job/claim-end.js";
 import type { KvRecord, SlotClaim } from "../kv/record.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import type { ClaimOutcome } from "./slots.js";
@@ -12,10 +12,11 @@ export function closeSlot(
   reported: ClaimOutcome | null,
 ): void {
   const { format } = state.applying;
-  const outcome = reported?.outcome ?? "abandoned";
+  const outcome: EndedClaim["outcome"] = reported?.outcome ?? "abandoned";
   const ended = {
     job: claim.job,
     slot: claim.slot,
+    outcome,
     note: reported?.note ?? "",
     token: record.createRevision,
     owner: record.request?.owner ?? "",
@@ -23,7 +24,7 @@ export function closeSlot(
     heldMs: Math.max(0, state.now.ms - (record.request?.grantedMs ?? state.now.ms)),
   };
   if (format >= 5) {
-    claimEnded(state, claim, { ...ended, outcome });
+    claimEnded(state, claim, ended);
     return;
   }
   if (outcome === "unused" || (reported === null && claim.onAbandon === "reclaim")) return;

@@ -21,6 +21,7 @@ export class HeldRun extends HeldClaim implements JobRun {
   readonly #maxRunMs: number;
   readonly #abort = new AbortController();
   #stoppedBy: "maxRun" | "drain" | "loss" | null = null;
+  #cancelLimit: () => void = () => {};
 
   constructor(context: ClientContext, lease: Lease, granted: Fields, actor: string) {
     super(context, lease, granted, actor);
@@ -55,31 +56,31 @@ export class HeldRun extends HeldClaim implements JobRun {
 
   #stop(by: "maxRun" | "drain" | "loss", reason: Error): void {
     this.#stoppedBy ??= by;
+    this.#cancelLimit();
     this.#abort.abort(reason);
   }
 
   /** Calls `fn` and records the outcome. Passes failures to `report`, and never rejects. */
   async perform(fn: (run: JobRun) => unknown, report: (error: unknown) => void): Promise<void> {
-    const cancelLimit = afterAny(this.context.platform, this.#maxRunMs, () => {
+    this.#cancelLimit = afterAny(this.context.platform, this.#maxRunMs, () => {
       const message = `the run exceeded its time limit (maxRun) of ${this.#maxRunMs / 1000} s`;
       this.#stop("maxRun", errorNamed("TimeoutError", message));
     });
-    const { signal } = this.#abort;
-    signal.addEventListener("abort", cancelLimit);
     let failure: { readonly error: unknown } | null = null;
     try {
       await fn(this);
     } catch (error) {
       failure = { error };
     }
-    cancelLimit();
+    this.#cancelLimit();
     // The work may have recorded the outcome itself, with a note.
     if (this.remainingMs === 0 && !this.isLost) {
       if (failure !== null) report(failure.error);
       return;
     }
     // Work that was told to stop may return early, so a normal return does not mean success.
-    if (signal.aborted) failure = { error: signal.reason };
+    // The signal is read only then, because Node takes long to create one.
+    if (this.#stoppedBy !== null) failure = { error: this.#abort.signal.reason };
     if (failure !== null && this.#stoppedBy !== "drain") report(failure.error);
     const isInterrupted = this.isLost || this.#stoppedBy === "drain";
     if (isInterrupted || (failure !== null && isLossOf(failure.error, this))) {

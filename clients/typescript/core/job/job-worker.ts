@@ -35,6 +35,8 @@ export class JobWorker {
   #shared: SharedSession;
   /** Cancels the claim that is waiting. Null until the first claim. */
   #cancel: AbortController | null = null;
+  /** Disconnects `#cancel` from the retirement of its session. */
+  #stopFollowing: () => void = () => {};
   /** Called when a run has finished or the worker is stopped. */
   #onChange: () => void = () => {};
 
@@ -62,6 +64,7 @@ export class JobWorker {
     const { signal, onReady } = this.#options;
     const stop = (): void => {
       this.#stop.abort();
+      this.#cancel?.abort();
       this.#onChange();
     };
     const stopListening = signal === undefined ? null : onAbort(signal, stop);
@@ -74,6 +77,7 @@ export class JobWorker {
       while (!this.#isStopped) await this.#retry(() => this.#claimAndStart());
     } finally {
       stopListening?.();
+      this.#stopFollowing();
       await this.#drain();
       this.#context.requesting.delete(onClose);
       await this.#shared.leave();
@@ -113,11 +117,7 @@ export class JobWorker {
     }
     const shared = this.#shared;
     const isFirst = this.#cancel === null;
-    const cancel = new AbortController();
-    this.#cancel = cancel;
-    const listeners = [this.#stop.signal, shared.retired].map(signal =>
-      onAbort(signal, () => cancel.abort()),
-    );
+    const cancel = this.#cancelFor(shared);
     const flow = new AcquireFlow(this.#context, shared.session, "job.claim", HeldRun);
     try {
       const run = await flow.acquire({ job: this.#definition.job }, { signal: cancel.signal });
@@ -131,9 +131,17 @@ export class JobWorker {
       if (error.code !== "NO_SUCH_JOB") throw error;
       // The job was forgotten. Another worker may already have declared a newer definition.
       await this.#declare(true);
-    } finally {
-      for (const stopListening of listeners) stopListening();
     }
+  }
+
+  /** Reuses the controller until it has fired, because Node takes long to create a signal. */
+  #cancelFor(shared: SharedSession): AbortController {
+    if (this.#cancel?.signal.aborted === false) return this.#cancel;
+    const cancel = new AbortController();
+    this.#cancel = cancel;
+    this.#stopFollowing();
+    this.#stopFollowing = onAbort(shared.retired, () => cancel.abort());
+    return cancel;
   }
 
   /**
