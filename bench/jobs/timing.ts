@@ -20,6 +20,7 @@ const { values: flags } = parseArgs({
   options: {
     jobs: { type: "string", default: "100" },
     seconds: { type: "string", default: "15" },
+    "warm-up-s": { type: "string", default: "45" },
     "burst-jobs": { type: "string", default: "10000" },
     bursts: { type: "string", default: "3" },
     "burst-every-s": { type: "string", default: "10" },
@@ -29,6 +30,7 @@ const { values: flags } = parseArgs({
 });
 const jobs = positive("jobs", flags.jobs);
 const seconds = positive("seconds", flags.seconds);
+const warmUpS = positive("warm-up-s", flags["warm-up-s"]);
 const burstJobs = positive("burst-jobs", flags["burst-jobs"]);
 const bursts = positive("bursts", flags.bursts);
 const burstEveryS = positive("burst-every-s", flags["burst-every-s"]);
@@ -36,7 +38,6 @@ const processes = positive("processes", flags.processes);
 
 const WORKER = fileURLToPath(new URL("./timing-worker.js", import.meta.url));
 const MAX_WORKERS_PER_CLIENT = 8_600;
-const WARM_UP_ROUNDS = 5;
 
 interface Phase {
   readonly prefix: string;
@@ -117,7 +118,7 @@ async function main(): Promise<void> {
   try {
     const everySecond = await measure(hf, endpoints, {
       ...{ prefix: "steady/", jobs, everyS: 1, isShared: true },
-      ...{ warmUpRounds: WARM_UP_ROUNDS, rounds: seconds },
+      ...{ warmUpRounds: warmUpS, rounds: seconds },
     });
     const steady = summary(everySecond.flat(), jobs * seconds);
     print(`${jobs} jobs, every second`, steady);

@@ -13,8 +13,13 @@ import { nextDueMs, passedTimes } from "./timetable.js";
 import { TrustedClock, type TrustedClockPorts } from "./trusted-clock.js";
 
 const JOBS_PER_COMMAND = 250;
-/** Limits the work of one event-loop iteration to about 10 ms. */
+/** Limits the deadlines that one event-loop iteration computes to about 10 ms of work. */
 const JOBS_PER_TURN = 1_000;
+/**
+ * Runs that are due together should enter the log together. Otherwise the later runs wait behind
+ * the outcomes of the earlier ones. This many take about 30 ms to propose.
+ */
+const DUE_PER_TURN = 5_000;
 /** The scheduler wakes at least this often, because its timer does not follow the wall clock. */
 const MAX_SLEEP_MS = 1_000;
 const RETRY_MS = 50;
@@ -92,7 +97,7 @@ export class JobScheduler {
       return;
     }
     let isRefused = false;
-    for (let count = 0; count < JOBS_PER_TURN && !isRefused; count += JOBS_PER_COMMAND) {
+    for (let count = 0; count < DUE_PER_TURN && !isRefused; count += JOBS_PER_COMMAND) {
       if (this.#deadlines.nextDeadline() > nowMs) break;
       isRefused = !this.#propose(this.#takeDue(nowMs), nowMs, term);
     }

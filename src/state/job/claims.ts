@@ -43,7 +43,8 @@ export function applyJobClaim(
   }
   const claim: SlotClaim = { job: job.name, slot: run.slot, onAbandon: job.definition.onAbandon };
   const result = enterClaim(state, command, claim);
-  if (result.kind === "granted") save(state, withRun(job, { slot: run.slot, claimedBy: "worker", retryAtMs: 0 }));
+  if (result.kind === "granted")
+    save(state, withRun(job, { slot: run.slot, claimedBy: "worker", retryAtMs: 0 }));
   return result;
 }
 

@@ -5,7 +5,15 @@
  */
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { type ClosedSlot, Slots } from "../slot/slots.js";
-import { advanced, type Gap, isClaimed, isManual, isWaiting, type Job, type OpenRun } from "./job.js";
+import {
+  advanced,
+  type Gap,
+  isClaimed,
+  isManual,
+  isWaiting,
+  type Job,
+  type OpenRun,
+} from "./job.js";
 
 /** The number of runs of one job that may be claimed at once if `overlap` is `allow`. */
 const MAX_OVERLAPPING = 100;
@@ -77,7 +85,9 @@ function areAdjacent(state: ReplicatedState, job: Job, before: Gap, gap: Gap): b
 export function closeRun(state: ReplicatedState, job: Job, closed: ClosedSlot): Job {
   state.slots.close(closed, state.limits.slotsPerJob);
   const next = counted(withoutRun(job, closed.slot), closed.outcome);
-  return closed.outcome === "done" ? advanced(next, { lastSuccessWallMs: closed.endedWallMs }) : next;
+  return closed.outcome === "done"
+    ? advanced(next, { lastSuccessWallMs: closed.endedWallMs })
+    : next;
 }
 
 /**
