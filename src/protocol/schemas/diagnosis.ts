@@ -14,6 +14,10 @@ import {
   text,
 } from "./fields.js";
 
+/** A lock's name for display. Only the fields in `BYTE_FIELDS` can carry arbitrary bytes. */
+const lockName = (description: string) =>
+  Type.String({ "x-holdfast": "text", maxLength: LIMITS.nameBytes, description });
+
 /** The codes are stable, because alerts and scripts refer to them. New codes may be added. */
 const Code = Type.Union(
   [
@@ -88,8 +92,8 @@ const Pending = record(
 );
 const CycleStep = record({
   owner: remark("The client's owner, or its lease if it has no owner."),
-  holds: Type.Optional(bytes("The lock that the client holds. Absent if it is hidden.")),
-  waitsFor: Type.Optional(bytes("The lock that the client waits for. Absent if it is hidden.")),
+  holds: Type.Optional(lockName("The lock that the client holds. Absent if it is hidden.")),
+  waitsFor: Type.Optional(lockName("The lock that the client waits for. Absent if it is hidden.")),
   waitingMs: count("How long the client has been waiting."),
 });
 
