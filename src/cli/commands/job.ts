@@ -1,16 +1,18 @@
 /** `job` lists, inspects and controls scheduled jobs. `work` and `next` are in ../job. */
 import type { Command } from "commander";
-import { type CommonOptions, type Context, withContext } from "../context.js";
+import { HoldfastError } from "holdfast-client";
+import { type CommonOptions, type Context, misuseError, withContext } from "../context.js";
 import { defaultAsker } from "../held/owner.js";
 import { nextCommand } from "../job/next.js";
 import { describeJob, type Job, jobsTable } from "../job/tables.js";
 import { isoTime } from "../job/times.js";
 import { workCommand } from "../job/work.js";
-import { EXIT } from "../output/exit-codes.js";
+import { EXIT, exitCodeOf } from "../output/exit-codes.js";
 import { printable } from "../output/table.js";
 import { action, clusterCommand, familyCommand, wholeNumber } from "../program.js";
 
 interface JobOptions extends CommonOptions {
+  readonly force?: boolean;
   readonly limit?: number;
   readonly why?: string;
 }
@@ -61,7 +63,10 @@ const resume: Act = async (context, job) => {
 const workerCount = ({ client }: Context, job: string): Promise<number | null> =>
   client.call("job.get", { job, runs: 0 }).then(
     ({ workers }) => workers.length,
-    () => null,
+    (error: unknown) => {
+      if (error instanceof HoldfastError && exitCodeOf(error) === EXIT.refused) return null;
+      throw error;
+    },
   );
 
 const run: Act = async (context, job) => {
@@ -71,17 +76,22 @@ const run: Act = async (context, job) => {
     return EXIT.negative;
   }
   report(context, job, result, `the run for ${isoTime(result.slot)} is due`);
-  if ((await workerCount(context, job)) === 0)
+  if ((await workerCount(context, job).catch(() => null)) === 0)
     context.say("the job has no worker, so the run cannot start yet");
   return EXIT.done;
 };
 
-const forget: Act = async (context, job) => {
-  const workers = await workerCount(context, job);
+const forget: Act = async (context, job, { force = false }) => {
+  const workers = (await workerCount(context, job)) ?? 0;
+  if (workers > 0 && !force)
+    throw misuseError(
+      `${printable(job)} still has workers, which would declare the job again, without any pause; ` +
+        "stop the workers first, or use --force",
+    );
   const result = await context.client.call("job.forget", { job });
   report(context, job, result, "deleted the job and its record of runs");
-  if ((workers ?? 0) > 0)
-    context.say("a worker will declare the job again; stop all workers, then repeat this command");
+  if (workers > 0)
+    context.say("a worker will declare the job again, and the job will not be paused");
   return EXIT.done;
 };
 
@@ -108,7 +118,10 @@ export function jobCommand(command: readonly string[]): Command {
     ),
     subcommand("resume", "Resume a paused job, without making up for paused runs.", resume),
     subcommand("run", "Make a run due now, even if the job is paused.", run),
-    subcommand("forget", "Delete a job's definition and its record of runs.", forget),
+    subcommand("forget", "Delete a job's definition and its record of runs.", forget).option(
+      "--force",
+      "even if the job has workers, which then declare it again",
+    ),
     nextCommand(),
   ]);
 }

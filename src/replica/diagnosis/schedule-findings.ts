@@ -92,7 +92,7 @@ function unknownSchedule(moment: Moment, job: Job): Finding | null {
       code: "run-missed",
       cause: `The job's times are already recorded up to ${timeText(job.throughMs)}, so no run becomes due before then. Either a leader's clock was ahead, or this node's clock is behind.`,
       advice:
-        "Check the clocks of all nodes. Once they are right, forget the job: its workers declare it again.",
+        "Check the clocks of all nodes. Once they are right, run holdfast job forget with --force. The workers then declare the job again, without its records or pause.",
     });
   if (timetableOf(job.definition).next(moment.wallMs) !== null) return null;
   return warning(moment, job, {
