@@ -4,6 +4,7 @@ import { tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { accountOf } from "../../src/cli/crontab/accounts.js";
+import { keepNames } from "../../src/cli/crontab/keep-names.js";
 import { launchOf } from "../../src/cli/crontab/launch.js";
 import {
   type CrontabJob,
@@ -137,6 +138,45 @@ describe("the name of a job", () => {
     const twice = "# holdfast: a\n@daily x\n# holdfast: a\n@daily y";
     expect(() => parse(twice)).toThrow("line 4: the job on line 2 already has the name a");
     expect(() => parse("# holdfast: a\n# holdfast: b\n@daily x")).toThrow("line 2: line 1 already");
+  });
+});
+
+describe("the lines of a repeated command", () => {
+  const [first = "", second = "", third = ""] = names("@daily a\n".repeat(3));
+  const linesOf = (text: string) =>
+    parse(text).jobs.map(job => ({ ...job, schedule: { cron: job.cron, tz: job.tz } }));
+  const kept = (text: string, before: string, removed = ""): string[] => {
+    const stored = linesOf(before).map(line => ({ ...line, isRemoved: line.job === removed }));
+    return keepNames(linesOf(text), stored).map(({ job }) => job);
+  };
+  const BOTH = "@daily a\n@hourly a";
+
+  test("are numbered in file order if they have no jobs yet", () => {
+    expect(kept(BOTH, "")).toEqual([first, second]);
+    expect(kept(`# holdfast: named\n${BOTH}`, "")).toEqual(["named", second]);
+  });
+
+  test("keep their jobs when a line is deleted, moved or inserted", () => {
+    expect(kept("@hourly a", BOTH)).toEqual([second]);
+    expect(kept("@hourly a\n@daily a", BOTH)).toEqual([second, first]);
+    expect(kept(`@weekly a\n${BOTH}`, BOTH)).toEqual([third, first, second]);
+    expect(kept("CRON_TZ=UTC\n@daily a", "@daily a\nCRON_TZ=UTC\n@daily a")).toEqual([second]);
+  });
+
+  test("keep their jobs when a time is edited after a deletion", () => {
+    expect(kept("@weekly a", BOTH, first)).toEqual([second]);
+  });
+
+  test("never take a name that a comment has chosen", () => {
+    const text = `@hourly a\n# holdfast: ${second}\n@daily b`;
+    expect(kept(text, BOTH)).toEqual([first, second]);
+  });
+
+  test("cause one warning, unless they are named", () => {
+    expect(parse(`${BOTH}\n@weekly a`).warnings).toEqual([
+      expect.stringMatching(/^line 2: the command repeats line 1; .*# holdfast: NAME/),
+    ]);
+    expect(parse(`# holdfast: named\n${BOTH}`).warnings).toEqual([]);
   });
 });
 

@@ -2,6 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { connect } from "holdfast-client";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { endAll, Holdfast } from "./cli/holdfast.js";
 import { Cluster } from "./harness/cluster.js";
@@ -100,4 +101,45 @@ test("a restart pauses the job of a line that was removed meanwhile", async () =
   await before.ended;
   writeFileSync(file, `${RARELY} echo new`);
   await start("cron", file, "--name", "restart").said(/echo-old-.* the job is now paused/);
+});
+
+test("a repeated command keeps its job at a reload and a start without the first line", async () => {
+  const second = "0 1 29 2 * true";
+  writeFileSync(file, `${RARELY} true\n${second}`);
+  const host = start("cron", file, "--name", "repeat");
+  await host.said(/true-[0-9a-f]{8}: waiting for runs/);
+  await host.said(/-2: waiting for runs/);
+  writeFileSync(file, second);
+  host.signal("SIGHUP");
+  await host.said(/true-[0-9a-f]{8}: its line was removed/);
+  await start("cron", file, "--name", "repeat").said(/-2: waiting for runs/);
+});
+
+test("a host resumes its named job that another host paused as removed during the start", async () => {
+  writeFileSync(file, `# holdfast: raced\n${RARELY} true`);
+  const client = connect(cluster.endpoints[0] ?? "");
+  try {
+    await start("cron", file).said(/raced: waiting for runs/);
+    const why = "its line was removed from the crontab";
+    await client.call("job.pause", { job: "raced", why });
+    const paused = async () => (await client.call("job.get", { job: "raced" })).paused;
+    // A slow machine can miss the early check, and then needs the periodic check.
+    await expect.poll(paused, { timeout: 90_000 }).toBeUndefined();
+  } finally {
+    await client.close();
+  }
+}, 120_000);
+
+test("job forget changes nothing while the job has a worker, unless it is forced", async () => {
+  start("job", "work", "busy", "--cron", RARELY, "--", "true");
+  await expect.poll(() => shown("busy")).toMatch(/Workers +\S+@/);
+  await run("job", "pause", "busy", "--why", "retired");
+  const refused = await run("job", "forget", "busy");
+  expect(refused).toMatchObject({
+    code: 4,
+    err: expect.stringContaining("stop the workers first"),
+  });
+  expect(await shown("busy")).toContain("retired");
+  expect((await run("job", "forget", "busy", "--force")).code).toBe(0);
+  expect(await shown("busy")).not.toContain("retired");
 });

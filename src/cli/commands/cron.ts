@@ -52,7 +52,7 @@ function read(path: string, { name = basename(path), system = false }: CronOptio
 function printCheck(path: string, { jobs, warnings }: Crontab, json: boolean): number {
   for (const warning of warnings) say(printable(`${path}: ${warning}`));
   const nowMs = Date.now();
-  const checked = jobs.map(({ environment: _environment, ...job }) => ({
+  const checked = jobs.map(({ environment: _environment, hasGivenName: _given, ...job }) => ({
     ...job,
     next: nextTimes(cronTimetable(job.cron, job.tz), nowMs, CHECKED_TIMES),
   }));
@@ -88,6 +88,7 @@ async function load(path: string, options: CronOptions): Promise<readonly Line[]
   if (jobs.length === 0) announce("warning", "the file has no jobs");
   return jobs.map(job => ({
     job: job.job,
+    hasGivenName: job.hasGivenName,
     schedule: { cron: job.cron, tz: job.tz, ...job.settings },
     launch: launchOf(job, accounts.get(job.user) ?? null),
   }));
@@ -110,7 +111,7 @@ async function serve(
   });
   const reload = async (): Promise<void> => {
     try {
-      const newLines = await reread();
+      const newLines = await workers.withStoredNames(name, await reread());
       if (host.stopping.aborted) return;
       isFirstVersion = false;
       workers.apply(newLines);
@@ -120,15 +121,19 @@ async function serve(
       host.announce("not-reloaded", `${error.message}; the previous version stays in use`);
     }
   };
+  const start = async (): Promise<void> => {
+    const firstLines = await workers.withStoredNames(name, lines);
+    if (host.stopping.aborted) return;
+    workers.apply(firstLines);
+    void workers.pauseLeftovers(name);
+  };
   // Reloads run one at a time, so that the version that was read last is also applied last.
-  let reloads = Promise.resolve();
+  let reloads = start();
   process.on("SIGHUP", () => {
     reloads = reloads.then(reload);
   });
   // The timer also keeps the process alive until the next reload if the file has no jobs.
   const timer = setInterval(() => void workers.resumeOwn(name), RESUME_CHECK_MS);
-  workers.apply(lines);
-  void workers.pauseLeftovers(name);
   await once(host.stopping, "abort");
   clearInterval(timer);
   await workers.stop();

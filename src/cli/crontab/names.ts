@@ -31,6 +31,11 @@ const DERIVED = new RegExp(`^[^/]+-[0-9a-f]{${HASH_LENGTH}}(-\\d+)?$`);
 export const isDerivedName = (job: string, prefix: string): boolean =>
   job.startsWith(`${prefix}/`) && DERIVED.test(job.slice(prefix.length + 1));
 
+const NUMBERED = new RegExp(`(-[0-9a-f]{${HASH_LENGTH}})-\\d{1,${HASH_LENGTH - 1}}$`);
+
+/** Returns a derived name without the number that distinguishes the lines of one command. */
+export const unnumbered = (job: string): string => job.replace(NUMBERED, "$1");
+
 export class JobNames {
   readonly #prefix: string;
   readonly #counts = new Map<string, number>();

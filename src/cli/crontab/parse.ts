@@ -2,7 +2,7 @@
 import { CronError, checkZone, parseCron } from "../../cron/index.js";
 import { type JobSettings, SettingError } from "../job/settings.js";
 import { type Directive, directiveIn } from "./directive.js";
-import { JobNames } from "./names.js";
+import { JobNames, unnumbered } from "./names.js";
 
 export const MAX_CRONTAB_BYTES = 262_144;
 export const MAX_CRONTAB_JOBS = 1_000;
@@ -16,6 +16,8 @@ export class CrontabError extends Error {
 
 export interface CrontabJob {
   readonly job: string;
+  /** Whether the name comes from a `# holdfast:` comment. */
+  readonly hasGivenName: boolean;
   readonly line: number;
   readonly cron: string;
   readonly tz: string;
@@ -100,7 +102,23 @@ class Parser {
   finish(): Crontab {
     if (this.#pending !== null)
       this.#warnings.push(`line ${this.#pending.line}: no job follows this "# holdfast:" comment`);
+    this.#warnOfFirstRepeat();
     return { jobs: this.#jobs, warnings: this.#warnings };
+  }
+
+  #warnOfFirstRepeat(): void {
+    const firstLines = new Map<string, number>();
+    for (const { job, line } of this.#jobs.filter(({ hasGivenName }) => !hasGivenName)) {
+      const first = firstLines.get(unnumbered(job));
+      if (first !== undefined) {
+        this.#warnings.push(
+          `line ${line}: the command repeats line ${first}; name repeated commands with a ` +
+            '"# holdfast: NAME" comment, so that each line keeps its job after any edit',
+        );
+        return;
+      }
+      firstLines.set(unnumbered(job), line);
+    }
   }
 
   #readComment(text: string, line: number): void {
@@ -147,6 +165,7 @@ class Parser {
     this.#environment ??= Object.fromEntries(this.#variables);
     this.#jobs.push({
       job,
+      hasGivenName: this.#pending?.name !== undefined,
       line,
       cron,
       tz: this.#zone ?? this.#options.hostZone(),

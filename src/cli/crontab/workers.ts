@@ -1,13 +1,17 @@
 /** Keeps one worker running for each job of a crontab, across reloads of the file. */
+import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import type { JobInfo, ScheduleOptions } from "holdfast-client";
+import { HoldfastError, type JobInfo, type ScheduleOptions } from "holdfast-client";
 import type { JobHost } from "../job/host.js";
 import { announceReady, inspectJob } from "../job/ready.js";
 import type { Launch } from "../job/run-command.js";
+import { EXIT, exitCodeOf } from "../output/exit-codes.js";
+import { keepNames, type StoredJob } from "./keep-names.js";
 import { isDerivedName } from "./names.js";
 
 export interface Line {
   readonly job: string;
+  readonly hasGivenName: boolean;
   readonly schedule: ScheduleOptions;
   readonly launch: Launch;
 }
@@ -21,9 +25,20 @@ interface Worker {
 
 /** Marks a pause as automatic, so that only such a pause ends when the line comes back. */
 const REMOVED = "its line was removed from the crontab";
+const LIST_RETRY_MS = 1_000;
+/** A worker is listed only from its first claim, which follows its declaration within this time. */
+const LISTED_WITHIN_MS = 3_000;
+
+const isTemporary = (error: unknown): boolean =>
+  error instanceof HoldfastError && (error.retryable || exitCodeOf(error) === EXIT.unreachable);
 
 /** `wasReady` is true if the worker had already declared its job and begun to work. */
 type OnFailure = (job: string, error: unknown, wasReady: boolean) => void;
+
+const storedJobOf = ({ job, definition, paused }: JobInfo): StoredJob[] =>
+  definition === undefined
+    ? []
+    : [{ job, schedule: definition, isRemoved: paused?.why === REMOVED }];
 
 export class CrontabWorkers {
   readonly #host: JobHost;
@@ -36,6 +51,26 @@ export class CrontabWorkers {
   constructor(host: JobHost, onFailure: OnFailure) {
     this.#host = host;
     this.#onFailure = onFailure;
+  }
+
+  /**
+   * Returns `lines` under the names of the jobs that they already have. Waits for an unavailable
+   * cluster until the host stops, because a guessed name could run a line twice.
+   */
+  async withStoredNames(crontab: string, lines: readonly Line[]): Promise<readonly Line[]> {
+    const signal = this.#host.stopping;
+    if (lines.every(({ hasGivenName }) => hasGivenName)) return lines;
+    while (!signal.aborted) {
+      try {
+        return keepNames(lines, (await this.#jobsOf(crontab)).flatMap(storedJobOf));
+      } catch (error) {
+        if (!isTemporary(error)) break;
+        await delay(LIST_RETRY_MS, null, { signal }).catch(() => null);
+      }
+    }
+    // The role may not permit listing jobs. The running workers still know their own names.
+    const running = [...this.#workers.values()].map(({ line }) => ({ ...line, isRemoved: false }));
+    return keepNames(lines, running);
   }
 
   /**
@@ -64,7 +99,9 @@ export class CrontabWorkers {
    * name shows which crontab a job came from, so jobs with a chosen name are left alone.
    */
   async pauseLeftovers(crontab: string): Promise<void> {
-    for (const { job, definition, paused, workers } of await this.#jobsOf(crontab)) {
+    // If the jobs cannot be listed, a job that stays unpaused is reported as having no worker.
+    const jobs = await this.#jobsOf(crontab).catch(() => []);
+    for (const { job, definition, paused, workers } of jobs) {
       const needsWorker = definition !== undefined && definition.external !== true;
       if (needsWorker && paused === undefined && workers.length === 0)
         await this.#pauseRemoved(job);
@@ -76,19 +113,21 @@ export class CrontabWorkers {
    * host is starting or disconnected, because it then does not count as a worker.
    */
   async resumeOwn(crontab: string): Promise<void> {
-    for (const { job, paused } of await this.#jobsOf(crontab))
-      if (paused?.why === REMOVED && this.#workers.has(job)) await this.#resumeIfRemoved(job);
+    const jobs = await this.#jobsOf(crontab).catch(() => []);
+    const listed = new Map(jobs.map(info => [info.job, info]));
+    for (const job of [...this.#workers.keys()]) await this.#checkPause(job, listed.get(job));
+  }
+
+  async #checkPause(job: string, listed?: JobInfo): Promise<void> {
+    const info = listed ?? (await inspectJob(this.#host, job));
+    if (info?.paused?.why === REMOVED && this.#workers.has(job)) await this.#resumeIfRemoved(job);
   }
 
   async #jobsOf(crontab: string): Promise<JobInfo[]> {
     const jobs: JobInfo[] = [];
-    try {
-      for await (const info of this.#host.client.jobs({ prefix: `${crontab}/`, runs: 0 }))
-        if (isDerivedName(info.job, crontab)) jobs.push(info);
-    } catch {
-      // The role may not permit listing jobs, or the cluster is unavailable. A job that stays
-      // unpaused is reported as having no worker.
-    }
+    const { client, stopping: signal } = this.#host;
+    for await (const info of client.jobs({ prefix: `${crontab}/`, runs: 0, signal }))
+      if (isDerivedName(info.job, crontab)) jobs.push(info);
     return jobs;
   }
 
@@ -109,6 +148,11 @@ export class CrontabWorkers {
       onReady: () => {
         wasReady = true;
         void this.#resumeIfRemoved(job);
+        // Another host can still pause the job as removed until this worker is listed.
+        void delay(LISTED_WITHIN_MS, null, { signal: stop.signal, ref: false }).then(
+          () => this.#checkPause(job),
+          () => null,
+        );
       },
     };
     const finished = this.#host.work(hosted, stop.signal).catch((error: unknown) => {
