@@ -134,9 +134,11 @@ async function multiplex(client: FrameClient, input: Multiplex & Input): Promise
     client.received.some(({ type, id }) => type === FRAME.headers && id === last);
   await eventually(isAnswered, "a small request is answered beside the other streams");
   const halves = streams.flatMap((name, at) => (name.startsWith("half") ? [idOf(at)] : []));
-  const held = halves.filter(id => client.endsOf(id).length === 0).length;
-  hold(held * HALF_BYTES <= LIMIT_BYTES, `${held} unfinished requests are kept`);
-  return held < halves.length ? "limited" : "multiplexed";
+  const held = (): number => halves.filter(id => client.endsOf(id).length === 0).length;
+  // The small request can overtake the rejections of the earlier streams.
+  const isWithinLimit = (): boolean => held() * HALF_BYTES <= LIMIT_BYTES;
+  await eventually(isWithinLimit, "unfinished requests beyond the limit are rejected");
+  return held() < halves.length ? "limited" : "multiplexed";
 }
 
 async function visit(node: NodeUnderTest, input: Input): Promise<string> {
