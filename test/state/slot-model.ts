@@ -75,13 +75,13 @@ export class SlotModel {
   }
 
   #close({ job, slot, key }: ModelClaim, outcome: Over["outcome"]): void {
-    if (slot < (this.#floors.get(job) ?? 0)) return;
     const over = [...this.#of(job), { slot, outcome, key }].sort((a, b) => a.slot - b.slot);
-    while (over.length > this.perJob) {
-      const oldest = over.shift();
-      if (oldest !== undefined) this.#floors.set(job, oldest.slot + 1);
-    }
-    this.#over.set(job, over);
+    const counted = over.filter(one => one.slot >= (this.#floors.get(job) ?? 0));
+    const dropped = counted.length > this.perJob ? counted[0] : undefined;
+    if (dropped !== undefined) this.#floors.set(job, dropped.slot + 1);
+    // The run that has just ended keeps its outcome, even below the floor.
+    const kept = over.filter(one => one !== dropped || one.key === key);
+    this.#over.set(job, kept);
   }
 
   #of(job: string): readonly Over[] {
