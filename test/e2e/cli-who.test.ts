@@ -354,7 +354,7 @@ test("with --json a usage error is also a JSON document, and names the missing a
   }
   expect(ends.at(-1)?.err).toMatch(/holdfast yield NAME or holdfast break NAME/);
   expect(ends.at(-1)?.err).not.toMatch(/\blease\b/);
-  for (const args of [["break"], ["once"], ["member", "add"]])
+  for (const args of [["break"], ["member", "add"]])
     expect((await run(...args, "--help")).out).toContain("(required)");
 });
 

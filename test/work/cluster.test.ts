@@ -56,9 +56,16 @@ async function times(operation: () => Promise<unknown>): Promise<void> {
   for (let i = 0; i < OPERATIONS; i += 1) await operation();
 }
 
+/** A busy client moves to the leader, and does so while the clock stands still. */
+async function atLeader(t: TestCluster): Promise<Client> {
+  const hf = t.connect();
+  await times(() => hf.kv.put("key", "v"));
+  return hf;
+}
+
 /** All wait in one queue, which then passes the lock through it. */
 async function handOvers(t: TestCluster, hf: Client): Promise<Work> {
-  const other = t.connect();
+  const other = await atLeader(t);
   const first = await hf.lock("hot").acquire();
   const waits = Array.from({ length: OPERATIONS }, async (_, i) => {
     const held = await (i % 2 === 0 ? hf : other).lock("hot").acquire();
@@ -73,7 +80,7 @@ async function handOvers(t: TestCluster, hf: Client): Promise<Work> {
 
 test("a put, a lock cycle and a hand-over take no more work than recorded", async () => {
   const t = await begin();
-  const hf = t.connect();
+  const hf = await atLeader(t);
   const lock = hf.lock("own");
   const cycle = async (): Promise<unknown> => (await lock.acquire()).release();
   const put = (): Promise<unknown> => hf.kv.put("key", "v".repeat(32));

@@ -432,6 +432,7 @@ export class Link {
       const messages = decodeFrame(frame);
       this.#current?.renewal?.receive(messages);
       this.#owner.onMessages(messages);
+      this.#move?.received();
     });
   }
 

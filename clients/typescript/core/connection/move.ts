@@ -69,6 +69,14 @@ export class Move {
     this.#attempt?.start();
   }
 
+  /**
+   * Called after responses have arrived on the old connection. The move must not depend on its
+   * timer alone, because the clock of `holdfast/testing` stands still unless a test advances it.
+   */
+  received(): void {
+    if (this.#cancelCheck !== null && this.#attempt !== null) this.#greetWhenDrained(this.#attempt);
+  }
+
   /** Closes the new connection, unless the owner has taken it over. */
   stop(): void {
     this.#cancelLimit?.();
@@ -77,6 +85,8 @@ export class Move {
   }
 
   #greetWhenDrained(attempt: ConnectionAttempt): void {
+    this.#cancelCheck?.();
+    this.#cancelCheck = null;
     if (this.#owner.isDrained()) attempt.greet();
     else
       this.#cancelCheck = this.#platform.after(CHECK_EVERY_MS, () =>
