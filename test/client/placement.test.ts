@@ -84,3 +84,10 @@ test("the clients of a failed node spread over all other nodes", () => {
   const orders = [0, 1].map(n => orderAfter({ ...cluster.platform, below: () => n }, 3, 1));
   expect(orders.map(String)).toEqual(["2,0,1", "0,2,1"]);
 });
+
+test("a quiet client asks the leader to remove a member", async () => {
+  const client = await cluster.connectWithLease();
+  watchFate(client.cluster.remove("n0"));
+  await cluster.advance(10);
+  expect([home, leader].map(node => node.of("cluster.remove").length)).toEqual([0, 1]);
+});

@@ -135,7 +135,7 @@ class ClientImpl implements Client {
       return session instanceof SessionImpl && session.isOf(context) ? session : null;
     });
     this.leases = new LeasesImpl(context);
-    this.cluster = new ClusterImpl(context);
+    this.cluster = new ClusterImpl(context, () => this.#placement.toLeader());
   }
 
   lock(name: string | readonly string[], options?: LockOptions): Lock {

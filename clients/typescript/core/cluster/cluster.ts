@@ -24,9 +24,11 @@ type Params = Readonly<Record<string, unknown>>;
 /** Member names are always strings, so responses need no conversion. */
 export class ClusterImpl implements Cluster {
   readonly #context: ClientContext;
+  readonly #toLeader: () => Promise<void> | null;
 
-  constructor(context: ClientContext) {
+  constructor(context: ClientContext, toLeader: () => Promise<void> | null) {
     this.#context = context;
+    this.#toLeader = toLeader;
   }
 
   status(options?: CallOptions): Promise<ClusterStatus> {
@@ -56,12 +58,12 @@ export class ClusterImpl implements Cluster {
     options: CallOptions & { readonly replacing?: string } = {},
   ): Promise<MembersChanged> {
     const { replacing } = options;
-    const params = replacing === undefined ? { member } : { member, replacing };
-    return this.#change("cluster.promote", params, options);
+    if (replacing === undefined) return this.#change("cluster.promote", { member }, options);
+    return this.#removal("cluster.promote", { member, replacing }, options);
   }
 
   remove(member: string, options?: CallOptions): Promise<MembersChanged> {
-    return this.#change("cluster.remove", { member }, options);
+    return this.#removal("cluster.remove", { member }, options);
   }
 
   transfer(
@@ -69,6 +71,12 @@ export class ClusterImpl implements Cluster {
   ): Promise<{ readonly leader: string }> {
     const { to } = options;
     return this.#change("cluster.transfer", to === undefined ? {} : { to }, options);
+  }
+
+  /** A follower that is being removed may never get the response, so the leader is asked. */
+  #removal<T>(op: OperationName, params: Params, options: CallOptions | undefined): Promise<T> {
+    const change = (): Promise<T> => this.#change(op, params, options);
+    return this.#toLeader()?.then(change) ?? change();
   }
 
   #change<T>(op: OperationName, params: Params, options: CallOptions | undefined): Promise<T> {

@@ -258,10 +258,14 @@ export class Link {
   }
 
   /** Tries to move to another endpoint of the same cluster. The move may be cancelled silently. */
-  move({ at, accepts }: MovePlan): void {
-    if (!this.mayMove || at === this.#at) return;
+  move({ at, accepts, onEnd = () => {} }: MovePlan): void {
+    if (!this.mayMove || at === this.#at) {
+      onEnd();
+      return;
+    }
     const plan = {
       at,
+      onEnd,
       accepts: (one: Welcome) => one.clusterId === this.#clusterId && accepts(one),
     };
     this.#move = new Move(this.#platform, plan, {

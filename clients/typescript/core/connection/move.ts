@@ -15,6 +15,8 @@ export interface MovePlan {
   readonly at: number;
   /** Returns whether the node that sent `welcome` is worth moving to. */
   accepts(welcome: Welcome): boolean;
+  /** Called when the move has succeeded or has been cancelled. */
+  readonly onEnd?: () => void;
 }
 
 export interface MoveOwner {
@@ -35,6 +37,7 @@ const CHECK_EVERY_MS = 1;
 export class Move {
   readonly #platform: Platform;
   readonly #owner: MoveOwner;
+  readonly #onEnd: (() => void) | undefined;
   #attempt: ConnectionAttempt | null;
   #cancelLimit: Cancel | null = null;
   #cancelCheck: Cancel | null = null;
@@ -42,6 +45,7 @@ export class Move {
   constructor(platform: Platform, plan: MovePlan, owner: MoveOwner) {
     this.#platform = platform;
     this.#owner = owner;
+    this.#onEnd = plan.onEnd;
     this.#attempt = owner.attempt(plan.at, {
       onOpen: attempt => {
         this.#cancelLimit = platform.after(MAX_HOLD_MS, () => owner.onFailed());
@@ -82,6 +86,7 @@ export class Move {
     this.#cancelLimit?.();
     this.#cancelCheck?.();
     this.#attempt?.drop();
+    this.#onEnd?.();
   }
 
   #greetWhenDrained(attempt: ConnectionAttempt): void {

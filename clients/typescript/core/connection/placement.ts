@@ -11,7 +11,7 @@ import { isFields } from "../protocol/parse.js";
 import { Call, type Fields, HEALTH_CHECK } from "../request/call.js";
 import type { Requests } from "../request/requests.js";
 import { endpointAmong } from "./connect-arguments.js";
-import type { Link } from "./link.js";
+import type { Link, Welcome } from "./link.js";
 
 /** A client is busy if this many requests succeed within {@link BUSY_WITHIN_MS}. */
 const BUSY_REQUESTS = 50;
@@ -26,6 +26,10 @@ const RETURN_AFTER_MS = 15_000;
 const MAX_DOUBLINGS = 4;
 /** The delay before a return starts over if the client has not tried to return for this long. */
 const FORGET_RETURNS_MS = 20 * 60_000;
+
+const STATUS_WITHIN_MS = 1_000;
+
+const isLeader = ({ leader, nodeId }: Welcome): boolean => leader === nodeId;
 
 export class Placement {
   readonly #platform: Platform;
@@ -74,6 +78,20 @@ export class Placement {
     if (nowMs >= this.#seekAtMs && this.#mayMove) this.#seekLeader(nowMs);
   }
 
+  /** Tries to move to the leader, however quiet the client is. Returns null if it cannot move. */
+  toLeader(): Promise<void> | null {
+    if (!this.#mayMove) return null;
+    return new Promise(onEnd => {
+      const onStatus = (status: Fields): void => {
+        const at = leaderAmong(this.#urls, status);
+        if (at < 0) onEnd();
+        else this.#link.move({ at, accepts: isLeader, onEnd });
+      };
+      const call = new Call("cluster.status", {}, onStatus, HEALTH_CHECK);
+      this.#requests.run(call, STATUS_WITHIN_MS, undefined).catch(() => onEnd());
+    });
+  }
+
   get #mayMove(): boolean {
     return this.#link.mayMove && !this.#requests.hasStreams;
   }
@@ -87,7 +105,7 @@ export class Placement {
         return;
       }
       this.#seeks += 1;
-      this.#link.move({ at, accepts: ({ leader, nodeId }) => leader === nodeId });
+      this.#link.move({ at, accepts: isLeader });
     };
     const call = new Call("cluster.status", {}, onStatus, HEALTH_CHECK);
     this.#requests.run(call, SEEK_EVERY_MS, undefined).catch(() => {});
