@@ -18,7 +18,7 @@ import { until } from "./harness/until.js";
 
 /** The first operations also create a lease, and V8 compiles code and fills its tables. */
 const WARM_UP = 100;
-const BATCHES = 10;
+const BATCHES = 20;
 const OPERATIONS = 10;
 /**
  * Nothing is collected meanwhile, so that the heap grows by all that is allocated; and no code is
@@ -83,15 +83,11 @@ async function entriesOf({ url }: NodeProcess): Promise<number> {
   return Number(/^holdfast_applied_index (\d+)$/m.exec(metrics)?.[1]);
 }
 
-/** The value that a third of `values` do not exceed. */
-const typical = (values: readonly number[]): number =>
-  values.toSorted((a, b) => a - b)[Math.floor(values.length / 3)] ?? Number.NaN;
-
 /**
  * Measures the work of one operation. The node's timers also allocate and write, and the busier the
  * machine is, the more of them fire during a series of operations. Each operation is therefore
- * measured separately, and the measurements that a timer has inflated are discarded. The probe of
- * the heap costs one write and a constant number of bytes.
+ * measured separately, and the smallest measurement counts, because timers only add to it. The
+ * probe of the heap costs one write and a constant number of bytes.
  */
 async function count(node: NodeProcess, operation: () => Promise<unknown>): Promise<Work> {
   for (let i = 0; i < WARM_UP; i += 1) {
@@ -115,8 +111,8 @@ async function count(node: NodeProcess, operation: () => Promise<unknown>): Prom
   }
   return {
     "log entries": Math.min(...entries) / OPERATIONS,
-    "writing system calls": typical(writes),
-    "allocated bytes": typical(bytes),
+    "writing system calls": Math.min(...writes),
+    "allocated bytes": Math.min(...bytes),
   };
 }
 
