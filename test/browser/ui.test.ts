@@ -28,7 +28,8 @@ async function press(label: string, within = "body"): Promise<void> {
 /** Types as a keyboard does. */
 async function type(selector: string, words: string): Promise<void> {
   const field = `document.querySelector(${JSON.stringify(selector)})`;
-  await page.until(selector, `${field} !== null`);
+  // A dialog opens only after it has been rendered, and its fields cannot take the focus before.
+  await page.until(selector, `${field} !== null && ${field}.closest("dialog")?.open !== false`);
   await page.evaluate(`${field}.focus(), ${field}.select()`);
   await page.send("Input.insertText", { text: words });
 }
@@ -131,7 +132,10 @@ test("a finding can be muted, and delayed items can be deleted in bulk", async (
   await type("[name=why]", "migration");
   await press("Mute", "dialog");
   await shows(".finding.notice", "Muted by ana");
+  // The finding can be updated before the response arrives and closes the dialog.
+  await page.until("the dialog to close", 'document.querySelector("dialog[open]") === null');
   await press("Delete all…");
+  await shows("dialog", "Delete 2 delayed items");
   await type("[name=why]", "obsolete");
   await press("Delete", "dialog");
   await shows("body", "Deleted 2 items.");
