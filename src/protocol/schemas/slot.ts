@@ -50,7 +50,7 @@ export const SlotClaimParams = record({
   ),
   asJob: Type.Optional(
     flag(
-      "Obey the job's definition: reject the claim with `SLOT_CLOSED` if the job is paused, the run would overlap another, or the time is recorded as missed.",
+      "Obey the job's definition: reject the claim with `SLOT_CLOSED` if the job is paused, if the run would overlap another, or, unless `retry` is set, if the time is recorded as missed, skipped or paused.",
     ),
   ),
   lateMs: Type.Optional(
