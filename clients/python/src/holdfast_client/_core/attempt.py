@@ -1,6 +1,7 @@
 """One attempt to connect to one endpoint.
 
-The attempt dials the endpoint, sends a hello message, and waits for the node's welcome message.
+The attempt dials the endpoint, sends a hello message, and waits for the node's welcome message. A
+keep-alive for the valid leases accompanies the hello.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from typing import Any, Protocol
 
 from ..errors import HoldfastError, error_from
 from .platform import Cancel, Fields, Platform, Wire
+from .renewal import Renewal
 from .wire import frame_of, messages_of
 
 
@@ -31,16 +33,29 @@ class Attempt:
         self.at = at
         self.url = url
         self.wire: Wire | None = None
+        #: The keep-alive that was sent with the hello message. The owner handles its response, so
+        #: that the response has no effect if the owner rejects the node.
+        self.renewal: Renewal | None = None
         self._timer: Cancel | None = None
         self._hello: dict[str, Any] = {}
         self._leases: Callable[[], list[str]] = list
+        self._make_renewal: Callable[[], Renewal | None] = lambda: None
         self._leases_in_hello: list[str] = []
+        #: The messages that arrived before the welcome message.
+        self._early: list[dict[str, Any]] = []
         self._is_over = False
         self._is_used = False
 
-    def start(self, within_ms: float, client: str, leases: Callable[[], list[str]]) -> None:
+    def start(
+        self,
+        within_ms: float,
+        client: str,
+        leases: Callable[[], list[str]],
+        make_renewal: Callable[[], Renewal | None],
+    ) -> None:
         self._hello = {"v": 1, "client": client}
         self._leases = leases
+        self._make_renewal = make_renewal
         late = f"no answer within {within_ms:.0f} ms"
         self._timer = self._platform.after(within_ms, lambda: self._failed(late, None))
         self._platform.token(self._dial)
@@ -86,7 +101,9 @@ class Attempt:
             return
         leases = self._leases_in_hello = self._leases()
         hello = {**self._hello, "leases": leases} if leases else self._hello
-        self.wire.send(frame_of([{"hello": hello}]))
+        self.renewal = self._make_renewal()
+        following = [] if self.renewal is None else [self.renewal.request]
+        self.wire.send(frame_of([{"hello": hello}, *following]))
 
     def on_frame(self, frame: bytes) -> None:
         if self._is_over:
@@ -99,6 +116,12 @@ class Attempt:
         except ValueError as error:
             self._failed(f"the node sent a malformed frame: {error}", None)
             return
+        if self.renewal is not None:
+            # Nodes up to version 0.3.0 may answer the keep-alive before they send the welcome.
+            while messages and "welcome" not in messages[0] and messages[0].get("id") != 0:
+                self._early.append(messages.pop(0))
+            if not messages:
+                return
         first: Fields = messages[0] if messages else {}
         welcome = first.get("welcome")
         if not isinstance(welcome, dict):
@@ -110,7 +133,8 @@ class Attempt:
             self._timer()
             self._timer = None
         self._is_used = True
-        self.owner.on_welcome(self, welcome, messages[1:])
+        rest, self._early = [*self._early, *messages[1:]], []
+        self.owner.on_welcome(self, welcome, rest)
 
     def on_close(self, reason: str, refusal: Fields | None) -> None:
         if self._is_over:

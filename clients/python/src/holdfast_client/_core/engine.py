@@ -11,7 +11,7 @@ from .keepalive import KeepAlive
 from .link import Link
 from .placement import Placement
 from .platform import FOREVER, Fields, Platform
-from .replacement import Probe
+from .renewal import Probe
 from .requests import Requests
 from .service import Service
 from .streams import Streams
@@ -88,7 +88,7 @@ class Engine:
     def next_request_id(self) -> int:
         return self.requests.next_id()
 
-    def on_open(self, welcome: Fields) -> None:
+    def on_open(self, welcome: Fields, renewed: list[str]) -> None:
         cluster = str(welcome.get("clusterId"))
         if self._cluster not in (None, cluster):
             log.warning("the endpoints now belong to a different cluster: %s", cluster)
@@ -104,11 +104,14 @@ class Engine:
         # Restart streams after the resent requests and in the same frame, so that a watch sees
         # earlier writes.
         self.streams.connected()
-        self.keepalive.connected(welcome)
+        self.keepalive.connected(welcome, renewed)
         self.requests.flush()
 
     def on_messages(self, messages: list[dict[str, Any]]) -> None:
         self.requests.receive(messages)
+
+    def on_stay(self) -> None:
+        self.requests.flush()
 
     def on_moving(self) -> None:
         self.requests.disconnected()

@@ -13,7 +13,7 @@ from ..errors import HoldfastError, LockLost, blame, loss_reason
 from .call import KEEPALIVE, RELEASE, STREAM, Call
 from .lease import Lease, Tenant
 from .platform import FOREVER, DeadlineTimer, Fields, Platform
-from .replacement import Probe
+from .renewal import Probe
 from .requests import Requests
 
 LONGEST_SILENCE_MS = 4000
@@ -82,7 +82,7 @@ class KeepAlive:
         self._timer.stop()
 
     def probe(self) -> Probe | None:
-        """Builds a keep-alive for the most urgent leases, to test a new connection.
+        """Builds a keep-alive for the most urgent leases, to be sent on a new connection.
 
         Returns None if no lease is valid.
         """
@@ -92,10 +92,12 @@ class KeepAlive:
 
     # Messages from the cluster.
 
-    def connected(self, welcome: Fields) -> None:
+    def connected(self, welcome: Fields, renewed: list[str]) -> None:
+        """Renews the leases that are not in `renewed`, and verifies all grants and items."""
         for status in welcome.get("leases") or []:
             self._ended_if(status)
-        self._renew(self.leases())
+        done = set(renewed)
+        self._renew(lease for lease in self.leases() if lease.id not in done)
         for lease in self.leases():
             for key, grant in dict(lease.grants).items():
                 if not grant.is_over:
@@ -226,6 +228,7 @@ class KeepAlive:
             # An entry that expires the lease is already in the log, and may or may not take effect.
             self._retry_soon(lease, stamp)
             return
+        lease.kept_alive_at = max(lease.kept_alive_at, stamp)
         lease.prove(stamp, float(status.get("ttlMs") or lease.ttl))
         self._timer.add(self._due(lease))
 

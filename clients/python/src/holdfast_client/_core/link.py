@@ -14,7 +14,8 @@ from ..errors import HoldfastError
 from .attempt import Attempt, AttemptOwner
 from .endpoints import shown
 from .platform import FOREVER, Cancel, Fields, Platform
-from .replacement import Probe, Replacement
+from .renewal import Probe, Renewal
+from .replacement import Replacement
 from .wire import messages_of
 
 #: The timeout for a node's welcome message. Nodes up to version 0.3.0 delay the welcome by up to a
@@ -48,9 +49,10 @@ class LinkOwner(Protocol):
     def lease_left(self) -> float: ...
     def probe(self) -> Probe | None: ...
     def next_request_id(self) -> int: ...
-    def on_open(self, welcome: Fields) -> None: ...
+    def on_open(self, welcome: Fields, renewed: list[str]) -> None: ...
     def on_messages(self, messages: list[dict[str, Any]]) -> None: ...
     def on_down(self, reason: str) -> None: ...
+    def on_stay(self) -> None: ...
     def on_moving(self) -> None: ...
     def on_unreachable(self, for_ms: float, refusal: HoldfastError | None) -> None: ...
 
@@ -148,16 +150,16 @@ class Link:
         if self._current is None:
             return
         if self.stop_move is not None:
-            # The move is cancelled by its own time limit, and the problem is reported again.
-            return
-        if self.probe() is None:
+            # The move may be waiting for a dead host, and the leases cannot wait that long.
+            self.stay()
+            self.owner.on_stay()
+        if self.owner.probe() is None:
             self._down(reason)
-        elif self._replacement is None:
+        elif self._current is not None and self._replacement is None:
             self.note_failure(self._current, reason)
-            endpoints = self._order()
-            next_after_ms = max(self._patience, NEXT_BESIDE_OPEN_MS if self._has_password else 0)
+            least = NEXT_BESIDE_OPEN_MS if self._has_password else 0
             self._replacement = Replacement(
-                self._platform, self, endpoints, next_after_ms, self.owner.next_request_id()
+                self._platform, self, self._order(), lambda: max(self._patience, least)
             )
             self._replacement.dial_next()
 
@@ -254,7 +256,7 @@ class Link:
         # An abandoned handshake loses its place in the node's queue, so wait if the leases allow.
         left = self.owner.lease_left()
         within_ms = usual if left == FOREVER else min(max(usual, left / 2), SLOW_WELCOME_WITHIN_MS)
-        attempt.start(within_ms, self._client, lambda: self.owner.leases()[:10_000])
+        attempt.start(within_ms, self._client, lambda: self.owner.leases()[:10_000], self.renewal)
 
     def _plan_next(self, after_ms: float) -> None:
         self._plan(self._dial_next if self._round else None, max(after_ms, self._patience))
@@ -298,13 +300,20 @@ class Link:
         self._use(attempt, welcome, rest)
 
     def _use(self, attempt: Attempt, welcome: Fields, rest: list[dict[str, Any]]) -> None:
+        renewed: list[str] = []
+        if attempt.renewal is not None:
+            attempt.renewal.receive(rest)
+            renewed = attempt.renewal.answered_leases
+        if self._state == "closed":  # The callback of an ended lease has closed the client.
+            attempt.drop()
+            return
         attempt.owner = self
         self._current = attempt
         self.at = attempt.at
         self._state = "open"
         self._opened_at = self.heard_at = self._platform.now()
         self._failures.clear()
-        self.owner.on_open(welcome)
+        self.owner.on_open(welcome, renewed)
         if self.is_open and rest:
             self.owner.on_messages(rest)
 
@@ -315,13 +324,16 @@ class Link:
         self.start(attempt)
         return attempt
 
-    def probe(self) -> Probe | None:
-        return self.owner.probe()
+    def renewal(self) -> Renewal | None:
+        probe = self.owner.probe()
+        return None if probe is None else Renewal(self.owner.next_request_id(), probe)
 
     def note_failure(self, attempt: Attempt, reason: str) -> None:
         self._failures[shown(attempt.url)] = reason
 
     def replace(self, attempt: Attempt, welcome: Fields) -> None:
+        # The candidate has discarded its events, so the leases must be checked again.
+        attempt.renewal = None
         self._drop()
         self._state = "pausing"
         self.owner.on_down("another connection responded sooner")
@@ -339,6 +351,8 @@ class Link:
         except ValueError as error:
             self._down(f"the node sent a malformed frame: {error}")
             return
+        if self._current is not None and self._current.renewal is not None:
+            self._current.renewal.receive(messages)
         self.owner.on_messages(messages)
 
     def on_lost(self, reason: str) -> None:

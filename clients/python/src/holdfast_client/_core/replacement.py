@@ -8,11 +8,12 @@ connection.
 
 from __future__ import annotations
 
-from typing import Any, Callable, NamedTuple, Protocol
+from typing import Any, Callable, Protocol
 
-from ..errors import TRANSIENT, HoldfastError
+from ..errors import HoldfastError
 from .attempt import Attempt, AttemptOwner
 from .platform import Cancel, Fields, Platform
+from .renewal import Renewal
 from .wire import frame_of, messages_of
 
 #: The pause before a keep-alive that failed temporarily is retried.
@@ -24,19 +25,11 @@ FIRST_PAUSE_MS = 100
 MAX_PAUSE_MS = 2000
 
 
-class Probe(NamedTuple):
-    """A keep-alive request that tests a candidate connection."""
-
-    params: Fields
-    #: Handles the response to the keep-alive, which extends the leases.
-    on_answer: Callable[[Fields], None]
-
-
 class ReplacementOwner(Protocol):
     def dial(self, at: int, owner: AttemptOwner) -> Attempt:
         """Starts an attempt for the endpoint with this index."""
 
-    def probe(self) -> Probe | None:
+    def renewal(self) -> Renewal | None:
         """Returns a keep-alive for testing a candidate, or None if no lease is valid any more."""
 
     def note_failure(self, attempt: Attempt, reason: str) -> None: ...
@@ -51,7 +44,7 @@ class ReplacementOwner(Protocol):
 class Replacement:
     """Dials `endpoints` in order.
 
-    The next endpoint is dialled after `next_after_ms`, or as soon as a candidate fails.
+    The next endpoint is dialled after `next_after_ms()`, or as soon as a candidate fails.
     """
 
     def __init__(
@@ -59,13 +52,10 @@ class Replacement:
         platform: Platform,
         owner: ReplacementOwner,
         endpoints: list[int],
-        next_after_ms: float,
-        request_id: int,
+        next_after_ms: Callable[[], float],
     ) -> None:
         self.platform = platform
         self.owner = owner
-        #: A request id that is reserved for the candidates' keep-alives.
-        self.request_id = request_id
         self.is_stopped = False
         self._endpoints = endpoints
         self._next_after_ms = next_after_ms
@@ -76,7 +66,7 @@ class Replacement:
         if len(self._candidates) == len(self._endpoints):
             return
         self._cancel()
-        self._cancel = self.platform.after(self._next_after_ms, self.dial_next)
+        self._cancel = self.platform.after(self._next_after_ms(), self.dial_next)
         candidate = _Candidate(self, self._endpoints[len(self._candidates)])
         self._candidates.append(candidate)
         candidate.dial()
@@ -98,7 +88,7 @@ class _Candidate:
         self._attempt: Attempt | None = None
         self._welcome: Fields = {}
         #: The keep-alive in flight.
-        self._probe: Probe | None = None
+        self._renewal: Renewal | None = None
         self._cancel: Cancel = lambda: None
         self._pause_ms = FIRST_PAUSE_MS
 
@@ -119,16 +109,31 @@ class _Candidate:
 
     def on_welcome(self, attempt: Attempt, welcome: Fields, rest: list[dict[str, Any]]) -> None:
         self._welcome = welcome
-        self._send_probe()
+        if attempt.renewal is not None:
+            attempt.renewal.receive(rest)
+        self._proceed(attempt.renewal)
 
-    def _send_probe(self) -> None:
-        self._probe = self._search.owner.probe()
-        if self._probe is None:
-            self._found()
-        elif self._attempt is not None and self._attempt.wire is not None:
+    def _proceed(self, renewal: Renewal | None) -> None:
+        """Takes the next step, depending on the state of the latest keep-alive."""
+        self._renewal = None
+        # If the response reported that a lease has ended, a callback of that lease may have stopped
+        # the search.
+        if self._search.is_stopped:
+            return
+        if renewal is not None and renewal.state == "pending":
+            self._renewal = renewal
             self._after(MAX_SILENCE_MS, lambda: self.on_lost("a keep-alive got no response"))
-            request = {"id": self._search.request_id, "op": "lease.keepalive"}
-            self._attempt.wire.send(frame_of([{**request, "params": self._probe.params}]))
+        elif renewal is not None and renewal.state == "retry":
+            self._after(RETRY_MS, self._retry)
+        else:
+            # A permanent error, such as an expired token, is handled once the connection is in use.
+            self._found()
+
+    def _retry(self) -> None:
+        renewal = self._search.owner.renewal()
+        if renewal is not None and self._attempt is not None and self._attempt.wire is not None:
+            self._attempt.wire.send(frame_of([renewal.request]))
+        self._proceed(renewal)
 
     def on_frame(self, frame: bytes) -> None:
         """Handles a frame on the candidate connection.
@@ -140,23 +145,13 @@ class _Candidate:
         except ValueError as error:
             self.on_lost(f"the node sent a malformed frame: {error}")
             return
-        response = next((one for one in messages if one.get("id") == self._search.request_id), None)
-        if response is None or self._probe is None:
-            return
-        probe, self._probe = self._probe, None
-        ok, failure = response.get("ok"), response.get("error")
-        if isinstance(ok, dict):
-            probe.on_answer(ok)
-        elif not isinstance(failure, dict) or failure.get("code") in TRANSIENT:
-            self._after(RETRY_MS, self._send_probe)
-            return
-        # A permanent error, such as an expired token, is handled once the connection is in use.
-        self._found()
+        if self._renewal is not None:
+            self._renewal.receive(messages)
+            if self._renewal.state != "pending":
+                self._proceed(self._renewal)
 
     def _found(self) -> None:
-        # If the response reported that a lease has ended, a callback of that lease may have stopped
-        # the search.
-        if self._search.is_stopped or self._attempt is None:
+        if self._attempt is None:
             return
         self._cancel()
         if not self._attempt.covers_all_leases:
