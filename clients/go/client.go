@@ -1,0 +1,306 @@
+package holdfast
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"log/slog"
+	mathrand "math/rand/v2"
+	"sync"
+	"time"
+)
+
+// closeWithin limits each of the two steps of Close: waiting for work to stop, and waiting for the
+// cluster to revoke the leases.
+const closeWithin = 2 * time.Second
+
+// A Client is a connection to a Holdfast cluster. It is safe for concurrent use. A program normally
+// needs only one client, because concurrent requests share its connection and its lease.
+type Client struct {
+	// KV reads, writes and watches keys.
+	KV *KV
+
+	settings settings
+	id       string // together with a request's number, identifies the request across retries
+	clock    *clock
+	permits  chan struct{} // contains one element for each open call of the limited policy
+
+	closing    context.Context // done when Close starts
+	beginClose context.CancelFunc
+	closed     context.Context // done when the client has stopped using the network
+	endClose   context.CancelFunc
+	closeOnce  sync.Once
+	goroutines sync.WaitGroup
+
+	// mu guards the fields below, and all mutable state of calls, leases, sessions and streams.
+	// It is never held during I/O or while a function of the user runs. Unexported methods that
+	// do not lock mu themselves require the caller to hold it, unless they take a context.
+	mu        sync.Mutex
+	calls     callTable
+	outbox    outbox
+	link      link
+	placement placement
+	leases    map[string]*lease
+	streams   map[int64]*stream
+	session   *session // for locks, elections and explicit claims
+	jobs      *session // shared by all job workers; nil while there are none
+	workers   int      // the number of Run, Lead and Work calls in progress
+	changed   signal   // fires when workers decreases, and when a lease or a session changes
+	timer     *time.Timer
+	wakeAt    instant // when timer fires
+}
+
+// Connect returns a client for the cluster that options describe. It fails only if the options are
+// invalid: the client opens its connection at the first request, and reconnects automatically. Use
+// [Client.Ready] to check that the cluster can be reached.
+//
+// The caller must call [Client.Close] when it no longer needs the client.
+func Connect(options Options) (*Client, error) {
+	s, err := newSettings(options)
+	if err != nil {
+		return nil, err
+	}
+	var id [8]byte
+	if _, err := rand.Read(id[:]); err != nil {
+		return nil, err
+	}
+	c := &Client{
+		settings: s,
+		id:       hex.EncodeToString(id[:]),
+		clock:    newClock(),
+		permits:  make(chan struct{}, maxInFlight),
+		calls:    callTable{open: map[int64]*call{}, low: 1},
+		outbox:   outbox{bytesPerSecond: assumedBandwidth},
+		link:     link{home: mathrand.N(len(s.Endpoints)), last: -1},
+		leases:   map[string]*lease{},
+		streams:  map[int64]*stream{},
+		timer:    time.NewTimer(never),
+		wakeAt:   never,
+	}
+	c.KV = &KV{c}
+	c.session = &session{c: c}
+	c.closing, c.beginClose = context.WithCancel(context.Background())
+	c.closed, c.endClose = context.WithCancel(context.Background())
+	c.spawn(c.runTimer)
+	return c, nil
+}
+
+// Ready waits until the cluster can serve requests.
+func (c *Client) Ready(ctx context.Context) error {
+	err := c.Call(ctx, "election.leader", fields{"name": "holdfast/ready"}, nil)
+	if codeOf(err) == "PERMISSION_DENIED" {
+		return nil // The client is authenticated, and needs no access to this name.
+	}
+	return err
+}
+
+// Call performs any operation in docs/reference/operations.md except the streams, and decodes its
+// result into result with encoding/json, unless result is nil. Like every other request, the
+// operation is retried after temporary failures and takes effect at most once.
+//
+// Byte strings in params may have the type string or []byte. In the result, a byte string that is
+// not valid UTF-8 appears in a field with the suffix Base64, such as valueBase64.
+func (c *Client) Call(ctx context.Context, op string, params map[string]any, result any) error {
+	k := newCall(op, params, ordinary)
+	timeout := c.timeout(ctx)
+	switch {
+	case k.traits&streamed != 0:
+		return invalid("%s is a stream; use KV.Watch or Election.Observe", op)
+	case k.traits&blocking != 0:
+		k.policy, timeout = waiting, never
+	case k.traits&slow != 0:
+		k.answerWithin = 30 * time.Second
+	}
+	if err := c.do(ctx, k, timeout); err != nil {
+		return err
+	}
+	if result != nil {
+		if err := decode(op, k.result, result); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// timeout returns the limit that the client adds to ctx.
+func (c *Client) timeout(ctx context.Context) time.Duration {
+	if _, ok := ctx.Deadline(); ok {
+		return never
+	}
+	return c.settings.Timeout
+}
+
+// Close releases everything that the client holds, and stops the client's goroutines.
+//
+// Close first cancels the contexts of all holders and handlers, and gives the functions passed to
+// Run, Lead and Work two seconds to return. It then revokes the client's leases. If the cluster
+// does not confirm that within another two seconds, Close returns an error, and the locks expire
+// after their TTL. Later calls of Close return nil.
+func (c *Client) Close() (err error) {
+	c.closeOnce.Do(func() {
+		c.stopWork()
+		err = c.revokeLeases()
+
+		c.mu.Lock()
+		c.endClose()
+		for _, k := range c.calls.inOrder() {
+			c.finish(k, nil, k.failure(closedError(k.op)))
+		}
+		c.disconnect()
+		c.mu.Unlock()
+		c.goroutines.Wait()
+	})
+	return err
+}
+
+var closedLoss = LostError{Reason: Revoked, explanation: "the client was closed", cause: ErrClosed}
+
+func (c *Client) stopWork() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.beginClose()
+	c.changed.fire()
+	for _, l := range c.leases {
+		c.endWaits(l, closedError(""))
+		if l.session == c.session { // Workers interrupt their own handlers.
+			l.loseHolds(closedLoss)
+		}
+	}
+	// A cancelled claim may still receive items. They must be returned before the lease is
+	// revoked, because the revocation would count as a failed attempt.
+	c.waitUntil(c.closed, closeWithin, func() bool {
+		for _, l := range c.leases {
+			if l.waits > 0 && c.link.conn != nil {
+				return false
+			}
+		}
+		return c.workers == 0
+	})
+}
+
+func (c *Client) revokeLeases() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, l := range c.leases {
+		c.revoke(l, closedLoss)
+	}
+	if !c.waitUntil(c.closed, closeWithin, func() bool { return c.calls.revocations == 0 }) {
+		return unavailable("lease.revoke", c.outage()+"; the locks expire after their TTL")
+	}
+	return nil
+}
+
+// enter registers work that Close waits for. Unless enter fails, the caller must call leave.
+func (c *Client) enter() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closing.Err() != nil {
+		return closedError("")
+	}
+	c.workers++
+	return nil
+}
+
+func (c *Client) leave() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.workers--; c.closing.Err() != nil {
+		c.changed.fire()
+	}
+}
+
+// spawn runs f in a goroutine that Close waits for. It does nothing if the client is closed.
+func (c *Client) spawn(f func()) {
+	if c.closed.Err() != nil {
+		return
+	}
+	c.goroutines.Add(1)
+	go func() {
+		defer c.goroutines.Done()
+		f()
+	}()
+}
+
+// log writes a record from another goroutine, because a handler may block or use the client.
+func (c *Client) log(level slog.Level, msg string, args ...any) {
+	c.spawn(func() { c.settings.Logger.Log(context.Background(), level, msg, args...) })
+}
+
+// runTimer performs all timed work of the client. A single timer is cheaper than one for each
+// request, because nearly all requests finish long before any of their deadlines.
+func (c *Client) runTimer() {
+	defer c.timer.Stop()
+	for {
+		select {
+		case <-c.closed.Done():
+			return
+		case <-c.timer.C:
+		}
+		c.mu.Lock()
+		c.wakeAt = never
+		now := c.clock.now()
+		c.checkLeases(now)
+		c.checkCalls(now)
+		c.checkIdle(now)
+		c.mu.Unlock()
+	}
+}
+
+// wakeBy makes the timer fire no later than at t.
+func (c *Client) wakeBy(t instant) {
+	if t < c.wakeAt {
+		c.wakeAt = t
+		c.timer.Reset(t - c.clock.now())
+	}
+}
+
+// waitUntil waits until done returns true, ctx is done or timeout has passed, and returns the last
+// result of done. The caller must hold c.mu, which is unlocked during the wait.
+func (c *Client) waitUntil(ctx context.Context, timeout time.Duration, done func() bool) bool {
+	if done() {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for ctx.Err() == nil {
+		changed := c.changed.wait()
+		c.mu.Unlock()
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+		c.mu.Lock()
+		if done() {
+			return true
+		}
+	}
+	return false
+}
+
+// contextError converts the reason why ctx is done into an error of op.
+func contextError(ctx context.Context, op string) *Error {
+	err, cause := ctx.Err(), context.Cause(ctx)
+	e := &Error{Op: op, Code: "CANCELLED", Message: cause.Error(), cause: err}
+	if cause != err {
+		e.cause = errors.Join(err, cause)
+	}
+	return e
+}
+
+// A signal wakes all goroutines that wait for it. Unlike a sync.Cond, it can be used in a select.
+type signal struct{ ch chan struct{} }
+
+func (s *signal) wait() <-chan struct{} {
+	if s.ch == nil {
+		s.ch = make(chan struct{})
+	}
+	return s.ch
+}
+
+func (s *signal) fire() {
+	if s.ch != nil {
+		close(s.ch)
+		s.ch = nil
+	}
+}

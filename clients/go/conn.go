@@ -1,0 +1,242 @@
+package holdfast
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"runtime"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/coder/websocket"
+)
+
+const (
+	maxFrameBytes = 64 << 20
+	// stalledAfter is the time after which an incomplete frame no longer counts as arriving.
+	stalledAfter = 2 * time.Second
+)
+
+// A conn is one WebSocket connection to a node. The goroutine that dialled it owns it until the
+// client adopts it.
+type conn struct {
+	ws       *websocket.Conn
+	clock    *clock
+	endpoint int // index into the client's endpoints
+	token    string
+	buf      []byte // the frame that is being read
+
+	// The handshake sets these fields.
+	leases     []string   // the leases that the hello listed; the node sends events only for these
+	renewal    *call      // the keep-alive in flight, if any
+	renewalErr *wireError // why the last keep-alive failed, if it did
+	welcome    *welcome
+
+	wake       chan struct{} // tells the writer that the outbox has changed
+	dropped    chan struct{} // closed when the client stops using the connection
+	progressAt atomic.Int64  // when part of an incomplete frame last arrived, or 0
+	burst      atomic.Bool   // the last frame contained several messages
+}
+
+// A refusal is a connection failure that a retry will not fix.
+type refusal struct{ code, reason string }
+
+func (r *refusal) Error() string { return r.reason }
+
+// dial opens a WebSocket to an endpoint, but does not send the hello.
+func (c *Client) dial(ctx context.Context, endpoint int) (*conn, error) {
+	token, err := c.settings.authorization(ctx)
+	if err != nil {
+		return nil, err
+	}
+	url := c.settings.Endpoints[endpoint]
+	transport := &http.Transport{DisableKeepAlives: true}
+	// This also ends a dial or a TLS handshake that the transport continues in the background.
+	defer transport.CloseIdleConnections()
+	if isSecure(url) {
+		if transport.TLSClientConfig, err = c.settings.tlsConfig(); err != nil {
+			return nil, err
+		}
+	}
+	ws, response, err := websocket.Dial(ctx, url+"/v1/ws", &websocket.DialOptions{
+		Subprotocols: []string{subprotocol},
+		HTTPClient: &http.Client{
+			Transport: transport,
+			// The token is meant for the configured endpoints only.
+			CheckRedirect: func(*http.Request, []*http.Request) error {
+				return http.ErrUseLastResponse
+			},
+		},
+	})
+	if err != nil {
+		return nil, explainDial(err, response)
+	}
+	ws.SetReadLimit(maxFrameBytes)
+	return &conn{
+		ws: ws, clock: c.clock, endpoint: endpoint, token: token,
+		wake: make(chan struct{}, 1), dropped: make(chan struct{}),
+	}, nil
+}
+
+// explainDial replaces the long chain of messages in err with its cause and a remedy.
+func explainDial(err error, response *http.Response) error {
+	var (
+		authority   x509.UnknownAuthorityError
+		certificate *tls.CertificateVerificationError
+		record      tls.RecordHeaderError
+		network     *net.OpError
+	)
+	switch {
+	case response != nil:
+		return explainResponse(response)
+	case errors.As(err, &authority):
+		return &refusal{"UNAVAILABLE", "its certificate is not signed by a trusted CA; provide " +
+			"the CA's certificate in HOLDFAST_CACERT or Options.TLS"}
+	case errors.As(err, &certificate):
+		return &refusal{"UNAVAILABLE", "its certificate is not accepted: " + certificate.Err.Error()}
+	case errors.As(err, &record), errors.Is(err, http.ErrSchemeMismatch):
+		return &refusal{"UNAVAILABLE", "it does not use TLS on this port; use http:// in its URL"}
+	case errors.As(err, &network):
+		return network.Err
+	}
+	return err
+}
+
+func explainResponse(response *http.Response) error {
+	status := response.StatusCode
+	r := &refusal{"UNAVAILABLE", fmt.Sprintf(
+		"HTTP %d instead of a WebSocket upgrade; check the endpoint and any proxy", status)}
+	var body struct{ Error *wireError }
+	if response.Body != nil && json.NewDecoder(response.Body).Decode(&body) == nil {
+		if body.Error != nil {
+			r = &refusal{body.Error.Code, body.Error.Message}
+		}
+	}
+	temporary := []int{http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests}
+	if status/100 != 4 || slices.Contains(temporary, status) {
+		return errors.New(r.reason)
+	}
+	return r
+}
+
+// read returns the messages of the next frame, and the size of the frame.
+func (cn *conn) read(ctx context.Context) ([]message, int, error) {
+	_, r, err := cn.ws.Reader(ctx)
+	if err != nil {
+		return nil, 0, err
+	}
+	defer cn.progressAt.Store(0)
+	buf := cn.buf[:0]
+	for {
+		buf = slices.Grow(buf, 4096)
+		n, err := r.Read(buf[len(buf) : len(buf)+4096])
+		buf = buf[:len(buf)+n]
+		if err == io.EOF {
+			break
+		} else if err != nil {
+			return nil, 0, err
+		}
+		if len(buf) >= 4096 {
+			cn.progressAt.Store(int64(cn.clock.now()))
+		}
+	}
+	if cap(buf) <= 4*largeBytes {
+		cn.buf = buf
+	}
+	var messages []message
+	if err := json.Unmarshal(buf, &messages); err != nil {
+		return nil, 0, fmt.Errorf("the node sent a malformed frame: %w", err)
+	}
+	return messages, len(buf), nil
+}
+
+func (cn *conn) isReceiving(now instant) bool {
+	at := instant(cn.progressAt.Load())
+	return at > 0 && now-at < stalledAfter
+}
+
+func (cn *conn) wakeWriter() {
+	select {
+	case cn.wake <- struct{}{}:
+	default:
+	}
+}
+
+// serve starts the goroutines of an adopted connection.
+func (c *Client) serve(cn *conn) {
+	c.spawn(func() { c.lost(cn, c.readFrames(cn)) })
+	c.spawn(func() { c.lost(cn, c.writeFrames(cn)) })
+	c.spawn(func() {
+		<-cn.dropped
+		cn.ws.CloseNow()
+	})
+}
+
+// lost handles the failure of a connection's reader or writer.
+func (c *Client) lost(cn *conn, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.link.conn != cn {
+		return
+	}
+	if errors.Is(err, io.EOF) {
+		err = errors.New("the node closed the connection")
+	}
+	c.reconnect(err.Error())
+}
+
+func (c *Client) readFrames(cn *conn) error {
+	for {
+		messages, size, err := cn.read(context.Background())
+		if err != nil {
+			return err
+		}
+		cn.burst.Store(len(messages) > 1)
+		c.mu.Lock()
+		for i := 0; i < len(messages) && c.link.conn == cn; i++ {
+			c.link.heard = true
+			c.receive(&messages[i], size/len(messages))
+		}
+		c.mu.Unlock()
+	}
+}
+
+func (c *Client) writeFrames(cn *conn) error {
+	var buf []byte
+	for {
+		select {
+		case <-cn.dropped:
+			return net.ErrClosed
+		case <-cn.wake:
+		}
+		if cn.burst.Load() {
+			// Several callers have just received their responses. Let them submit their next
+			// requests, so that these share a frame.
+			runtime.Gosched()
+		}
+		c.mu.Lock()
+		if buf = buf[:0]; c.link.conn == cn {
+			buf = c.nextFrame(buf)
+			if len(buf) > 0 && len(c.outbox.queue)+len(c.outbox.cancels) > 0 {
+				cn.wakeWriter()
+			}
+		}
+		c.mu.Unlock()
+		if len(buf) == 0 {
+			continue
+		}
+		if err := cn.ws.Write(context.Background(), websocket.MessageText, buf); err != nil {
+			return err
+		}
+		if cap(buf) > 4*largeBytes {
+			buf = nil
+		}
+	}
+}

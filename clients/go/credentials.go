@@ -1,0 +1,154 @@
+package holdfast
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/base64"
+	"encoding/binary"
+	"fmt"
+	"os"
+	"strings"
+	"unicode/utf16"
+)
+
+func (s *settings) resolveCredentials() error {
+	given := 0
+	for _, set := range []bool{s.Token != "", s.TokenFile != "", s.TokenFunc != nil, s.User != ""} {
+		if set {
+			given++
+		}
+	}
+	switch {
+	case given > 1:
+		return invalid("set only one of Token, TokenFile, TokenFunc and User")
+	case (s.User == "") != (s.Password == ""):
+		return invalid("User and Password must be set together")
+	case given == 0:
+		s.credentialsFromEnvironment()
+	}
+	if strings.Contains(s.User, ":") {
+		return invalid("the user name %q must not contain a colon", s.User)
+	}
+	if path := s.TokenFile; path != "" {
+		s.TokenFunc = func(context.Context) (string, error) { return readToken(path) }
+	}
+	return nil
+}
+
+func (s *settings) credentialsFromEnvironment() {
+	s.Token = strings.TrimSpace(strings.TrimPrefix(os.Getenv("HOLDFAST_AUTH_TOKEN"), "\uFEFF"))
+	if s.Token != "" {
+		return
+	}
+	if s.TokenFile = os.Getenv("HOLDFAST_AUTH_TOKEN_FILE"); s.TokenFile != "" {
+		return
+	}
+	s.User = os.Getenv("HOLDFAST_USER")
+	s.Password = strings.TrimRight(os.Getenv("HOLDFAST_PASSWORD"), "\r\n")
+}
+
+// authorization returns the token for a hello message, or "" if the client has no credentials.
+func (s *settings) authorization(ctx context.Context) (string, error) {
+	switch {
+	case s.User != "":
+		return "Basic " + base64.StdEncoding.EncodeToString([]byte(s.User+":"+s.Password)), nil
+	case s.TokenFunc != nil:
+		token, err := s.TokenFunc(ctx)
+		if err != nil {
+			return "", fmt.Errorf("cannot obtain a token: %w", err)
+		}
+		return strings.TrimSpace(token), nil
+	}
+	return strings.TrimSpace(s.Token), nil
+}
+
+// tlsConfig returns the configuration for one connection.
+func (s *settings) tlsConfig() (*tls.Config, error) {
+	if s.TLS != nil {
+		config := s.TLS.Clone()
+		config.NextProtos = nil // A WebSocket needs HTTP/1.1, even if the configuration offers h2.
+		return config, nil
+	}
+	config := new(tls.Config)
+	if path := os.Getenv("HOLDFAST_CACERT"); path != "" {
+		pem, err := readText("CA file", path)
+		if err != nil {
+			return nil, err
+		}
+		config.RootCAs = x509.NewCertPool()
+		if !config.RootCAs.AppendCertsFromPEM([]byte(pem)) {
+			return nil, fmt.Errorf("the CA file %s contains no certificate in PEM format", path)
+		}
+	}
+	if path := os.Getenv("HOLDFAST_CERT"); path != "" {
+		pair, err := readKeyPair(path, cmp.Or(os.Getenv("HOLDFAST_KEY"), path))
+		if err != nil {
+			return nil, err
+		}
+		config.Certificates = []tls.Certificate{pair}
+	}
+	return config, nil
+}
+
+func readKeyPair(certPath, keyPath string) (pair tls.Certificate, err error) {
+	cert, err := readText("certificate file", certPath)
+	if err != nil {
+		return pair, err
+	}
+	key, err := readText("key file", keyPath)
+	if err != nil {
+		return pair, err
+	}
+	if strings.Contains(key, "ENCRYPTED PRIVATE KEY") || strings.Contains(key, "4,ENCRYPTED") {
+		return pair, fmt.Errorf("the key file %s is encrypted; decrypt it", keyPath)
+	}
+	if pair, err = tls.X509KeyPair([]byte(cert), []byte(key)); err != nil {
+		err = fmt.Errorf("the certificate in %s and the key in %s are not a valid pair: %w",
+			certPath, keyPath, err)
+	}
+	return pair, err
+}
+
+func readToken(path string) (string, error) {
+	token, err := readText("token file", path)
+	switch {
+	case err != nil:
+		return "", err
+	case strings.ContainsAny(token, "\x00\uFFFD"):
+		return "", fmt.Errorf("the token file %s has an unknown encoding; save it as UTF-8", path)
+	case strings.Contains(token, "\n"):
+		return "", fmt.Errorf("the token file %s has several lines; keep only the token", path)
+	}
+	return token, nil
+}
+
+// readText returns the trimmed text of a file. It accepts the byte order marks and the UTF-16 that
+// Windows programs write.
+func readText(what, path string) (string, error) {
+	raw, err := os.ReadFile(path)
+	if err != nil {
+		return "", fmt.Errorf("cannot read the %s: %w", what, err)
+	}
+	text := string(raw)
+	switch {
+	case bytes.HasPrefix(raw, []byte{0xFF, 0xFE}):
+		text = decodeUTF16(raw, binary.LittleEndian)
+	case bytes.HasPrefix(raw, []byte{0xFE, 0xFF}):
+		text = decodeUTF16(raw, binary.BigEndian)
+	}
+	if text = strings.TrimSpace(strings.TrimPrefix(text, "\uFEFF")); text == "" {
+		return "", fmt.Errorf("the %s %s is empty", what, path)
+	}
+	return text, nil
+}
+
+func decodeUTF16(raw []byte, order binary.ByteOrder) string {
+	units := make([]uint16, len(raw)/2)
+	for i := range units {
+		units[i] = order.Uint16(raw[2*i:])
+	}
+	return string(utf16.Decode(units))
+}

@@ -1,0 +1,138 @@
+package holdfast
+
+import (
+	"context"
+	"errors"
+	"iter"
+)
+
+// An Election chooses one leader among its candidates, in order of arrival. It is the same object
+// as the exclusive lock of the same name, except that its holder publishes a value.
+type Election struct {
+	c    *Client
+	name string
+}
+
+// Election returns the election with the given name.
+func (c *Client) Election(name string) *Election { return &Election{c, name} }
+
+// A Leadership is one term as the leader of an election. Releasing it resigns.
+type Leadership struct{ *Held }
+
+// Proclaim changes the value that the leader publishes.
+func (l *Leadership) Proclaim(ctx context.Context, value string) error {
+	return l.c.Call(ctx, "election.proclaim", fields{"key": l.Key(), "value": value}, nil)
+}
+
+// Release resigns. It is like [Held.Release], and also does nothing if l is nil.
+func (l *Leadership) Release() error {
+	if l == nil {
+		return nil
+	}
+	return l.Held.Release()
+}
+
+// Campaign waits until the caller is the leader, and publishes value, such as the leader's address.
+// It is like [Lock.Acquire] in all other respects.
+func (e *Election) Campaign(
+	ctx context.Context, value string, options ...AcquireOption,
+) (*Leadership, error) {
+	return e.campaign(ctx, context.WithoutCancel(ctx), value, options...)
+}
+
+func (e *Election) campaign(
+	ctx, parent context.Context, value string, options ...AcquireOption,
+) (*Leadership, error) {
+	params := fields{"name": e.name, "value": value}
+	cl := grantClaim(parent, "election.campaign", params, leadershipHold, new(grant))
+	for _, option := range options {
+		option(&cl)
+	}
+	holds, err := e.c.session.acquire(ctx, cl)
+	if err != nil {
+		return nil, err
+	}
+	return &Leadership{&Held{holds[0]}}, nil
+}
+
+// Lead campaigns with value, and calls lead once the caller is the leader. The context of lead is
+// cancelled when ctx is, and before another candidate can take over. If the leadership is lost,
+// Lead waits for lead to return, and then campaigns again, through outages of any length.
+//
+// When lead returns while the caller is still the leader, Lead resigns and returns the error of
+// lead. Lead also returns when ctx is done or the client is closed.
+func (e *Election) Lead(
+	ctx context.Context, value string, lead func(context.Context, *Leadership) error,
+) error {
+	if err := e.c.enter(); err != nil {
+		return err
+	}
+	defer e.c.leave()
+	// Only the first campaign fails if the cluster is unreachable, which reveals a wrong endpoint.
+	for hasLed := false; ; {
+		l, err := e.campaign(ctx, ctx, value, func(cl *claim) { cl.patient = hasLed })
+		if err != nil {
+			if !(hasLed && isTemporary(err) || errors.Is(err, ErrOutcomeUnknown)) {
+				return err
+			}
+			e.c.settings.Logger.Warn("holdfast: the campaign failed and is retried",
+				"election", e.name, "error", err)
+			sleep(ctx, workerPause)
+			continue
+		}
+		hasLed = true
+		err = l.run(func() error { return lead(l.Context(), l) })
+		if l.loss.Load() == nil {
+			return err
+		}
+	}
+}
+
+// A Leader describes the leader of an election.
+type Leader struct {
+	// Value is the value that the leader publishes.
+	Value string
+	// Token is the fencing token of the leader's term.
+	Token int64
+	// Owner is the [Options.Owner] of the leader's client.
+	Owner string
+}
+
+type wireLeader struct {
+	wireValue
+	Token int64
+	Owner string
+}
+
+func (w *wireLeader) leader() *Leader {
+	if w == nil {
+		return nil
+	}
+	return &Leader{Value: string(w.value()), Token: w.Token, Owner: w.Owner}
+}
+
+// Leader returns the current leader. The error matches [ErrNotFound] if there is none.
+func (e *Election) Leader(ctx context.Context) (*Leader, error) {
+	const op = "election.leader"
+	var result struct{ Leader *wireLeader }
+	if err := e.c.Call(ctx, op, fields{"name": e.name}, &result); err != nil {
+		return nil, err
+	}
+	if result.Leader == nil {
+		return nil, &Error{Op: op, Code: "NOT_FOUND", Message: e.name + " has no leader"}
+	}
+	return result.Leader.leader(), nil
+}
+
+// Observe yields the current leader, and then each new leader or value. It yields nil while there
+// is no leader. The sequence continues across reconnects, and ends after it has yielded an error,
+// for example because ctx is done.
+func (e *Election) Observe(ctx context.Context) iter.Seq2[*Leader, error] {
+	return func(yield func(*Leader, error) bool) {
+		s := &subscription{op: "election.observe", params: fields{"name": e.name}, latest: true}
+		err := e.c.follow(ctx, s, func(m *message) bool { return yield(m.Leader.leader(), nil) })
+		if err != nil {
+			yield(nil, err)
+		}
+	}
+}

@@ -1,0 +1,220 @@
+package holdfast
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// These errors classify the failures of this package. Test for them with [errors.Is], and use
+// [errors.As] with [*Error] or [*LostError] for the details.
+var (
+	// ErrHeld means that another client holds the lock, and did not release it within the wait.
+	ErrHeld = errors.New("holdfast: the lock is held")
+
+	// ErrLost means that the caller no longer holds a lock, a leadership, a run or a queue item.
+	// Another client may have taken over, so the caller must stop its work.
+	ErrLost = errors.New("holdfast: the lock is lost")
+
+	// ErrOutcomeUnknown means that a write may or may not have taken effect. Check the state
+	// before you repeat the write. A write that fails with any other error had no effect.
+	ErrOutcomeUnknown = errors.New("holdfast: the outcome is unknown")
+
+	// ErrUnavailable means that no node could serve the request in time. It is safe to retry.
+	ErrUnavailable = errors.New("holdfast: the cluster is unavailable")
+
+	// ErrNotFound means that a key, job, item or other object does not exist, or that an election
+	// has no leader.
+	ErrNotFound = errors.New("holdfast: not found")
+
+	// ErrConditionFailed means that a [Condition] on the key of a write was not met.
+	ErrConditionFailed = errors.New("holdfast: the condition is not met")
+
+	// ErrCompacted means that the history no longer contains the revision that a watch needs.
+	// List the keys again, and watch from the revision of that list.
+	ErrCompacted = errors.New("holdfast: the revision is no longer in the history")
+
+	// ErrFinished means that a scheduled run cannot be claimed, because it has already finished or
+	// is too old.
+	ErrFinished = errors.New("holdfast: the run has finished")
+
+	// ErrClosed means that the client was closed.
+	ErrClosed = errors.New("holdfast: the client is closed")
+)
+
+// An Error describes a request that failed, either in the cluster or in the client.
+type Error struct {
+	// Op is the operation that failed, such as "kv.put". It is empty if no request was made.
+	Op string
+	// Code is one of the codes in docs/reference/errors.md, such as "PERMISSION_DENIED".
+	Code string
+	// Message says what happened and what to do about it.
+	Message string
+	// Retryable reports whether the same request may succeed later.
+	Retryable bool
+	// OutcomeUnknown reports whether the request may have taken effect.
+	OutcomeUnknown bool
+	// RequestID identifies the request in the node's log, if a node reported the error.
+	RequestID string
+	// Details contains further fields, which depend on Code.
+	Details map[string]any
+
+	cause error
+}
+
+func (e *Error) Error() string {
+	if e.Op == "" {
+		return "holdfast: " + e.Message
+	}
+	return "holdfast: " + e.Op + ": " + e.Message
+}
+
+// Unwrap returns the error of the context that ended the call, or [ErrClosed], or nil.
+func (e *Error) Unwrap() error { return e.cause }
+
+// Is reports whether target is the error variable of this package that classifies e.
+func (e *Error) Is(target error) bool {
+	if e.OutcomeUnknown {
+		return target == ErrOutcomeUnknown
+	}
+	switch e.Code {
+	case "LOCK_HELD", "WAIT_TIMEOUT", "SLOT_TAKEN":
+		return target == ErrHeld
+	case "NOT_HELD", "NOT_CLAIMED":
+		return target == ErrLost
+	case "CONDITION_FAILED":
+		return target == ErrConditionFailed
+	case "HISTORY_GONE":
+		return target == ErrCompacted
+	case "SLOT_CLOSED", "SLOT_LATE":
+		return target == ErrFinished
+	}
+	if strings.HasPrefix(e.Code, "NO_SUCH_") || e.Code == "NOT_FOUND" {
+		return target == ErrNotFound
+	}
+	return target == ErrUnavailable && isTransient(e.Code)
+}
+
+func (e *Error) detail(name string) string {
+	text, _ := e.Details[name].(string)
+	return text
+}
+
+// ending returns the details of a NOT_HELD or LEASE_ENDED error.
+func (e *Error) ending() ending {
+	return ending{Reason: e.detail("reason"), By: e.detail("by"), Why: e.detail("why")}
+}
+
+// A LossReason says why a lock was lost.
+type LossReason string
+
+// These are the values of [LostError.Reason].
+const (
+	// Unproven means that no keep-alive succeeded in time, so the lease may expire soon.
+	Unproven LossReason = "unproven"
+	// Expired means that the lease expired, or that a time limit of the lock or queue was reached.
+	Expired LossReason = "expired"
+	// Revoked means that the lease was revoked, or that the lock was released.
+	Revoked LossReason = "revoked"
+	// Broken means that another client broke the lock or deleted the item.
+	Broken LossReason = "broken"
+)
+
+// A LostError reports that the caller no longer holds a lock, a leadership, a run or a queue item.
+// It matches [ErrLost], and it is the [context.Cause] of the holder's context.
+type LostError struct {
+	// Name is the name of the lock, election, run or queue.
+	Name   string
+	Reason LossReason
+	// By and Why contain what the client that broke the lock stated about itself and its reason.
+	By, Why string
+
+	explanation string
+	cause       error
+}
+
+func (e *LostError) Error() string {
+	return fmt.Sprintf("holdfast: %s is no longer held: %s; stop the work", e.Name, e.explanation)
+}
+
+// Is reports whether target is [ErrLost].
+func (e *LostError) Is(target error) bool { return target == ErrLost }
+
+// Unwrap returns [ErrClosed] if the lock was lost because the client was closed, and otherwise nil.
+func (e *LostError) Unwrap() error { return e.cause }
+
+// An ending is the cluster's account of why a grant or a lease has ended.
+type ending struct{ Reason, By, Why string }
+
+func (e ending) loss() LostError {
+	loss := LostError{Reason: Expired, By: e.By, Why: e.Why}
+	switch e.Reason {
+	case "broken", "deleted":
+		loss.Reason = Broken
+	case "revoked", "released":
+		loss.Reason = Revoked
+	case "":
+		e.Reason = "ended"
+	}
+	loss.explanation = "the cluster reports: " + e.Reason
+	if e.By != "" {
+		loss.explanation += " by " + e.By
+	}
+	if e.Why != "" {
+		loss.explanation += " (" + e.Why + ")"
+	}
+	return loss
+}
+
+// isTransient reports whether code means that a node cannot serve a request at the moment. The
+// client retries such requests.
+func isTransient(code string) bool {
+	switch code {
+	case "UNAVAILABLE", "NO_QUORUM", "OVERLOADED", "SHUTTING_DOWN", "TOO_MANY_REQUESTS",
+		"TOO_MANY_CONNECTIONS", "REQUESTS_FULL", "IDEMPOTENCY_FULL":
+		return true
+	}
+	return false
+}
+
+// isTemporary reports whether a long-running worker should pause and continue after err.
+func isTemporary(err error) bool {
+	var e *Error
+	if !errors.As(err, &e) || errors.Is(err, ErrClosed) {
+		return errors.Is(err, ErrLost) && !errors.Is(err, ErrClosed)
+	}
+	switch e.Code {
+	case "STATE_FULL", "NOT_HELD", "LEASE_ENDED", "NO_SUCH_LEASE", "LEASE_FULL":
+		return true
+	}
+	return e.Retryable || e.OutcomeUnknown
+}
+
+// codeOf returns the code of the [Error] in err, or "" if there is none.
+func codeOf(err error) string {
+	var e *Error
+	if errors.As(err, &e) {
+		return e.Code
+	}
+	return ""
+}
+
+func invalid(format string, args ...any) *Error {
+	return &Error{Code: "INVALID_PARAMETER", Message: fmt.Sprintf(format, args...)}
+}
+
+func unavailable(op, why string) *Error {
+	return &Error{Op: op, Code: "UNAVAILABLE", Message: why, Retryable: true}
+}
+
+func closedError(op string) *Error {
+	return &Error{Op: op, Code: "UNAVAILABLE", Message: "the client is closed", cause: ErrClosed}
+}
+
+// unknown returns a copy of e for a request that may have taken effect.
+func (e *Error) unknown() *Error {
+	u := *e
+	u.Code, u.OutcomeUnknown, u.Retryable = "OUTCOME_UNKNOWN", true, false
+	u.Message += "; the request may have taken effect, so check the state before retrying"
+	return &u
+}

@@ -1,0 +1,226 @@
+package holdfast
+
+import (
+	"context"
+	"iter"
+	"time"
+)
+
+// KV is the key-value store of a cluster. Keys and values are arbitrary bytes. All reads are
+// linearizable, and every change receives a revision that is higher than all earlier revisions.
+type KV struct{ c *Client }
+
+// A Record is a key with its value.
+type Record struct {
+	Key   string
+	Value []byte
+	// CreateRevision and ModRevision are the revisions of the key's creation and last change.
+	CreateRevision, ModRevision int64
+	// Version is the number of writes to the key since its creation.
+	Version int64
+}
+
+type wireRecord struct {
+	wireKey
+	wireValue
+	CreateRevision, ModRevision, Version int64
+}
+
+func (w *wireRecord) record() Record {
+	return Record{w.key(), w.value(), w.CreateRevision, w.ModRevision, w.Version}
+}
+
+// Get returns the record of key. The error matches [ErrNotFound] if the key does not exist.
+func (kv *KV) Get(ctx context.Context, key string) (Record, error) {
+	var result wireRecord
+	err := kv.c.Call(ctx, "kv.get", fields{"key": key}, &result)
+	return result.record(), err
+}
+
+// List returns all records whose keys begin with prefix, in key order, and the revision at which it
+// read them. To follow later changes without a gap, watch with From(revision + 1).
+func (kv *KV) List(ctx context.Context, prefix string) (_ []Record, revision int64, _ error) {
+	var records []Record
+	params := fields{"prefix": prefix}
+	for {
+		var page struct {
+			Records  []wireRecord
+			More     bool
+			Revision int64
+		}
+		if err := kv.c.Call(ctx, "kv.range", params, &page); err != nil {
+			return nil, 0, err
+		}
+		if records == nil {
+			revision = page.Revision
+		}
+		for i := range page.Records {
+			records = append(records, page.Records[i].record())
+		}
+		if !page.More || len(page.Records) == 0 {
+			return records, revision, nil
+		}
+		params["after"], params["revision"] = records[len(records)-1].Key, revision
+	}
+}
+
+// A PutOption configures [KV.Put]. It is either a [Condition] or the result of [TTL].
+type PutOption interface{ applyPut(fields) }
+
+type ttlOption time.Duration
+
+func (d ttlOption) applyPut(params fields) { params["ttlMs"] = millis(time.Duration(d)) }
+
+// TTL makes the cluster delete the key after d, which must be at least a second. A later put
+// replaces this setting.
+func TTL(d time.Duration) PutOption { return ttlOption(d) }
+
+// A Condition must be met for a write to take effect. The cluster checks it atomically with the
+// write. Unless stated otherwise, a write whose condition is not met fails with
+// [ErrConditionFailed].
+type Condition struct {
+	field string
+	value any
+}
+
+func (c Condition) applyPut(params fields) { params[c.field] = c.value }
+
+// A Holder is a [*Held], [*Leadership], [*Run] or [*Item].
+type Holder interface{ guard() fields }
+
+// HeldBy requires that h is still the holder. Otherwise the write fails with [ErrLost]. Unlike a
+// check before the write, the condition also stops a holder that was paused in between.
+func HeldBy(h Holder) Condition { return Condition{"heldBy", h.guard()} }
+
+// IfAbsent requires that the key does not exist.
+func IfAbsent() Condition { return Condition{"prevExist", false} }
+
+// IfExists requires that the key exists.
+func IfExists() Condition { return Condition{"prevExist", true} }
+
+// IfRevision requires that the key was last changed at modRevision, or that it does not exist if
+// modRevision is 0.
+func IfRevision(modRevision int64) Condition { return Condition{"prevRevision", modRevision} }
+
+// IfValue requires that the key exists and has exactly this value.
+func IfValue(value []byte) Condition { return Condition{"prevValue", value} }
+
+// Put sets the value of key, and returns the revision of the change.
+func (kv *KV) Put(
+	ctx context.Context, key string, value []byte, options ...PutOption,
+) (revision int64, err error) {
+	params := fields{"key": key, "value": value}
+	for _, option := range options {
+		option.applyPut(params)
+	}
+	var result struct{ Revision int64 }
+	err = kv.c.Call(ctx, "kv.put", params, &result)
+	return result.Revision, err
+}
+
+// Delete deletes key, and reports whether the key existed.
+func (kv *KV) Delete(ctx context.Context, key string, conditions ...Condition) (bool, error) {
+	n, err := kv.delete(ctx, fields{"key": key}, conditions)
+	return n > 0, err
+}
+
+// DeletePrefix deletes all keys that begin with prefix, and returns their number. The only
+// condition that applies to a prefix is [HeldBy]. An empty prefix is rejected, because it would
+// delete every key and release every lock.
+func (kv *KV) DeletePrefix(ctx context.Context, prefix string, conditions ...Condition) (int, error) {
+	if prefix == "" {
+		return 0, errEmptyPrefix()
+	}
+	return kv.delete(ctx, fields{"prefix": prefix}, conditions)
+}
+
+func errEmptyPrefix() *Error {
+	return invalid("the prefix to delete is empty; to delete all keys, call kv.delete with Call")
+}
+
+func (kv *KV) delete(ctx context.Context, params fields, conditions []Condition) (int, error) {
+	for _, condition := range conditions {
+		condition.applyPut(params)
+	}
+	var result struct{ Deleted int }
+	err := kv.c.Call(ctx, "kv.delete", params, &result)
+	return result.Deleted, err
+}
+
+// A Change is a put or a delete that a watch reports.
+type Change struct {
+	// Record is the key after the change. Its ModRevision is the revision of the change, which
+	// all changes of one transaction share. A deleted key has no Value.
+	Record
+	Deleted bool
+	// Cause says why a key was deleted, for example "deleted", "expired" or "released".
+	Cause string
+	// Previous is the key before the change, if the watch used [WithPrevious] and the key existed.
+	Previous *Record
+}
+
+type wireChange struct {
+	wireRecord
+	Kind, Cause string
+	Prev        *wireRecord
+}
+
+func (w *wireChange) change() Change {
+	change := Change{Record: w.record(), Deleted: w.Kind == "delete", Cause: w.Cause}
+	if w.Prev != nil {
+		previous := w.Prev.record()
+		change.Previous = &previous
+	}
+	return change
+}
+
+// A WatchOption configures [KV.Watch] and [KV.WatchKey].
+type WatchOption func(*subscription)
+
+// From starts a watch at the given revision, inclusive. By default, a watch reports the changes
+// that happen after the loop over it has started.
+func From(revision int64) WatchOption { return func(s *subscription) { s.next = revision } }
+
+// WithPrevious makes a watch set [Change.Previous].
+func WithPrevious() WatchOption { return func(s *subscription) { s.params["prev"] = true } }
+
+// Watch yields the changes to all keys that begin with prefix, in order. The watch continues across
+// reconnects and outages, and never skips or repeats a change.
+//
+// The sequence ends after it has yielded an error. That happens when ctx is done, when the client
+// is closed, or with [ErrCompacted] if the history no longer contains the next change. Leaving the
+// loop stops the watch.
+func (kv *KV) Watch(
+	ctx context.Context, prefix string, options ...WatchOption,
+) iter.Seq2[Change, error] {
+	return kv.watch(ctx, "prefix", prefix, options)
+}
+
+// WatchKey is like [KV.Watch] for a single key.
+func (kv *KV) WatchKey(
+	ctx context.Context, key string, options ...WatchOption,
+) iter.Seq2[Change, error] {
+	return kv.watch(ctx, "key", key, options)
+}
+
+func (kv *KV) watch(
+	ctx context.Context, field, key string, options []WatchOption,
+) iter.Seq2[Change, error] {
+	return func(yield func(Change, error) bool) {
+		s := &subscription{op: "watch.start", params: fields{field: key}}
+		for _, option := range options {
+			option(s)
+		}
+		err := kv.c.follow(ctx, s, func(m *message) bool {
+			for i := range m.Changes {
+				if !yield(m.Changes[i].change(), nil) {
+					return false
+				}
+			}
+			return true
+		})
+		if err != nil {
+			yield(Change{}, err)
+		}
+	}
+}

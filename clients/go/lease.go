@@ -1,0 +1,344 @@
+package holdfast
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	maxLeasesPerMessage = 10_000
+	// Timers stop while the machine is suspended, so the clock is also read at this interval.
+	clockCheckInterval = time.Second
+)
+
+// A lease is the client's view of a lease in the cluster.
+//
+// The client relies on a lease until
+//
+//	the time at which the newest answered keep-alive was first sent + 0.99 × TTL - margin.
+//
+// The cluster counts from the later moment at which that keep-alive arrived, and the factor allows
+// for clocks that differ in rate. Nothing else extends the deadline. Until the deadline, the lease
+// is called proven.
+type lease struct {
+	id       string
+	session  *session
+	deadline atomic.Int64 // an instant; holders read it without the client's lock
+	proven   bool
+	renewAt  instant // when the next keep-alive is due
+	// releaseAt is the end of the margin after a missed deadline. The holders have had their time
+	// to stop by then, so the client releases what they have lost.
+	releaseAt instant
+	denial    string     // why the node rejects keep-alives, if it does
+	loss      *LostError // set once the lease has ended
+
+	holds map[holdID]*hold
+	waits int // the number of open requests that need the lease
+	// retired is true if the session no longer uses the lease for new requests. The lease is
+	// revoked once it is vacant.
+	retired bool
+}
+
+// trustedFor is how long after sending an answered keep-alive the client relies on the lease.
+func (c *Client) trustedFor() time.Duration { return c.settings.TTL/100*99 - c.settings.Margin }
+
+// isKept reports whether the lease should be renewed. After a missed deadline, a lease is worth
+// renewing only for the requests that would otherwise lose their place in a queue.
+func (l *lease) isKept() bool { return l.proven || l.waits > 0 }
+
+func (l *lease) isVacant() bool {
+	for _, h := range l.holds {
+		if h.loss.Load() == nil {
+			return false
+		}
+	}
+	return l.waits == 0
+}
+
+func (l *lease) loseHolds(loss LostError) {
+	for _, h := range l.holds {
+		h.lose(loss)
+	}
+}
+
+// leaseTimeLeft returns the time until the next deadline of a lease, or never if none is proven.
+func (c *Client) leaseTimeLeft() time.Duration {
+	now, left := c.clock.now(), never
+	for _, l := range c.leases {
+		if d := instant(l.deadline.Load()) - now; l.proven && d > 0 {
+			left = min(left, d)
+		}
+	}
+	return left
+}
+
+// isProven reports whether the client can rely on l. If the deadline has just passed, isProven
+// tells the holders.
+func (c *Client) isProven(l *lease, now instant) bool {
+	if l.proven && now >= instant(l.deadline.Load()) {
+		l.proven, l.releaseAt = false, now+c.settings.Margin
+		loss := c.unproven()
+		if l.denial != "" {
+			loss.explanation = "its lease was not renewed: " + l.denial
+		} else if late := now - l.renewAt; c.link.conn != nil && late > c.settings.TTL/8 {
+			loss.explanation = fmt.Sprintf("this process was paused, so a keep-alive is %v late",
+				late.Round(time.Millisecond))
+		}
+		l.loseHolds(loss)
+		l.session.retire(l)
+		c.wakeBy(l.releaseAt)
+	}
+	return l.proven
+}
+
+func (c *Client) unproven() LostError {
+	return LostError{Reason: Unproven, explanation: fmt.Sprintf(
+		"no keep-alive was answered for %v, so its lease may expire", c.trustedFor())}
+}
+
+// checkLeases enforces the deadlines of the leases, and sends the keep-alives that are due.
+func (c *Client) checkLeases(now instant) {
+	var soon []*lease
+	due := false
+	for _, l := range c.leases {
+		if c.isProven(l, now) {
+			c.wakeBy(instant(l.deadline.Load()))
+		}
+		if now >= l.releaseAt {
+			l.releaseAt = never
+			c.releaseLost(l)
+		}
+		c.wakeBy(min(l.releaseAt, now+clockCheckInterval))
+		if l.loss != nil || !l.isKept() || c.link.conn == nil {
+			continue // A new connection renews the leases with its hello.
+		}
+		// A keep-alive also renews the leases that are due soon, so that they stay in one batch.
+		if now >= l.renewAt-c.settings.TTL/6 {
+			soon = append(soon, l)
+		}
+		if now >= l.renewAt {
+			due = true
+		} else {
+			c.wakeBy(l.renewAt)
+		}
+	}
+	if due {
+		c.renew(soon, now)
+	}
+}
+
+// releaseLost frees the lost holds of l in the cluster, in case the lease has survived.
+func (c *Client) releaseLost(l *lease) {
+	if c.tidy(l); l.loss != nil {
+		return
+	}
+	for _, h := range l.holds {
+		if h.loss.Load() != nil {
+			h.giveBack()
+		}
+	}
+}
+
+func (c *Client) renew(leases []*lease, now instant) {
+	for batch := range slices.Chunk(leases, maxLeasesPerMessage) {
+		for _, l := range batch {
+			l.renewAt = now + c.settings.TTL/3
+		}
+		c.wakeBy(now + c.settings.TTL/3)
+		// A late response counts for as long as it can extend the leases.
+		c.start(c.newKeepAlive(batch, now), c.settings.TTL)
+	}
+}
+
+// newRenewal returns a keep-alive for a connection that is not in use yet, or nil if no lease needs
+// to be renewed.
+func (c *Client) newRenewal() *call {
+	var kept []*lease
+	for _, l := range c.leases {
+		if l.isKept() && len(kept) < maxLeasesPerMessage {
+			kept = append(kept, l)
+		}
+	}
+	if len(kept) == 0 {
+		return nil
+	}
+	k := c.newKeepAlive(kept, c.clock.now())
+	k.id = c.calls.nextID()
+	return k
+}
+
+func (c *Client) newKeepAlive(leases []*lease, sentAt instant) *call {
+	ttl := c.settings.TTL
+	ids := make([]string, len(leases))
+	for i, l := range leases {
+		ids[i] = l.id
+	}
+	k := newCall("lease.keepalive", fields{"leases": ids, "stamp": sentAt.Milliseconds()}, probing)
+	// When the response is overdue, enough time must remain to try another connection.
+	k.answerWithin = min(usualAnswerTime, ttl/4, max(c.leaseTimeLeft()/2, ttl/20))
+	k.retryUntil = sentAt + ttl/3 // The next keep-alive extends the leases further.
+	k.then = func(result json.RawMessage, err *Error) *Error {
+		var response struct{ Leases []leaseStatus }
+		if err == nil {
+			err = decode(k.op, result, &response)
+		}
+		if err == nil {
+			for _, status := range response.Leases {
+				c.renewed(status, sentAt)
+			}
+			return nil
+		}
+		for _, l := range leases {
+			if err.Code == "NOT_AUTHENTICATED" || err.Code == "PERMISSION_DENIED" {
+				l.denial = err.Message
+			}
+			c.renewSoon(l, sentAt)
+		}
+		return err
+	}
+	return k
+}
+
+// renewed handles the result for one lease of a keep-alive that was first sent at sentAt.
+func (c *Client) renewed(status leaseStatus, sentAt instant) {
+	l := c.leases[status.Lease]
+	switch {
+	case l == nil:
+	case status.Ended != nil:
+		c.endLease(l, status.Ended.loss())
+	case status.RemainingMs == nil: // The cluster is about to expire the lease.
+		c.renewSoon(l, sentAt)
+	default:
+		// A late response must not hide a missed deadline, which a holder may already have seen.
+		now := c.clock.now()
+		wasProven := c.isProven(l, now)
+		deadline := max(instant(l.deadline.Load()), sentAt+c.trustedFor())
+		l.deadline.Store(int64(deadline))
+		l.proven, l.denial = now < deadline, ""
+		l.renewAt = max(l.renewAt, sentAt+c.settings.TTL/3)
+		if l.proven && !wasProven {
+			c.wakeBy(deadline)
+			c.changed.fire()
+		}
+	}
+}
+
+// renewSoon repeats a failed keep-alive early, unless a later keep-alive has already been sent.
+func (c *Client) renewSoon(l *lease, failedAt instant) {
+	if l.renewAt <= failedAt+c.settings.TTL/3 {
+		l.renewAt = min(l.renewAt, c.clock.now()+c.settings.TTL/12)
+		c.wakeBy(l.renewAt)
+	}
+}
+
+// resumeLeases catches up on the events that the client missed while it was disconnected.
+func (c *Client) resumeLeases(cn *conn) {
+	for _, status := range cn.welcome.Leases {
+		if l := c.leases[status.Lease]; l != nil && status.Ended != nil {
+			c.endLease(l, status.Ended.loss())
+		}
+	}
+	now := c.clock.now()
+	for _, l := range c.leases {
+		switch {
+		case cn.renewal != nil && len(c.leases) <= maxLeasesPerMessage:
+			l.renewAt = cn.renewal.retryUntil
+		case cn.renewalErr != nil:
+			l.renewAt = now
+		}
+		c.wakeBy(l.renewAt)
+		for id, h := range l.holds {
+			if id == h.ids[0] {
+				h.verify()
+			}
+		}
+	}
+}
+
+// leaseEvent handles the events lost, itemLost, leaseEnded and yield.
+func (c *Client) leaseEvent(m *message) {
+	l := c.leases[m.Lease]
+	if l == nil {
+		return
+	}
+	id := holdID{name: m.key()}
+	switch m.Event {
+	case "leaseEnded":
+		c.endLease(l, m.ending.loss())
+		return
+	case "itemLost":
+		id = holdID{m.Name, m.Token}
+	}
+	switch h := l.holds[id]; {
+	case h == nil:
+	case m.Event == "yield":
+		h.askToYield(YieldRequest{By: m.By, Why: m.Why, Grace: fromMillis(m.GraceMs)})
+	case m.Reason == "released" && h.ending != nil:
+		// This client ended the hold itself, over an earlier connection.
+	default:
+		h.lose(m.ending.loss())
+	}
+}
+
+// endLease marks l as ended in this client.
+func (c *Client) endLease(l *lease, loss LostError) {
+	if l.loss != nil {
+		return
+	}
+	l.loss, l.proven = &loss, false
+	delete(c.leases, l.id)
+	l.loseHolds(loss)
+	l.session.retire(l)
+	for _, k := range c.calls.open {
+		if k.lease == l && k.abandoned && k.is(persistent) {
+			c.finish(k, nil, k.err) // The end of the lease releases everything.
+		}
+	}
+	c.changed.fire()
+}
+
+// revoke ends l, and then revokes it in the cluster in the background.
+func (c *Client) revoke(l *lease, loss LostError) {
+	if l.loss == nil {
+		c.endLease(l, loss)
+		c.sendRevoke(l.id)
+	}
+}
+
+func (c *Client) sendRevoke(id string) {
+	k := newCall("lease.revoke", fields{"lease": id}, urgent|repeatable)
+	k.then = func(json.RawMessage, *Error) *Error {
+		c.calls.revocations--
+		c.changed.fire()
+		return nil
+	}
+	c.calls.revocations++
+	c.start(k, c.settings.TTL) // After its TTL, the lease has expired anyway.
+}
+
+// tidy revokes a retired lease once nothing uses it and its holders have had time to stop.
+func (c *Client) tidy(l *lease) {
+	if l.retired && l.releaseAt == never && l.isVacant() {
+		c.revoke(l, LostError{Reason: Revoked, explanation: "its lease is no longer in use"})
+	}
+}
+
+// endWait records that one of the requests counted in l.waits has finished.
+func (c *Client) endWait(l *lease) {
+	if l.waits--; l.waits == 0 && c.closing.Err() != nil {
+		c.changed.fire()
+	}
+	c.tidy(l)
+}
+
+// endWaits fails the callers that wait for a lock, an item or a run on l.
+func (c *Client) endWaits(l *lease, err *Error) {
+	for _, k := range c.calls.open {
+		if k.lease == l && k.is(undoable) {
+			c.giveUp(k, err)
+		}
+	}
+}

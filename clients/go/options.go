@@ -1,0 +1,161 @@
+package holdfast
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"net/url"
+	"os"
+	"os/user"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Options configure a [Client]. The zero value takes its settings from the same environment
+// variables as the holdfast command.
+type Options struct {
+	// Endpoints lists the nodes as "http://host:port", "https://host:port" or "host:port". The
+	// default is HOLDFAST_ENDPOINTS, or else the nodes of "holdfast dev" on this machine.
+	Endpoints []string
+
+	// TTL is the time after which the locks of a crashed process expire. It must be between one
+	// second and one day. The default is 15 seconds.
+	TTL time.Duration
+
+	// Margin is the time that a holder has to stop its work: if keep-alives fail, the holder's
+	// context is cancelled this long before the lock can expire. It must be at most half of TTL.
+	// The default is a fifth of TTL.
+	Margin time.Duration
+
+	// Timeout limits a call whose context has no deadline, including its retries. Time spent
+	// waiting for a lock or an item does not count. The default is 10 seconds.
+	Timeout time.Duration
+
+	// Token, TokenFile, TokenFunc and User are alternative ways to authenticate. If none is set,
+	// the client uses HOLDFAST_AUTH_TOKEN, HOLDFAST_AUTH_TOKEN_FILE, or HOLDFAST_USER with
+	// HOLDFAST_PASSWORD.
+	//
+	// The client reads TokenFile or calls TokenFunc for each connection, and reconnects when a
+	// node rejects the token, so tokens can be rotated while locks are held. TokenFunc may be
+	// called concurrently, and must return when its context is done.
+	Token          string
+	TokenFile      string
+	TokenFunc      func(context.Context) (string, error)
+	User, Password string
+
+	// TLS configures the connections to https endpoints. If it is nil, the client reads the files
+	// that HOLDFAST_CACERT, HOLDFAST_CERT and HOLDFAST_KEY name, again for each connection.
+	TLS *tls.Config
+
+	// Owner and Labels identify this client to operators. The default owner is "user@host:pid".
+	Owner  string
+	Labels map[string]string
+
+	// Logger receives reports of outages, lost locks and failed handlers. The default is
+	// [slog.Default].
+	Logger *slog.Logger
+}
+
+var localEndpoints = []string{"127.0.0.1:2379", "127.0.0.1:22379", "127.0.0.1:32379"}
+
+// settings are options that have been validated and completed with their defaults.
+type settings struct {
+	Options
+	// guessed is true if no endpoints were configured, so there may be no cluster at all.
+	guessed bool
+}
+
+func newSettings(o Options) (settings, error) {
+	o.TTL = cmp.Or(o.TTL, 15*time.Second).Truncate(time.Millisecond)
+	o.Margin = cmp.Or(o.Margin, o.TTL/5)
+	o.Timeout = min(cmp.Or(o.Timeout, 10*time.Second), never)
+	o.Logger = cmp.Or(o.Logger, slog.Default())
+	o.Labels = maps.Clone(o.Labels)
+	if o.Owner == "" {
+		o.Owner = defaultOwner()
+	}
+	s := settings{Options: o}
+	switch {
+	case o.TTL < time.Second || o.TTL > 24*time.Hour:
+		return s, invalid("TTL must be between 1s and 24h, not %v", o.TTL)
+	case o.Margin < 0 || o.Margin > o.TTL/2:
+		return s, invalid("Margin must be between 0 and half of TTL, not %v", o.Margin)
+	case o.Timeout < time.Millisecond:
+		return s, invalid("Timeout must be at least 1ms, not %v", o.Timeout)
+	}
+	if err := s.resolveEndpoints(); err != nil {
+		return s, err
+	}
+	if err := s.resolveCredentials(); err != nil {
+		return s, err
+	}
+	// Report unusable certificate files now, instead of at the first request.
+	if slices.ContainsFunc(s.Endpoints, isSecure) {
+		if _, err := s.tlsConfig(); err != nil {
+			return s, invalid("%v", err)
+		}
+	}
+	return s, nil
+}
+
+func (s *settings) resolveEndpoints() error {
+	given := strings.Join(s.Endpoints, ",")
+	if len(s.Endpoints) == 0 {
+		given = os.Getenv("HOLDFAST_ENDPOINTS")
+		if s.guessed = given == ""; s.guessed {
+			given = strings.Join(localEndpoints, ",")
+		}
+	}
+	s.Endpoints = nil
+	for _, text := range strings.Split(given, ",") {
+		if text = strings.TrimSpace(text); text == "" {
+			continue
+		}
+		endpoint, ok := parseEndpoint(text)
+		if !ok {
+			return invalid("endpoints must be URLs like http://127.0.0.1:2379, not %q", text)
+		}
+		if !slices.Contains(s.Endpoints, endpoint) {
+			s.Endpoints = append(s.Endpoints, endpoint)
+		}
+	}
+	if len(s.Endpoints) == 0 {
+		return invalid("endpoints must contain at least one URL, such as http://127.0.0.1:2379")
+	}
+	return nil
+}
+
+// parseEndpoint returns the endpoint in the form "http://host:port" or "https://host:port".
+func parseEndpoint(text string) (string, bool) {
+	if !strings.Contains(text, "://") {
+		text = "http://" + text
+	}
+	u, err := url.Parse(text)
+	if err != nil || u.Hostname() == "" || u.User != nil || u.RequestURI() != "/" {
+		return "", false
+	}
+	scheme := strings.Replace(u.Scheme, "ws", "http", 1)
+	port := cmp.Or(u.Port(), "2379")
+	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
+		return "", false
+	}
+	u = &url.URL{Scheme: scheme, Host: net.JoinHostPort(strings.ToLower(u.Hostname()), port)}
+	return u.String(), scheme == "http" || scheme == "https"
+}
+
+func isSecure(endpoint string) bool { return strings.HasPrefix(endpoint, "https:") }
+
+func defaultOwner() string {
+	name := strconv.Itoa(os.Getuid()) // A container's user may have no name.
+	if u, err := user.Current(); err == nil {
+		name = u.Username
+	}
+	host, _ := os.Hostname()
+	return fmt.Sprintf("%s@%.128s:%d", name, host, os.Getpid())
+}

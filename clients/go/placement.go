@@ -1,0 +1,195 @@
+package holdfast
+
+import (
+	"context"
+	"encoding/json"
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+const (
+	// A client is busy if busyRequests requests succeed within busyWindow.
+	busyRequests = 50
+	busyWindow   = 10 * time.Second
+	quietAfter   = time.Minute
+
+	seekInterval = 10 * time.Second
+	// A quiet client returns home after one to three times this delay, so a fleet returns gradually.
+	returnDelay = 15 * time.Second
+	// Each move doubles the delay before the next move of its kind, because moves may keep failing.
+	maxDoublings       = 4
+	forgetReturnsAfter = 20 * time.Minute
+
+	// maxMovePause is the longest time for which a move holds back requests.
+	maxMovePause = 250 * time.Millisecond
+)
+
+// A placement decides which node the client should use. A busy client moves to the leader, which
+// saves a network hop for each request. A quiet client stays at its home endpoint or returns there,
+// so that the failure of one node disconnects only that node's share of a fleet.
+type placement struct {
+	requests       int // successful requests since countedSince
+	countedSince   instant
+	busyUntil      instant
+	seeks, returns int
+	seekAt         instant
+	returnAt       instant
+	returnedAt     instant
+}
+
+func (p *placement) connected(now instant) {
+	p.seekAt = 0
+	p.planReturn(now)
+}
+
+func (p *placement) planReturn(now instant) {
+	if now-p.returnedAt > forgetReturnsAfter {
+		p.returns = 0
+	}
+	delay := returnDelay << min(p.returns, maxDoublings)
+	p.returnAt = now + delay + rand.N(2*delay)
+}
+
+// considerMove is called for each successful request that needs a quorum.
+func (c *Client) considerMove(k *call) {
+	p := &c.placement
+	if k.op != "lease.keepalive" {
+		if p.requests++; p.requests < busyRequests {
+			return
+		}
+	}
+	now := c.clock.now()
+	if p.requests >= busyRequests {
+		busy := now-p.countedSince <= busyWindow
+		p.requests, p.countedSince = 0, now
+		if busy {
+			p.busyUntil = now + quietAfter
+			c.seekLeader(now)
+		}
+	}
+	if c.link.last != c.link.home && now >= max(p.returnAt, p.busyUntil) && c.mayMove() {
+		p.returns++
+		p.returnedAt = now
+		p.planReturn(now)
+		c.startMove(c.link.home, func(w *welcome) bool { return w.Leader != "" })
+	}
+}
+
+// mayMove is false during a stream, whose history may have been compacted, and with a password,
+// which is expensive for a node to check.
+func (c *Client) mayMove() bool {
+	return c.link.conn != nil && c.link.stop == nil && len(c.streams) == 0 &&
+		len(c.settings.Endpoints) > 1 && c.settings.User == ""
+}
+
+type nodeStatus struct {
+	NodeID, Leader string
+	Members        []struct {
+		ID         string
+		ClientURLs []string
+	}
+}
+
+// askStatus requests the status of the connected node, and calls use if the request succeeds.
+func (c *Client) askStatus(use func(*nodeStatus)) {
+	k := newCall("cluster.status", nil, probing)
+	k.then = func(result json.RawMessage, err *Error) *Error {
+		var status nodeStatus
+		if err == nil && decode(k.op, result, &status) == nil {
+			use(&status)
+		}
+		return nil
+	}
+	c.start(k, idleInterval)
+}
+
+func (c *Client) seekLeader(now instant) {
+	p := &c.placement
+	if now < p.seekAt || !c.mayMove() {
+		return
+	}
+	p.seekAt = now + seekInterval<<min(p.seeks, maxDoublings)
+	c.askStatus(func(status *nodeStatus) {
+		endpoint := status.leaderAmong(c.settings.Endpoints)
+		if endpoint < 0 {
+			p.seeks = 0
+			return
+		}
+		if p.seeks++; endpoint != c.link.last && c.mayMove() {
+			c.startMove(endpoint, func(w *welcome) bool { return w.Leader == w.NodeID })
+		}
+	})
+}
+
+// leaderAmong returns the index of the leader's endpoint if another node leads, and otherwise -1.
+// Any other URL may be unreachable, or may belong to a host that should not see the client's token.
+func (s *nodeStatus) leaderAmong(endpoints []string) int {
+	for _, member := range s.Members {
+		if member.ID != s.Leader || member.ID == s.NodeID {
+			continue
+		}
+		for _, url := range member.ClientURLs {
+			if endpoint, _ := parseEndpoint(url); slices.Contains(endpoints, endpoint) {
+				return slices.Index(endpoints, endpoint)
+			}
+		}
+	}
+	return -1
+}
+
+// startMove tries to move to an endpoint whose welcome satisfies wanted. A move is optional, so any
+// obstacle ends it, and the client stays where it is.
+func (c *Client) startMove(endpoint int, wanted func(*welcome) bool) {
+	ctx, cancel := context.WithCancel(c.closed)
+	c.link.stop = cancel
+	c.spawn(func() {
+		dialling, cancel := context.WithTimeout(ctx, c.welcomeTimeout(endpoint))
+		defer cancel()
+		cn, err := c.dial(dialling, endpoint)
+		ready := err == nil && c.drainAndGreet(ctx, cn) && wanted(cn.welcome)
+
+		c.mu.Lock()
+		moves := ready && ctx.Err() == nil && cn.welcome.ClusterID == c.link.cluster &&
+			c.isDrained() && c.listsAllLeases(cn)
+		if moves {
+			c.adopt(cn)
+		} else if ctx.Err() == nil {
+			c.stopSearch()
+		}
+		c.mu.Unlock()
+		if !moves && cn != nil {
+			cn.ws.CloseNow()
+		}
+	})
+}
+
+// drainAndGreet holds back new requests, and waits for the responses to the writes in flight. It
+// sends the hello only then, so that the hello lists every lease that those writes have created.
+func (c *Client) drainAndGreet(ctx context.Context, cn *conn) bool {
+	ctx, cancel := context.WithTimeout(ctx, maxMovePause)
+	defer cancel()
+	for {
+		c.mu.Lock()
+		drained := false
+		if ctx.Err() == nil {
+			c.link.paused, drained = true, c.isDrained()
+		}
+		c.mu.Unlock()
+		if drained {
+			return c.greet(ctx, cn) == nil
+		}
+		if !sleep(ctx, time.Millisecond) {
+			return false
+		}
+	}
+}
+
+func (c *Client) isDrained() bool {
+	for _, k := range c.calls.open {
+		if k.state == inFlight && k.isWrite() && !k.is(waiting) {
+			return false
+		}
+	}
+	return len(c.streams) == 0
+}

@@ -1,0 +1,261 @@
+package holdfast
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"time"
+)
+
+const maxItemsPerClaim = 100
+
+// A Queue is a work queue whose items have the type T. Items are stored as JSON, so workers in
+// other languages can share the queue. The first push creates the queue.
+//
+// Each item is processed by one worker at a time, and at least once. To configure or inspect a
+// queue, use [Client.Call] with the queue operations.
+type Queue[T any] struct {
+	c    *Client
+	name string
+}
+
+// NewQueue returns the queue with the given name.
+func NewQueue[T any](c *Client, name string) *Queue[T] { return &Queue[T]{c, name} }
+
+// A PushOption configures an item that is pushed.
+type PushOption func(item fields)
+
+// Group puts the item in a group. The items of one group are processed one at a time, in the order
+// in which they were pushed. An empty name means no group.
+func Group(name string) PushOption {
+	return func(item fields) {
+		if name != "" {
+			item["group"] = name
+		}
+	}
+}
+
+// Delay keeps workers from claiming the item until d has passed.
+func Delay(d time.Duration) PushOption {
+	return func(item fields) { item["delayMs"] = millis(max(d, 0)) }
+}
+
+// At keeps workers from claiming the item until the cluster's wall clock reaches t.
+func At(t time.Time) PushOption { return func(item fields) { item["atMs"] = t.UnixMilli() } }
+
+// Dedupe makes the push add nothing if an item with the same key was pushed within window, or has
+// not been claimed yet.
+func Dedupe(key string, window time.Duration) PushOption {
+	return func(item fields) { item["dedupeKey"], item["dedupeMs"] = key, millis(window) }
+}
+
+// Pushed is the result of pushing an item.
+type Pushed struct {
+	ID int64
+	// Duplicate reports whether [Dedupe] suppressed the item. ID is then that of the original.
+	Duplicate bool
+}
+
+// Push adds an item to the queue.
+func (q *Queue[T]) Push(ctx context.Context, value T, options ...PushOption) (Pushed, error) {
+	var pushed Pushed
+	step := q.PushStep(value, options...)
+	if step.err != nil {
+		return pushed, step.err
+	}
+	err := q.c.Call(ctx, "queue.push", step.params, &pushed)
+	return pushed, err
+}
+
+// PushAll adds up to 1,000 items atomically. The options apply to every item.
+func (q *Queue[T]) PushAll(ctx context.Context, values []T, options ...PushOption) ([]Pushed, error) {
+	if len(values) == 0 {
+		return nil, nil
+	}
+	items := make([]fields, len(values))
+	for i, value := range values {
+		step := q.PushStep(value, options...)
+		if step.err != nil {
+			return nil, step.err
+		}
+		if len(values) > 1 && step.params["dedupeKey"] != nil {
+			return nil, invalid("one Dedupe key would suppress all items but the first; use Push")
+		}
+		items[i] = step.params
+		delete(items[i], "name")
+	}
+	var result struct{ Items []Pushed }
+	err := q.c.Call(ctx, "queue.push", fields{"name": q.name, "items": items}, &result)
+	return result.Items, err
+}
+
+// PushStep returns a step that adds an item as part of a transaction or of [Item.Ack].
+func (q *Queue[T]) PushStep(value T, options ...PushOption) Step {
+	encoded, err := json.Marshal(value)
+	if err != nil {
+		failure := invalid("an item of %s cannot be encoded as JSON: %v", q.name, err)
+		failure.cause = err
+		return Step{err: failure}
+	}
+	params := fields{"name": q.name, "value": encoded}
+	for _, option := range options {
+		option(params)
+	}
+	return Step{kind: "push", params: params}
+}
+
+// Claim waits for items, and returns between one and limit of them. The limit is at most 100. If a
+// [Wait] is over first, Claim returns no items and no error. The caller must end each item with
+// [Item.Ack], [Item.Fail] or [Item.Return]. Most programs use [Queue.Work] instead.
+//
+// An item that cannot be decoded as a T is marked as dead and skipped.
+func (q *Queue[T]) Claim(
+	ctx context.Context, limit int, options ...AcquireOption,
+) ([]*Item[T], error) {
+	items, _, err := q.claim(ctx, context.WithoutCancel(ctx), q.c.session, limit, options...)
+	return items, err
+}
+
+type wireItem struct {
+	wireValue
+	ID, Token, AgeMs int64
+	Attempt          int
+	Group, Error     string
+}
+
+// claim also returns the time until the rate limit allows a claim, if only that limit prevented one.
+func (q *Queue[T]) claim(
+	ctx, parent context.Context, s *session, limit int, options ...AcquireOption,
+) ([]*Item[T], time.Duration, error) {
+	var response struct {
+		Items        []wireItem
+		LimitedForMs int64
+	}
+	cl := claim{op: "queue.claim", params: fields{"name": q.name, "limit": limit}, wait: never}
+	cl.accept = func(l *lease, result json.RawMessage) ([]*hold, *Error) {
+		response.Items = nil
+		if err := decode(cl.op, result, &response); err != nil {
+			return nil, err
+		}
+		holds := make([]*hold, len(response.Items))
+		for i, w := range response.Items {
+			ids := []holdID{{q.name, w.Token}}
+			holds[i] = &hold{kind: itemHold, ids: ids, name: q.name, token: w.Token}
+			holds[i].attach(parent, l)
+		}
+		return holds, nil
+	}
+	for _, option := range options {
+		option(&cl)
+	}
+	for end := q.c.clock.now() + cl.wait; ; {
+		holds, err := s.acquire(ctx, cl)
+		if err != nil {
+			return nil, 0, err
+		}
+		if len(holds) == 0 {
+			return nil, fromMillis(response.LimitedForMs), nil
+		}
+		var items []*Item[T]
+		for i, h := range holds {
+			if item := q.decodeItem(h, &response.Items[i]); item != nil {
+				items = append(items, item)
+			}
+		}
+		if len(items) > 0 {
+			return items, 0, nil
+		}
+		if cl.wait < never {
+			cl.wait = max(end-q.c.clock.now(), 0)
+		}
+	}
+}
+
+// decodeItem returns nil for an item that is not a T, and marks it as dead, because another attempt
+// could not decode it either.
+func (q *Queue[T]) decodeItem(h *hold, w *wireItem) *Item[T] {
+	item := &Item[T]{
+		hold: h, ID: w.ID, Attempt: w.Attempt, Group: w.Group, Age: fromMillis(w.AgeMs),
+		LastError: w.Error,
+	}
+	err := protect(func() error { return json.Unmarshal(w.value(), &item.Value) })
+	if err == nil {
+		return item
+	}
+	q.c.settings.Logger.Error("holdfast: an item cannot be decoded and is marked as dead",
+		"queue", q.name, "id", w.ID, "error", err)
+	params := item.nack("dead")
+	params["error"] = remark("the value cannot be decoded: " + err.Error())
+	h.report("queue.nack", params)
+	return nil
+}
+
+// An Item is a claimed item of a [Queue]. The claim lasts until the item is acknowledged, has
+// failed or is returned, or until it is lost like a lock.
+type Item[T any] struct {
+	*hold
+
+	Value T
+	// ID identifies the item, and is the same in all attempts.
+	ID int64
+	// Attempt is the number of this attempt, starting at 1.
+	Attempt int
+	Group   string
+	// Age is the time between the push and the claim.
+	Age time.Duration
+	// LastError is the error that the previous attempt reported.
+	LastError string
+}
+
+// Ack reports that the item is done, and deletes it. Any steps are executed atomically with the
+// acknowledgement, so their effects happen exactly once.
+//
+// The error matches [ErrLost] if the claim had already ended. If it matches [ErrOutcomeUnknown],
+// the client keeps trying in the background, so do not repeat the work.
+func (it *Item[T]) Ack(ctx context.Context, steps ...Step) error {
+	op, params := "queue.ack", it.reference()
+	if len(steps) > 0 {
+		encoded, err := encodeSteps(slices.Concat([]Step{{kind: "ack", params: params}}, steps))
+		if err != nil {
+			return err
+		}
+		op, params = "kv.txn", fields{"success": encoded}
+	}
+	return it.settle(ctx, op, params, it.c.timeout(ctx))
+}
+
+// Fail reports that the attempt has failed. The item is retried after a delay that grows with each
+// attempt, until the queue's maxAttempts is reached. If cause was created by [Permanent], the item
+// is marked as dead at once.
+func (it *Item[T]) Fail(ctx context.Context, cause error) error {
+	return it.settle(ctx, "queue.nack", it.failure(cause), it.c.timeout(ctx))
+}
+
+// Return gives the item back without counting an attempt. Workers can claim it again after delay.
+func (it *Item[T]) Return(ctx context.Context, delay time.Duration) error {
+	params := it.nack("return")
+	params["delayMs"] = millis(max(delay, 0))
+	return it.settle(ctx, "queue.nack", params, it.c.timeout(ctx))
+}
+
+// Extend restarts the time limit of the claim. It is needed only if the queue has a maxRunMs.
+func (it *Item[T]) Extend(ctx context.Context) error {
+	return it.c.Call(ctx, "queue.extend", it.reference(), nil)
+}
+
+func (it *Item[T]) reference() fields { return fields{"name": it.name, "token": it.token} }
+
+func (it *Item[T]) nack(outcome string) fields {
+	return fields{"name": it.name, "token": it.token, "outcome": outcome}
+}
+
+func (it *Item[T]) failure(cause error) fields {
+	params := it.nack("retry")
+	if isPermanent(cause) {
+		params["outcome"] = "dead"
+	}
+	if cause != nil {
+		params["error"] = remark(cause.Error())
+	}
+	return params
+}

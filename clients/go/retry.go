@@ -1,0 +1,186 @@
+package holdfast
+
+import (
+	"encoding/json"
+	"time"
+)
+
+// This file handles responses, and decides whether and when a request is sent again.
+
+const (
+	firstRetryPause = 20 * time.Millisecond
+	maxRetryPause   = 200 * time.Millisecond // about as long as a leader election
+	recheckInterval = 250 * time.Millisecond // between checks of an overdue response
+
+	// During a rotation, the old token may be rejected before the new token is available.
+	maxTokenWait     = 30 * time.Second
+	deniedRetryPause = 500 * time.Millisecond
+)
+
+// receive handles one message from the current connection.
+func (c *Client) receive(m *message, size int) {
+	switch m.Event {
+	case "":
+	case "lost", "itemLost", "leaseEnded", "yield":
+		c.leaseEvent(m)
+		return
+	default:
+		c.streamEvent(m, size)
+		return
+	}
+	k := c.calls.open[m.ID]
+	switch {
+	case m.ID == 0 && m.Error != nil:
+		c.reconnect(m.Error.Message)
+	case k == nil || k.state != inFlight:
+	case m.Error != nil:
+		c.rejected(k, m.Error.toError(k.op))
+	case m.OK != nil:
+		c.answered(k, m.OK)
+	}
+}
+
+func (c *Client) answered(k *call, result json.RawMessage) {
+	c.served(k)
+	c.finish(k, result, nil)
+	if k.traits&local == 0 {
+		c.considerMove(k)
+	}
+}
+
+// served records that the node gave a final response to k.
+func (c *Client) served(k *call) {
+	if k.traits&local != 0 {
+		return // A node that is cut off from its cluster can send such a response too.
+	}
+	c.link.rejectingSince = 0
+	if c.link.suspected {
+		if k.op == "lease.keepalive" || !k.is(waiting) && k.answerBy <= c.clock.now() {
+			c.stopSearch()
+		}
+	}
+	if k.isWrite() && c.calls.stalled {
+		c.calls.stalled, c.calls.probe = false, nil
+		c.retryParked(c.clock.now())
+	}
+}
+
+func (c *Client) rejected(k *call, err *Error) {
+	c.landed(k)
+	k.state = parked // The attempt itself had no effect, unless the code says otherwise.
+	if err.Code == "OUTCOME_UNKNOWN" {
+		k.doubt = true
+	}
+	switch {
+	case isTransient(err.Code), err.Code == "OUTCOME_UNKNOWN" && k.traits&once == 0:
+		c.park(k, err, backoff(k.attempts, firstRetryPause, maxRetryPause))
+		c.nodeCannotServe(err)
+	case err.Code == "REQUEST_EXPIRED" && (!k.doubt || k.is(repeatable|persistent)):
+		c.calls.number(k)
+		c.send(k)
+	case err.Code == "NOT_AUTHENTICATED" && c.awaitsToken(k):
+		// The rejection is stored under the request's id, so the retry needs a new id. If an
+		// earlier attempt may have taken effect, however, a new id could apply it twice.
+		if !k.doubt || k.is(repeatable) {
+			c.calls.number(k)
+		}
+		c.park(k, err, deniedRetryPause)
+		c.renewToken(err.Message)
+	default:
+		// These rejections say nothing about an earlier attempt.
+		if err.Code == "NOT_AUTHENTICATED" || k.renumbered && !err.OutcomeUnknown {
+			err = k.failure(err)
+		}
+		c.served(k)
+		c.finish(k, nil, err)
+	}
+}
+
+func (c *Client) awaitsToken(k *call) bool {
+	now := c.clock.now()
+	k.deniedAt = min(k.deniedAt, now)
+	return k.is(repeatable) || c.settings.TokenFunc != nil && now-k.deniedAt <= maxTokenWait
+}
+
+func (c *Client) park(k *call, err *Error, pause time.Duration) {
+	k.lastFailure, k.retryAt = err, c.clock.now()+pause
+	k.attempts++
+	if k == c.calls.probe {
+		c.calls.probe = nil
+	}
+	switch err.Code {
+	case "UNAVAILABLE", "NO_QUORUM", "SHUTTING_DOWN":
+		c.calls.stalled = c.calls.stalled || k.isWrite()
+	}
+	c.wakeBy(k.retryAt)
+}
+
+// checkCalls enforces the deadlines of all calls.
+func (c *Client) checkCalls(now instant) {
+	var due, overdue bool
+	for _, k := range c.calls.open {
+		if k.deadline <= now || k.state == parked && k.retryUntil <= now {
+			err := c.timeoutError(k)
+			if k.is(persistent) || k.mayHaveEffect() {
+				err = err.unknown()
+			}
+			c.giveUp(k, err)
+		}
+		switch {
+		case k.state == finished:
+			continue
+		case k.state == parked && k.retryAt <= now:
+			due = true
+		case k.state == parked:
+			c.wakeBy(k.retryAt)
+		case k.state == inFlight && !k.is(waiting):
+			overdue = overdue || k.answerBy <= now
+			c.wakeBy(max(k.answerBy, now+recheckInterval))
+		}
+		c.wakeBy(k.deadline)
+	}
+	if due {
+		c.retryParked(now)
+	}
+	// A large frame that is still arriving may contain the response, or may be delaying it.
+	if overdue && c.link.conn != nil && !c.link.conn.isReceiving(now) {
+		if !c.link.suspected {
+			c.outbox.slowDown()
+		}
+		c.suspect("a request got no response")
+	}
+}
+
+// retryParked resends the parked calls in their original order.
+func (c *Client) retryParked(now instant) {
+	for _, k := range c.calls.inOrder() {
+		if k.state != parked || k.deniedAt < never && k.retryAt > now {
+			continue
+		}
+		if c.calls.stalled && k.isWrite() && !k.is(urgent) {
+			if c.calls.probe != nil {
+				continue
+			}
+			// A request that may wait for a day cannot show whether the cluster has recovered.
+			if !k.is(waiting) {
+				c.calls.probe = k
+			}
+		}
+		c.send(k)
+	}
+}
+
+// interruptCalls prepares the open calls for the next connection.
+func (c *Client) interruptCalls() {
+	c.calls.stalled, c.calls.probe = false, nil
+	calls := c.calls.inOrder()
+	for _, k := range calls {
+		k.doubt = k.doubt || k.state == inFlight
+		k.state, k.bytes = unsent, 0
+	}
+	for _, k := range calls {
+		if k.is(perConnection) || k.doubt && k.traits&once != 0 {
+			c.finish(k, nil, k.failure(unavailable(k.op, "the connection was lost")))
+		}
+	}
+}

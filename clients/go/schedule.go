@@ -1,0 +1,141 @@
+package holdfast
+
+import (
+	"context"
+	"maps"
+	"time"
+)
+
+// A Schedule is a job that runs at fixed times, on one of its workers. The cluster stores the
+// schedule and decides when a run is due, so the workers' clocks do not matter. To pause, trigger or
+// inspect a job, use [Client.Call] with the job operations.
+type Schedule struct {
+	c          *Client
+	job        string
+	definition fields
+}
+
+// Schedule returns the job with the given name. For [Schedule.Work], the options must include
+// either [Cron] or [Every].
+func (c *Client) Schedule(job string, options ...ScheduleOption) *Schedule {
+	s := &Schedule{c, job, fields{"job": job}}
+	for _, option := range options {
+		option(s.definition)
+	}
+	return s
+}
+
+// A ScheduleOption is a part of a job's definition.
+type ScheduleOption func(definition fields)
+
+// Cron makes the job run at the times of a cron expression, which has five fields, or six with the
+// seconds first. The zone is an IANA time zone such as "Europe/Berlin", or "" for UTC.
+func Cron(expression, zone string) ScheduleOption {
+	return func(d fields) {
+		if d["cron"] = expression; zone != "" {
+			d["tz"] = zone
+		}
+	}
+}
+
+// Every makes the job run at each multiple of interval since 1970, in UTC. The interval must be a
+// whole number of seconds.
+func Every(interval time.Duration) ScheduleOption {
+	return func(d fields) { d["everyMs"] = millis(interval) }
+}
+
+// An OverlapPolicy says what happens to a run that is due while the previous run is in progress.
+type OverlapPolicy string
+
+// These are the arguments of [Overlap].
+const (
+	OverlapSkip  OverlapPolicy = "skip"  // The run is left out. This is the default.
+	OverlapWait  OverlapPolicy = "wait"  // The run starts when the previous run has finished.
+	OverlapAllow OverlapPolicy = "allow" // Both runs are in progress at the same time.
+)
+
+// Overlap sets the job's [OverlapPolicy].
+func Overlap(policy OverlapPolicy) ScheduleOption {
+	return func(d fields) { d["overlap"] = string(policy) }
+}
+
+// Retries gives a failed run up to n further attempts.
+func Retries(n int) ScheduleOption { return func(d fields) { d["retries"] = n } }
+
+// MaxRun cancels the context of an attempt after limit. The attempt then counts as failed.
+func MaxRun(limit time.Duration) ScheduleOption {
+	return func(d fields) { d["maxRunMs"] = millis(limit) }
+}
+
+// MaxLate leaves out a run that cannot start within limit of its scheduled time. By default, a run
+// can start until the next run is due.
+func MaxLate(limit time.Duration) ScheduleOption {
+	return func(d fields) { d["lateMs"] = millis(limit) }
+}
+
+// AtMostOnce keeps other workers from taking over a run whose worker has crashed. The run may then
+// not be completed. By default, it is taken over, so parts of its work may happen twice.
+func AtMostOnce() ScheduleOption { return func(d fields) { d["onAbandon"] = "close" } }
+
+// A Run is the claim on one attempt at a scheduled run. It is held and lost like a lock. Releasing
+// it without an outcome abandons the attempt.
+type Run struct {
+	*Held
+
+	// Job is the name of the job.
+	Job string
+	// ScheduledAt identifies the run, and is the same in all attempts.
+	ScheduledAt time.Time
+	// Attempt is the number of this attempt, starting at 1. Retries and takeovers both count. It
+	// is 0 for a run that was claimed with [Schedule.Claim].
+	Attempt int
+}
+
+// Claim claims the run that is scheduled at the given time, for programs that have a scheduler of
+// their own. Of all clients that pass the same millisecond, only one gets the run. The others fail
+// with [ErrHeld] while the run is in progress, and with [ErrFinished] afterwards. Claim never waits.
+//
+// The caller must end the run with [Run.Finish] or Release. Of the schedule's options, only
+// [MaxLate] and [AtMostOnce] apply.
+func (s *Schedule) Claim(ctx context.Context, at time.Time) (*Run, error) {
+	params := fields{
+		"job": s.job, "slot": at.UnixMilli(),
+		"lateMs": s.definition["lateMs"], "onAbandon": s.definition["onAbandon"],
+	}
+	cl := grantClaim(context.WithoutCancel(ctx), "slot.claim", params, runHold, new(grant))
+	cl.wait = 0
+	holds, err := s.c.session.acquire(ctx, cl)
+	if err != nil {
+		return nil, err
+	}
+	return &Run{Held: &Held{holds[0]}, Job: s.job, ScheduledAt: time.UnixMilli(at.UnixMilli())}, nil
+}
+
+// Release abandons the attempt, unless it is finished. It is like [Held.Release], and also does
+// nothing if r is nil.
+func (r *Run) Release() error {
+	if r == nil {
+		return nil
+	}
+	return r.Held.Release()
+}
+
+// Finish ends the run, and records it as done if failure is nil, or as failed otherwise. Like
+// Release, it takes no context. It keeps trying for as long as the run is held, because a run
+// without an outcome may be repeated. [Schedule.Work] calls Finish for its handler.
+func (r *Run) Finish(failure error) error {
+	params := fields{"key": r.Key(), "outcome": "done"}
+	if failure != nil {
+		params["outcome"], params["note"] = "failed", remark(failure.Error())
+	}
+	return r.report("slot.finish", params)
+}
+
+// define stores the job's definition in the cluster.
+func (s *Schedule) define(ctx context.Context, ifAbsent bool) error {
+	params := maps.Clone(s.definition)
+	if params["by"] = s.c.settings.Owner; ifAbsent {
+		params["ifAbsent"] = true
+	}
+	return s.c.Call(ctx, "job.define", params, nil)
+}

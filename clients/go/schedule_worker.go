@@ -1,0 +1,177 @@
+package holdfast
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+)
+
+// Work declares the job, and then calls handle for each run that the cluster assigns to this
+// worker, in a goroutine of its own. Any number of processes can work on the same job. The worker
+// continues through outages of any length.
+//
+// If handle returns nil, the run is done. If handle returns an error or panics, the attempt has
+// failed. The handler's context is cancelled before the run can pass to another worker, and when
+// [MaxRun] has passed.
+//
+// When ctx is done, Work claims nothing more, and lets the runs finish for the [Drain] time. It then
+// cancels their contexts and abandons them. Work returns nil once all handlers have returned. It
+// returns an error if the cluster rejects the definition or the worker, or if the client is closed.
+func (s *Schedule) Work(
+	ctx context.Context, handle func(context.Context, *Run) error, options ...WorkOption,
+) error {
+	w := &jobWorker{schedule: s, handle: handle, running: map[*Run]chan struct{}{}}
+	w.c, w.drain = s.c, never
+	for _, option := range options {
+		option(&w.worker)
+	}
+	if w.concurrency != 0 || w.untilEmpty {
+		return invalid("Concurrency and UntilEmpty apply only to queues")
+	}
+	return w.run(ctx, true, w.claimRuns)
+}
+
+// A jobWorker follows "Workers of a job" in docs/reference/protocol.md.
+type jobWorker struct {
+	worker
+	schedule *Schedule
+	handle   func(context.Context, *Run) error
+
+	mu          sync.Mutex
+	running     map[*Run]chan struct{} // each channel is closed when the run's handler has returned
+	cancelClaim context.CancelFunc
+}
+
+// claimRuns keeps one claim waiting, even during a run, because the cluster decides about overlaps.
+func (w *jobWorker) claimRuns() error {
+	// The job is declared again only if it was forgotten, and then without replacing a definition
+	// that a newer worker has stored meanwhile.
+	defined, forgotten := false, false
+	for w.claiming.Err() == nil {
+		var err error
+		if !defined {
+			err = w.schedule.define(w.claiming, forgotten)
+			defined = err == nil
+		} else if err = w.claimRun(); codeOf(err) == "NO_SUCH_JOB" {
+			defined, forgotten, err = false, true, nil
+		}
+		if err != nil {
+			if err := w.survive(err, "job", w.schedule.job); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (w *jobWorker) claimRun() error {
+	ctx, cancel := context.WithCancel(w.claiming)
+	defer cancel()
+	w.mu.Lock()
+	w.cancelClaim = cancel
+	w.mu.Unlock()
+	if stopped := w.lostRun(); stopped != nil {
+		select {
+		case <-stopped:
+		case <-w.claiming.Done():
+		}
+		return nil
+	}
+
+	var g grant
+	cl := grantClaim(w.working, "job.claim", fields{"job": w.schedule.job}, runHold, &g)
+	holds, err := w.session.attempt(ctx, cl)
+	switch {
+	case err != nil && (ctx.Err() != nil || isLeaseGone(err)):
+	case err != nil:
+		return err
+	case ctx.Err() != nil || holds[0].Err() != nil || w.lostRun() != nil:
+		holds[0].discard()
+	default:
+		w.start(&Run{
+			Held: &Held{holds[0]}, Job: w.schedule.job,
+			ScheduledAt: time.UnixMilli(g.Slot), Attempt: g.Attempt,
+		}, fromMillis(g.MaxRunMs))
+	}
+	return nil
+}
+
+// lostRun returns the channel of a lost run whose handler has not returned, or nil. The cluster
+// considers such a run abandoned, so a claim could start it a second time in this process.
+func (w *jobWorker) lostRun() <-chan struct{} {
+	if w.schedule.definition["overlap"] == string(OverlapAllow) {
+		return nil
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for run, stopped := range w.running {
+		if run.checkDeadline(); run.loss.Load() != nil {
+			return stopped
+		}
+	}
+	return nil
+}
+
+// start performs a run. The limit comes with the claim, so every worker follows the latest
+// definition.
+func (w *jobWorker) start(run *Run, limit time.Duration) {
+	stopped := make(chan struct{})
+	w.mu.Lock()
+	w.running[run] = stopped
+	w.mu.Unlock()
+
+	var overdue <-chan time.Time
+	if limit > 0 {
+		overdue = time.After(limit)
+	}
+	errOverdue := fmt.Errorf("the run exceeded its time limit of %v: %w", limit,
+		context.DeadlineExceeded)
+	w.spawn(func() error {
+		for lost := run.lost; ; {
+			select {
+			case <-stopped:
+				return nil
+			case <-overdue:
+				run.cancel(errOverdue)
+			case <-lost:
+				lost = nil
+				if w.lostRun() != nil {
+					w.mu.Lock()
+					w.cancelClaim()
+					w.mu.Unlock()
+				}
+			}
+		}
+	}, func(error) {})
+
+	w.spawn(func() error { return w.handle(run.Context(), run) }, func(failure error) {
+		// Work that was told to stop may return early, so nil does not mean that it is done.
+		interrupted := run.Context().Err() != nil
+		if context.Cause(run.Context()) == errOverdue && run.Err() == nil {
+			failure, interrupted = errOverdue, false
+		}
+		w.mu.Lock()
+		delete(w.running, run)
+		w.mu.Unlock()
+		close(stopped)
+		w.finish(run, failure, interrupted)
+	})
+}
+
+func (w *jobWorker) finish(run *Run, failure error, interrupted bool) {
+	log := w.c.settings.Logger.With(
+		"job", run.Job, "scheduledAt", run.ScheduledAt, "attempt", run.Attempt)
+	if failure != nil && !interrupted {
+		log.Error("holdfast: a run has failed", "error", failure)
+	}
+	switch {
+	case run.isEnding():
+	case interrupted:
+		run.releaseAndWait(releaseWithin)
+	default:
+		if err := run.Finish(failure); err != nil {
+			log.Warn("holdfast: the outcome of a run could not be recorded", "error", err)
+		}
+	}
+}

@@ -1,0 +1,187 @@
+package holdfast
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"time"
+)
+
+const (
+	// A stream with more unread events than this is stopped, and restarted once they are read.
+	maxUnreadEvents = 4096
+	maxUnreadBytes  = 64 << 20
+
+	restartPause = 200 * time.Millisecond
+)
+
+// A subscription is a watch or an observer. It consists of one stream after another, each of which
+// resumes after the last event of its predecessor, so no event is lost or delivered twice.
+type subscription struct {
+	op     string
+	params fields
+	// latest is true if only the newest event matters, so a gap in the history is harmless.
+	latest  bool
+	next    int64  // the first revision that has not been received, or 0 for the current revision
+	cluster string // the cluster to which next refers
+}
+
+// A stream receives the events of one request on one connection.
+type stream struct {
+	unread []*message
+	bytes  int
+	ready  chan struct{} // signals a change of unread or ended
+	ended  bool
+	err    *Error // why the node ended the stream, if it did
+}
+
+func (s *stream) notify() {
+	select {
+	case s.ready <- struct{}{}:
+	default:
+	}
+}
+
+// follow passes the events of sub to deliver. It returns nil when deliver returns false.
+func (c *Client) follow(ctx context.Context, sub *subscription, deliver func(*message) bool) error {
+	for {
+		more, err := c.followStream(ctx, sub, deliver)
+		switch {
+		case !more:
+			return nil
+		case err == nil:
+			continue
+		case ctx.Err() != nil:
+			return contextError(ctx, sub.op)
+		case err.Code == "HISTORY_GONE" && sub.latest:
+			sub.next = 0
+		case err.Code == "NOT_AUTHENTICATED" && c.settings.TokenFunc != nil && err.Op == "":
+			// The token expired during the stream. The next request renews it.
+		case !err.Retryable && !isTransient(err.Code) && err.Code != "SLOW_READER",
+			err.Op != "" && !err.Retryable, errors.Is(err, ErrClosed), c.hasFoundNoCluster():
+			return err
+		}
+		if err.Op == "" {
+			sleep(ctx, restartPause)
+		}
+	}
+}
+
+func (c *Client) hasFoundNoCluster() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.settings.guessed && c.link.cluster == ""
+}
+
+// followStream runs one stream to its end. It reports whether deliver wants more events. The error
+// has no Op if it ended a stream that had started.
+func (c *Client) followStream(
+	ctx context.Context, sub *subscription, deliver func(*message) bool,
+) (bool, *Error) {
+	s := &stream{ready: make(chan struct{}, 1)}
+	k := c.newStreamCall(sub, s)
+	defer func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.stopStream(k.id)
+	}()
+	if err := c.do(ctx, k, never); err != nil {
+		return true, err
+	}
+	for {
+		select {
+		case <-s.ready:
+		case <-ctx.Done():
+			return true, contextError(ctx, sub.op)
+		}
+		c.mu.Lock()
+		events, ended := s.unread, s.ended
+		s.unread, s.bytes = nil, 0
+		c.mu.Unlock()
+		for _, m := range events {
+			if ctx.Err() != nil {
+				return true, contextError(ctx, sub.op)
+			}
+			if m.Revision < sub.next && !sub.latest {
+				continue
+			}
+			if sub.next = m.Revision + 1; !deliver(m) {
+				return false, nil
+			}
+		}
+		if ended {
+			return true, s.err
+		}
+	}
+}
+
+func (c *Client) newStreamCall(sub *subscription, s *stream) *call {
+	params := maps.Clone(sub.params)
+	if sub.next > 0 {
+		params["from"] = sub.next
+	}
+	k := newCall(sub.op, params, perConnection)
+	k.then = func(result json.RawMessage, err *Error) *Error {
+		if err != nil {
+			if err.Code == "CANCELLED" || errors.Is(err, context.DeadlineExceeded) {
+				c.cancel(k.id) // The node may start the stream after the caller has given up.
+			}
+			return err
+		}
+		c.streams[k.id] = s
+		var started struct{ Revision int64 }
+		if err := decode(k.op, result, &started); err != nil {
+			return err
+		}
+		previous := sub.cluster
+		if sub.cluster = c.link.cluster; previous != "" && previous != sub.cluster {
+			return &Error{Op: k.op, Code: "HISTORY_GONE",
+				Message: "the endpoints now belong to a different cluster; read the keys again"}
+		}
+		if sub.next == 0 && !sub.latest {
+			sub.next = started.Revision + 1 // A reconnect before the first event must miss nothing.
+		}
+		return nil
+	}
+	return k
+}
+
+func (c *Client) streamEvent(m *message, size int) {
+	s := c.streams[m.ID]
+	switch {
+	case s == nil:
+	case m.Event == "end":
+		if m.Error != nil {
+			s.err = m.Error.toError("")
+		}
+		c.endStream(m.ID)
+	default:
+		s.unread = append(s.unread, m)
+		s.notify()
+		if s.bytes += size; len(s.unread) > maxUnreadEvents || s.bytes > maxUnreadBytes {
+			c.stopStream(m.ID)
+		}
+	}
+}
+
+// stopStream asks the node to stop sending the events of a stream.
+func (c *Client) stopStream(id int64) {
+	if c.streams[id] != nil {
+		c.cancel(id)
+		c.endStream(id)
+	}
+}
+
+func (c *Client) endStream(id int64) {
+	s := c.streams[id]
+	delete(c.streams, id)
+	s.ended = true
+	s.notify()
+}
+
+func (c *Client) interruptStreams() {
+	for id := range c.streams {
+		c.endStream(id)
+	}
+}

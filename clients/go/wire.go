@@ -1,0 +1,201 @@
+package holdfast
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+)
+
+// This file implements the JSON subprotocol of docs/reference/websocket.md.
+
+const (
+	subprotocol = "holdfast.v1.json"
+	// maxParamsBytes is a node's limit on a frame, less the room for the enclosing message.
+	maxParamsBytes = 4<<20 - 1024
+	maxRemarkBytes = 1024
+)
+
+// fields are the parameters of a request, or an object within them.
+type fields = map[string]any
+
+// A message is a response, an event or the welcome. Which fields are set depends on its kind.
+type message struct {
+	ID      int64
+	OK      json.RawMessage
+	Error   *wireError
+	Welcome *welcome
+
+	Event string
+	wireKey
+	ending
+	Lease    string
+	Name     string
+	Token    int64
+	GraceMs  int64
+	Revision int64
+	Changes  []wireChange
+	Leader   *wireLeader
+}
+
+type welcome struct {
+	ClusterID, NodeID, Leader string
+	Leases                    []leaseStatus
+}
+
+type leaseStatus struct {
+	Lease       string
+	RemainingMs *int64
+	Ended       *ending
+}
+
+type wireError struct {
+	Code, Message, Outcome, RequestID string
+	Retryable                         bool
+	Details                           map[string]any
+}
+
+func (w *wireError) toError(op string) *Error {
+	return &Error{
+		Op: op, Code: w.Code, Message: w.Message, Retryable: w.Retryable,
+		OutcomeUnknown: w.Outcome == "unknown", RequestID: w.RequestID, Details: w.Details,
+	}
+}
+
+// A node sends a byte string as text if it is valid UTF-8, and otherwise in a field whose name ends
+// in Base64.
+type (
+	wireKey struct {
+		Key       string
+		KeyBase64 []byte
+	}
+	wireValue struct {
+		Value       *string
+		ValueBase64 []byte
+	}
+)
+
+func (w wireKey) key() string { return w.Key + string(w.KeyBase64) }
+
+func (w wireValue) value() []byte {
+	if w.Value != nil {
+		return []byte(*w.Value)
+	}
+	return w.ValueBase64
+}
+
+// decode parses the result of a request.
+func decode(op string, result json.RawMessage, into any) *Error {
+	if err := json.Unmarshal(result, into); err != nil {
+		return &Error{
+			Op: op, Code: "INTERNAL", OutcomeUnknown: traitsOf(op)&read == 0, cause: err,
+			Message: "the request succeeded, but its result cannot be decoded: " + err.Error(),
+		}
+	}
+	return nil
+}
+
+// appendFields appends f as a JSON object. It omits nil values. Unlike encoding/json, it preserves
+// byte strings that are not valid UTF-8.
+func appendFields(buf []byte, f fields) ([]byte, error) {
+	buf = append(buf, '{')
+	for name, value := range f {
+		if value == nil {
+			continue
+		}
+		if buf[len(buf)-1] != '{' {
+			buf = append(buf, ',')
+		}
+		value, suffix := textOrBase64(value)
+		buf = append(appendString(buf, name+suffix), ':')
+		var err error
+		if buf, err = appendValue(buf, value); err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return append(buf, '}'), nil
+}
+
+// textOrBase64 returns value in a form that JSON can carry, and the suffix for its field's name.
+func textOrBase64(value any) (any, string) {
+	switch v := value.(type) {
+	case []byte:
+		return textOrBase64(string(v))
+	case string:
+		if !utf8.ValidString(v) {
+			return base64.StdEncoding.EncodeToString([]byte(v)), "Base64"
+		}
+	case []string:
+		if slices.ContainsFunc(v, func(s string) bool { return !utf8.ValidString(s) }) {
+			encoded := make([]string, len(v))
+			for i, s := range v {
+				encoded[i] = base64.StdEncoding.EncodeToString([]byte(s))
+			}
+			return encoded, "Base64"
+		}
+	}
+	return value, ""
+}
+
+func appendValue(buf []byte, value any) ([]byte, error) {
+	switch v := value.(type) {
+	case string:
+		return appendString(buf, v), nil
+	case int64:
+		return strconv.AppendInt(buf, v, 10), nil
+	case fields:
+		return appendFields(buf, v)
+	case []fields:
+		return appendList(buf, v)
+	case []any:
+		return appendList(buf, v)
+	}
+	encoded, err := json.Marshal(value)
+	return append(buf, encoded...), err
+}
+
+func appendList[T any](buf []byte, list []T) (_ []byte, err error) {
+	buf = append(buf, '[')
+	for i, element := range list {
+		if i > 0 {
+			buf = append(buf, ',')
+		}
+		if buf, err = appendValue(buf, element); err != nil {
+			return nil, err
+		}
+	}
+	return append(buf, ']'), nil
+}
+
+// appendString appends s as a JSON string. It escapes only what JSON requires, so that a value of
+// the maximum size is more likely to fit in a frame than with encoding/json.
+func appendString(buf []byte, s string) []byte {
+	const hex = "0123456789abcdef"
+	buf = append(buf, '"')
+	for i := range len(s) {
+		switch b := s[i]; {
+		case b == '"' || b == '\\':
+			buf = append(buf, '\\', b)
+		case b == '\n':
+			buf = append(buf, '\\', 'n')
+		case b < ' ':
+			buf = append(buf, '\\', 'u', '0', '0', hex[b>>4], hex[b&15])
+		default:
+			buf = append(buf, b)
+		}
+	}
+	return append(buf, '"')
+}
+
+// remark makes text acceptable as a note or an error message, which the protocol limits in size.
+// It returns nil for empty text, so that the field is omitted.
+func remark(text string) any {
+	if text == "" {
+		return nil
+	}
+	text = strings.ToValidUTF8(text, "\uFFFD")
+	return strings.ToValidUTF8(text[:min(len(text), maxRemarkBytes)], "")
+}

@@ -1,0 +1,155 @@
+package holdfast
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"sync"
+	"time"
+)
+
+// This file contains what the workers of queues and schedules have in common.
+
+const (
+	// workerPause is the pause after a claim has failed temporarily.
+	workerPause     = time.Second
+	warningInterval = time.Minute
+)
+
+// A WorkOption configures [Queue.Work] or [Schedule.Work].
+type WorkOption func(*worker)
+
+// Concurrency sets how many items a queue's worker processes at the same time. The default is 1.
+// It does not apply to a schedule, whose [Overlap] setting decides that.
+func Concurrency(n int) WorkOption { return func(w *worker) { w.concurrency = n } }
+
+// Drain sets how long handlers may continue after the context of Work is done. Their own contexts
+// are cancelled after that time. The default is 30 seconds for a queue, and no limit for a schedule.
+func Drain(d time.Duration) WorkOption { return func(w *worker) { w.drain = d } }
+
+// UntilEmpty makes a queue's worker return once no item can be claimed and none is in progress.
+// Delayed items, including those that wait for a retry, stay in the queue.
+func UntilEmpty() WorkOption { return func(w *worker) { w.untilEmpty = true } }
+
+type permanentError struct{ error }
+
+func (e permanentError) Unwrap() error { return e.error }
+
+// Permanent wraps the error of a queue's handler so that the item is marked as dead instead of
+// being retried. It returns nil if err is nil.
+func Permanent(err error) error {
+	if err == nil {
+		return nil
+	}
+	return permanentError{err}
+}
+
+func isPermanent(err error) bool { return errors.As(err, new(permanentError)) }
+
+var errWorkerStopping = errors.New("holdfast: the worker is stopping; stop the work")
+
+// A worker manages the lifetime of one call of Work.
+type worker struct {
+	c           *Client
+	concurrency int
+	drain       time.Duration
+	untilEmpty  bool
+
+	session  *session
+	claiming context.Context // done when the worker must claim nothing more
+	working  context.Context // the parent of the handlers' contexts
+	handlers sync.WaitGroup
+	warnAt   instant
+}
+
+// run calls claimLoop, which starts handlers until w.claiming is done, and then waits for the
+// handlers. A shared session is that of the job workers; otherwise the worker has its own.
+func (w *worker) run(ctx context.Context, shared bool, claimLoop func() error) error {
+	c := w.c
+	if err := c.enter(); err != nil {
+		return err
+	}
+	defer c.leave()
+
+	c.mu.Lock()
+	if w.session = c.jobs; !shared || c.jobs == nil {
+		w.session = &session{c: c}
+	}
+	if w.session.users++; shared {
+		c.jobs = w.session
+	}
+	c.mu.Unlock()
+	defer w.session.leave()
+
+	claiming, stopClaiming := context.WithCancel(ctx)
+	working, interrupt := context.WithCancelCause(context.WithoutCancel(ctx))
+	w.claiming, w.working = claiming, working
+	finished := make(chan struct{})
+	var supervisor sync.WaitGroup
+	supervisor.Add(1)
+	go func() {
+		defer supervisor.Done()
+		select {
+		case <-claiming.Done():
+		case <-c.closing.Done():
+			stopClaiming()
+		}
+		select {
+		case <-time.After(w.drain):
+		case <-c.closing.Done():
+		case <-finished:
+		}
+		interrupt(errWorkerStopping)
+	}()
+
+	err := claimLoop()
+	stopClaiming()
+	w.handlers.Wait()
+	close(finished)
+	supervisor.Wait()
+	if ctx.Err() == nil && c.closing.Err() != nil {
+		return closedError("")
+	}
+	return err
+}
+
+// survive decides how the worker continues after a failed claim. It returns err if the failure is
+// permanent. Otherwise it pauses and returns nil.
+func (w *worker) survive(err error, kind, name string) error {
+	if w.claiming.Err() != nil {
+		return nil
+	}
+	if !isTemporary(err) {
+		return err
+	}
+	if now := w.c.clock.now(); now >= w.warnAt {
+		w.warnAt = now + warningInterval
+		w.c.settings.Logger.Warn("holdfast: the worker cannot claim and keeps retrying",
+			kind, name, "error", err)
+	}
+	sleep(w.claiming, workerPause)
+	return nil
+}
+
+// spawn calls handle in a new goroutine, and then finish with its result. A panic or a call of
+// runtime.Goexit counts as a failure.
+func (w *worker) spawn(handle func() error, finish func(error)) {
+	w.handlers.Add(1)
+	go func() {
+		defer w.handlers.Done()
+		err := errors.New("the handler exited its goroutine")
+		defer func() { finish(err) }()
+		err = protect(handle)
+	}()
+}
+
+// protect converts a panic in f into an error that contains the stack trace.
+func protect(f func() error) (err error) {
+	defer func() {
+		if value := recover(); value != nil {
+			err = fmt.Errorf("panic: %v\n\n%s", value, debug.Stack())
+		}
+	}()
+	return f()
+}
