@@ -126,6 +126,30 @@ describe("input", () => {
     while (iterationEnd.length > 0) iterate();
     expect(handled.flat().length).toBe(100);
   });
+
+  test("leaves room to accept a queue of connections, of which Node takes one per iteration", () => {
+    const input = new FairInput({ clock, endOfTurn });
+    const done = flood(input, source("a"), 100_000, 0.1);
+    for (let accepted = 0; accepted < 1_000; accepted++) {
+      input.accepted();
+      iterate();
+    }
+    expect(nowMs).toBeLessThan(1_000);
+    expect(done.length).toBeGreaterThan(1_000);
+    const before = done.length;
+    iterate();
+    expect(done.length - before).toBeGreaterThan(40);
+  });
+
+  test("that is urgent skips the other connections' input, but not its own", () => {
+    const input = new FairInput({ clock, endOfTurn });
+    const [flooder, order] = [source("a"), [] as string[]];
+    flood(input, flooder, 10, 6);
+    input.handleUrgent(flooder, () => order.push("flooder"));
+    input.handle(source("b"), () => order.push("write"));
+    input.handleUrgent(source("c"), () => order.push("keep-alive"));
+    expect(order).toEqual(["keep-alive"]);
+  });
 });
 
 describe("expensive calls", () => {

@@ -134,6 +134,8 @@ export class FakeNode {
   isDown = false;
   /** Accepts connections and never responds. */
   isDeaf = false;
+  /** The host accepts TCP connections, but the node does not get to the WebSocket handshake. */
+  isOverloaded = false;
   welcome: Fields = {};
   /** How fast frames of clients reach it. */
   bytesPerMs = Number.POSITIVE_INFINITY;
@@ -317,7 +319,8 @@ export class Cluster {
       if (!connection.isOpen) return;
       if (node.isDown) return connection.cut("refused");
       node.connections.push(connection);
-      events.onOpen();
+      if (node.isOverloaded) events.onReached?.();
+      else events.onOpen();
     });
     return connection.wire();
   }

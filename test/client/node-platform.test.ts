@@ -41,6 +41,17 @@ test("an overdue timer fires after arrived data was read", async () => {
   expect(order).toEqual(["data", "timer"]);
 });
 
+test("it reports a TCP connection before the node has answered the handshake", async () => {
+  const server = createServer(socket => open.push(socket)).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const url = `ws://127.0.0.1:${(server.address() as AddressInfo).port}/v1/ws`;
+  const events = { onReached: vi.fn(), onOpen: vi.fn(), onFrame: vi.fn(), onClose: vi.fn() };
+  const wire = nodePlatform.dial(url, events);
+  open.push({ destroy: wire.close }, { destroy: () => server.close() });
+  await vi.waitUntil(() => events.onReached.mock.calls.length > 0, { timeout: 20_000 });
+  expect(events.onOpen).not.toHaveBeenCalled();
+});
+
 test("its default owner identifies this process to waiting clients", () => {
   expect(nodePlatform.owner?.()).toMatch(new RegExp(`^.+@.+:${process.pid}$`));
 });

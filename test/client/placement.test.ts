@@ -80,6 +80,17 @@ test("a client whose lease has time does not dial a second node while the first 
   expect(cluster.nodes[2]?.hellos).toHaveLength(1);
 });
 
+test("a client waits longer for an overloaded node, but dials another node in time", async () => {
+  const client = await cluster.connectWithLease();
+  await cluster.advance(2000);
+  leader.isOverloaded = true;
+  home.connection.cut();
+  await cluster.advance(4500);
+  expect(cluster.nodes[2]?.connections).toEqual([]);
+  await cluster.advance(600);
+  expect(client.state).toBe("ready");
+});
+
 test("the clients of a failed node spread over all other nodes", () => {
   const orders = [0, 1].map(n => orderAfter({ ...cluster.platform, below: () => n }, 3, 1));
   expect(orders.map(String)).toEqual(["2,0,1", "0,2,1"]);

@@ -29,6 +29,8 @@ export interface Wire {
 
 /** The event callbacks of one connection. The platform must not call them before `dial` returns. */
 export interface WireEvents {
+  /** The TCP connection is established. Platforms that cannot observe this never call it. */
+  onReached?(): void;
   /** The connection is open and uses the subprotocol `holdfast.v1.msgpack`. */
   onOpen(): void;
   /** Called when a frame arrives. The platform may reuse the buffer after the call returns. */

@@ -47,6 +47,10 @@ function dial(url: string, events: WireEvents, tls: Certificates): Wire {
     perMessageDeflate: false,
     maxPayload: MAX_FRAME_BYTES,
     skipUTF8Validation: true,
+    finishRequest: request => {
+      request.once("socket", tcp => tcp.once("connect", () => events.onReached?.()));
+      request.end();
+    },
   });
   let failure = "the connection was closed";
   let isRefused = false;

@@ -65,6 +65,8 @@ export class WebSocketEndpoint {
   readonly #live = new Set<FrameSession>();
   readonly #liveness: Liveness;
   readonly #sessions: Readonly<Record<Spelling, SessionContext>>;
+  /** Remembered, because the coordinator's status is too expensive to read for each handshake. */
+  #isStarted = false;
 
   constructor(context: ApiContext) {
     this.#context = context;
@@ -153,7 +155,8 @@ export class WebSocketEndpoint {
   }
 
   #hasStarted(): boolean {
-    return this.#context.coordinator.status().state !== "starting";
+    this.#isStarted ||= this.#context.coordinator.status().state !== "starting";
+    return this.#isStarted;
   }
 
   #accept(socket: WebSocket, request: IncomingMessage): void {

@@ -155,6 +155,8 @@ export async function startApi(options: ApiOptions): Promise<Api> {
       tls: acceptors[at],
     });
     app.server.on("connection", connected);
+    // Socket threads accept connections without waiting for the main thread's iterations.
+    if (threads === null) app.server.on("connection", () => context.input.accepted());
     acceptors[at]?.onDecrypted(connected);
     if (listener.onlyMetrics) return serveOnlyMetrics(app, context, metrics);
     const upgrades = webSocketUpgrades(app.server, serveHttp1, context.input, inFlight);

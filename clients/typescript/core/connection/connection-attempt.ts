@@ -31,6 +31,8 @@ export interface HelloFields {
 }
 
 export interface AttemptOwner {
+  /** Called when the node's host has accepted the TCP connection, if the platform reports that. */
+  onReached?(): void;
   /** Called when the connection opens. The node's welcome message may arrive much later. */
   onOpen(attempt: ConnectionAttempt): void;
   /**
@@ -136,6 +138,9 @@ export class ConnectionAttempt {
     if (this.#isOver) return;
     this.#token = token;
     this.#wire = this.#platform.dial(this.target.url, {
+      onReached: () => {
+        if (!this.#isOver) this.#owner.onReached?.();
+      },
       onOpen: () => {
         if (this.#isOver) return;
         if (!this.target.defersHello) this.greet();

@@ -19,6 +19,7 @@ const SLOW_WELCOME_WITHIN_MS = 10_000;
 const MIN_NEXT_AFTER_MS = 300;
 const MAX_NEXT_AFTER_MS = 3000;
 const NEXT_AFTER_WITHOUT_LEASE_MS = 1000;
+const MAX_NEXT_AFTER_REACHED_MS = 5000;
 
 /**
  * Returns the indexes of all endpoints in the order in which to dial them after the endpoint `left`
@@ -42,11 +43,23 @@ export function nextAfterMs(isReconnect: boolean, leaseLeftMs: number): number {
 }
 
 /**
+ * Returns how long a reconnecting client waits for an endpoint whose host has accepted the TCP
+ * connection. That node is more likely to be busy with other handshakes than to be frozen, and the
+ * next node is just as busy. The client keeps half of the lease's time for another endpoint.
+ */
+export const nextAfterReachedMs = (leaseLeftMs: number): number =>
+  leaseLeftMs === Number.POSITIVE_INFINITY
+    ? 0
+    : Math.min(leaseLeftMs / 2, MAX_NEXT_AFTER_REACHED_MS);
+
+/**
  * Returns the timeout for the welcome message. An abandoned handshake loses its place in the node's
  * queue, so a client waits longer if its leases can afford it.
  */
-export function welcomeWithinMs(isSlow: boolean, leaseLeftMs: number): number {
+export function welcomeWithinMs(isSlow: boolean, leaseLeftMs: number, endpoints: number): number {
   if (isSlow) return SLOW_WELCOME_WITHIN_MS;
   if (leaseLeftMs === Number.POSITIVE_INFINITY) return WELCOME_WITHIN_MS;
-  return Math.min(Math.max(Math.floor(leaseLeftMs / 2), WELCOME_WITHIN_MS), SLOW_WELCOME_WITHIN_MS);
+  // A single endpoint may be a load balancer, where only a new attempt can reach another node.
+  const affordableMs = Math.floor(leaseLeftMs * (endpoints > 1 ? 0.75 : 0.5));
+  return Math.min(Math.max(affordableMs, WELCOME_WITHIN_MS), SLOW_WELCOME_WITHIN_MS);
 }

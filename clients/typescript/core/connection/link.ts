@@ -13,7 +13,7 @@ import type { Cancel, Platform, Wire } from "../platform.js";
 import { decodeFrame, FrameError } from "../protocol/codec.js";
 import { MessageError } from "../protocol/parse.js";
 import { type AttemptOwner, ConnectionAttempt, type Welcome } from "./connection-attempt.js";
-import { nextAfterMs, orderAfter, welcomeWithinMs } from "./dialling.js";
+import { nextAfterMs, nextAfterReachedMs, orderAfter, welcomeWithinMs } from "./dialling.js";
 import { Move, type MovePlan } from "./move.js";
 import { type Probe, Renewal } from "./renewal.js";
 import { Replacement } from "./replacement.js";
@@ -93,6 +93,7 @@ export class Link {
   readonly #owner: LinkOwner;
   readonly #attempts = new Set<ConnectionAttempt>();
   readonly #attemptOwner: AttemptOwner = {
+    onReached: () => this.#planNext(nextAfterReachedMs(this.#owner.leaseLeftMs())),
     onOpen: () => {
       if (this.#options.hasPassword === true) this.#planNext(NEXT_BESIDE_PASSWORD_MS);
       else if (this.#owner.leases().length > 0) this.#planNext(NEXT_BESIDE_LEASES_MS);
@@ -338,7 +339,7 @@ export class Link {
     };
     const url = urls[at] ?? "";
     const isSlow = hasPassword || url.startsWith("wss:");
-    const withinMs = welcomeWithinMs(isSlow, this.#owner.leaseLeftMs());
+    const withinMs = welcomeWithinMs(isSlow, this.#owner.leaseLeftMs(), urls.length);
     return new ConnectionAttempt(this.#platform, { at, url, withinMs, defersHello }, hello, owner);
   }
 

@@ -1,0 +1,43 @@
+/** The routine keep-alives of a quiet fleet share calls to the leader. */
+import { expect, test } from "vitest";
+import { LeaseRpc, type LeaseRpcOptions } from "../../src/replica/leases/lease-rpc.js";
+import { REPLICA_LIMITS } from "../../src/replica/limits.js";
+
+function follower() {
+  const calls: string[] = [];
+  let nowMs = 1000;
+  const rpc = new LeaseRpc(
+    {} as never,
+    {
+      rpc: { hasServingLeader: true, callLeader: (_: never, ids: []) => calls.push(ids.join()) },
+      limits: REPLICA_LIMITS,
+      time: { nowMs: () => nowMs },
+      scheduler: { schedule: () => {} },
+    } as unknown as LeaseRpcOptions,
+  );
+  const keepAlive = (lease: string, isRoutine: boolean) => {
+    rpc.request([lease], { replied: () => {} }, isRoutine);
+    rpc.flush();
+  };
+  const advance = (ms: number) => {
+    nowMs += ms;
+    rpc.flush();
+  };
+  return { calls, keepAlive, advance };
+}
+
+test("routine keep-alives that follow a call are sent together after a short delay", () => {
+  const { calls, keepAlive, advance } = follower();
+  for (const lease of ["a", "b", "c"]) keepAlive(lease, true);
+  expect(calls).toEqual(["a"]);
+  advance(REPLICA_LIMITS.gatherKeepAlivesMs);
+  expect(calls).toEqual(["a", "b,c"]);
+});
+
+test("any other keep-alive is sent immediately, together with the waiting keep-alives", () => {
+  const { calls, keepAlive } = follower();
+  keepAlive("a", true);
+  keepAlive("b", true);
+  keepAlive("c", false);
+  expect(calls).toEqual(["a", "b,c"]);
+});
