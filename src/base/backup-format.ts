@@ -25,7 +25,7 @@ export interface BackupMember {
   readonly peerUrls: readonly string[];
 }
 
-/** Describes a backup to operators. The program itself uses only `wallMs`. */
+/** Describes a backup. Of these fields, only `wallMs` affects the restored state. */
 export interface BackupHeader {
   readonly clusterId: string;
   /** The name of the node that created the backup. */
@@ -35,6 +35,11 @@ export interface BackupHeader {
   /** The last log entry that the backup includes, and the revision after that entry. */
   readonly index: number;
   readonly revision: number;
+  /**
+   * The revision at which etcd was read, if the backup is a copy of an etcd cluster. The cluster
+   * ID, the version and the members are then etcd's.
+   */
+  readonly etcdRevision?: number;
   /** The time at which the backup was started, by the clock of the node that created it. */
   readonly wallMs: number;
   readonly members: readonly BackupMember[];

@@ -20,11 +20,12 @@ const OFFLINE_PROGRAM = fileURLToPath(new URL("../server/offline/main.js", impor
  */
 export const becomeServer = (flags: readonly string[]): void => become(SERVER_PROGRAM, flags);
 
-/** Runs `backup verify`, `backup restore` or `config` as this process's main program. */
+/** Runs a command for which `isOffline` is true as this process's main program. */
 export const becomeOffline = (words: readonly string[]): void => become(OFFLINE_PROGRAM, words);
 
 export const isOffline = ([family = "", member = ""]: readonly string[]): boolean =>
-  family === "config" || (family === "backup" && ["verify", "restore"].includes(member));
+  family === "config" ||
+  (family === "backup" && ["verify", "restore", "from-etcd"].includes(member));
 
 function become(program: string, words: readonly string[]): void {
   process.argv.splice(1, process.argv.length, program, ...words);

@@ -26,7 +26,7 @@ export function rejectEtcdData({ name, dataDirectory }: Configuration): void {
   refuse(
     "data-dir",
     `${found} contains etcd's data, which Holdfast cannot read, so this node would start empty. ` +
-      "Choose a new directory with --data-dir and copy the keys as described in " +
-      "docs/guides/migrating-from-etcd.md",
+      "Choose a new directory with --data-dir and copy the keys with holdfast backup from-etcd, " +
+      "as described in docs/guides/migrating-from-etcd.md",
   );
 }

@@ -1,21 +1,48 @@
-/** Kubernetes keeps its objects in a cluster of Holdfast, whose leaders die meanwhile. */
+/**
+ * Kubernetes moves from etcd to a Holdfast cluster, and keeps its objects there while leaders are
+ * killed.
+ */
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { holdfast } from "../e2e/cli/holdfast.js";
 import { Cluster } from "../e2e/harness/cluster.js";
 import { until } from "../e2e/harness/until.js";
 import { ROOT } from "../tidy/repository.js";
-import { ApiServer } from "./kubernetes-api.js";
-import { KUBE_APISERVER, KUBECTL, output } from "./programs.js";
+import { ApiServer, type KubernetesObject } from "./kubernetes-api.js";
+import { restoreAll } from "./migration.js";
+import { ETCD, KUBE_APISERVER, KUBECTL, output } from "./programs.js";
+import { RealEtcd } from "./real-etcd.js";
 
 const MAPS = "/api/v1/namespaces/default/configmaps";
+
+/** Runs an API server on etcd and restores its data in `cluster`. Returns an object it created. */
+async function migrateInto(cluster: Cluster): Promise<KubernetesObject> {
+  const etcd = await RealEtcd.start("old", []);
+  try {
+    await etcd.ready();
+    const server = await ApiServer.start(KUBE_APISERVER ?? "", [etcd.url]);
+    const map = { metadata: { name: "from-etcd" }, data: { greeting: "hello" } };
+    const { body } = await server.ask("POST", MAPS, map).finally(() => server.close());
+    const file = join(cluster.directory, "etcd.backup");
+    expect(await holdfast(["backup", "from-etcd", etcd.url, file])).toMatchObject({ code: 0 });
+    await restoreAll(cluster, file);
+    return body;
+  } finally {
+    await etcd.close();
+  }
+}
 
 describe.skipIf(KUBE_APISERVER === null)("Kubernetes' API server", () => {
   let cluster: Cluster;
   let server: ApiServer;
+  let migrated: KubernetesObject;
   beforeAll(async () => {
-    cluster = await Cluster.start(3);
+    cluster = await Cluster.plan(3);
+    if (ETCD !== null) migrated = await migrateInto(cluster);
+    for (const node of cluster.nodes) node.start();
+    await cluster.ready();
     server = await ApiServer.start(KUBE_APISERVER ?? "", cluster.endpoints);
-  }, 250_000);
+  }, 500_000);
   afterAll(async () => {
     await server?.close();
     await cluster?.close();
@@ -25,6 +52,16 @@ describe.skipIf(KUBE_APISERVER === null)("Kubernetes' API server", () => {
     const map = { metadata: { name }, data: { made: new Date().toISOString() } };
     return (await server.ask("POST", MAPS, map)).status;
   };
+
+  test.skipIf(ETCD === null)("keeps objects and resource versions from etcd", async () => {
+    const path = `${MAPS}/from-etcd`;
+    expect(await server.ask("GET", path)).toEqual({ status: 200, body: migrated });
+    // An update succeeds only if it names the object's current resource version.
+    const updated = await server.ask("PUT", path, { ...migrated, data: { greeting: "again" } });
+    expect(updated.status).toBe(200);
+    expect(Number(updated.body.metadata.resourceVersion)).toBeGreaterThan(2 ** 40);
+    expect((await server.ask("PUT", path, migrated)).status).toBe(409);
+  });
 
   test("lists in pages of one revision, and compacts the history", async () => {
     for (let at = 0; at < 10; at += 1) expect(await create(`page-${at}`)).toBe(201);
@@ -36,7 +73,8 @@ describe.skipIf(KUBE_APISERVER === null)("Kubernetes' API server", () => {
     const pages = names.filter(name => name.startsWith("page-"));
     expect(pages).toEqual(Array.from({ length: 10 }, (_, at) => `page-${at}`));
     await until("the history to be compacted", async () => {
-      const body = { key: Buffer.from("/registry/a").toString("base64"), revision: "2" };
+      const revision = first.metadata.resourceVersion;
+      const body = { key: Buffer.from("/registry/a").toString("base64"), revision };
       const answer = await cluster.nodes[0]?.post("/v3/kv/range", body);
       return String(answer?.body.message).includes("compacted");
     });

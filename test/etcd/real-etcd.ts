@@ -15,10 +15,15 @@ export class RealEtcd {
     this.#server = server;
   }
 
-  /** Does not wait until it is ready. Without a `--discovery` flag it is a cluster of one. */
+  /**
+   * Does not wait until it is ready. Without a `--discovery` flag it is a cluster of one. With
+   * `--cert-file`, it serves clients over TLS.
+   */
   static async start(name: string, more: readonly string[], program = ETCD): Promise<RealEtcd> {
     const directory = mkdtempSync(join(tmpdir(), "holdfast-etcd-"));
-    const [client, peer] = (await freePorts(2)).map(port => `http://127.0.0.1:${port}`);
+    const [clientPort, peerPort] = await freePorts(2);
+    const scheme = more.some(flag => flag.startsWith("--cert-file")) ? "https" : "http";
+    const [client, peer] = [`${scheme}://127.0.0.1:${clientPort}`, `http://127.0.0.1:${peerPort}`];
     const flags = [
       `--name=${name}`,
       `--data-dir=${directory}`,
@@ -31,7 +36,7 @@ export class RealEtcd {
         : [`--initial-cluster=${name}=${peer}`]),
       ...more,
     ];
-    return new RealEtcd(client ?? "", new ServerProcess(program ?? "", flags, directory));
+    return new RealEtcd(client, new ServerProcess(program ?? "", flags, directory));
   }
 
   ready(): Promise<void> {
@@ -39,6 +44,10 @@ export class RealEtcd {
       "etcd to be ready",
       async () => (await fetch(`${this.url}/health`)).ok,
     );
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    this.#server.signal(signal);
   }
 
   close(): Promise<void> {

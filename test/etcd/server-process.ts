@@ -25,6 +25,10 @@ export class ServerProcess {
     });
   }
 
+  signal(signal: NodeJS.Signals): void {
+    this.#process.kill(signal);
+  }
+
   async close(): Promise<void> {
     this.#process.kill("SIGKILL");
     await this.#closed;

@@ -1,7 +1,7 @@
 /**
- * `backup save` writes the cluster's state to a file. `backup verify` and `backup restore` need no
- * cluster and are implemented by the server (see server-program.ts). `verify` and `restore` are
- * declared here only so that they appear in the help.
+ * `backup save` writes the cluster's state to a file. The other backup commands need no Holdfast
+ * cluster and are implemented by the server (see server-program.ts). They are declared here only so
+ * that they appear in the help.
  */
 import { Command } from "commander";
 import { saveBackup } from "../backup/save.js";
@@ -48,6 +48,7 @@ export const backupCommand = (): Command =>
     save(),
     offline("verify", "Verify a backup by reading it completely, as a restore would."),
     offline("restore", "Restore a backup into the data directory of one member of a new cluster."),
+    offline("from-etcd", "Copy the keys and leases of a running etcd cluster into a backup."),
   ]);
 
 export const configCommand = (): Command =>

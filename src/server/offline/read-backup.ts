@@ -1,11 +1,10 @@
 /** Reads and verifies a backup file, and builds the state from it as a starting member would. */
-import { createReadStream } from "node:fs";
-import { markedEncoding } from "holdfast-protocol";
 import { BackupDecoder, type BackupHeader } from "../../base/backup-format.js";
 import { DecodeError } from "../../base/codec.js";
 import { SnapshotLoader, type StateMachine } from "../../state/index.js";
 import { ConfigurationError, unreadable } from "../configuration-error.js";
 import { nodeBytes, nodeChecksum } from "../ports/index.js";
+import { BackupError, backupBytes } from "./backup-input.js";
 
 export interface Backup {
   readonly header: BackupHeader;
@@ -14,27 +13,8 @@ export interface Backup {
   readonly crc32: number;
   /** The size of the state in the backup. */
   readonly sizeBytes: number;
+  /** The size of the file, after decompression. */
   readonly fileBytes: number;
-}
-
-/** The file is not a backup, is damaged, or was written by a later version. */
-export class BackupError extends Error {
-  override readonly name = "BackupError";
-}
-
-const READ_BYTES = 1024 * 1024;
-
-/**
- * Rejects a backup that was converted to text. PowerShell's `>` and `|` treat a program's output as
- * text, which destroys a binary file.
- */
-function rejectText(file: string, start: Uint8Array): void {
-  const encoding = markedEncoding(start);
-  if (encoding === null) return;
-  throw new BackupError(
-    `${file} cannot be restored: it is ${encoding} text, as PowerShell's redirection writes it. ` +
-      "Save the backup again with holdfast backup save FILE",
-  );
 }
 
 /**
@@ -47,14 +27,11 @@ export async function readBackup(file: string): Promise<Backup> {
     const stop = loader.add(content);
     if (stop !== null) throw new BackupError(`${file}: ${stop.message}`);
   });
-  const parts =
-    file === "-" ? process.stdin : createReadStream(file, { highWaterMark: READ_BYTES });
   let fileBytes = 0;
   try {
     // Pass the decoder a plain Uint8Array instead of a Buffer. `Uint8Array.slice` makes a copy,
     // whereas `Buffer.slice` would return a view of the input.
-    for await (const part of parts as AsyncIterable<Buffer>) {
-      if (fileBytes === 0) rejectText(file, part);
+    for await (const part of backupBytes(file)) {
       decoder.add(new Uint8Array(part.buffer, part.byteOffset, part.length));
       fileBytes += part.length;
     }

@@ -60,6 +60,12 @@ export class Node {
     return this.#child.pid;
   }
 
+  /** The value of the node's `--initial-cluster` flag, or "" if it has none. */
+  get initialCluster(): string {
+    const prefix = "--initial-cluster=";
+    return this.#flags.find(flag => flag.startsWith(prefix))?.slice(prefix.length) ?? "";
+  }
+
   get running(): boolean {
     return this.#child !== null;
   }
