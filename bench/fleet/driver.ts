@@ -5,10 +5,12 @@
  * prints the number of failures. For any other line, it prints the number of locks lost so far.
  */
 import { createInterface } from "node:readline";
+import { setImmediate } from "node:timers/promises";
 import { type Client, connect } from "holdfast-client";
 
 const [endpoints, count, ttlSeconds] = process.argv.slice(2);
 const CONNECTING_AT_ONCE = 25;
+const WRITES_PER_ITERATION = 200;
 const clients: Client[] = [];
 let lost = 0;
 
@@ -21,8 +23,15 @@ async function join(): Promise<void> {
 }
 
 async function write(): Promise<number> {
-  const writes = clients.map((client, n) => client.kv.put(`seen/${process.pid}/${n}`, "1"));
-  return (await Promise.allSettled(writes)).filter(({ status }) => status === "rejected").length;
+  let failures = 0;
+  const writes = [];
+  for (const [n, client] of clients.entries()) {
+    writes.push(client.kv.put(`seen/${process.pid}/${n}`, "1").catch(() => failures++));
+    // Real clients have separate processes, so one client's write must not block another's sockets.
+    if (n % WRITES_PER_ITERATION === 0) await setImmediate();
+  }
+  await Promise.all(writes);
+  return failures;
 }
 
 await Promise.all(Array.from({ length: CONNECTING_AT_ONCE }, join));

@@ -9,15 +9,16 @@ import { parseArgs } from "node:util";
 import { positive } from "../arguments.js";
 import { processorMs, stopProcess, workFolder } from "../processes.js";
 import { measured, writeResult } from "../result-file.js";
-import { etcd, type FleetSystem, holdfast, leaderOf, untilHealthy } from "./systems.js";
+import { clientsAt, etcd, type FleetSystem, holdfast, leaderOf, untilHealthy } from "./systems.js";
 
 const { values: flags } = parseArgs({
   options: {
     clients: { type: "string", default: "3000" },
-    drivers: { type: "string", default: "4" },
+    drivers: { type: "string", default: "2" },
     fault: { type: "string", default: "kill" },
     repeat: { type: "string", default: "1" },
     tls: { type: "boolean", default: false },
+    go: { type: "boolean", default: false },
     etcd: { type: "boolean", default: false },
     output: { type: "string", default: join(tmpdir(), "fleet.json") },
   },
@@ -65,6 +66,7 @@ async function strike(system: FleetSystem, drivers: readonly Driver[], at: numbe
   if (node === undefined || victim === undefined) throw new Error(`there is no node ${at}`);
   const nodesMs = () => sum(running.filter(one => one !== victim).map(({ pid }) => cpuMs(pid)));
   const driversMs = () => sum(drivers.map(({ pid }) => cpuMs(pid)));
+  const displaced = await clientsAt(system, node.url);
   const lostBefore = await askAll(drivers, "lost");
   const before = { nodes: nodesMs(), drivers: driversMs(), atMs: performance.now() };
   const isRolling = flags.fault === "rolling";
@@ -72,6 +74,7 @@ async function strike(system: FleetSystem, drivers: readonly Driver[], at: numbe
   else victim.kill(flags.fault === "freeze" ? "SIGSTOP" : "SIGKILL");
   const failedWrites = await askAll(drivers, "write");
   const figures = {
+    displaced,
     failedWrites,
     recoveryMs: Math.round(performance.now() - before.atMs),
     nodeCpuMsPerClient: perClient(nodesMs() - before.nodes),
@@ -91,7 +94,8 @@ async function strike(system: FleetSystem, drivers: readonly Driver[], at: numbe
 
 const about = measured(["npm run bench -- fleet", ...process.argv.slice(2)].join(" "), repeat);
 const directory = workFolder();
-const system = await (flags.etcd ? etcd(directory) : holdfast(directory, clients, flags.tls));
+const options = { usesTls: flags.tls, usesGo: flags.go };
+const system = await (flags.etcd ? etcd(directory) : holdfast(directory, clients, options));
 await untilHealthy(system);
 const ofNodes = (read: (pid?: number) => number) => sum(system.running.map(({ pid }) => read(pid)));
 const [emptyKib, beganMs] = [ofNodes(residentKib), performance.now()];

@@ -8,7 +8,7 @@ import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { type PlannedNode, planHoldfast } from "../load/cluster.js";
 import { planEtcd } from "../peers/etcd/cluster.js";
-import { buildEtcdFleetDriver, buildEtcdServer } from "../peers/go-programs.js";
+import { buildEtcdServer, buildFleetDriver } from "../peers/go-programs.js";
 import { until } from "../processes.js";
 
 export interface FleetSystem {
@@ -23,14 +23,15 @@ export interface FleetSystem {
 export async function holdfast(
   directory: string,
   clients: number,
-  usesTls: boolean,
+  { usesTls, usesGo }: { readonly usesTls: boolean; readonly usesGo: boolean },
 ): Promise<FleetSystem> {
+  const driver: FleetSystem["driver"] = usesGo
+    ? [await buildFleetDriver(), "holdfast"]
+    : [process.execPath, fileURLToPath(new URL("./driver.js", import.meta.url))];
   const tls = usesTls ? ["--auto-tls", "--peer-auto-tls"] : [];
   const flags = [`--max-connections=${Math.max(2 * clients, 1000)}`, ...tls];
   const nodes = await planHoldfast(directory, usesTls ? "https" : "http", flags);
-  const program = fileURLToPath(new URL("./driver.js", import.meta.url));
-  const running = nodes.map(node => node.start());
-  const system = { nodes, running, driver: [process.execPath, program] as const };
+  const system = { nodes, running: nodes.map(node => node.start()), driver };
   if (!usesTls) return system;
   const files = nodes.map(({ name }) => join(directory, name, "tls/ca.crt"));
   await until("the certificates", () => Promise.resolve(files.every(file => existsSync(file))));
@@ -40,9 +41,9 @@ export async function holdfast(
 }
 
 export async function etcd(directory: string): Promise<FleetSystem> {
-  const driver = await buildEtcdFleetDriver();
+  const driver = await buildFleetDriver();
   const nodes = await planEtcd((await buildEtcdServer()).program, directory);
-  return { nodes, running: nodes.map(node => node.start()), driver: [driver] };
+  return { nodes, running: nodes.map(node => node.start()), driver: [driver, "etcd"] };
 }
 
 /** Returns the body of a successful response, or "" if the node gives none. */
@@ -66,6 +67,13 @@ function bodyOf({ caFile }: FleetSystem, url: string): Promise<string> {
 export async function untilHealthy(system: FleetSystem): Promise<void> {
   for (const { url } of system.nodes)
     await until(`${url}/health`, async () => (await bodyOf(system, `${url}/health`)) !== "");
+}
+
+/** Returns the number of clients that are connected to a Holdfast node, or null for etcd. */
+export async function clientsAt(system: FleetSystem, url: string): Promise<number | null> {
+  const metrics = await bodyOf(system, `${url}/metrics`);
+  const [, count] = /^holdfast_open_connections{kind="websocket"} (\d+)/m.exec(metrics) ?? [];
+  return count === undefined ? null : Number(count);
 }
 
 export async function leaderOf(system: FleetSystem): Promise<number> {

@@ -23,8 +23,7 @@ async function build(name: string, packageName: string): Promise<string> {
 
 export const buildEtcdDriver = (): Promise<string> => build("etcd-driver", "./etcd");
 
-export const buildEtcdFleetDriver = (): Promise<string> =>
-  build("etcd-fleet-driver", "./etcd-fleet");
+export const buildFleetDriver = (): Promise<string> => build("fleet-driver", "./fleet");
 
 export const buildZooKeeperDriver = (): Promise<string> => build("zookeeper-driver", "./zookeeper");
 
