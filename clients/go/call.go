@@ -74,6 +74,7 @@ type call struct {
 	bytes       int // the share of the outbox's bytes in flight
 
 	answerWithin time.Duration
+	sentAt       instant // the stamp of a keep-alive
 	deadline     instant // when the caller gives up
 	answerBy     instant // when the response is overdue
 	retryAt      instant

@@ -79,7 +79,7 @@ func Connect(options Options) (*Client, error) {
 		wakeAt:   never,
 	}
 	c.KV = &KV{c}
-	c.session = &session{c: c}
+	c.session = &session{c: c, ttl: s.TTL, margin: s.Margin}
 	c.closing, c.beginClose = context.WithCancel(context.Background())
 	c.closed, c.endClose = context.WithCancel(context.Background())
 	c.spawn(c.runTimer)

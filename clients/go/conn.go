@@ -173,10 +173,6 @@ func (cn *conn) wakeWriter() {
 func (c *Client) serve(cn *conn) {
 	c.spawn(func() { c.lost(cn, c.readFrames(cn)) })
 	c.spawn(func() { c.lost(cn, c.writeFrames(cn)) })
-	c.spawn(func() {
-		<-cn.dropped
-		cn.ws.CloseNow()
-	})
 }
 
 // lost handles the failure of a connection's reader or writer.

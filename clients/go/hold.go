@@ -89,7 +89,7 @@ func (h *hold) checkDeadline() {
 	if loss := h.loss.Load(); loss != nil {
 		h.cancel(loss) // The goroutine that recorded the loss may not have come this far.
 	} else if h.c.clock.now() >= instant(h.lease.deadline.Load()) {
-		h.markLost(h.c.unproven())
+		h.markLost(h.lease.unproven())
 	}
 }
 

@@ -26,6 +26,7 @@ const (
 type lease struct {
 	id       string
 	session  *session
+	ttl      time.Duration
 	deadline atomic.Int64 // an instant; holders read it without the client's lock
 	proven   bool
 	renewAt  instant // when the next keep-alive is due
@@ -41,9 +42,6 @@ type lease struct {
 	// revoked once it is vacant.
 	retired bool
 }
-
-// trustedFor is how long after sending an answered keep-alive the client relies on the lease.
-func (c *Client) trustedFor() time.Duration { return c.settings.TTL/100*99 - c.settings.Margin }
 
 // isKept reports whether the lease should be renewed. After a missed deadline, a lease is worth
 // renewing only for the requests that would otherwise lose their place in a queue.
@@ -79,11 +77,11 @@ func (c *Client) leaseTimeLeft() time.Duration {
 // tells the holders.
 func (c *Client) isProven(l *lease, now instant) bool {
 	if l.proven && now >= instant(l.deadline.Load()) {
-		l.proven, l.releaseAt = false, now+c.settings.Margin
-		loss := c.unproven()
+		l.proven, l.releaseAt = false, now+l.session.margin
+		loss := l.unproven()
 		if l.denial != "" {
 			loss.explanation = "its lease was not renewed: " + l.denial
-		} else if late := now - l.renewAt; c.link.conn != nil && late > c.settings.TTL/8 {
+		} else if late := now - l.renewAt; c.link.conn != nil && late > l.ttl/8 {
 			loss.explanation = fmt.Sprintf("this process was paused, so a keep-alive is %v late",
 				late.Round(time.Millisecond))
 		}
@@ -94,9 +92,9 @@ func (c *Client) isProven(l *lease, now instant) bool {
 	return l.proven
 }
 
-func (c *Client) unproven() LostError {
+func (l *lease) unproven() LostError {
 	return LostError{Reason: Unproven, explanation: fmt.Sprintf(
-		"no keep-alive was answered for %v, so its lease may expire", c.trustedFor())}
+		"no keep-alive was answered for %v, so its lease may expire", l.session.trustedFor())}
 }
 
 // checkLeases enforces the deadlines of the leases, and sends the keep-alives that are due.
@@ -116,7 +114,7 @@ func (c *Client) checkLeases(now instant) {
 			continue // A new connection renews the leases with its hello.
 		}
 		// A keep-alive also renews the leases that are due soon, so that they stay in one batch.
-		if now >= l.renewAt-c.settings.TTL/6 {
+		if now >= l.renewAt-l.ttl/6 {
 			soon = append(soon, l)
 		}
 		if now >= l.renewAt {
@@ -144,12 +142,13 @@ func (c *Client) releaseLost(l *lease) {
 
 func (c *Client) renew(leases []*lease, now instant) {
 	for batch := range slices.Chunk(leases, maxLeasesPerMessage) {
+		var longest time.Duration
 		for _, l := range batch {
-			l.renewAt = now + c.settings.TTL/3
+			l.renewAt, longest = now+l.ttl/3, max(longest, l.ttl)
+			c.wakeBy(l.renewAt)
 		}
-		c.wakeBy(now + c.settings.TTL/3)
-		// A late response counts for as long as it can extend the leases.
-		c.start(c.newKeepAlive(batch, now), c.settings.TTL)
+		// A late response counts for as long as it can extend a lease.
+		c.start(c.newKeepAlive(batch, now), longest)
 	}
 }
 
@@ -171,14 +170,15 @@ func (c *Client) newRenewal() *call {
 }
 
 func (c *Client) newKeepAlive(leases []*lease, sentAt instant) *call {
-	ttl := c.settings.TTL
+	ttl := never
 	ids := make([]string, len(leases))
 	for i, l := range leases {
-		ids[i] = l.id
+		ids[i], ttl = l.id, min(ttl, l.ttl)
 	}
 	k := newCall("lease.keepalive", fields{"leases": ids, "stamp": sentAt.Milliseconds()}, probing)
 	// When the response is overdue, enough time must remain to try another connection.
 	k.answerWithin = min(usualAnswerTime, ttl/4, max(c.leaseTimeLeft()/2, ttl/20))
+	k.sentAt = sentAt
 	k.retryUntil = sentAt + ttl/3 // The next keep-alive extends the leases further.
 	k.then = func(result json.RawMessage, err *Error) *Error {
 		var response struct{ Leases []leaseStatus }
@@ -215,10 +215,10 @@ func (c *Client) renewed(status leaseStatus, sentAt instant) {
 		// A late response must not hide a missed deadline, which a holder may already have seen.
 		now := c.clock.now()
 		wasProven := c.isProven(l, now)
-		deadline := max(instant(l.deadline.Load()), sentAt+c.trustedFor())
+		deadline := max(instant(l.deadline.Load()), sentAt+l.session.trustedFor())
 		l.deadline.Store(int64(deadline))
 		l.proven, l.denial = now < deadline, ""
-		l.renewAt = max(l.renewAt, sentAt+c.settings.TTL/3)
+		l.renewAt = max(l.renewAt, sentAt+l.ttl/3)
 		if l.proven && !wasProven {
 			c.wakeBy(deadline)
 			c.changed.fire()
@@ -228,8 +228,8 @@ func (c *Client) renewed(status leaseStatus, sentAt instant) {
 
 // renewSoon repeats a failed keep-alive early, unless a later keep-alive has already been sent.
 func (c *Client) renewSoon(l *lease, failedAt instant) {
-	if l.renewAt <= failedAt+c.settings.TTL/3 {
-		l.renewAt = min(l.renewAt, c.clock.now()+c.settings.TTL/12)
+	if l.renewAt <= failedAt+l.ttl/3 {
+		l.renewAt = min(l.renewAt, c.clock.now()+l.ttl/12)
 		c.wakeBy(l.renewAt)
 	}
 }
@@ -245,7 +245,7 @@ func (c *Client) resumeLeases(cn *conn) {
 	for _, l := range c.leases {
 		switch {
 		case cn.renewal != nil && len(c.leases) <= maxLeasesPerMessage:
-			l.renewAt = cn.renewal.retryUntil
+			l.renewAt = cn.renewal.sentAt + l.ttl/3
 		case cn.renewalErr != nil:
 			l.renewAt = now
 		}
@@ -304,11 +304,11 @@ func (c *Client) endLease(l *lease, loss LostError) {
 func (c *Client) revoke(l *lease, loss LostError) {
 	if l.loss == nil {
 		c.endLease(l, loss)
-		c.sendRevoke(l.id)
+		c.sendRevoke(l.id, l.ttl)
 	}
 }
 
-func (c *Client) sendRevoke(id string) {
+func (c *Client) sendRevoke(id string, ttl time.Duration) {
 	k := newCall("lease.revoke", fields{"lease": id}, urgent|repeatable)
 	k.then = func(json.RawMessage, *Error) *Error {
 		c.calls.revocations--
@@ -316,7 +316,7 @@ func (c *Client) sendRevoke(id string) {
 		return nil
 	}
 	c.calls.revocations++
-	c.start(k, c.settings.TTL) // After its TTL, the lease has expired anyway.
+	c.start(k, ttl) // After its TTL, the lease has expired anyway.
 }
 
 // tidy revokes a retired lease once nothing uses it and its holders have had time to stop.

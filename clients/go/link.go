@@ -61,6 +61,11 @@ func (c *Client) disconnect() {
 	if cn := c.link.conn; cn != nil {
 		c.link.conn = nil
 		close(cn.dropped)
+		c.goroutines.Add(1)
+		go func() { // Closing a TLS connection can block.
+			defer c.goroutines.Done()
+			cn.ws.CloseNow()
+		}()
 		c.outbox = outbox{bytesPerSecond: c.outbox.bytesPerSecond}
 		c.interruptCalls()
 	}
@@ -123,8 +128,8 @@ func (c *Client) nodeCannotServe(err *Error) {
 	}
 	c.link.rejectedAt = now
 	patience := maxQuorumWait
-	if len(c.leases) > 0 {
-		patience = min(patience, max(c.settings.TTL/3, minQuorumWait))
+	for _, l := range c.leases {
+		patience = min(patience, max(l.ttl/3, minQuorumWait))
 	}
 	if now-c.link.rejectingSince >= patience {
 		c.suspect(err.Message)
@@ -193,7 +198,7 @@ func (c *Client) adopt(cn *conn) {
 	}
 	if k := cn.renewal; k != nil {
 		c.calls.open[k.id] = k
-		k.deadline = now + c.settings.TTL
+		k.deadline = never
 		c.launched(k, now)
 	}
 	c.resumeLeases(cn)

@@ -62,6 +62,8 @@ type Options struct {
 	Logger *slog.Logger
 }
 
+const maxTTL = 24 * time.Hour
+
 var localEndpoints = []string{"127.0.0.1:2379", "127.0.0.1:22379", "127.0.0.1:32379"}
 
 // settings are options that have been validated and completed with their defaults.
@@ -82,7 +84,7 @@ func newSettings(o Options) (settings, error) {
 	}
 	s := settings{Options: o}
 	switch {
-	case o.TTL < time.Second || o.TTL > 24*time.Hour:
+	case o.TTL < time.Second || o.TTL > maxTTL:
 		return s, invalid("TTL must be between 1s and 24h, not %v", o.TTL)
 	case o.Margin < 0 || o.Margin > o.TTL/2:
 		return s, invalid("Margin must be between 0 and half of TTL, not %v", o.Margin)

@@ -25,14 +25,14 @@ func (q *Queue[T]) Work(
 	ctx context.Context, handle func(context.Context, *Item[T]) error, options ...WorkOption,
 ) error {
 	w := &queueWorker[T]{queue: q, handle: handle, freed: make(chan struct{}, 1)}
-	w.c, w.concurrency, w.drain = q.c, 1, 30*time.Second
+	w.c, w.concurrency, w.drain, w.ttl = q.c, 1, 30*time.Second, 30*time.Second
 	for _, option := range options {
 		option(&w.worker)
 	}
 	if w.concurrency < 1 || w.concurrency > 1000 {
 		return invalid("the concurrency must be between 1 and 1000, not %d", w.concurrency)
 	}
-	return w.run(ctx, false, w.claimItems)
+	return w.run(ctx, w.claimItems)
 }
 
 type queueWorker[T any] struct {

@@ -29,7 +29,7 @@ func (s *Schedule) Work(
 	if w.concurrency != 0 || w.untilEmpty {
 		return invalid("Concurrency and UntilEmpty apply only to queues")
 	}
-	return w.run(ctx, true, w.claimRuns)
+	return w.run(ctx, w.claimRuns)
 }
 
 // A jobWorker follows "Workers of a job" in docs/reference/protocol.md.

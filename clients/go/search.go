@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"math/rand/v2"
+	"net/http/httptrace"
 	"slices"
 	"strings"
 	"time"
@@ -24,10 +25,11 @@ const (
 
 	// A host that is powered off never responds, so the next endpoint is eventually dialled in
 	// parallel. A fleet that has lost a node waits longer, so as not to multiply its load.
-	minDialGap       = 300 * time.Millisecond
-	leaselessDialGap = time.Second
-	passwordDialGap  = 3600 * time.Millisecond
-	maxDialGap       = 3 * time.Second
+	minDialGap        = 300 * time.Millisecond
+	leaselessDialGap  = time.Second
+	maxDialGap        = 3 * time.Second
+	usualHandshakeGap = 1200 * time.Millisecond
+	maxHandshakeGap   = 5 * time.Second
 
 	firstDialPause = 50 * time.Millisecond
 	maxDialPause   = 2 * time.Second
@@ -39,17 +41,15 @@ const (
 // A search dials the endpoints one after another, and keeps retrying each, until the client adopts
 // a connection or no longer needs one.
 type search struct {
-	c       *Client
-	began   instant
-	failed  map[int]error // the latest failure of each endpoint in this search
-	advance chan struct{} // asks for the next endpoint to be dialled at once
+	c      *Client
+	began  instant
+	failed map[int]error // the latest failure of each endpoint in this search
 }
 
 func (c *Client) startSearch() {
 	ctx, cancel := context.WithCancel(c.closed)
 	c.link.stop = cancel
 	s := &search{c: c, began: c.clock.now(), failed: map[int]error{}}
-	s.advance = make(chan struct{}, len(c.settings.Endpoints))
 	order, gap := c.dialOrder(), c.dialGap()
 	var pause time.Duration
 	if rounds := c.link.shortLived / len(order); rounds > 0 && c.link.conn == nil {
@@ -61,10 +61,10 @@ func (c *Client) startSearch() {
 			if ctx.Err() != nil {
 				return
 			}
-			c.spawn(func() { s.keepTrying(ctx, endpoint) })
+			next := time.NewTimer(gap)
+			c.spawn(func() { s.keepTrying(ctx, endpoint, next) })
 			select {
-			case <-s.advance:
-			case <-time.After(gap):
+			case <-next.C:
 			case <-ctx.Done():
 			}
 		}
@@ -88,12 +88,24 @@ func (c *Client) dialGap() time.Duration {
 	switch left := c.leaseTimeLeft(); {
 	case left < never:
 		return min(max(left/4, minDialGap), maxDialGap)
-	case c.settings.User != "":
-		return passwordDialGap
 	case c.link.last >= 0:
 		return leaselessDialGap
 	}
 	return minDialGap
+}
+
+// handshakeGap replaces dialGap once a host has accepted the connection. That host is alive, and a
+// further handshake would only add to the load of a cluster to which a whole fleet is connecting.
+func (c *Client) handshakeGap() time.Duration {
+	switch left := c.leaseTimeLeft(); {
+	case c.link.conn != nil: // The search replaces a suspect connection, so time is short.
+		return c.dialGap()
+	case left < never:
+		return min(max(left/2, minDialGap), maxHandshakeGap)
+	case c.settings.User != "":
+		return 3 * usualHandshakeGap
+	}
+	return usualHandshakeGap
 }
 
 // welcomeTimeout is the time limit for dialling an endpoint and receiving its welcome.
@@ -105,20 +117,33 @@ func (c *Client) welcomeTimeout(endpoint int) time.Duration {
 	}
 	// An abandoned handshake loses its place in the node's queue, so wait if the leases allow it.
 	if left := c.leaseTimeLeft(); left < never {
-		return min(max(left/2, welcomeWithin), slowWelcomeWithin)
+		share := left / 2 // The same endpoint may have to be dialled again.
+		if len(c.settings.Endpoints) > 1 {
+			share = left * 3 / 4
+		}
+		return min(max(share, welcomeWithin), slowWelcomeWithin)
 	}
 	return welcomeWithin
 }
 
-func (s *search) keepTrying(ctx context.Context, endpoint int) {
+// keepTrying dials one endpoint. The next endpoint is dialled in parallel when next fires.
+func (s *search) keepTrying(ctx context.Context, endpoint int, next *time.Timer) {
+	s.c.mu.Lock()
+	gap := s.c.handshakeGap()
+	s.c.mu.Unlock()
+	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		ConnectDone: func(_, _ string, err error) {
+			if err == nil && next.Stop() {
+				next.Reset(gap)
+			}
+		},
+	})
 	for failures := 0; ; failures++ {
-		err := s.try(ctx, endpoint)
+		err := s.try(traced, endpoint)
 		if err == nil || ctx.Err() != nil {
 			return
 		}
-		if failures == 0 {
-			s.advance <- struct{}{}
-		}
+		next.Reset(0)
 		s.c.mu.Lock()
 		if ctx.Err() == nil {
 			s.noteFailure(endpoint, err)

@@ -11,12 +11,16 @@ const maxWait = (1<<31 - 1) * time.Millisecond
 
 // A session provides a lease. It requests the lease on first use, and replaces it after a loss.
 type session struct {
-	c        *Client
-	lease    *lease // nil if there is no usable lease
-	granting *call  // the request for the next lease, which concurrent callers share
-	callers  int    // the number of callers that wait for granting
-	users    int    // the number of workers that use the session
+	c           *Client
+	ttl, margin time.Duration
+	lease       *lease // nil if there is no usable lease
+	granting    *call  // the request for the next lease, which concurrent callers share
+	callers     int    // the number of callers that wait for granting
+	users       int    // the number of workers that use the session
 }
+
+// trustedFor is how long after sending an answered keep-alive the client relies on a lease.
+func (s *session) trustedFor() time.Duration { return s.ttl/100*99 - s.margin }
 
 // obtain returns a proven lease. The caller must hold the client's lock, which is unlocked while
 // the lease is being requested.
@@ -65,7 +69,7 @@ func (s *session) obtain(ctx context.Context, op string, timeout time.Duration) 
 func (s *session) requestLease(sentAt instant) *call {
 	c := s.c
 	params := fields{
-		"ttlMs": millis(c.settings.TTL), "stamp": sentAt.Milliseconds(), "owner": c.settings.Owner,
+		"ttlMs": millis(s.ttl), "stamp": sentAt.Milliseconds(), "owner": c.settings.Owner,
 	}
 	if len(c.settings.Labels) > 0 {
 		params["labels"] = c.settings.Labels
@@ -84,14 +88,14 @@ func (s *session) requestLease(sentAt instant) *call {
 		if err != nil {
 			return err
 		}
-		deadline := sentAt + c.trustedFor()
+		deadline := sentAt + s.trustedFor()
 		if !wanted || c.closing.Err() != nil || c.clock.now() >= deadline {
-			c.sendRevoke(granted.Lease)
+			c.sendRevoke(granted.Lease, s.ttl)
 			return nil
 		}
 		s.lease = &lease{
-			id: granted.Lease, session: s, proven: true, holds: map[holdID]*hold{},
-			renewAt: sentAt + c.settings.TTL/3, releaseAt: never,
+			id: granted.Lease, session: s, ttl: s.ttl, proven: true, holds: map[holdID]*hold{},
+			renewAt: sentAt + s.ttl/3, releaseAt: never,
 		}
 		s.lease.deadline.Store(int64(deadline))
 		c.leases[granted.Lease] = s.lease

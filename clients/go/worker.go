@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,12 @@ func Concurrency(n int) WorkOption { return func(w *worker) { w.concurrency = n 
 // Drain sets how long handlers may continue after the context of Work is done. Their own contexts
 // are cancelled after that time. The default is 30 seconds for a queue, and no limit for a schedule.
 func Drain(d time.Duration) WorkOption { return func(w *worker) { w.drain = d } }
+
+// WorkerTTL sets the time after which the items or runs of a crashed worker pass to other workers.
+// The default is 30 seconds for a queue, and [Options.TTL] for a schedule. The margin is a fifth of d.
+func WorkerTTL(d time.Duration) WorkOption {
+	return func(w *worker) { w.ttl = cmp.Or(fromMillis(millis(d)), w.ttl) }
+}
 
 // UntilEmpty makes a queue's worker return once no item can be claimed and none is in progress.
 // Delayed items, including those that wait for a retry, stay in the queue.
@@ -55,6 +62,7 @@ type worker struct {
 	concurrency int
 	drain       time.Duration
 	untilEmpty  bool
+	ttl         time.Duration // of the worker's own lease, or 0 to share the lease of the job workers
 
 	session  *session
 	claiming context.Context // done when the worker must claim nothing more
@@ -64,21 +72,27 @@ type worker struct {
 }
 
 // run calls claimLoop, which starts handlers until w.claiming is done, and then waits for the
-// handlers. A shared session is that of the job workers; otherwise the worker has its own.
-func (w *worker) run(ctx context.Context, shared bool, claimLoop func() error) error {
+// handlers.
+func (w *worker) run(ctx context.Context, claimLoop func() error) error {
 	c := w.c
+	if w.ttl != 0 && (w.ttl < time.Second || w.ttl > maxTTL) {
+		return invalid("WorkerTTL must be between 1s and 24h, not %v", w.ttl)
+	}
 	if err := c.enter(); err != nil {
 		return err
 	}
 	defer c.leave()
 
 	c.mu.Lock()
-	if w.session = c.jobs; !shared || c.jobs == nil {
-		w.session = &session{c: c}
+	if w.ttl != 0 {
+		w.session = &session{c: c, ttl: w.ttl, margin: w.ttl / 5}
+	} else {
+		if c.jobs == nil {
+			c.jobs = &session{c: c, ttl: c.settings.TTL, margin: c.settings.Margin}
+		}
+		w.session = c.jobs
 	}
-	if w.session.users++; shared {
-		c.jobs = w.session
-	}
+	w.session.users++
 	c.mu.Unlock()
 	defer w.session.leave()
 

@@ -1,0 +1,326 @@
+// Conformance is the driver through which the scenarios in clients/conformance test the Go client.
+// It reads commands and reports results as JSON lines; the README of that folder describes them.
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	holdfast "holdfast/clients/go"
+)
+
+type fields = map[string]any
+
+type command struct {
+	Do, As, Client, Of                          string
+	Endpoints                                   []string
+	TokenFile, Op, Overlap, Group               string
+	Lock, Key, Prefix, Queue, Job, Cron         string
+	Election                                    string
+	Error                                       *string
+	Value                                       any
+	Params                                      fields
+	Length, Concurrency                         int
+	TTLMs, MarginMs, TimeoutMs, WaitMs, DrainMs *int64
+}
+
+func duration(ms *int64) time.Duration {
+	if ms == nil {
+		return 0
+	}
+	return time.Duration(*ms) * time.Millisecond
+}
+
+func (c *command) text() string {
+	if text, ok := c.Value.(string); ok {
+		return text
+	}
+	return strings.Repeat("x", c.Length)
+}
+
+func (c *command) acquireOptions() []holdfast.AcquireOption {
+	if c.WaitMs == nil {
+		return nil
+	}
+	return []holdfast.AcquireOption{holdfast.Wait(duration(c.WaitMs))}
+}
+
+func (c *command) workOptions() []holdfast.WorkOption {
+	options := []holdfast.WorkOption{holdfast.WorkerTTL(duration(c.TTLMs))}
+	if c.DrainMs != nil {
+		options = append(options, holdfast.Drain(duration(c.DrainMs)))
+	}
+	if c.Concurrency > 0 {
+		options = append(options, holdfast.Concurrency(c.Concurrency))
+	}
+	return options
+}
+
+// A task is a command that has been started.
+type task struct {
+	name   string
+	cancel context.CancelFunc
+	done   chan struct{}
+	result any // set before done is closed
+
+	mu    sync.Mutex
+	calls []chan error // ends each function in progress, oldest first
+}
+
+var (
+	output  sync.Mutex
+	errWork = errors.New("the work has failed")
+)
+
+func (t *task) tell(what fields) {
+	output.Lock()
+	defer output.Unlock()
+	what["of"] = t.name
+	json.NewEncoder(os.Stdout).Encode(what)
+}
+
+// perform is the function that guard, lead, consume and work pass to the client.
+func (t *task) perform(ctx context.Context, token int64, event fields) error {
+	finish := make(chan error, 1)
+	t.mu.Lock()
+	t.calls = append(t.calls, finish)
+	t.mu.Unlock()
+	event["event"], event["token"] = "run", token
+	t.tell(event)
+	select {
+	case err := <-finish:
+		return err
+	case <-ctx.Done():
+		t.tell(fields{"event": "interrupted", "token": token})
+		return <-finish
+	}
+}
+
+type workError string
+
+func (e workError) Error() string        { return string(e) }
+func (e workError) Is(target error) bool { return target == errWork }
+
+func (t *task) finish(message *string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.calls) == 0 {
+		return
+	}
+	if message != nil {
+		t.calls[0] <- workError(*message)
+	}
+	close(t.calls[0])
+	t.calls = t.calls[1:]
+}
+
+// execute runs a command that uses the client. The task of is the command's "of".
+func (t *task) execute(ctx context.Context, hf *holdfast.Client, c *command, of *task) (any, error) {
+	switch c.Do {
+	case "close":
+		hf.Close()
+	case "acquire":
+		return hf.Lock(c.Lock).Acquire(ctx, c.acquireOptions()...)
+	case "release":
+		<-of.done
+		err := of.result.(*holdfast.Held).Release()
+		if errors.Is(err, holdfast.ErrLost) {
+			return false, nil
+		}
+		return true, err
+	case "put":
+		var options []holdfast.PutOption
+		if of != nil {
+			<-of.done
+			options = append(options, holdfast.HeldBy(of.result.(holdfast.Holder)))
+		}
+		_, err := hf.KV.Put(ctx, c.Key, []byte(c.text()), options...)
+		return nil, err
+	case "call":
+		return nil, hf.Call(ctx, c.Op, c.Params, nil)
+	case "push":
+		_, err := holdfast.NewQueue[any](hf, c.Queue).Push(ctx, c.Value, holdfast.Group(c.Group))
+		return nil, err
+	case "claim":
+		items, err := holdfast.NewQueue[any](hf, c.Queue).Claim(ctx, 1, c.acquireOptions()...)
+		if len(items) == 0 {
+			return nil, err
+		}
+		return items[0], nil
+	case "ack":
+		<-of.done
+		return nil, of.result.(*holdfast.Item[any]).Ack(ctx)
+	default:
+		return nil, t.executeLasting(ctx, hf, c)
+	}
+	return nil, nil
+}
+
+// executeLasting runs the commands that report events.
+func (t *task) executeLasting(ctx context.Context, hf *holdfast.Client, c *command) error {
+	switch c.Do {
+	case "watch":
+		for change, err := range hf.KV.Watch(ctx, c.Prefix) {
+			if err != nil {
+				return err
+			}
+			t.tell(fields{"event": "change", "key": change.Key})
+		}
+	case "observe":
+		for leader, err := range hf.Election(c.Election).Observe(ctx) {
+			if err != nil {
+				return err
+			}
+			event := fields{"event": "leader", "value": nil}
+			if leader != nil {
+				event["value"] = leader.Value
+			}
+			t.tell(event)
+		}
+	case "guard":
+		return hf.Lock(c.Lock).Run(ctx, func(ctx context.Context, h *holdfast.Held) error {
+			return t.perform(ctx, h.Token(), fields{})
+		}, c.acquireOptions()...)
+	case "lead":
+		lead := func(ctx context.Context, l *holdfast.Leadership) error {
+			return t.perform(ctx, l.Token(), fields{})
+		}
+		return hf.Election(c.Election).Lead(ctx, c.text(), lead)
+	case "consume":
+		handle := func(ctx context.Context, item *holdfast.Item[any]) error {
+			return t.perform(ctx, item.Token(), fields{"attempt": item.Attempt, "value": item.Value})
+		}
+		return holdfast.NewQueue[any](hf, c.Queue).Work(ctx, handle, c.workOptions()...)
+	case "work":
+		options := []holdfast.ScheduleOption{holdfast.Cron(c.Cron, "")}
+		if c.Overlap != "" {
+			options = append(options, holdfast.Overlap(holdfast.OverlapPolicy(c.Overlap)))
+		}
+		handle := func(ctx context.Context, run *holdfast.Run) error {
+			event := fields{"attempt": run.Attempt, "slot": run.ScheduledAt.UnixMilli()}
+			return t.perform(ctx, run.Token(), event)
+		}
+		return hf.Schedule(c.Job, options...).Work(ctx, handle, c.workOptions()...)
+	}
+	return fmt.Errorf("unknown command %q", c.Do)
+}
+
+func (t *task) report(result any, err error) {
+	t.result = result
+	close(t.done)
+	var failure *holdfast.Error
+	switch {
+	case errors.As(err, new(*holdfast.LostError)):
+		t.tell(fields{"error": fields{"code": "NOT_HELD", "outcome": "not-applied"}})
+	case errors.Is(err, errWork):
+		t.tell(fields{"error": fields{"code": "WORK_FAILED"}})
+	case errors.As(err, &failure):
+		code, outcome := failure.Code, "not-applied"
+		if errors.Is(err, context.Canceled) {
+			code = "CANCELLED"
+		}
+		if errors.Is(err, holdfast.ErrOutcomeUnknown) {
+			outcome = "unknown"
+		}
+		t.tell(fields{"error": fields{"code": code, "outcome": outcome, "message": err.Error()}})
+	case err != nil:
+		t.tell(fields{"error": fields{"code": "INTERNAL", "message": err.Error()}})
+	default:
+		t.reportSuccess(result)
+	}
+}
+
+func (t *task) reportSuccess(result any) {
+	if holder, ok := result.(interface{ Token() int64 }); ok {
+		t.tell(fields{"ok": fields{"token": holder.Token()}})
+	} else {
+		t.tell(fields{"ok": fields{"value": result}})
+	}
+	if h, ok := result.(*holdfast.Held); ok {
+		context.AfterFunc(h.Context(), func() {
+			var loss *holdfast.LostError
+			if errors.As(context.Cause(h.Context()), &loss) {
+				t.tell(fields{"event": "lost", "reason": loss.Reason})
+			}
+		})
+	}
+}
+
+// A startContext reports when the client first waits on it. By then the client has submitted its
+// request, so the driver can start the next command without changing their order.
+type startContext struct {
+	context.Context
+	started func()
+}
+
+func (c startContext) Done() <-chan struct{} {
+	c.started()
+	return c.Context.Done()
+}
+
+// start runs a command in the background, and returns once the command is in progress.
+func (t *task) start(hf *holdfast.Client, c *command, of *task) {
+	ctx, cancel := context.WithCancel(context.Background())
+	if c.TimeoutMs != nil {
+		ctx, cancel = context.WithTimeout(ctx, duration(c.TimeoutMs))
+	}
+	t.cancel = cancel
+	starting, started := context.WithCancel(context.Background())
+	if c.Do == "close" || c.Do == "release" { // These calls take no context.
+		time.AfterFunc(10*time.Millisecond, started)
+	}
+	go func() {
+		defer started()
+		t.report(t.execute(startContext{ctx, started}, hf, c, of))
+	}()
+	<-starting.Done()
+}
+
+func connect(c *command) (*holdfast.Client, error) {
+	return holdfast.Connect(holdfast.Options{
+		Endpoints: c.Endpoints, TokenFile: c.TokenFile, Timeout: duration(c.TimeoutMs),
+		TTL: cmp.Or(duration(c.TTLMs), 6*time.Second), Margin: duration(c.MarginMs),
+	})
+}
+
+func main() {
+	clients, tasks := map[string]*holdfast.Client{}, map[string]*task{}
+	for input := json.NewDecoder(os.Stdin); ; {
+		c := new(command)
+		if input.Decode(c) != nil {
+			break
+		}
+		t := &task{name: c.As, done: make(chan struct{})}
+		tasks[c.As] = t
+		switch c.Do {
+		case "connect":
+			hf, err := connect(c)
+			clients[c.As] = hf
+			t.report(nil, err)
+		case "finish":
+			tasks[c.Of].finish(c.Error)
+			t.report(nil, nil)
+		case "cancel", "drain":
+			tasks[c.Of].cancel()
+			t.report(nil, nil)
+		default:
+			t.start(clients[c.Client], c, tasks[c.Of])
+		}
+	}
+	var closing sync.WaitGroup
+	for _, hf := range clients {
+		closing.Add(1)
+		go func() {
+			defer closing.Done()
+			hf.Close()
+		}()
+	}
+	closing.Wait()
+}
