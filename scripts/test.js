@@ -6,6 +6,7 @@ import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } fr
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
+import { goSteps } from "./go-steps.js";
 import { TEST_ENVIRONMENT } from "./test-environment.js";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
@@ -141,6 +142,15 @@ function pythonTests() {
   }
 }
 
+/** Checks and tests the Go modules, if Go is installed. */
+function goTests() {
+  for (const { title, ok, passedTests = 0, messages } of goSteps(root)) {
+    passed += passedTests;
+    if (ok) passed += 1;
+    else fail(title, messages);
+  }
+}
+
 /** Runs vitest on the Node at `node`, which the processes that the tests start then use too. */
 function tests(title, node, selection) {
   const directory = mkdtempSync(join(tmpdir(), "holdfast-test-"));
@@ -186,6 +196,7 @@ tests("tests", process.execPath, [
 ]);
 if (process.env.CI_NODE_24) tests("tests on Node 24", process.env.CI_NODE_24, ON_NODE_24);
 pythonTests();
+goTests();
 if (simulator !== null) countStep("simulator", await simulator);
 
 for (const failure of failures) console.log(`\nFAILED ${failure}`);
