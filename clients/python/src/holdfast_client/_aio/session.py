@@ -269,6 +269,8 @@ class Session:
                 else:
                     proven.set_exception(error)
 
+        # A lease that is past its deadline is renewed only while something waits on it.
+        lease.waits += 1
         lease.when_proven(tell)
         try:
             await asyncio.wait_for(proven, None if within_ms == FOREVER else within_ms / 1000)
@@ -280,6 +282,9 @@ class Session:
         except BaseException:
             held.give_back_unused()
             raise
+        finally:
+            lease.leave()
+            self.context.engine.keepalive.tidy(lease)
 
     def _give_back(self, op: str, ok: Fields) -> None:
         """Releases a grant whose caller is no longer waiting."""
