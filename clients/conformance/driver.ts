@@ -12,14 +12,19 @@ export interface Told extends Fields {
 }
 
 export class Driver {
+  readonly #command: readonly string[];
+  readonly #environment: NodeJS.ProcessEnv;
   readonly #child: ChildProcess;
   readonly #told: Told[] = [];
   #said = "";
 
   /** `command` is the program followed by its arguments. */
-  constructor(command: readonly string[]) {
+  constructor(command: readonly string[], environment = process.env) {
+    this.#command = command;
+    this.#environment = environment;
     const [program = "", ...args] = command;
-    this.#child = spawn(program, args, { stdio: ["pipe", "pipe", "pipe"] });
+    this.#child = spawn(program, args, { env: environment });
+    this.#child.stdin?.on("error", () => {}); // A driver that has exited is reported below.
     const lines = createInterface({ input: this.#child.stdout as NodeJS.ReadableStream });
     lines.on("line", line => {
       this.#told.push({ ...(JSON.parse(line) as Told), atMs: performance.now() });
@@ -30,6 +35,11 @@ export class Driver {
     this.#child.once("exit", code => {
       this.#said += `\nthe driver exited with code ${code}`;
     });
+  }
+
+  /** Starts a second process of the same driver. The caller must close it. */
+  another(): Driver {
+    return new Driver(this.#command, this.#environment);
   }
 
   /** The driver's stderr output and exit status. */

@@ -3,8 +3,10 @@ export type Fields = Readonly<Record<string, unknown>>;
 
 type Answer = (params: Fields, revision: () => number) => Fields;
 
+const FIRST_SLOT = Date.UTC(2026, 0, 1);
+
 function granted(params: Fields, revision: () => number): Fields {
-  const token = revision();
+  const token = Number(params.token ?? revision());
   const { lease, job, slot, names } = params;
   const name = String(params.name ?? (names as string[] | undefined)?.[0] ?? `${job}/${slot}`);
   const key = `${name}/${String(token).padStart(20, "0")}`;
@@ -12,12 +14,12 @@ function granted(params: Fields, revision: () => number): Fields {
 }
 
 const leaseOf = (lease: unknown): Fields => ({ lease, ttlMs: ttls.get(lease), remainingMs: 1 });
-/** The TTL of each lease. */
+/** The TTL of each lease. All scenarios share this map, so its size makes lease ids unique. */
 const ttls = new Map<unknown, unknown>();
 
 const ANSWERS: Readonly<Record<string, Answer>> = {
-  "lease.grant": ({ ttlMs, stamp }, revision) => {
-    const lease = `a${revision()}${Math.floor(performance.now())}`;
+  "lease.grant": ({ ttlMs, stamp }) => {
+    const lease = `a${ttls.size}`;
     ttls.set(lease, ttlMs);
     return { lease, ttlMs, remainingMs: ttlMs, stamp };
   },
@@ -26,6 +28,8 @@ const ANSWERS: Readonly<Record<string, Answer>> = {
   "lock.acquire": granted,
   "election.campaign": granted,
   "lock.release": () => ({ released: true }),
+  "election.resign": () => ({ released: true }),
+  "election.observe": (_params, revision) => ({ revision: revision() }),
   "lock.check": ({ key }) => ({ held: true, key, token: 1, lease: "a", remainingMs: 5000 }),
   "kv.put": ({ key }, revision) => ({ key, revision: revision(), created: true }),
   "kv.txn": (_params, revision) => ({ succeeded: true, revision: revision(), results: [] }),
@@ -40,10 +44,9 @@ const ANSWERS: Readonly<Record<string, Answer>> = {
   }),
   "job.define": () => ({ changed: true }),
   "job.claim": (params, revision) => {
-    const slot = revision() * 60_000;
+    const slot = FIRST_SLOT + revision() * 60_000;
     return { ...granted({ ...params, slot }, revision), slot, attempt: 1 };
   },
-  "cluster.status": () => ({ state: "ready", leader: "1", nodeId: "1" }),
 };
 
 export function healthyAnswer(op: string, params: Fields, revision: () => number): Fields {

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type { Driver, Told } from "./driver.js";
+import { connectClients, connectProcesses, type Stage, writeUntilAtLeader } from "./fleet-steps.js";
 import type { Fields } from "./healthy-answer.js";
 import { type Pending, ScriptedCluster, wireError } from "./scripted-node.js";
 
@@ -11,6 +12,8 @@ export interface Scenario {
   readonly name: string;
   readonly why: string;
   readonly nodes?: number;
+  readonly startsAtFollower?: boolean;
+  readonly welcomesLast?: boolean;
   readonly client?: Fields;
   readonly hold?: readonly string[];
   readonly steps: readonly Fields[];
@@ -22,6 +25,18 @@ const LOOK_EVERY_MS = 10;
 
 const pause = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms));
 
+export class StepFailure extends Error {
+  readonly step: Fields;
+
+  constructor(at: number, step: Fields, cause: unknown) {
+    super(`step ${at + 1}, ${JSON.stringify(step)}: ${(cause as Error).message}`);
+    this.step = step;
+  }
+}
+
+/** Returns the timeout of a step, or undefined for the default. */
+type Patience = (step: Fields) => number | undefined;
+
 export class Player {
   readonly #scenario: Scenario;
   readonly #driver: Driver;
@@ -29,6 +44,8 @@ export class Player {
   readonly #cluster: ScriptedCluster;
   readonly #requests = new Map<string, Pending>();
   readonly #directory = mkdtempSync(join(tmpdir(), "holdfast-conformance-"));
+  #patienceMs = PATIENCE_MS;
+  #cutAtMs = 0;
   readonly #kinds: Readonly<Record<string, (step: Fields) => Promise<void> | void>> = {
     call: step => this.#call(step),
     request: step => this.#request(step),
@@ -38,22 +55,45 @@ export class Player {
     told: step => this.#expectTold(step),
     untold: step => this.#expectNothing(step),
     hold: ({ hold }) => void this.#cluster.held.add(String(hold)),
-    serve: ({ serve }) => void this.#cluster.held.delete(String(serve)),
-    cut: () => this.#cluster.connection?.cut(),
+    serve: ({ serve }) => this.#cluster.serve(String(serve)),
+    together: ({ together }) =>
+      this.#cluster.connection?.together(() => {
+        for (const step of together as Fields[]) void this.#kindOf(step)(step);
+      }),
+    cut: () => {
+      this.#cutAtMs = performance.now();
+      this.#cluster.connection?.cut();
+    },
+    stall: ({ stall }) => {
+      this.#cluster.stalls = Number(stall);
+    },
+    dials: step => this.#dials(step),
+    at: ({ at }) => {
+      const { connection, leader } = this.#cluster;
+      expectEqual("the node", connection?.node === leader ? "leader" : "follower", at);
+    },
+    busy: () => writeUntilAtLeader(this.#stage),
+    clients: ({ clients }) => connectClients(this.#stage, Number(clients)),
+    processes: ({ processes }) => connectProcesses(this.#stage, Number(processes)),
     stop: () => this.#cluster.connection?.stop(),
     silence: () => {
       const node = this.#cluster.connection?.node;
       if (node !== undefined) node.isSilent = true;
     },
     hello: step => this.#hello(step),
-    end: ({ end, reason }) => this.#endLease(String(end), String(reason)),
+    end: ({ end, reason }) => {
+      this.#cluster.endedLeases.set(String(this.#grant(end).lease), reason);
+    },
     refuse: ({ refuse }) => void this.#cluster.refusedTokens.add(String(refuse)),
     token: ({ token }) => this.#writeToken(String(token)),
     cancelled: step => this.#cancelled(step),
     cluster: ({ cluster }) => {
       this.#cluster.welcome = { clusterId: cluster };
     },
-    pause: ({ pause: ms }) => pause(Number(ms)),
+    pause: ({ pause: ms, since }) => {
+      const passedMs = since === undefined ? 0 : performance.now() - this.#named(since).atMs;
+      return pause(Math.max(Number(ms) - passedMs, 0));
+    },
   };
 
   private constructor(
@@ -69,11 +109,18 @@ export class Player {
   }
 
   /** `prefix` distinguishes scenarios that share a driver. */
-  static async play(scenario: Scenario, driver: Driver, prefix: string): Promise<void> {
+  static async play(
+    scenario: Scenario,
+    driver: Driver,
+    prefix: string,
+    patience?: Patience,
+  ): Promise<void> {
     const cluster = await ScriptedCluster.start(scenario.nodes ?? 1);
+    cluster.startsAtFollower = scenario.startsAtFollower === true;
+    cluster.welcomesLast = scenario.welcomesLast === true;
     const player = new Player(scenario, driver, prefix, cluster);
     try {
-      await player.#play();
+      await player.#play(patience);
     } finally {
       driver.send({ do: "close", as: `${prefix}close`, client: prefix });
       await cluster.close();
@@ -81,7 +128,7 @@ export class Player {
     }
   }
 
-  async #play(): Promise<void> {
+  async #play(patience?: Patience): Promise<void> {
     const { client = {}, hold = [], steps } = this.#scenario;
     for (const op of hold) this.#cluster.held.add(op);
     const { token, ...options } = client as { readonly token?: string };
@@ -94,15 +141,26 @@ export class Player {
       ...(token === undefined ? {} : { tokenFile: this.#tokenFile }),
     });
     for (const [at, step] of steps.entries()) {
-      const kind = Object.keys(step)[0] ?? "";
-      const play = this.#kinds[kind];
-      if (play === undefined) throw new Error(`step ${at + 1}: unknown step type "${kind}"`);
+      this.#patienceMs = patience?.(step) ?? PATIENCE_MS;
       try {
-        await play(step);
+        await this.#kindOf(step)(step);
+        this.#cluster.rules.check();
       } catch (error) {
-        throw new Error(`step ${at + 1}, ${JSON.stringify(step)}: ${(error as Error).message}`);
+        throw new StepFailure(at, step, error);
       }
     }
+  }
+
+  #kindOf(step: Fields): (step: Fields) => Promise<void> | void {
+    const kind = Object.keys(step)[0] ?? "";
+    const play = this.#kinds[kind];
+    if (play === undefined) throw new Error(`unknown step type "${kind}"`);
+    return play;
+  }
+
+  get #stage(): Stage {
+    const until: Stage["until"] = (what, find) => this.#until(what, find);
+    return { cluster: this.#cluster, driver: this.#driver, prefix: this.#prefix, until };
   }
 
   get #tokenFile(): string {
@@ -114,8 +172,9 @@ export class Player {
   }
 
   async #until<T>(what: string, find: () => T | undefined | false): Promise<T> {
-    const endMs = performance.now() + PATIENCE_MS;
+    const endMs = performance.now() + this.#patienceMs;
     for (;;) {
+      this.#cluster.rules.check();
       const found = find();
       if (found !== undefined && found !== false) return found;
       if (performance.now() > endMs) throw new Error(`timed out waiting for ${what}`);
@@ -123,13 +182,20 @@ export class Player {
     }
   }
 
-  #call({ call, ...command }: Fields): void {
+  #call({ call, repeat, ...command }: Fields): void {
+    const error = command.error?.toString().repeat(Number(repeat ?? 1));
     const of = command.of === undefined ? {} : { of: `${this.#prefix}${command.of}` };
-    this.#driver.send({ ...command, ...of, as: `${this.#prefix}${call}`, client: this.#prefix });
+    this.#driver.send({
+      ...command,
+      ...of,
+      error,
+      as: `${this.#prefix}${call}`,
+      client: this.#prefix,
+    });
   }
 
   async #request(step: Fields): Promise<void> {
-    const { request, op, params, atMost, again, anew, differs, same } = step;
+    const { request, op, params, json, atMost, atLeast, again, anew, differs, same } = step;
     const former = this.#requests.get(String(again ?? anew));
     const found = await this.#until(`a request ${op}`, () =>
       this.#cluster.pending.find(one => !one.isTaken && one.op === op),
@@ -137,10 +203,18 @@ export class Player {
     found.isTaken = true;
     this.#requests.set(String(request), found);
     for (const [name, value] of Object.entries((params ?? {}) as Fields))
-      expectEqual(`params.${name}`, found.params[name], value);
-    for (const [name, most] of Object.entries((atMost ?? {}) as Fields))
-      if (!(Number(found.params[name]) <= Number(most)))
+      expectEqual(`params.${name}`, asText(found.params[name]), value);
+    for (const [name, values] of Object.entries((step.not ?? {}) as Record<string, unknown[]>))
+      if (values.includes(found.params[name]))
         throw new Error(`params.${name} is ${found.params[name]}`);
+    for (const [name, value] of Object.entries((json ?? {}) as Fields))
+      expectEqual(`params.${name}`, JSON.parse(String(found.params[name])), value);
+    for (const name of Object.keys({ ...(atMost as Fields), ...(atLeast as Fields) })) {
+      const value = Number(found.params[name] ?? 0);
+      const bound = (limits: unknown): number => Number((limits as Fields)?.[name] ?? value);
+      if (!(bound(atLeast) <= value && value <= bound(atMost)))
+        throw new Error(`params.${name} is ${found.params[name]}`);
+    }
     if (former === undefined) return;
     if (same !== undefined)
       expectEqual(`params.${same}`, found.params[String(same)], former.params[String(same)]);
@@ -160,25 +234,30 @@ export class Player {
    * Sends the response of a healthy cluster, with the fields in `adding`, unless the step specifies
    * `ok` or `error`.
    */
-  #answer({ answer, ok, error, details, adding }: Fields): void {
+  #answer({ answer, ok, error, details, adding, token, items }: Fields): void {
     const request = this.#named(answer);
     const { id, connection } = request;
-    if (error === undefined && ok === undefined) this.#cluster.answer(request, adding as Fields);
+    if (items !== undefined)
+      this.#cluster.answer(request, { items: (items as Fields[]).map(itemOf) });
+    else if (error === undefined && ok === undefined)
+      this.#cluster.answer(request, adding as Fields, token);
     else if (error === undefined) connection.send({ id, ok });
     else connection.send({ id, error: wireError(String(error), details as Fields) });
   }
 
   #event({ event, grant, stream, ...fields }: Fields): void {
     const { lease, key, name, token } = grant === undefined ? {} : this.#grant(grant);
-    const named = grant === undefined ? {} : { lease, key, name, token };
+    const named = event === "leaseEnded" ? { lease } : { lease, key, name, token };
     const id = stream === undefined ? {} : { id: this.#named(stream).id };
     this.#cluster.connection?.send({ event, ...named, ...id, ...fields });
   }
 
-  /** Returns the grant that `call` received, or the first run that a worker started. */
+  /** Returns the grant or item with a token, or the first one that a call received. */
   #grant(call: unknown): Fields {
     const told = this.#told(String(call)).find(one => "ok" in one || "token" in one);
-    const grant = this.#cluster.grants.get(told?.token ?? (told?.ok as Fields | undefined)?.token);
+    const grant = this.#cluster.grants.get(
+      typeof call === "number" ? call : (told?.token ?? (told?.ok as Fields | undefined)?.token),
+    );
     if (grant === undefined) throw new Error(`${call} received no grant`);
     return grant;
   }
@@ -207,12 +286,11 @@ export class Player {
   /**
    * Waits for an event. `withinTtl` and `notWithin` bound its time since the last lease renewal.
    */
-  async #expectTold({ told, event, withinTtl, notWithin, ...fields }: Fields): Promise<void> {
-    const found = await this.#until(`${told} to report "${event}"`, () =>
+  async #expectTold(step: Fields): Promise<void> {
+    const { told, withinTtl, notWithin, orFails, ...fields } = step;
+    const found = await this.#until(`${told} to report "${fields.event}"`, () =>
       this.#told(String(told)).find(
-        one =>
-          one.event === event &&
-          Object.entries(fields).every(([name, value]) => isDeepStrictEqual(one[name], value)),
+        one => matches(one, fields) || (orFails === true && "error" in one),
       ),
     );
     const sinceMs = found.atMs - this.#cluster.renewedAtMs;
@@ -223,31 +301,38 @@ export class Player {
   }
 
   /** Asserts that no request for an operation, or no report about a call, arrives for a while. */
-  async #expectNothing({ untold, forMs }: Fields): Promise<void> {
+  async #expectNothing({ untold, forMs, ...fields }: Fields): Promise<void> {
     const endMs = performance.now() + Number(forMs ?? 300);
     const name = String(untold);
     while (performance.now() < endMs) {
       const request = this.#cluster.pending.find(one => !one.isTaken && one.op === name);
-      if (request !== undefined || this.#told(name).length > 0)
+      if (request !== undefined || this.#told(name).some(one => matches(one, fields)))
         throw new Error(`unexpected ${name}`);
       await pause(LOOK_EVERY_MS);
     }
   }
 
-  async #hello({ hello, leases, client, token, node }: Fields): Promise<void> {
-    const count = Number(hello);
-    const found = await this.#until(`hello ${count}`, () => this.#cluster.hellos[count - 1]);
+  async #hello({ hello, leases, client, token, renews }: Fields): Promise<void> {
+    const { hellos } = this.#cluster;
+    const found = await this.#until(`hello ${hello}`, () =>
+      hello === "current" ? this.#cluster.connection : hellos[Number(hello) - 1],
+    );
     const { hello: fields } = found;
     if (leases !== undefined)
       expectEqual("leases", ((fields.leases ?? []) as unknown[]).length, leases);
     if (client !== undefined)
-      expectEqual("client", fields.client, this.#cluster.hellos[Number(client) - 1]?.hello.client);
+      expectEqual("client", fields.client, hellos[Number(client) - 1]?.hello.client);
     if (token !== undefined) expectEqual("token", fields.token, token);
-    if (node !== undefined) expectEqual("node", found.node.id, String(node));
+    if (renews === true && !found.renewsAtOnce)
+      throw new Error("the frame of the hello contains no keep-alive");
   }
 
-  #endLease(grant: string, reason: string): void {
-    this.#cluster.endedLeases.set(String(this.#grant(grant).lease), reason);
+  /** The time counts from the `cut`, so a slow machine can only lower the number of handshakes. */
+  async #dials({ dials, withinMs }: Fields): Promise<void> {
+    const [fromMs, toMs] = [this.#cutAtMs, this.#cutAtMs + Number(withinMs)];
+    await this.#until("the time to pass", () => performance.now() > toMs);
+    const count = this.#cluster.dialledAtMs.filter(ms => fromMs <= ms && ms <= toMs).length;
+    if (count > Number(dials)) throw new Error(`the client dialled ${count} times`);
   }
 
   async #cancelled({ cancelled }: Fields): Promise<void> {
@@ -255,6 +340,25 @@ export class Player {
     await this.#until(`request ${id} to be cancelled`, () => this.#cluster.cancelled.has(id));
   }
 }
+
+/** Returns whether `found` contains all of `fields`. */
+export const matches = (found: Fields, fields: Fields): boolean =>
+  Object.entries(fields).every(([name, value]) => isDeepStrictEqual(found[name], value));
+
+/** A MessagePack client may send text as a binary value. */
+function asText(value: unknown): unknown {
+  if (value instanceof Uint8Array) return Buffer.from(value).toString();
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, asText(one)]));
+}
+
+const itemOf = (item: Fields): Fields => ({
+  id: item.token,
+  attempt: 1,
+  value: "1",
+  ageMs: 0,
+  ...item,
+});
 
 function expectEqual(what: string, found: unknown, expected: unknown): void {
   if (!isDeepStrictEqual(found, expected))

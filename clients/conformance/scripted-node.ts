@@ -7,8 +7,18 @@ import type { AddressInfo, Socket } from "node:net";
 import { Packr } from "msgpackr";
 import { type WebSocket, WebSocketServer } from "ws";
 import { type Fields, healthyAnswer } from "./healthy-answer.js";
+import { isWrite, WireRules } from "./wire-rules.js";
 
 const packr = new Packr({ useRecords: false, mapsAsObjects: true, int64AsType: "number" });
+
+/** Omits undefined fields, and encodes large integers as int64 instead of as floats. */
+function packable(value: unknown): unknown {
+  if (typeof value === "number") return value >= 2 ** 32 ? BigInt(value) : value;
+  if (Array.isArray(value)) return value.map(packable);
+  if (typeof value !== "object" || value === null) return value;
+  const defined = Object.entries(value).filter(([, one]) => one !== undefined);
+  return Object.fromEntries(defined.map(([name, one]) => [name, packable(one)]));
+}
 
 /** A request that waits for the scenario's response. */
 export interface Pending {
@@ -24,13 +34,17 @@ export class Connection {
   readonly node: ScriptedNode;
   hello: Fields = {};
   isOpen = true;
+  /** Whether the frame of the hello message also contained a keep-alive. */
+  renewsAtOnce = false;
+  readonly isText: boolean;
   readonly #socket: WebSocket;
-  readonly #isText: boolean;
+  /** The messages that are being collected for one frame. */
+  #frame: Fields[] | null = null;
 
   constructor(node: ScriptedNode, socket: WebSocket) {
     this.node = node;
     this.#socket = socket;
-    this.#isText = socket.protocol !== "holdfast.v1.msgpack";
+    this.isText = socket.protocol !== "holdfast.v1.msgpack";
     socket.on("message", data => this.#receive(data as Buffer));
     socket.on("close", () => {
       this.isOpen = false;
@@ -39,8 +53,25 @@ export class Connection {
   }
 
   send(message: Fields): void {
+    if (this.#frame === null) this.#sendFrame([message]);
+    else this.#frame.push(message);
+  }
+
+  /** Sends all messages that `produce` sends in a single frame. */
+  together(produce: () => void): void {
+    const frame: Fields[] = [];
+    this.#frame = frame;
+    try {
+      produce();
+    } finally {
+      this.#frame = null;
+    }
+    if (frame.length > 0) this.#sendFrame(frame);
+  }
+
+  #sendFrame(messages: readonly Fields[]): void {
     if (!this.isOpen || this.node.isSilent) return;
-    this.#socket.send(this.#isText ? JSON.stringify([message]) : packr.pack([message]));
+    this.#socket.send(this.isText ? JSON.stringify(messages) : packr.pack(packable(messages)));
   }
 
   /** Closes the connection like a node that is shutting down. */
@@ -58,8 +89,8 @@ export class Connection {
 
   #receive(data: Buffer): void {
     if (!this.isOpen || this.node.isSilent) return;
-    const messages = (this.#isText ? JSON.parse(data.toString()) : packr.unpack(data)) as Fields[];
-    for (const message of messages) this.node.receive(message, this);
+    const messages = (this.isText ? JSON.parse(data.toString()) : packr.unpack(data)) as Fields[];
+    this.node.receive(messages, this);
   }
 }
 
@@ -67,23 +98,36 @@ export class Connection {
 export class ScriptedCluster {
   readonly nodes: ScriptedNode[] = [];
   readonly pending: Pending[] = [];
-  readonly hellos: { readonly hello: Fields; readonly node: ScriptedNode }[] = [];
+  /** Every request, including those that were not held back. */
+  readonly requests: Pending[] = [];
+  /** The connections in the order of their hello messages. */
+  readonly hellos: Connection[] = [];
+  readonly rules = new WireRules();
   readonly cancelled = new Set<number>();
   /** Operations whose requests wait for the scenario. */
   readonly held = new Set<string>();
-  /**
-   * The reason why each lease ended, reported in the welcome to clients that ask about the lease.
-   */
-  readonly endedLeases = new Map<string, string>();
+  /** The reason why each lease ended. A lease without a reason is still being expired. */
+  readonly endedLeases = new Map<string, unknown>();
   readonly refusedTokens = new Set<string>();
   /** Fields for all welcomes, such as the leader. */
   welcome: Fields = {};
   /** The arrival time of the last keep-alive or lease grant that was answered. */
   renewedAtMs = 0;
-  /** All grants, by their tokens. */
+  /** All grants and claimed items, by their tokens. */
   readonly grants = new Map<unknown, Fields>();
   /** The connection of the last request that was not a keep-alive. */
   lastUsed: Connection | null = null;
+  /** If true, the first node that receives a hello is a follower. Otherwise every node leads. */
+  startsAtFollower = false;
+  leader: ScriptedNode | undefined;
+  /** If true, a keep-alive in the hello's frame is answered before the welcome, as in 0.3.0. */
+  welcomesLast = false;
+  /** The number of future connections whose WebSocket handshake will never be answered. */
+  stalls = 0;
+  /** The arrival times of all WebSocket handshakes. */
+  readonly dialledAtMs: number[] = [];
+  /** The responses to successful writes, which retries receive again. */
+  readonly #stored = new Map<string, Fields>();
   #revision = 100;
 
   static async start(count: number): Promise<ScriptedCluster> {
@@ -102,18 +146,70 @@ export class ScriptedCluster {
     return this.nodes.flatMap(node => node.connections).findLast(({ isOpen }) => isOpen);
   }
 
-  /** Responds as a healthy cluster does. */
-  answer({ id, op, params, connection, atMs }: Pending, adding: Fields = {}): void {
-    if (op === "lease.keepalive" || op === "lease.grant") this.renewedAtMs = atMs;
-    const ok = { ...healthyAnswer(op, params, () => ++this.#revision), ...adding };
+  receive(request: Pending): void {
+    const { id, op, connection } = request;
+    this.requests.push(request);
+    if (op !== "lease.keepalive") this.lastUsed = connection;
+    const stored = this.#stored.get(requestId(request));
+    if (this.refusedTokens.has(String(connection.hello.token ?? "")))
+      connection.send({ id, error: wireError("NOT_AUTHENTICATED") });
+    else if (stored !== undefined) connection.send({ id, ok: stored });
+    else if (this.held.has(op)) this.pending.push(request);
+    else this.answer(request);
+  }
+
+  /** Stops holding back an operation, and answers the requests that no step has taken. */
+  serve(op: string): void {
+    this.held.delete(op);
+    for (const request of this.pending)
+      if (request.op === op && !request.isTaken) this.answer(request);
+  }
+
+  /** Responds as a healthy cluster does, with the fields of `adding` and the given `token`. */
+  answer(request: Pending, adding: Fields = {}, token?: unknown): void {
+    const { id, op, params, atMs } = request;
+    if (op === "lease.keepalive" || op === "lease.grant")
+      this.renewedAtMs = Math.max(this.renewedAtMs, atMs);
+    const ok = { ...this.#healthy(request, token), ...adding };
     if (ok.key !== undefined && ok.token !== undefined) this.grants.set(ok.token, ok);
+    for (const item of (ok.items ?? []) as Fields[])
+      this.grants.set(item.token, { lease: params.lease, name: params.name, token: item.token });
+    request.isTaken = true;
+    let { connection } = request;
+    if (isWrite(op)) {
+      this.#stored.set(requestId(request), ok);
+      // The client may have resent the request on a new connection in the meantime.
+      for (const retry of this.pending.filter(one => requestId(one) === requestId(request))) {
+        retry.isTaken = true;
+        connection = retry.connection;
+      }
+    }
     connection.send({ id, ok });
+  }
+
+  /** Returns the status of a lease that has ended, or undefined if the lease is valid. */
+  ended(lease: unknown): Fields | undefined {
+    if (!this.endedLeases.has(String(lease))) return undefined;
+    const reason = this.endedLeases.get(String(lease));
+    return reason === undefined ? { lease } : { lease, ended: { reason } };
+  }
+
+  #healthy({ op, params, connection: { node } }: Pending, token: unknown): Fields {
+    if (op === "cluster.status") {
+      const members = this.nodes.map(({ id, url }) => ({ id, name: `n${id}`, clientUrls: [url] }));
+      return { state: "ready", nodeId: node.id, leader: (this.leader ?? node).id, members };
+    }
+    const ok = healthyAnswer(op, { ...params, token }, () => ++this.#revision);
+    if (op !== "lease.keepalive") return ok;
+    return { ...ok, leases: (ok.leases as Fields[]).map(one => this.ended(one.lease) ?? one) };
   }
 
   async close(): Promise<void> {
     await Promise.all(this.nodes.map(node => node.close()));
   }
 }
+
+const requestId = ({ connection, id }: Pending): string => `${connection.hello.client}/${id}`;
 
 export class ScriptedNode {
   readonly url: string;
@@ -130,9 +226,14 @@ export class ScriptedNode {
     this.#server = server;
     this.id = `${index + 1}`;
     this.url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    server.on("connection", socket => this.#sockets.add(socket));
+    server.on("connection", socket => this.#sockets.add(socket.on("error", () => {})));
     const webSockets = new WebSocketServer({
       server,
+      verifyClient: (_request, accept) => {
+        cluster.dialledAtMs.push(performance.now());
+        if (cluster.stalls > 0) cluster.stalls -= 1;
+        else accept(true);
+      },
       handleProtocols: asked => [...asked].find(name => name.startsWith("holdfast.v1.")) ?? false,
     });
     webSockets.on("connection", socket => this.connections.push(new Connection(this, socket)));
@@ -144,46 +245,44 @@ export class ScriptedNode {
     return new ScriptedNode(cluster, index, server);
   }
 
-  receive(message: Fields, connection: Connection): void {
-    const {
-      hello,
-      id,
-      op,
-      params = {},
-      cancel,
-    } = message as {
-      readonly hello?: Fields;
-      readonly id?: number;
-      readonly op?: string;
-      readonly params?: Fields;
-      readonly cancel?: number;
-    };
+  receive(frame: readonly Fields[], connection: Connection): void {
     const cluster = this.#cluster;
-    if (hello !== undefined) this.#welcome(hello, connection);
-    if (cancel !== undefined) cluster.cancelled.add(cancel);
-    if (id === undefined || op === undefined) return;
-    if (op !== "lease.keepalive") cluster.lastUsed = connection;
-    const atMs = performance.now();
-    const token = String(connection.hello.token ?? "");
-    if (cluster.refusedTokens.has(token)) {
-      connection.send({ id, error: wireError("NOT_AUTHENTICATED") });
-    } else if (cluster.held.has(op)) {
-      cluster.pending.push({ id, op, params, connection, atMs, isTaken: false });
-    } else {
-      cluster.answer({ id, op, params, connection, atMs, isTaken: true });
+    const hello = frame[0]?.hello as Fields | undefined;
+    if (hello !== undefined) {
+      connection.hello = hello;
+      connection.renewsAtOnce = frame.some(({ op }) => op === "lease.keepalive");
     }
+    const isWelcomeLast = cluster.welcomesLast && connection.renewsAtOnce;
+    connection.together(() => {
+      if (hello !== undefined && !isWelcomeLast) this.#welcome(connection);
+      for (const message of frame) {
+        if (!cluster.rules.accepts(message, connection.hello, connection.isText)) continue;
+        if (message.cancel !== undefined) cluster.cancelled.add(Number(message.cancel));
+        if (message.op === undefined) continue;
+        const { id, op, params = {} } = message as { id: number; op: string; params?: Fields };
+        cluster.receive({ id, op, params, connection, atMs: performance.now(), isTaken: false });
+      }
+    });
+    if (hello !== undefined && isWelcomeLast) this.#welcome(connection);
   }
 
-  #welcome(hello: Fields, connection: Connection): void {
+  #welcome(connection: Connection): void {
     const cluster = this.#cluster;
-    connection.hello = hello;
-    cluster.hellos.push({ hello, node: this });
-    const leases = ((hello.leases ?? []) as string[]).map(lease => {
-      const reason = cluster.endedLeases.get(lease);
-      return reason === undefined ? { lease, remainingMs: 5000 } : { lease, ended: { reason } };
-    });
-    const known = { v: 1, clusterId: "c1", nodeId: this.id, leader: this.id, limits: {}, leases };
-    connection.send({ welcome: { ...known, ...cluster.welcome } });
+    if (cluster.startsAtFollower && cluster.leader === undefined) this.#becomeFollower();
+    cluster.hellos.push(connection);
+    const leases = ((connection.hello.leases ?? []) as string[]).map(
+      lease => cluster.ended(lease) ?? { lease, remainingMs: 5000 },
+    );
+    const { id: leader, url } = cluster.leader ?? this;
+    const known = { v: 1, clusterId: "c1", nodeId: this.id, leader, leaderUrls: [url], leases };
+    connection.send({ welcome: { ...known, limits: {}, ...cluster.welcome } });
+  }
+
+  /** Elects another node. A client that dialled both nodes at once must not end up there. */
+  #becomeFollower(): void {
+    const leader = this.#cluster.nodes.find(node => node !== this) ?? this;
+    this.#cluster.leader = leader;
+    for (const socket of leader.#sockets) socket.destroy();
   }
 
   async close(): Promise<void> {

@@ -1,53 +1,57 @@
 /**
  * The clients of all languages against the same scenarios. For another one:
  *
- *     CONFORMANCE_DRIVER="ruby driver.rb" npx vitest run test/conformance
+ *     CONFORMANCE_DRIVER="ruby driver.rb" npx vitest run test/conformance/clients
  */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, test } from "vitest";
-import { parse } from "yaml";
 import { Driver } from "../../clients/conformance/driver.js";
 import { Player, type Scenario } from "../../clients/conformance/scenario.js";
-import { ROOT } from "../tidy/repository.js";
+import { FOLDER, inLanes, PYTHON_DRIVER, SCENARIOS } from "./suite.js";
 
-const FOLDER = join(ROOT, "clients/conformance");
-const PYTHON = join(ROOT, "clients/python/.venv/bin/python");
+const LANES = 12;
 
-const scenarios = readdirSync(join(FOLDER, "scenarios")).flatMap(
-  file => parse(readFileSync(join(FOLDER, "scenarios", file), "utf8")) as Scenario[],
-);
+const WARM_UP: Scenario = {
+  name: "the driver has started",
+  why: "loading the client must not count towards the timeouts of the first scenarios",
+  client: { timeoutMs: 30_000 },
+  steps: [{ call: "write", do: "put", key: "a", value: "1" }, { result: "write" }],
+};
+
+/** Selects the scenarios whose names contain this text. */
+const only = process.env.CONFORMANCE_SCENARIO ?? "";
+const scenarios = SCENARIOS.filter(({ name }) => name.includes(only));
 
 const own = process.env.CONFORMANCE_DRIVER;
 const drivers: readonly (readonly [string, readonly string[]])[] =
   own === undefined
     ? [
         ["TypeScript", [process.execPath, join(FOLDER, "drivers/typescript.mjs")]],
-        ["Python", [PYTHON, join(FOLDER, "drivers/python.py")]],
+        ["Python", PYTHON_DRIVER],
       ]
     : [[own, own.split(" ")]];
 
-/** Null: it has passed. */
-type Outcome = Promise<Error | null>;
-
 describe.each(drivers)("the client for %s", (_name, command) => {
   const missing = own !== undefined || existsSync(command[0] ?? "") ? null : `no ${command[0]}`;
-  const outcomes = new Map<Scenario, Outcome>();
+  let outcomes = new Map<Scenario, Promise<Error | null>>();
   let driver: Driver | undefined;
 
-  // All at once, since most of them wait for time to pass.
-  beforeAll(() => {
+  beforeAll(async () => {
     if (missing !== null) return;
     const one = new Driver(command);
     driver = one;
-    const play = (scenario: Scenario): Outcome =>
-      Player.play(scenario, one, `${scenarios.indexOf(scenario)}.`).then(
-        () => null,
-        (error: Error) => error,
-      );
-    for (const scenario of scenarios) outcomes.set(scenario, play(scenario));
+    await Player.play(WARM_UP, one, "warm-up.").catch((error: Error) => {
+      throw new Error(`${error.message}\n${one.said}`);
+    });
+    outcomes = inLanes(scenarios, LANES, scenario =>
+      Player.play(scenario, one, `${scenarios.indexOf(scenario)}.`),
+    );
   });
-  afterAll(() => driver?.close());
+  afterAll(async () => {
+    await Promise.all(outcomes.values());
+    await driver?.close();
+  });
 
   test.for(scenarios)("$name", async (scenario, { skip }) => {
     if (missing !== null) return skip(missing);

@@ -1,13 +1,12 @@
 /** All clients name a run alike: else each host would run the job. */
 import { spawnSync } from "node:child_process";
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { tickAt } from "../../clients/typescript/core/lock/ticks.js";
 import { randomStream } from "../../src/base/random.js";
-import { ROOT } from "../tidy/repository.js";
+import { FOLDER, PYTHON } from "./suite.js";
 
-const PYTHON = join(ROOT, "clients/python/.venv/bin/python");
 const PROGRAM = `
 import json, sys
 from holdfast_client._ticks import Ticks
@@ -23,6 +22,16 @@ const ZONES = [
 ];
 const HOUR_MS = 3_600_000;
 const EVERY_MS = [1000, 60_000, HOUR_MS, 1.5 * HOUR_MS, 6 * HOUR_MS, 24 * HOUR_MS, 168 * HOUR_MS];
+
+type Vector = Record<"case" | "zone" | "time" | "tick", string> & { everyMs: number };
+const VECTORS = JSON.parse(readFileSync(join(FOLDER, "ticks.json"), "utf8")) as Vector[];
+
+test.for(VECTORS)(
+  "the published test vector is correct: $case",
+  ({ zone, everyMs, time, tick }) => {
+    expect(tickAt(Date.parse(time), everyMs, zone)).toBe(Date.parse(tick));
+  },
+);
 
 test("Python computes the ticks of jobs as TypeScript does", ({ skip }) => {
   if (!existsSync(PYTHON)) return skip("there is no environment for Python");

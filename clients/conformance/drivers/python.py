@@ -5,10 +5,15 @@ from __future__ import annotations
 import asyncio
 import json
 import sys
+from collections.abc import Awaitable
 from pathlib import Path
-from typing import Any
+from typing import Any, Callable
 
 from holdfast_client import HoldfastError, aio
+
+
+class WorkFailed(Exception):
+    """The error with which `finish` makes a function fail."""
 
 
 class Driver:
@@ -17,8 +22,9 @@ class Driver:
         self.results: dict[str, Any] = {}
         self.tasks: dict[str, asyncio.Task[None]] = {}
         self.stops: dict[str, asyncio.Event] = {}
-        #: The futures that end each worker's runs in progress, oldest first.
+        #: For each command, the futures that end its functions in progress, oldest first.
         self.runs: dict[str, list[asyncio.Future[None]]] = {}
+        self.is_exiting = False
 
     def tell(self, of: str, **what: Any) -> None:
         sys.stdout.write(json.dumps({"of": of, **what}) + "\n")
@@ -30,6 +36,8 @@ class Driver:
             result = await getattr(self, f"do_{command['do']}")(command)
         except HoldfastError as error:
             self.tell(name, error={"code": error.code, "outcome": error.outcome})
+        except WorkFailed:
+            self.tell(name, error={"code": "WORK_FAILED"})
         except asyncio.CancelledError:
             self.tell(name, error={"code": "CANCELLED"})
         else:
@@ -68,7 +76,12 @@ class Driver:
     async def do_put(self, command: dict[str, Any]) -> None:
         value = command.get("value", "x" * command.get("length", 0))
         client = self.clients[command["client"]]
-        await client.kv.put(command["key"], value, timeout=self.timeout(command))
+        held = self.results[command["of"]] if "of" in command else None
+        await client.kv.put(command["key"], value, held_by=held, timeout=self.timeout(command))
+
+    async def do_push(self, command: dict[str, Any]) -> None:
+        queue = self.clients[command["client"]].queue(command["queue"])
+        await queue.push(command["value"], group=command.get("group"))
 
     async def do_call(self, command: dict[str, Any]) -> None:
         await self.clients[command["client"]].call(command["op"], command["params"])
@@ -88,21 +101,55 @@ class Driver:
         async for change in changes:
             self.tell(command["as"], event="change", key=change.key)
 
+    async def do_observe(self, command: dict[str, Any]) -> None:
+        async for leader in self.clients[command["client"]].election(command["election"]).observe():
+            self.tell(command["as"], event="leader", value=leader and leader.value)
+
+    def function(self, name: str, *fields: str) -> Callable[[Any], Awaitable[None]]:
+        """Returns the function that `guard`, `lead`, `consume` and `work` pass to the client."""
+        runs = self.runs[name] = []
+
+        async def perform(held: Any) -> None:
+            described = {field: getattr(held, field) for field in fields}
+            self.tell(name, event="run", token=held.token, **described)
+            finished = asyncio.get_running_loop().create_future()
+            runs.append(finished)
+            while not finished.done():
+                try:
+                    await asyncio.wait([finished])
+                except asyncio.CancelledError:
+                    if self.is_exiting:
+                        raise
+                    self.tell(name, event="interrupted", token=held.token)
+            finished.result()
+
+        return perform
+
+    async def do_guard(self, command: dict[str, Any]) -> None:
+        async with self.clients[command["client"]].lock(command["lock"]) as held:
+            await self.function(command["as"])(held)
+
+    async def do_lead(self, command: dict[str, Any]) -> None:
+        election = self.clients[command["client"]].election(command["election"])
+        await election.run_while_leading(command["value"], self.function(command["as"]))
+
+    async def do_consume(self, command: dict[str, Any]) -> None:
+        name = command["as"]
+        stop = self.stops[name] = asyncio.Event()
+        queue = self.clients[command["client"]].queue(command["queue"])
+        await queue.work(
+            self.function(name, "attempt", "value"),
+            concurrency=command.get("concurrency", 1),
+            stop=stop,
+            drain=command.get("drainMs", 30_000) / 1000,
+            ttl=command.get("ttlMs", 30_000) / 1000,
+            on_error=lambda _error, _item: None,
+        )
+
     async def do_work(self, command: dict[str, Any]) -> None:
         name, drain = command["as"], command.get("drainMs")
         stop = self.stops[name] = asyncio.Event()
-        runs = self.runs[name] = []
-
-        async def perform(run: aio.JobRun) -> None:
-            self.tell(name, event="run", attempt=run.attempt, token=run.token, slot=run.slot)
-            finished = asyncio.get_running_loop().create_future()
-            runs.append(finished)
-            try:
-                await asyncio.shield(finished)
-            except asyncio.CancelledError:
-                self.tell(name, event="interrupted", attempt=run.attempt)
-                await finished
-
+        perform = self.function(name, "attempt", "slot")
         schedule = self.clients[command["client"]].schedule(
             command["job"], cron=command["cron"], overlap=command.get("overlap")
         )
@@ -111,7 +158,7 @@ class Driver:
     async def do_finish(self, command: dict[str, Any]) -> None:
         finished = self.runs[command["of"]].pop(0)
         if "error" in command:
-            finished.set_exception(Exception(command["error"]))
+            finished.set_exception(WorkFailed(command["error"]))
         else:
             finished.set_result(None)
 
@@ -133,8 +180,8 @@ async def main() -> None:
     while line := await reader.readline():
         command = json.loads(line)
         driver.tasks[command["as"]] = asyncio.ensure_future(driver.run(command))
-    for client in driver.clients.values():
-        await client.close()
+    driver.is_exiting = True
+    await asyncio.gather(*(client.close() for client in driver.clients.values()))
 
 
 asyncio.run(main())

@@ -8,12 +8,31 @@ const clients = new Map();
 /** The result and the abort controller of each command, by name. */
 const results = new Map();
 const controllers = new Map();
-/** The functions that end each worker's runs in progress, oldest first. */
+/** For each command, the callbacks that end its functions in progress, oldest first. */
 const runs = new Map();
 
 const tell = (of, what) => process.stdout.write(`${JSON.stringify({ of, ...what })}\n`);
 const limits = ({ timeoutMs }) => (timeoutMs === undefined ? {} : { timeoutMs });
 const waiting = ({ waitMs }) => (waitMs === undefined ? {} : { waitMs });
+
+/** Returns the function that `guard`, `lead`, `consume` and `work` pass to the client. */
+function functionOf(as, describe = () => ({})) {
+  runs.set(as, []);
+  return held => {
+    const { token, signal } = held;
+    const interrupted = () => tell(as, { event: "interrupted", token });
+    tell(as, { event: "run", token, ...describe(held) });
+    if (signal.aborted) interrupted();
+    else signal.addEventListener("abort", interrupted);
+    return new Promise((resolve, reject) => {
+      runs.get(as).push(error => {
+        signal.removeEventListener("abort", interrupted);
+        if (error === undefined) resolve();
+        else reject(Object.assign(new Error(error), { code: "WORK_FAILED" }));
+      });
+    });
+  };
+}
 
 const ACTIONS = {
   connect({ as, endpoints, ttlMs = 6000, marginMs, timeoutMs = 10_000, tokenFile }) {
@@ -36,8 +55,14 @@ const ACTIONS = {
   async release({ of, ...how }) {
     return (await results.get(of).release(limits(how))).heldToTheEnd;
   },
-  async put({ client, key, value, length = 0, ...how }) {
-    await clients.get(client).kv.put(key, value ?? "x".repeat(length), limits(how));
+  async put({ client, key, value, length = 0, of, ...how }) {
+    const guard = of === undefined ? {} : { heldBy: results.get(of) };
+    await clients
+      .get(client)
+      .kv.put(key, value ?? "x".repeat(length), { ...limits(how), ...guard });
+  },
+  async push({ client, queue, value, group }) {
+    await clients.get(client).queue(queue).push(value, { group });
   },
   async call({ client, op, params }) {
     await clients.get(client).call(op, params);
@@ -55,22 +80,25 @@ const ACTIONS = {
     for await (const { key } of clients.get(client).kv.watch({ prefix }))
       tell(as, { event: "change", key });
   },
+  async observe({ as, client, election }, signal) {
+    for await (const leader of clients.get(client).election(election).observe({ signal }))
+      tell(as, { event: "leader", value: leader?.value ?? null });
+  },
+  guard: ({ as, client, lock }, signal) =>
+    clients.get(client).lock(lock).run(functionOf(as), { signal }),
+  lead: ({ as, client, election, value }, signal) =>
+    clients.get(client).election(election).runWhileLeading(value, functionOf(as), { signal }),
+  consume({ as, client, queue, concurrency, drainMs, ttlMs }, signal) {
+    const handle = functionOf(as, ({ attempt, value }) => ({ attempt, value }));
+    const options = { signal, concurrency, drainMs, ttlMs, onError() {} };
+    return clients.get(client).queue(queue).work(handle, options);
+  },
   work({ as, client, job, cron, overlap, drainMs }, signal) {
-    runs.set(as, []);
-    const perform = run => {
-      const { attempt, token } = run;
-      tell(as, { event: "run", attempt, token, slot: run.scheduledAt.getTime() });
-      run.signal.addEventListener("abort", () => tell(as, { event: "interrupted", attempt }));
-      return new Promise((resolve, reject) => runs.get(as).push({ resolve, reject }));
-    };
+    const perform = functionOf(as, run => ({ attempt: run.attempt, slot: +run.scheduledAt }));
     const schedule = clients.get(client).schedule(job, { cron, overlap });
     return schedule.work(perform, { signal, drain: drainMs, onError() {} });
   },
-  finish({ of, error }) {
-    const { resolve, reject } = runs.get(of).shift();
-    if (error === undefined) resolve();
-    else reject(new Error(error));
-  },
+  finish: ({ of, error }) => runs.get(of).shift()(error),
   drain: ({ of }) => controllers.get(of).abort(),
   cancel: ({ of }) => controllers.get(of).abort(),
 };

@@ -162,3 +162,83 @@
     - { pause: 1200 }
     - { cut: true }
     - { request: resent, op: slot.finish, again: done }
+
+- name: a run has the scheduled time that the cluster reports
+  why: a run that is late or repeated must not take its time from the worker's clock
+  hold: [job.claim]
+  steps:
+    - { call: worker, do: work, job: j, cron: "0 3 * * *" }
+    - { request: first, op: job.claim }
+    - answer: first
+      adding: { slot: 1700000000000, name: j/00000001700000000000, attempt: 3 }
+    - { told: worker, event: run, slot: 1700000000000, attempt: 3 }
+
+- name: a run is told to stop when its lease cannot be renewed
+  why: the cluster gives the run to another worker when the lease expires
+  client: { ttlMs: 4000 }
+  hold: [job.claim, slot.finish]
+  steps:
+    - { call: worker, do: work, job: j, cron: "0 3 * * *" }
+    - { request: first, op: job.claim }
+    - { answer: first }
+    - { told: worker, event: run }
+    - { hold: lease.keepalive }
+    - { told: worker, event: interrupted }
+    - { call: returns, do: finish, of: worker }
+    - { untold: slot.finish }
+
+- name: each run is checked after a reconnect
+  why: the claim may have been broken although its lease is still valid
+  hold: [job.claim, lock.check]
+  steps:
+    - { call: worker, do: work, job: j, cron: "0 3 * * *" }
+    - { request: first, op: job.claim }
+    - { answer: first }
+    - { told: worker, event: run }
+    - { cut: true }
+    - { request: check, op: lock.check }
+    - { answer: check, error: NOT_HELD, details: { reason: broken } }
+    - { told: worker, event: interrupted }
+
+- name: a worker keeps claiming during a lost run if runs may overlap
+  why: one run that ignores its interruption must not block the later runs
+  hold: [job.define, job.claim]
+  steps:
+    - { call: worker, do: work, job: j, cron: "0 3 * * *", overlap: allow }
+    - { request: define, op: job.define, params: { overlap: allow } }
+    - { answer: define }
+    - { request: first, op: job.claim }
+    - { answer: first, token: 7 }
+    - { told: worker, event: run, token: 7 }
+    - { request: second, op: job.claim }
+    - { event: lost, grant: 7, reason: broken }
+    - { told: worker, event: interrupted, token: 7 }
+    - { answer: second, token: 8 }
+    - { told: worker, event: run, token: 8 }
+    - { request: third, op: job.claim }
+
+- name: a worker records a long failure, and survives a rejected outcome
+  why: a node rejects a note of more than 1,024 bytes, and one run must not stop the later runs
+  hold: [job.claim, slot.finish]
+  steps:
+    - { call: worker, do: work, job: j, cron: "0 3 * * *", overlap: allow }
+    - { request: first, op: job.claim }
+    - { answer: first }
+    - { told: worker, event: run }
+    - { call: throws, do: finish, of: worker, error: €, repeat: 1000 }
+    - { request: failed, op: slot.finish, params: { outcome: failed } }
+    - { answer: failed, error: NOT_HELD, details: { reason: broken } }
+    - { request: second, op: job.claim }
+    - { answer: second, token: 8 }
+    - { told: worker, event: run, token: 8 }
+
+- name: a worker retries a claim after a temporary error, and fails after a permanent one
+  why: a full cluster recovers, but a missing permission needs attention
+  hold: [job.claim]
+  steps:
+    - { call: worker, do: work, job: j, cron: "0 3 * * *" }
+    - { request: first, op: job.claim }
+    - { answer: first, error: STATE_FULL }
+    - { request: second, op: job.claim }
+    - { answer: second, error: PERMISSION_DENIED }
+    - { result: worker, error: PERMISSION_DENIED }

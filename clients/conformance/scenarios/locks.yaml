@@ -11,15 +11,18 @@
 
 - name: a late keep-alive response extends the lease only from the time of sending
   why: the cluster counts from the arrival of the keep-alive, not from its response
-  client: { ttlMs: 6000, marginMs: 3000 }
+  client: { ttlMs: 6000, marginMs: 200 }
   hold: [lease.keepalive]
   steps:
     - { call: lock, do: acquire, lock: a }
     - { result: lock }
     - { request: first, op: lease.keepalive }
-    - { pause: 400 }
+    - { pause: 2500, since: first }
     - { answer: first }
-    - { told: lock, event: lost, reason: unproven, withinTtl: 6000 }
+    - { pause: 6000, since: first }
+    - { call: release, do: release, of: lock }
+    - { result: release, ok: { value: false } }
+    - { told: lock, event: lost, reason: unproven }
 
 - name: a lock that is renewed stays held
   why: work may take longer than a lease's TTL
@@ -39,7 +42,7 @@
     - { event: lost, grant: lock, reason: broken }
     - { told: lock, event: lost, reason: broken }
 
-- name: a lease that ended while disconnected is detected from the welcome
+- name: a lease that ended while the client was disconnected is detected
   why: events are not resent on a new connection
   steps:
     - { call: lock, do: acquire, lock: a }
@@ -169,3 +172,138 @@
     - { cut: true }
     - { result: write, outcome: unknown }
     - { untold: kv.put }
+
+- name: a lock is lost if a keep-alive reports that its lease has ended
+  why: the keep-alive succeeds as a request, but it has not renewed that lease
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { result: lock }
+    - { end: lock, reason: revoked }
+    - { told: lock, event: lost, reason: revoked }
+
+- name: a keep-alive response without remainingMs does not renew the lease
+  why: the cluster is in the process of expiring that lease
+  client: { ttlMs: 4000 }
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { result: lock }
+    - { end: lock }
+    - { told: lock, event: lost, reason: unproven }
+
+- name: a lock that is acquired after the lease has ended uses a new lease
+  why: a client must outlast the loss of its lease
+  hold: [lock.acquire]
+  steps:
+    - { call: one, do: acquire, lock: a }
+    - { request: first, op: lock.acquire }
+    - { answer: first }
+    - { result: one }
+    - { event: leaseEnded, grant: one, reason: expired }
+    - { told: one, event: lost, reason: expired }
+    - { call: two, do: acquire, lock: a }
+    - { request: second, op: lock.acquire, anew: first, differs: lease }
+
+- name: a grant is not returned while its lease may have expired
+  why: the lock may have passed to another client while the response was on its way
+  client: { ttlMs: 3000 }
+  hold: [lock.acquire, lease.keepalive]
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { request: first, op: lock.acquire }
+    - { pause: 3000 }
+    - { answer: first }
+    - { untold: lock, forMs: 1500 }
+    - { serve: lease.keepalive }
+    - { serve: lock.acquire }
+    - { result: lock }
+
+- name: a wait has the caller's time limit, even after a reconnect
+  why: the cluster removes the request from the queue after that time, counted from the first attempt
+  hold: [lock.acquire]
+  steps:
+    - { call: lock, do: acquire, lock: a, waitMs: 60000 }
+    - { request: first, op: lock.acquire, atLeast: { waitMs: 30000 }, atMost: { waitMs: 60000 } }
+    - { cut: true }
+    - { request: second, op: lock.acquire, again: first, same: waitMs }
+    - { answer: second, error: WAIT_TIMEOUT }
+    - { result: lock, error: WAIT_TIMEOUT }
+
+- name: a request that must not wait fails if the lock is held
+  why: the caller has other work to do
+  hold: [lock.acquire]
+  steps:
+    - { call: lock, do: acquire, lock: a, waitMs: 0 }
+    - { request: first, op: lock.acquire, atLeast: { waitMs: 0 }, atMost: { waitMs: 0 } }
+    - { answer: first, error: LOCK_HELD }
+    - { result: lock, error: LOCK_HELD }
+    - { untold: lock.acquire }
+
+- name: a loss is noticed if it arrives in the same frame as the grant
+  why: the caller may not have seen the grant yet when the event is read
+  hold: [lock.acquire]
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { request: first, op: lock.acquire }
+    - together:
+        - { answer: first, token: 7 }
+        - { event: lost, grant: 7, reason: broken }
+    - { told: lock, event: lost, reason: broken, orFails: true }
+
+- name: the loss of one lock does not affect the other locks on its lease
+  why: the lease is still valid
+  steps:
+    - { call: one, do: acquire, lock: a }
+    - { result: one }
+    - { call: two, do: acquire, lock: b }
+    - { result: two }
+    - { event: lost, grant: one, reason: deleted }
+    - { told: one, event: lost, reason: broken }
+    - { untold: two, event: lost }
+    - { call: release, do: release, of: two }
+    - { result: release, ok: { value: true } }
+
+- name: a release reports that the lock was no longer held
+  why: the event about the loss may not have arrived yet
+  hold: [lock.release]
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { result: lock }
+    - { call: release, do: release, of: lock }
+    - { request: first, op: lock.release }
+    - { answer: first, ok: { released: false, ended: { reason: broken } } }
+    - { result: release, ok: { value: false } }
+
+- name: a guarded write names its grant by key
+  why: readers share a token, and tokens can exceed 32 bits
+  hold: [lock.acquire, kv.put]
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { request: first, op: lock.acquire }
+    - { answer: first, token: 9007199254740991 }
+    - { result: lock, ok: { token: 9007199254740991 } }
+    - { call: write, do: put, key: k, value: "1", of: lock }
+    - { request: put, op: kv.put, params: { heldBy: { key: a/00009007199254740991 } } }
+    - { answer: put, error: NOT_HELD, details: { reason: broken } }
+    - { result: write, error: NOT_HELD }
+
+- name: a lock is released after its function has failed
+  why: the lease is still renewed, so the lock would stay held
+  hold: [lock.release]
+  steps:
+    - { call: work, do: guard, lock: a }
+    - { told: work, event: run }
+    - { untold: lock.release }
+    - { call: throws, do: finish, of: work, error: the disk is full }
+    - { request: release, op: lock.release }
+    - { answer: release }
+    - { result: work, error: WORK_FAILED }
+
+- name: a call fails if its lock was lost, even if its function succeeds
+  why: part of the work was not protected
+  steps:
+    - { call: work, do: guard, lock: a }
+    - { told: work, event: run }
+    - { event: lost, grant: work, reason: broken }
+    - { told: work, event: interrupted }
+    - { call: returns, do: finish, of: work }
+    - { result: work, error: NOT_HELD }

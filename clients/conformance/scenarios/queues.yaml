@@ -38,3 +38,12 @@
     - { request: second, op: queue.claim, again: first, atMost: { waitMs: 19500 } }
     - { answer: second, ok: { items: [] } }
     - { result: item, ok: { value: null } }
+
+- name: a pushed value is encoded as JSON
+  why: workers in other languages decode it, so even a string needs its quotes
+  hold: [queue.push]
+  steps:
+    - { call: one, do: push, queue: q, value: { to: Zoë, ids: [1, 2.5, null] }, group: g }
+    - { request: first, op: queue.push, params: { group: g }, json: { value: { to: Zoë, ids: [1, 2.5, null] } } }
+    - { call: two, do: push, queue: q, value: text }
+    - { request: second, op: queue.push, params: { value: '"text"' } }

@@ -68,10 +68,11 @@
 
 - name: a write that times out has an unknown outcome
   why: the write may have been applied
-  client: { timeoutMs: 1000 }
-  hold: [kv.put]
   steps:
-    - { call: write, do: put, key: a, value: "1" }
+    - { call: connects, do: put, key: a, value: "0" }
+    - { result: connects }
+    - { hold: kv.put }
+    - { call: write, do: put, key: a, value: "1", timeoutMs: 2000 }
     - { request: first, op: kv.put }
     - { result: write, outcome: unknown }
 
@@ -130,3 +131,61 @@
     - { request: second, op: kv.put, again: first }
     - { answer: second }
     - { result: write }
+
+- name: low does not pass a request that is still waiting
+  why: the cluster would discard the state that a retry of that request needs
+  hold: [lock.acquire]
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { request: first, op: lock.acquire }
+    - { call: write, do: put, key: a, value: "1" }
+    - { result: write }
+    - { cut: true }
+    - { request: second, op: lock.acquire, again: first }
+
+- name: every process generates its own client id
+  why: a process would otherwise receive the stored responses of another process
+  steps:
+    - { processes: 2 }
+
+- name: every message of a frame is processed, and unknown messages are ignored
+  why: a node sends all its pending messages at once, and later releases may add events and fields
+  steps:
+    - { call: one, do: acquire, lock: a }
+    - { result: one }
+    - { call: two, do: acquire, lock: b }
+    - { result: two }
+    - together:
+        - { event: addedLater, detail: [1, { a: 2 }] }
+        - { event: lost, grant: one, reason: broken, addedLater: { a: [true] } }
+        - { event: lost, grant: two, reason: addedLater }
+    - { told: one, event: lost, reason: broken }
+    - { told: two, event: lost, reason: expired }
+
+- name: responses are matched to their requests by id
+  why: responses can arrive in any order
+  hold: [kv.put]
+  steps:
+    - { call: one, do: put, key: a, value: "1" }
+    - { request: first, op: kv.put }
+    - { call: two, do: put, key: b, value: "2" }
+    - { request: second, op: kv.put }
+    - { answer: second, error: PERMISSION_DENIED }
+    - { answer: first }
+    - { result: one }
+    - { result: two, error: PERMISSION_DENIED }
+
+- name: writes are resent in their original order after a reconnect
+  why: the last write to a key must be applied last
+  hold: [kv.put]
+  steps:
+    - { call: one, do: put, key: a, value: "1" }
+    - { request: first, op: kv.put }
+    - { call: two, do: put, key: a, value: "2" }
+    - { request: second, op: kv.put }
+    - { call: three, do: put, key: a, value: "3" }
+    - { request: third, op: kv.put }
+    - { cut: true }
+    - { request: firstAgain, op: kv.put, again: first }
+    - { request: secondAgain, op: kv.put, again: second }
+    - { request: thirdAgain, op: kv.put, again: third }

@@ -53,3 +53,17 @@
     - { event: watch, stream: second, revision: 21, changes: [{ kind: put, key: a2, value: "" }] }
     - { told: watch, event: change, key: a2 }
     - { hello: 2, token: t2 }
+
+- name: a watch resumes after the last progress notification
+  why: the revision of its last change may have left the history
+  hold: [watch.start]
+  steps:
+    - { call: watch, do: watch, prefix: a }
+    - { request: first, op: watch.start }
+    - together:
+        - { answer: first, ok: { revision: 10 } }
+        - { event: watch, stream: first, revision: 11, changes: [{ kind: put, key: a1, value: "" }] }
+        - { event: watch, stream: first, revision: 50, changes: [] }
+    - { told: watch, event: change, key: a1 }
+    - { cut: true }
+    - { request: second, op: watch.start, params: { from: 51 } }

@@ -1,0 +1,108 @@
+/**
+ * Faults that a client could plausibly have, as patches to the Python client. Each fault names the
+ * scenario that must reject it, and the step at which the scenario must fail.
+ */
+import type { Fields } from "../../clients/conformance/healthy-answer.js";
+
+export interface Fault {
+  readonly name: string;
+  /** Must match exactly once in the whole package, so that code can move between files. */
+  readonly find: RegExp;
+  readonly replace: string;
+  readonly scenario: string;
+  readonly step: Fields;
+}
+
+export const FAULTS: readonly Fault[] = [
+  {
+    name: "every process has the same client id",
+    find: /(?<!name = )secrets\.token_hex\(8\)/,
+    replace: '"0123456789abcdef"',
+    scenario: "every process generates its own client id",
+    step: { processes: 2 },
+  },
+  {
+    name: "low is the newest id",
+    find: /self\._lowest\(\)/,
+    replace: 'messages[-1]["id"]',
+    scenario: "low does not pass a request that is still waiting",
+    step: { request: "second" },
+  },
+  {
+    name: "a keep-alive counts from its response",
+    find: /lease\.prove\(stamp,/,
+    replace: "lease.prove(self._platform.now(),",
+    scenario: "a late keep-alive response extends the lease only from the time of sending",
+    step: { result: "release" },
+  },
+  {
+    name: "an ended lease in the response to a keep-alive is ignored",
+    find: / or self\._ended_if\(status\)/,
+    replace: "",
+    scenario: "a lock is lost if a keep-alive reports that its lease has ended",
+    step: { told: "lock" },
+  },
+  {
+    name: "a lease without remainingMs counts as renewed",
+    find: /"remainingMs" not in status/,
+    replace: "False",
+    scenario: "a keep-alive response without remainingMs does not renew the lease",
+    step: { told: "lock" },
+  },
+  {
+    name: "leaseEnded is ignored",
+    find: /kind == "leaseEnded"/,
+    replace: "False",
+    scenario: "a lock that is acquired after the lease has ended uses a new lease",
+    step: { told: "one" },
+  },
+  {
+    name: "itemLost is ignored",
+    find: /kind == "itemLost"/,
+    replace: "False",
+    scenario: "a handler is told to stop when its item is lost",
+    step: { event: "interrupted", token: 8 },
+  },
+  {
+    name: "items outlive their lease",
+    find: /, \*\(item for _, item in self\.items\.values\(\)\)/,
+    replace: "",
+    scenario: "a handler is told to stop when its lease has ended",
+    step: { event: "interrupted" },
+  },
+  {
+    name: "a grant on an unproven lease is returned",
+    find: /async def _proven\(.*\n/,
+    replace: "$&        return\n",
+    scenario: "a grant is not returned while its lease may have expired",
+    step: { untold: "lock" },
+  },
+  {
+    name: "a wait has no time limit",
+    find: /params\["waitMs"\] = -1 if .*/,
+    replace: 'params["waitMs"] = -1',
+    scenario: "a wait has the caller's time limit, even after a reconnect",
+    step: { request: "first" },
+  },
+  {
+    name: "only the first message of a frame is read",
+    find: /^( +for message in messages)(:\n +event = )/m,
+    replace: "$1[:1]$2",
+    scenario: "every message of a frame is processed, and unknown messages are ignored",
+    step: { told: "one" },
+  },
+  {
+    name: "a quiet client moves to the leader",
+    find: /^BUSY_REQUESTS = .*/m,
+    replace: "BUSY_REQUESTS = 1",
+    scenario: "a quiet client stays at a follower",
+    step: { at: "follower" },
+  },
+  {
+    name: "a client dials all nodes at once",
+    find: /^MAX_NEXT_BESIDE_MS = .*/m,
+    replace: "MAX_NEXT_BESIDE_MS = NEXT_BESIDE_MS = 0",
+    scenario: "a client whose lease has time left dials one node at a time, but not forever",
+    step: { dials: 1 },
+  },
+];
