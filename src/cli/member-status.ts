@@ -59,7 +59,7 @@ export async function statusFrom(
   { endpoints, timeoutMs }: AskedMember,
 ): Promise<ClusterStatus> {
   if (!mayConnect(url, endpoints)) return throughNode(client, id, timeoutMs);
-  const own = connect(url, { timeoutMs });
+  const own = connect(url, { timeoutMs, discover: false });
   try {
     return await own.cluster.status();
   } finally {

@@ -196,6 +196,10 @@ export interface EndEvent {
     readonly details?: Readonly<Record<string, unknown>>;
   };
 }
+/** The members have changed since this connection called `cluster.status` with `notify`. */
+export interface MembersChangedEvent {
+  readonly event: "membersChanged";
+}
 /**
  * An event that the node pushes to a client. `id` is the number of the request that the event
  * belongs to (see the coordinator's call context).
@@ -205,6 +209,7 @@ export type PushedEvent =
   | YieldEvent
   | ItemLostEvent
   | LeaseEndedEvent
+  | MembersChangedEvent
   | PositionEvent
   | WatchEvent
   | ObserveEvent

@@ -264,6 +264,7 @@ export class ClientConnection implements Connection, Listener {
     this.closed = true;
     for (const lease of this.#leases) this.#core.subscriptions.detach(lease, this);
     this.#leases.clear();
+    this.#core.memberNotices.remove(this);
     for (const resource of this.#resources.takeAll()) resource.connectionClosed(abandon);
     this.#onClose();
   }

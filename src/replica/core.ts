@@ -35,6 +35,7 @@ import type { LeaseRpc } from "./leases/lease-rpc.js";
 import type { LeaseSubscriptions } from "./leases/lease-subscriptions.js";
 import type { ReplicaLimits } from "./limits.js";
 import { LockMetrics } from "./lock-metrics.js";
+import { MemberNotices } from "./members/member-notices.js";
 import type { MembershipService } from "./members/membership-service.js";
 import type { Outbox } from "./outbox.js";
 import type { Proposer } from "./proposals/proposal.js";
@@ -113,6 +114,7 @@ export class ReplicaCore extends IndependentParts {
   readonly identification: Identification;
   readonly diagnosis: Diagnosis;
   readonly activity: Activity = new Activity(this);
+  readonly memberNotices = new MemberNotices(this.log);
   readonly longPolls = new LongPolls();
   machine: StateMachine;
   /**

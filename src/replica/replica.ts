@@ -456,6 +456,7 @@ class Running implements Replica, Coordinator, LogHost {
     this.#core.rechecks.eachUsed(USERS_PER_TICK, caller => identification.uses(caller));
     this.#core.diagnosis.tick(nowMs);
     this.#core.longPolls.tick(nowMs);
+    this.#core.memberNotices.tick();
     this.#leader.tick();
     this.#stateLimits.tick(this.#leader.servingTerm, nowMs);
     this.#ticks++;

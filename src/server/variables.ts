@@ -13,6 +13,7 @@ const OF_CLIENTS: readonly string[] = [
   "AUTH_TOKEN_FILE",
   "CACERT",
   "CERT",
+  "DISCOVER",
   "ENDPOINTS",
   "FENCING_TOKEN",
   "KEY",

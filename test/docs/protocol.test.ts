@@ -250,7 +250,7 @@ describe("the protocol reference", () => {
   });
 
   test("has every event with its fields", () => {
-    const rows = [...page.matchAll(/^\| `(\w+)` \| ((?:`\w+\??` ?)+)\| [^|]+ \|$/gm)];
+    const rows = [...page.matchAll(/^\| `(\w+)` \| ((?:`\w+\??` ?)*)\| [^|]+ \|$/gm)];
     const told = new Map(
       rows.map(([, event = "", fields = ""]) => [
         event,
@@ -258,7 +258,7 @@ describe("the protocol reference", () => {
       ]),
     );
     const known = [...EVENTS].map(([event, fields]) => [event, [...fields].sort()] as const);
-    expect(known.length).toBe(8);
+    expect(known.length).toBe(9);
     for (const [event, fields] of known) expect([event, told.get(event)]).toEqual([event, fields]);
   });
 

@@ -33,6 +33,8 @@ export const browserPlatform: Platform = {
   schedule,
   below,
   dial,
+  // A page can neither choose the trusted CAs nor tell whether the browser presents a certificate.
+  tlsFacts: () => ({ hasCertificate: true, identifiesCluster: false }),
   warn: (message, detail = "") => {
     // biome-ignore lint/suspicious/noConsole: the only place where a page's author looks.
     console.warn(`holdfast: ${message}`, detail);

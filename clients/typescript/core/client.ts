@@ -9,12 +9,14 @@ import { checkOptions, checkText, invalid } from "./arguments.js";
 import { ClusterImpl } from "./cluster/cluster.js";
 import type { Cluster, Leases } from "./cluster/cluster-types.js";
 import { LeasesImpl } from "./cluster/leases.js";
+import { parseDiscover } from "./connection/address-rules.js";
 import {
   connectArguments,
   type Endpoints,
   shownToken,
   webSocketUrls,
 } from "./connection/connect-arguments.js";
+import { Discovery } from "./connection/discovery.js";
 import { HealthCheck } from "./connection/health-check.js";
 import { Link, type LinkOwner, type Welcome } from "./connection/link.js";
 import { Placement } from "./connection/placement.js";
@@ -54,6 +56,7 @@ const CONNECT_OPTIONS = new Set([
   "password",
   "owner",
   "labels",
+  "discover",
 ]);
 const SESSION_OPTIONS = new Set(["ttlMs", "marginMs"]);
 
@@ -82,6 +85,7 @@ class ClientImpl implements Client {
   readonly #service: Service;
   readonly #healthCheck: HealthCheck;
   readonly #placement: Placement;
+  readonly #discovery: Discovery | null;
   readonly #session: SessionImpl;
   readonly #ttlMs: number;
   readonly #marginMs: number | undefined;
@@ -106,8 +110,10 @@ class ClientImpl implements Client {
     this.#ttlMs = ttlMs;
     this.#marginMs = marginMs;
     this.#service = new Service(platform);
+    this.#discovery = this.#discoveryFor(platform, urls, options.discover, token !== undefined);
+    const book = this.#discovery?.book;
     const linkOptions = {
-      urls,
+      ...(book === undefined ? { urls } : { urls: book.urls, book }),
       client: randomId(platform),
       ...(token === undefined ? {} : { token }),
       hasPassword: options.user !== undefined,
@@ -116,8 +122,9 @@ class ClientImpl implements Client {
     this.#requests = new Requests(platform, this.#link, {
       onService: isServing => this.#service.onService(isServing),
       onServed: call => this.#placement.served(call),
+      onMembersChanged: () => this.#discovery?.listSoon(),
     });
-    this.#placement = new Placement(platform, this.#link, this.#requests, urls);
+    this.#placement = new Placement(platform, this.#link, this.#requests, linkOptions.urls);
     this.#keepAlive = new LeaseKeepAlive(platform, this.#requests);
     this.#requests.onLost = event => this.#keepAlive.onEvent(event);
     this.#healthCheck = new HealthCheck(platform, this.#link, this.#requests);
@@ -268,14 +275,33 @@ class ClientImpl implements Client {
     this.#context.released();
     this.#keepAlive.stop();
     this.#healthCheck.stop();
+    this.#discovery?.disconnected();
     this.#requests.close(closed);
     this.#link.close();
     this.#service.close();
   }
 
+  #discoveryFor(
+    platform: Platform,
+    configured: readonly string[],
+    option: unknown,
+    hasSecret: boolean,
+  ): Discovery | null {
+    const patterns = parseDiscover(option);
+    if (patterns === null) return null;
+    const rules = { configured, patterns, hasSecret };
+    return new Discovery(platform, rules, {
+      requests: () => this.#requests,
+      at: () => this.#link.at,
+      onNoQuorum: () => this.#service.onService(false),
+      onNewHome: () => this.#placement.connected(),
+    });
+  }
+
   #linkOwner(): LinkOwner {
     return {
-      isNeeded: () => this.#requests.isBusy || this.#keepAlive.size > 0,
+      isNeeded: () =>
+        this.#requests.isBusy || this.#keepAlive.size > 0 || this.#discovery?.isActive === true,
       leases: () => this.#keepAlive.ids(),
       leaseLeftMs: () => this.#keepAlive.leftMs,
       probe: () => this.#keepAlive.probe(),
@@ -299,6 +325,7 @@ class ClientImpl implements Client {
     this.#placement.connected();
     this.#requests.connected(welcome.leader !== undefined);
     this.#keepAlive.connected(welcome, renewed);
+    if (this.#link.isOpen) this.#discovery?.connected(clusterId);
   }
 
   /** Called when no endpoint has been reachable for `forMs`. */
@@ -317,6 +344,7 @@ class ClientImpl implements Client {
 
   #disconnected(isMove: boolean): void {
     this.#healthCheck.stop();
+    this.#discovery?.disconnected();
     this.#requests.disconnected(isMove);
     if (!isMove) this.#service.disconnected();
   }

@@ -43,6 +43,17 @@ export interface WireEvents {
   onClose(reason: string, refusal?: TakenError): void;
 }
 
+/** What member discovery must know about the TLS settings of `Platform.dial`. */
+export interface TlsFacts {
+  /** Whether a connection may present a client certificate. */
+  readonly hasCertificate: boolean;
+  /**
+   * Whether a successful handshake shows that the server belongs to the user. A public CA shows
+   * only that the server owns its host name.
+   */
+  readonly identifiesCluster: boolean;
+}
+
 export interface Platform {
   /**
    * Returns the milliseconds since an arbitrary origin. This clock never goes backwards, but may
@@ -72,6 +83,8 @@ export interface Platform {
   below(bound: number): number;
   /** Connects to `url` (`ws://host:port/v1/ws`). */
   dial(url: string, events: WireEvents): Wire;
+  /** If this method is absent, both facts are assumed to be false. */
+  tlsFacts?(): TlsFacts;
   /**
    * Warns the developer of a likely mistake. `detail` contains further lines, such as a stack
    * trace.

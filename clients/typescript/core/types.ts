@@ -43,6 +43,14 @@ export interface ConnectOptions {
   readonly owner?: string;
   /** Labels that are displayed with this client's locks. They do not affect locking. */
   readonly labels?: Readonly<Record<string, string>>;
+  /**
+   * Follows the client URLs that the members advertise, so that the client survives the replacement
+   * of all machines. A list of hosts, such as `["10.0.0.0/24", "*.db.example"]`, names the hosts
+   * that may receive the client's credentials. With `true`, credentials go only to the hosts of the
+   * endpoints, and to hosts that `tls` verifies with a private CA or a server name. Default:
+   * `HOLDFAST_DISCOVER` in Node, or else false.
+   */
+  readonly discover?: boolean | string | readonly string[];
 }
 
 export interface CallOptions {

@@ -43,12 +43,13 @@ export function connect(first?: Endpoints | ConnectOptions, second?: ConnectOpti
   const {
     tls = tlsFromVariables(process.env),
     closeOnSignal = false,
+    discover = process.env.HOLDFAST_DISCOVER ?? false,
     ...others
   } = Object(options) as ConnectOptions;
   if (tls !== undefined) checkTls(tls);
   const platform = tls === undefined ? nodePlatform : platformWith(tls);
   const isObject = typeof options === "object" && options !== null;
-  const known = isObject ? withCredentials(others, process.env) : options;
+  const known = isObject ? withCredentials({ ...others, discover }, process.env) : options;
   const client = connectOver(
     platform,
     endpoints ?? (fromVariables ? fromVariables : undefined),

@@ -9,7 +9,7 @@ import type { Cancel, Platform, Wire, WireEvents } from "../core/index.js";
 import { defaultOwner } from "./owner.js";
 import { reasonOf, refusalOf } from "./refusal.js";
 import { sleptClock } from "./slept-clock.js";
-import { connectionOptions, ownCertificateFailure, tlsFailure } from "./tls.js";
+import { connectionOptions, ownCertificateFailure, tlsFactsOf, tlsFailure } from "./tls.js";
 import type { TlsOptions } from "./tls-options.js";
 
 const SUBPROTOCOL = "holdfast.v1.msgpack";
@@ -143,7 +143,8 @@ function after(delayMs: number, callback: () => void): Cancel {
 /** Returns the Node platform with these TLS options. */
 export function platformWith(options: TlsOptions): Platform {
   const tls = { options, haveWorked: false };
-  return { ...nodePlatform, dial: (url, events) => dial(url, events, tls) };
+  const tlsFacts = () => tlsFactsOf(options, process.env);
+  return { ...nodePlatform, dial: (url, events) => dial(url, events, tls), tlsFacts };
 }
 
 export const nodePlatform: Platform = {

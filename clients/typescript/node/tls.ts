@@ -7,6 +7,7 @@ import type { PeerCertificate } from "node:tls";
 import { pemText } from "holdfast-protocol";
 import { checkOptions } from "../core/arguments.js";
 import { HoldfastError } from "../core/index.js";
+import type { TlsFacts } from "../core/platform.js";
 import type { Pem, TlsOptions } from "./tls-options.js";
 
 const NAMES = ["ca", "cert", "key", "caFile", "certFile", "keyFile", "serverName"] as const;
@@ -49,6 +50,28 @@ export function connectionOptions(tls: TlsOptions) {
     ...(cert === undefined ? {} : { cert: buffer(cert) }),
     ...(key === undefined ? {} : { key: buffer(key) }),
     ...(serverName === undefined ? {} : { servername: serverName }),
+  };
+}
+
+/** A longer list of CAs is assumed to be a bundle of public CAs, such as the system's. */
+const MAX_PRIVATE_CAS = 8;
+
+function hasPrivateCa(tls: TlsOptions): boolean {
+  try {
+    const { ca = [] } = connectionOptions(tls);
+    const count = ca.join("").split("-----BEGIN ").length - 1;
+    return count > 0 && count <= MAX_PRIVATE_CAS;
+  } catch {
+    // The next connection attempt reports the unreadable file.
+    return false;
+  }
+}
+
+export function tlsFactsOf(tls: TlsOptions, variables: NodeJS.ProcessEnv): TlsFacts {
+  const isVerifying = variables.NODE_TLS_REJECT_UNAUTHORIZED !== "0";
+  return {
+    hasCertificate: tls.cert !== undefined || tls.certFile !== undefined,
+    identifiesCluster: isVerifying && (Boolean(tls.serverName) || hasPrivateCa(tls)),
   };
 }
 

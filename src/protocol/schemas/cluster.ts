@@ -31,6 +31,11 @@ export const ClusterStatusParams = record({
       description: "The id of another member, which the node asks for its status.",
     }),
   ),
+  notify: Type.Optional(
+    Type.Boolean({
+      description: "On a WebSocket, send one `membersChanged` event when the members next change.",
+    }),
+  ),
 });
 export const ClusterStatusResult = record({
   clusterId: Type.String({ description: "16 hex digits." }),

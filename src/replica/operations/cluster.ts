@@ -22,8 +22,11 @@ const membersOf = ({ log, bytes }: ReplicaCore) =>
 /** Serves the status that the coordinator's `status` returns. */
 export const statusHandler =
   (status: (core: ReplicaCore) => CoordinatorStatus): Handler<"cluster.status"> =>
-  (call, { member: wanted }) => {
-    const { log, bytes, rpc } = call.core;
+  (call, { member: wanted, notify }) => {
+    const { log, bytes, rpc, memberNotices } = call.core;
+    const { connection } = call;
+    if (notify === true && connection.takesEvents && !connection.closed)
+      memberNotices.add(connection);
     const own = statusView(call.core, status(call.core));
     if (wanted === undefined || wanted === own.nodeId) return call.succeed(own);
     const members = log.members();

@@ -9,6 +9,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+MAX_PRIVATE_CAS = 8
+
 
 class UnusableFile(ValueError):
     """A file cannot be used. The message names the file and describes the problem."""
@@ -54,6 +56,14 @@ def _pem(what: str, path: str) -> Iterator[str]:
         copy = Path(directory, "copy.pem")
         copy.write_bytes(text.encode("ascii", "ignore"))
         yield str(copy)
+
+
+def is_private_ca(ca_file: str) -> bool:
+    """Returns False for a bundle of public CAs, such as the system's, and for an unusable file."""
+    try:
+        return 0 < _read("CA file", ca_file)[1].count("-----BEGIN ") <= MAX_PRIVATE_CAS
+    except UnusableFile:
+        return False
 
 
 def tls_context(ca_file: str | None, cert_file: str | None, key_file: str | None) -> ssl.SSLContext:

@@ -11,9 +11,11 @@ from dataclasses import dataclass, field, replace
 from ssl import SSLContext
 from typing import Callable, Union
 
+from ._core.address_rules import AddressRules, HostPattern, patterns_of
+from ._core.discovery import Memory
 from ._core.endpoints import LOCAL, urls_of
 from ._durations import Duration, ms_of
-from ._files import read_token
+from ._files import is_private_ca, read_token
 from .errors import invalid
 
 #: A token, or a function that is called to get a token for each connection.
@@ -46,6 +48,9 @@ class Settings:
     tls: Union[Tls, SSLContext, None]
     owner: str | None
     labels: Mapping[str, str] = field(default_factory=dict)
+    #: The hosts that the `discover` option lists, or None if discovery is off.
+    discover: Sequence[HostPattern] | None = None
+    discovered: Memory = field(default_factory=Memory)
 
     @property
     def has_new_tokens(self) -> bool:
@@ -57,6 +62,23 @@ class Settings:
         if self.is_guess and endpoints:
             return replace(self, urls=urls_of(endpoints), is_guess=False)
         return self
+
+    def address_rules(self) -> AddressRules | None:
+        if self.discover is None:
+            return None
+        tls = self.tls or Tls()
+        # An SSLContext reveals neither its client certificate nor all the CAs that it trusts.
+        has_certificate = not isinstance(tls, Tls) or tls.cert_file is not None
+
+        def identifies_cluster() -> bool:
+            if not isinstance(tls, Tls):
+                return False
+            return bool(tls.server_name or (tls.ca_file and is_private_ca(tls.ca_file)))
+
+        has_secret = self.secret is not None
+        return AddressRules(
+            self.urls, self.discover, has_secret, has_certificate, identifies_cluster
+        )
 
     def shown(self) -> dict[str, object]:
         """Returns the owner and labels. They are computed on demand, as a fork changes the pid."""
@@ -76,6 +98,7 @@ def settings_from(
     tls: Union[Tls, SSLContext, None],
     owner: str | None,
     labels: Mapping[str, str] | None,
+    discover: Union[bool, str, Sequence[str], None] = None,
 ) -> Settings:
     told = endpoints or os.environ.get("HOLDFAST_ENDPOINTS")
     if token is None and user is None:
@@ -84,6 +107,8 @@ def settings_from(
         raise invalid("token", "omitted if a user is given")
     if user is not None and (":" in user or password is None):
         raise invalid("user", "a name without a colon, given with a password")
+    if discover is None:
+        discover = os.environ.get("HOLDFAST_DISCOVER", "")
     return Settings(
         urls=urls_of(told or LOCAL),
         is_guess=not told,
@@ -95,6 +120,7 @@ def settings_from(
         tls=_tls() if tls is None else tls,
         owner=owner,
         labels=labels or {},
+        discover=patterns_of(discover),
     )
 
 

@@ -108,7 +108,7 @@ class Cluster:
 
         leader = client.call("cluster.status").get("leader")
         for name, endpoint in self._nodes.items():
-            with connect(endpoint) as one:
+            with connect(endpoint, discover=False) as one:
                 if one.call("cluster.status")["nodeId"] == leader:
                     os.kill(self._pids[name], signal.SIGKILL)
                     return endpoint

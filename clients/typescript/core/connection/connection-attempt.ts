@@ -28,6 +28,8 @@ export interface HelloFields {
   /** Creates a keep-alive for the valid leases, or returns null if no lease is valid. */
   renewal(): Renewal | null;
   readonly token?: string | (() => Promise<string>);
+  /** Returns why the client must not use a node of this cluster, or null if it may. */
+  readonly objectionTo?: (clusterId: string) => string | null;
 }
 
 export interface AttemptOwner {
@@ -186,7 +188,14 @@ export class ConnectionAttempt {
       const first = messages.find(one => this.renewal === null || isGreeting(one));
       const { welcome: body, error } = isFields(first) ? first : NOTHING;
       this.#early = [...this.#early, ...messages.filter(one => one !== first)];
-      this.renewal?.receive(messages);
+      const { objectionTo } = this.#hello;
+      const objection = isFields(body) ? (objectionTo?.(String(body.clusterId)) ?? null) : null;
+      if (objection !== null) {
+        this.#failed(objection);
+        return;
+      }
+      // Another cluster would report that the leases have ended, so check the welcome first.
+      if (objectionTo === undefined || body !== undefined) this.renewal?.receive(this.#early);
       // If the response reported that a lease has ended, a listener may have closed the client.
       if (this.#isOver || (first === undefined && this.renewal !== null)) return;
       if (body === undefined) {

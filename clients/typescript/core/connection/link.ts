@@ -12,6 +12,7 @@ import type { HoldfastError } from "../errors.js";
 import type { Cancel, Platform, Wire } from "../platform.js";
 import { decodeFrame, FrameError } from "../protocol/codec.js";
 import { MessageError } from "../protocol/parse.js";
+import type { AddressBook } from "./address-book.js";
 import { type AttemptOwner, ConnectionAttempt, type Welcome } from "./connection-attempt.js";
 import { nextAfterMs, nextAfterReachedMs, orderAfter, welcomeWithinMs } from "./dialling.js";
 import { Move, type MovePlan } from "./move.js";
@@ -49,6 +50,8 @@ export interface LinkOwner {
 
 export interface LinkOptions {
   readonly urls: readonly string[];
+  /** Set if the client discovers members. `urls` is then the book's list, which grows. */
+  readonly book?: AddressBook;
   readonly client: string;
   readonly token?: string | (() => Promise<string>);
   /**
@@ -86,8 +89,7 @@ const SMALL_BYTES = 1024;
 type State = "idle" | "dialling" | "open" | "pausing" | "closed";
 
 export class Link {
-  /** The first endpoint to dial. It is random, so that clients are spread over the nodes. */
-  readonly home: number;
+  readonly #home: number;
   readonly #platform: Platform;
   readonly #options: LinkOptions;
   readonly #owner: LinkOwner;
@@ -132,7 +134,17 @@ export class Link {
     this.#platform = platform;
     this.#options = options;
     this.#owner = owner;
-    this.home = platform.below(options.urls.length);
+    this.#home = platform.below(options.urls.length);
+  }
+
+  /** The first endpoint to dial. It is random, so that clients are spread over the nodes. */
+  get home(): number {
+    return this.#options.book?.home ?? this.#home;
+  }
+
+  /** The endpoint of the current or most recent connection. */
+  get at(): number {
+    return this.#at ?? this.home;
   }
 
   get isOpen(): boolean {
@@ -218,9 +230,9 @@ export class Link {
     }
     if (this.#current === null || this.#replacement !== null) return;
     this.#failures.set(endpointOf(this.#current), reason);
-    const { urls, hasPassword = false } = this.#options;
+    const { hasPassword = false } = this.#options;
     const plan = {
-      endpoints: orderAfter(this.#platform, urls.length, this.#current.target.at),
+      endpoints: this.#orderAfter(this.#current.target.at),
       nextAfterMs: () => Math.max(this.#nextAfterMs, hasPassword ? NEXT_BESIDE_LEASES_MS : 0),
     };
     this.#replacement = new Replacement(this.#platform, plan, {
@@ -307,12 +319,17 @@ export class Link {
 
   // The following methods search for a node.
 
+  #orderAfter(left: number): number[] {
+    const { book, urls } = this.#options;
+    return book?.orderAfter(left) ?? orderAfter(this.#platform, urls.length, left);
+  }
+
   #beginRound(): void {
     const count = this.#options.urls.length;
     this.#round =
       this.#at === null
         ? this.#options.urls.map((_, n) => (this.home + n) % count)
-        : orderAfter(this.#platform, count, this.#at);
+        : this.#orderAfter(this.#at);
     this.#refusals = [];
     if (this.#failures.size === 0) this.#sinceMs = this.#platform.monotonicMs();
     this.#dialNext();
@@ -330,11 +347,12 @@ export class Link {
   }
 
   #attempt(at: number, owner: AttemptOwner, defersHello = false): ConnectionAttempt {
-    const { urls, client, token, hasPassword = false } = this.#options;
+    const { urls, book, client, token, hasPassword = false } = this.#options;
     const hello = {
       client,
       leases: () => this.#owner.leases().slice(0, LIMITS.leasesPerMessage),
       renewal: () => this.#renewal(),
+      ...(book === undefined ? {} : { objectionTo: (id: string) => book.objectionTo(at, id) }),
       ...(token === undefined ? {} : { token }),
     };
     const url = urls[at] ?? "";
@@ -374,7 +392,8 @@ export class Link {
     this.#failedRounds += 1;
     this.#state = "pausing";
     const [refusal = null] = this.#refusals;
-    const isRefusedByAll = this.#refusals.length === this.#options.urls.length;
+    const { book, urls } = this.#options;
+    const isRefusedByAll = this.#refusals.length === (book?.size ?? urls.length);
     const forMs = this.#platform.monotonicMs() - this.#sinceMs;
     this.#owner.onUnreachable(forMs, isRefusedByAll ? refusal : null);
     if (this.#isClosed()) return;

@@ -20,6 +20,7 @@ export interface RequestsWatcher {
   onService(isServing: boolean): void;
   /** Called for each successful response to a call that needs a quorum. */
   onServed(call: Call): void;
+  onMembersChanged?(): void;
 }
 
 /**
@@ -91,6 +92,7 @@ export class Responses {
       this.onLost(message);
       return;
     }
+    if (event === "membersChanged") this.#watcher.onMembersChanged?.();
     if (typeof id !== "number") return;
     const { calls, sinks } = this.#dispatcher;
     if (event === "position") {

@@ -47,6 +47,7 @@ def connect(
     owner: str | None = None,
     labels: Mapping[str, str] | None = None,
     close_on_signal: bool = False,
+    discover: Union[bool, str, Sequence[str], None] = None,
 ) -> Client:
     """Creates a client for the cluster at `endpoints`, such as ``http://10.0.0.1:2379``.
 
@@ -58,6 +59,11 @@ def connect(
     If this process crashes, its locks expire after `ttl`. If keep-alives fail, the client reports a
     lock as lost `margin` before the lock can expire, which gives the work time to stop. `margin`
     defaults to a fifth of `ttl`.
+
+    With `discover` (default: ``HOLDFAST_DISCOVER``), the client follows the client URLs that the
+    members advertise. A list of hosts, such as ``["10.0.0.0/24", "*.db.example"]``, names the hosts
+    that may receive the credentials. With True, credentials go only to the hosts of `endpoints`,
+    and to hosts that a :class:`Tls` verifies with a private CA or a server name.
 
     With `close_on_signal`, SIGTERM and SIGHUP close the client before they terminate the process,
     unless the program handles these signals itself.
@@ -74,6 +80,7 @@ def connect(
             tls=tls,
             owner=owner,
             labels=labels,
+            discover=discover,
         )
     )
     if close_on_signal:

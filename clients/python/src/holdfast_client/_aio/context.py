@@ -68,6 +68,9 @@ class Context:
             has_password=settings.user is not None,
             is_guess=settings.is_guess,
         )
+        rules = settings.address_rules()
+        if rules is not None:
+            engine.discover(rules, settings.discovered)
         engine.service.listeners.append(self.on_state)
         return engine
 

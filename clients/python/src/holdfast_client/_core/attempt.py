@@ -10,6 +10,7 @@ from collections.abc import Callable
 from typing import Any, Protocol
 
 from ..errors import HoldfastError, error_from
+from .address_book import AddressBook
 from .platform import Cancel, Fields, Platform, Wire
 from .renewal import Renewal
 from .wire import frame_of, messages_of
@@ -32,6 +33,8 @@ class Attempt:
         #: The index of this endpoint in the list of endpoints.
         self.at = at
         self.url = url
+        #: If set, the book decides which clusters the client accepts.
+        self.book: AddressBook | None = None
         self.wire: Wire | None = None
         #: The keep-alive that was sent with the hello message. The owner handles its response, so
         #: that the response has no effect if the owner rejects the node.
@@ -128,6 +131,10 @@ class Attempt:
             told = first.get("error")
             reason = error_from(told).message if isinstance(told, dict) else "not a Holdfast node"
             self._failed(reason, None)
+            return
+        objection = self.book.objection_to(self.at, welcome.get("clusterId")) if self.book else None
+        if objection is not None:
+            self._failed(objection, None)
             return
         if self._timer is not None:
             self._timer()

@@ -6,6 +6,9 @@ import logging
 from typing import Any
 
 from ..errors import HoldfastError
+from .address_book import AddressBook
+from .address_rules import AddressRules
+from .discovery import Discovery, Memory
 from .failures import closed, nobody_here, refused_by_all
 from .keepalive import KeepAlive
 from .link import Link
@@ -51,12 +54,24 @@ class Engine:
         self.requests.on_event = self.keepalive.on_event
         self.service.requests = self.requests
         self.service.shortest_ttl = lambda: self.keepalive.shortest_ttl
-        self.service.is_busy = self.is_needed
+        self.service.is_busy = self._is_busy
         self._is_guess = is_guess
         self._cluster: str | None = None
         self._told_unreachable = False
+        self._discovery: Discovery | None = None
+
+    def discover(self, rules: AddressRules, memory: Memory) -> None:
+        """Turns on member discovery. Call this method before the first request."""
+        book = self.link.book = AddressBook(self.platform, rules.configured)
+        self.link.urls = book.urls
+        self._discovery = Discovery(rules, memory, book, self.placement, self.service)
+
+    def _stop_discovery(self) -> None:
+        if self._discovery is not None:
+            self._discovery.disconnected()
 
     def close(self, error: HoldfastError | None = None) -> None:
+        self._stop_discovery()
         error = error or closed("client")
         self.keepalive.stop()
         self.streams.close(error)
@@ -72,6 +87,9 @@ class Engine:
     # Called by Link.
 
     def is_needed(self) -> bool:
+        return self._is_busy() or (self._discovery is not None and self._discovery.is_active)
+
+    def _is_busy(self) -> bool:
         return self.requests.is_busy or len(self.streams) > 0 or len(self.keepalive) > 0
 
     def leases(self) -> list[str]:
@@ -105,6 +123,8 @@ class Engine:
         # earlier writes.
         self.streams.connected()
         self.keepalive.connected(welcome, renewed)
+        if self._discovery is not None and self.link.is_open:
+            self._discovery.connected(cluster)
         self.requests.flush()
 
     def on_messages(self, messages: list[dict[str, Any]]) -> None:
@@ -114,10 +134,12 @@ class Engine:
         self.requests.flush()
 
     def on_moving(self) -> None:
+        self._stop_discovery()
         self.requests.disconnected()
 
     def on_down(self, reason: str) -> None:
         log.info("the connection was lost: %s", reason)
+        self._stop_discovery()
         self.streams.disconnected()
         self.requests.disconnected()
         self.service.disconnected()

@@ -11,6 +11,7 @@ from __future__ import annotations
 from typing import Any, Callable, Protocol
 
 from ..errors import HoldfastError
+from .address_book import AddressBook
 from .attempt import Attempt, AttemptOwner
 from .endpoints import shown
 from .platform import FOREVER, Cancel, Fields, Platform
@@ -68,7 +69,9 @@ class Link:
         self.owner: LinkOwner
         self._state = "idle"
         # A random start spreads clients with the same list over the nodes.
-        self.home = int(platform.random() * len(urls))
+        self._home = int(platform.random() * len(urls))
+        #: Set if the client discovers members. `urls` is then the book's list, which grows.
+        self.book: AddressBook | None = None
         #: The endpoint of the current or most recent connection.
         self.at: int | None = None
         #: The endpoints that remain to be dialled in this round.
@@ -89,6 +92,10 @@ class Link:
         #: True while new requests must wait, because the connection is about to change.
         self.is_holding = False
         self._replacement: Replacement | None = None
+
+    @property
+    def home(self) -> int:
+        return self._home if self.book is None else self.book.home
 
     @property
     def is_open(self) -> bool:
@@ -218,6 +225,8 @@ class Link:
 
     def _order(self) -> list[int]:
         """After a failure, the order starts at a random other endpoint and ends with the same."""
+        if self.book is not None:
+            return self.book.order_after(self.at)
         count = len(self.urls)
         if self.at is None:
             return [(self.home + n) % count for n in range(count)]
@@ -251,6 +260,7 @@ class Link:
         self.start(attempt)
 
     def start(self, attempt: Attempt) -> None:
+        attempt.book = self.book
         is_slow = self._has_password or attempt.url.startswith("wss:")
         usual = SLOW_WELCOME_WITHIN_MS if is_slow else WELCOME_WITHIN_MS
         # An abandoned handshake loses its place in the node's queue, so wait if the leases allow.
@@ -278,7 +288,7 @@ class Link:
     def _round_failed(self) -> None:
         self._failed_rounds += 1
         self._state = "pausing"
-        is_refused = len(self._refusals) == len(self.urls)
+        is_refused = len(self._refusals) == len(self.book or self.urls)
         refusal = self._refusals[0] if is_refused else None
         self.owner.on_unreachable(self._platform.now() - self._since, refusal)
         if self._state != "pausing":

@@ -55,7 +55,7 @@ class Placement:
         self.cluster = welcome.get("clusterId")
         self._seek_at = 0.0
         if self.link.at != self.link.home:
-            self._plan_return(self.platform.now())
+            self.plan_return(self.platform.now())
 
     def served(self, call: Call) -> None:
         """Called for each successful response to a request that needs a quorum."""
@@ -89,7 +89,7 @@ class Placement:
         if at >= 0 and at != self.link.at and self._may_move:
             _Move(self, at, to_leader=True)
 
-    def _plan_return(self, now: float) -> None:
+    def plan_return(self, now: float) -> None:
         if now - self._returned_at > FORGET_RETURNS_MS:
             self._returns = 0
         delay = RETURN_AFTER_MS * 2 ** min(self._returns, MAX_DOUBLINGS)
@@ -102,7 +102,7 @@ class Placement:
             return
         self._returns += 1
         self._returned_at = now
-        self._plan_return(now)
+        self.plan_return(now)
         _Move(self, self.link.home, to_leader=False)
 
 

@@ -49,6 +49,7 @@ class Requests:
         self.on_event: Callable[[Fields], None] = lambda _event: None
         #: Called for each successful response to a call that needs a quorum.
         self.on_served: Callable[[Call], None] = lambda _call: None
+        self.on_members_changed: Callable[[], None] = lambda: None
         #: Receives the events of streams.
         self.on_stream_event: Callable[[Fields], None] = lambda _event: None
 
@@ -200,6 +201,8 @@ class Requests:
             if event == "position":
                 if call is not None and call.on_position is not None:
                     call.on_position(message)
+            elif event == "membersChanged":
+                self.on_members_changed()
             elif event is not None:
                 self.on_stream_event(message)
             elif isinstance(message.get("ok"), dict):
