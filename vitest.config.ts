@@ -43,6 +43,7 @@ const LONG = [
   "test/e2e/{members,members-by-hand,queue-kills,replaced,size,streams,ticks}.test.ts",
   "test/e2e/{example-fleet,example-queues,example-scheduler,install}.test.ts",
   "test/browser/{hidden,ui}.test.ts",
+  "test/e2e/{chart,discovery}.test.ts",
   "test/etcd/{etcdctl,go}.test.ts",
   "test/e2e/cli-{dev,held,keys,once,queue,watchdog,who,why}.test.ts",
   "test/e2e/{backup,bad-input,descriptors,disk-full,lagging-follower,orderly-stop}.test.ts",

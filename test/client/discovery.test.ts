@@ -82,7 +82,11 @@ describe("a client that discovers members", () => {
   async function connect(options: ConnectOptions = {}): Promise<void> {
     const warn = (text: string) => void warnings.push(text);
     // Without any jitter, each listing would coincide with a health check.
-    const platform = { ...cluster.platform, warn, below: (bound: number) => (bound > 999 ? 30 : 0) };
+    const platform = {
+      ...cluster.platform,
+      warn,
+      below: (bound: number) => (bound > 999 ? 30 : 0),
+    };
     client = connectOver(platform, "node0", { discover: true, ...options });
     await cluster.outcome(client.kv.put("k", "v"));
   }

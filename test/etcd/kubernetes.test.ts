@@ -8,6 +8,7 @@ import { holdfast } from "../e2e/cli/holdfast.js";
 import { Cluster } from "../e2e/harness/cluster.js";
 import { until } from "../e2e/harness/until.js";
 import { ROOT } from "../tidy/repository.js";
+import { describeHelmReleases } from "./helm-releases.js";
 import { ApiServer, type KubernetesObject } from "./kubernetes-api.js";
 import { restoreAll } from "./migration.js";
 import { ETCD, KUBE_APISERVER, KUBECTL, output } from "./programs.js";
@@ -111,6 +112,8 @@ describe.skipIf(KUBE_APISERVER === null)("Kubernetes' API server", () => {
     await until("the watch to show all", () => seen.length >= kept.length);
     expect(seen).toEqual(kept);
   });
+
+  describeHelmReleases(() => server);
 
   test.skipIf(KUBECTL === null)("takes the manifests in deploy/kubernetes", async () => {
     const manifests = join(ROOT, "deploy/kubernetes");

@@ -25,6 +25,7 @@ export const NEW_ETCD = process.env["NEW_ETCD"] ?? (existsSync(BENCH_ETCD) ? BEN
 /** Kubernetes' API server, and its command. */
 export const KUBE_APISERVER = process.env["KUBE_APISERVER"] ?? find("kube-apiserver");
 export const KUBECTL = find("kubectl");
+export const HELM = find("helm");
 /** Prometheus' tool for its rules, in Debian's package prometheus. */
 export const PROMTOOL = find("promtool");
 

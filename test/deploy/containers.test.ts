@@ -8,9 +8,18 @@ import { Callers } from "../../src/api/http/callers.js";
 import { type Configuration, configurationFrom } from "../../src/server/configuration.js";
 import { serveCommand } from "../../src/server/flags.js";
 import { unknownVariables } from "../../src/server/variables.js";
-import { read } from "../tidy/repository.js";
-
-type Variables = Record<string, string>;
+import { HELM } from "../etcd/programs.js";
+import { filesLike, read } from "../tidy/repository.js";
+import {
+  environmentOf,
+  imageVariables,
+  type Manifest,
+  manifestOf,
+  manifestsIn,
+  render,
+  SECURE,
+  type Variables,
+} from "./chart.js";
 
 const documents = <T>(path: string): T[] =>
   parseAllDocuments(read(path), { merge: true }).map(one => one.toJS() as T);
@@ -21,17 +30,9 @@ afterEach(() => {
   process.env = original;
 });
 
-/** The variables that `ENV` in the Dockerfile sets. */
-function ofImage(): Variables {
-  const [, text = ""] = /^ENV ((?:.*\\\n)*.*)$/m.exec(read("deploy/Dockerfile")) ?? [];
-  return Object.fromEntries(
-    [...text.matchAll(/(\w+)=(\S+)/g)].map(([, name, value]) => [name, value]),
-  );
-}
-
 /** The configuration of `holdfast serve` in such a container. */
 function configurationOf(variables: Variables): Configuration {
-  const all = { ...ofImage(), ...variables };
+  const all = { ...imageVariables(), ...variables };
   expect(unknownVariables(all)).toEqual([]);
   process.env = all;
   const found: Configuration[] = [];
@@ -70,71 +71,47 @@ test("the Compose file runs three nodes that find each other by their services' 
 });
 
 describe("in Kubernetes", () => {
-  interface Variable {
-    readonly name: string;
-    readonly value?: string;
-    readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } };
+  const plain = filesLike(/^deploy\/kubernetes\/(?!kustomization)/).flatMap(({ text }) =>
+    manifestsIn(text),
+  );
+  const { serviceName } = manifestOf(plain, "StatefulSet").spec;
+  const services = plain.filter(({ kind }) => kind === "Service");
+
+  function nodes(all: readonly Manifest[] = plain): Configuration[] {
+    const { metadata, spec } = manifestOf(all, "StatefulSet");
+    const [container] = spec.template.spec.containers;
+    return Array.from({ length: spec.replicas }, (_, at) =>
+      configurationOf(environmentOf(all, container, `${metadata.name}-${at}`)),
+    );
   }
-  interface StatefulSet {
-    readonly metadata: { readonly name: string };
-    readonly spec: {
-      readonly replicas: number;
-      readonly serviceName: string;
-      readonly template: {
-        readonly spec: { readonly containers: readonly { readonly env: readonly Variable[] }[] };
-      };
-    };
-  }
-  const [set] = documents<StatefulSet>("deploy/kubernetes/statefulset.yaml");
-  if (set === undefined) throw new Error("there is no StatefulSet");
-  const { replicas, serviceName, template } = set.spec;
-  const fields = (pod: string): Variables => ({
-    "metadata.name": pod,
-    "metadata.namespace": "jobs",
+
+  test.skipIf(HELM === null)("the server accepts each stage of the move to TLS", () => {
+    const secrets = "tls.client.secret=client,tls.peer.secret=peer";
+    const mixed = `${secrets},tls.client.allowPlaintext=true,tls.peer.allowPlaintext=true`;
+    const stages = [mixed, secrets, SECURE].map(values => nodes(manifestsIn(render(values)))[0]);
+    expect(stages.map(node => node?.peerTls?.allowsPlain)).toEqual([true, false, false]);
+    const needsLogin = stages.map(node => node?.listenClient[0]?.requiresAccessControl === true);
+    expect(needsLogin).toEqual([false, true, false]);
   });
 
-  /** The environment as the kubelet sets it. */
-  function environmentOf(pod: string): Variables {
-    const variables: Variables = {};
-    for (const { name, value = "", valueFrom } of template.spec.containers[0]?.env ?? [])
-      variables[name] =
-        valueFrom === undefined
-          ? value.replace(/\$\((\w+)\)/g, (text, other: string) => variables[other] ?? text)
-          : (fields(pod)[valueFrom.fieldRef.fieldPath] ?? "");
-    return variables;
-  }
-  const nodes = () =>
-    Array.from({ length: replicas }, (_, at) =>
-      configurationOf(environmentOf(`${set.metadata.name}-${at}`)),
-    );
+  test.skipIf(HELM === null)("large numbers in the settings reach the server", () => {
+    const all = manifestsIn(render("", '--set-json=settings={"history-revisions":1000000}'));
+    expect(nodes(all)[0]?.historyRevisions).toBe(1_000_000);
+  });
 
   test("the pods find each other by the names of the headless Service", () => {
     expectCluster(nodes(), name => `${name}.${serviceName}`);
   });
 
   test("backups are asked of the clients' Service, by a pod that the NetworkPolicy lets in", () => {
-    interface CronJob {
-      readonly spec: {
-        readonly jobTemplate: {
-          readonly spec: {
-            readonly template: {
-              readonly metadata: { readonly labels: Variables };
-              readonly spec: { readonly containers: readonly { readonly env: Variable[] }[] };
-            };
-          };
-        };
-      };
-    }
-    const [, job] = documents<CronJob>("deploy/kubernetes/backup.yaml");
-    const pod = job?.spec.jobTemplate.spec.template;
+    const pod = manifestOf(plain, "CronJob").spec.jobTemplate.spec.template;
     expect(pod?.metadata.labels).toMatchObject({ "holdfast-client": "true" });
-    const [client] = documents<{ metadata: { name: string } }>("deploy/kubernetes/services.yaml");
+    const [client] = services;
     const endpoints = pod?.spec.containers[0]?.env.find(({ name }) => name.endsWith("ENDPOINTS"));
     expect(endpoints?.value).toBe(`http://${client?.metadata.name}:2379`);
   });
 
   test("clients may use the Services' names, short and long", () => {
-    const services = documents<{ metadata: { name: string } }>("deploy/kubernetes/services.yaml");
     const [client, headless] = services.map(({ metadata }) => metadata.name);
     expect(headless).toBe(serviceName);
     for (const { allowedHosts, name } of nodes()) {

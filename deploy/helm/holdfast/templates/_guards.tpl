@@ -1,0 +1,97 @@
+{{/* Rejects combinations of values that the schema cannot explain well. */}}
+{{- define "holdfast.checkValues" -}}
+{{- $v := .Values -}}
+{{- $isPlain := eq (include "holdfast.scheme" .) "http" -}}
+{{- if and (eq (mod (int $v.replicas) 2) 0) (not $v.membershipChange) -}}
+  {{- fail "replicas must be odd, because an even number of members tolerates no more failures than one member fewer" -}}
+{{- end -}}
+{{- if and (include "holdfast.insecure" .) (not $v.networkPolicy.enabled) (not $v.allowUnprotected) -}}
+  {{- fail "without the NetworkPolicy, every pod could read and change all data; set tls.client.secret and tls.peer.secret, or allowUnprotected=true" -}}
+{{- end -}}
+{{- if and (ne $v.service.type "ClusterIP") (include "holdfast.insecure" .) (not $v.allowUnprotected) -}}
+  {{- fail "this service.type would expose an unprotected cluster; set tls.client.secret and tls.peer.secret, or allowUnprotected=true" -}}
+{{- end -}}
+{{- if $v.tls.client.requireCertificates -}}
+  {{- if $isPlain -}}
+    {{- fail "tls.client.requireCertificates needs tls.client.secret, and cannot be combined with tls.client.allowPlaintext" -}}
+  {{- else if and $v.backup.enabled (not $v.backup.certificateSecret) -}}
+    {{- fail "the backup job needs a client certificate; set backup.certificateSecret" -}}
+  {{- else if and $v.monitoring.podMonitor (not $v.monitoring.certificateSecret) -}}
+    {{- fail "Prometheus needs a client certificate; set monitoring.certificateSecret" -}}
+  {{- end -}}
+  {{- if eq $v.tls.client.secret $v.tls.peer.secret -}}
+    {{- fail "tls.peer.secret must have its own CA, or every client certificate could act as a member" -}}
+  {{- end -}}
+{{- end -}}
+{{- if and $v.monitoring.podMonitor (not $v.monitoring.enabled) -}}
+  {{- fail "monitoring.podMonitor needs monitoring.enabled=true" -}}
+{{- end -}}
+{{- end -}}
+
+{{/*
+Rejects changes that would break the installed cluster, and returns the --initial-cluster-state for
+pods with empty volumes. `lookup` finds nothing under `helm template`, so nothing is checked there.
+*/}}
+{{- define "holdfast.checkedState" -}}
+{{- $name := include "holdfast.name" . -}}
+{{- $namespace := .Release.Namespace -}}
+{{- $set := lookup "apps/v1" "StatefulSet" $namespace $name -}}
+{{- $volumes := 0 -}}
+{{- range $at := until 10 -}}
+  {{- if lookup "v1" "PersistentVolumeClaim" $namespace (printf "data-%s-%d" $name $at) }}{{ $volumes = add1 $at }}{{ end -}}
+{{- end -}}
+{{- /* The record outlives the release, but it is obsolete once the volumes are gone. */ -}}
+{{- $record := dict -}}
+{{- if or $set $volumes -}}
+  {{- $record = dig "data" dict (lookup "v1" "ConfigMap" $namespace (printf "%s-members" $name)) -}}
+{{- end -}}
+{{- if $set }}{{ include "holdfast.checkStatefulSet" (dict "root" . "set" $set) }}{{ end -}}
+{{- $size := int (get $record "replicas" | default $volumes) -}}
+{{- if and $size (not .Values.restore) -}}
+  {{- include "holdfast.checkSize" (dict "root" . "size" $size "volumes" $volumes) -}}
+  {{- $modes := list (get $record "peerTls" | default "unknown") (include "holdfast.peerTls" .) -}}
+  {{- if and $set (has "off" $modes) (has "require" $modes) -}}
+    {{- fail "members with and without peer TLS cannot talk to each other; first upgrade with tls.peer.secret and tls.peer.allowPlaintext=true, wait for the rollout, and then repeat this upgrade with tls.peer.allowPlaintext=false" -}}
+  {{- end -}}
+{{- end -}}
+{{- if .Values.membershipChange }}existing{{ else }}{{ get $record "state" | default "new" }}{{ end -}}
+{{- end -}}
+
+{{- define "holdfast.checkStatefulSet" -}}
+{{- $v := .root.Values -}}
+{{- $name := .set.metadata.name -}}
+{{- $kubectl := printf "kubectl --namespace %s" .root.Release.Namespace -}}
+{{- $claim := (first .set.spec.volumeClaimTemplates).spec -}}
+{{- if not (dig "metadata" "annotations" "meta.helm.sh/release-name" "" .set) -}}
+  {{- fail (printf "the StatefulSet %s was not created by Helm. The following commands remove it and the backup job, but keep the pods running. Then repeat this command.\n  %s delete statefulset %s --cascade=orphan\n  %s delete cronjob %s-backup" $name $kubectl $name $kubectl $name) -}}
+{{- end -}}
+{{- if ne $v.restore (hasKey (first .set.spec.template.spec.containers) "command") -}}
+  {{- fail (printf "changing `restore` stops all pods, which a rolling update cannot do. Follow \"Restore on Kubernetes\" in docs/operating/backup.md, which starts with:\n  %s delete statefulset %s" $kubectl $name) -}}
+{{- end -}}
+{{- if or (ne (toString $claim.resources.requests.storage) $v.storage.size) (ne (get $claim "storageClassName") $v.storage.className) -}}
+  {{- fail (printf "Kubernetes cannot change the storage of a StatefulSet, which is %s of class %q. To enlarge the volumes:\n  1. Raise spec.resources.requests.storage in each PersistentVolumeClaim data-%s-N.\n  2. %s delete statefulset %s --cascade=orphan\n  3. Repeat this command.\nA new class applies only to volumes that are created after step 3." (toString $claim.resources.requests.storage) (get $claim "storageClassName") $name $kubectl $name) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The size changes by one member at a time, and only after the membership has changed. */}}
+{{- define "holdfast.checkSize" -}}
+{{- $v := .root.Values -}}
+{{- $name := include "holdfast.name" .root -}}
+{{- $wanted := int $v.replicas -}}
+{{- $kubectl := printf "kubectl --namespace %s" .root.Release.Namespace -}}
+{{- $member := printf "%s exec %s-0 -- holdfast member" $kubectl $name -}}
+{{- $intro := printf "the cluster has %d members, and changing replicas alone would not change its membership." .size -}}
+{{- if gt $wanted .size -}}
+  {{- $pod := printf "%s-%d" $name .size -}}
+  {{- if gt (int .volumes) .size -}}
+    {{- fail (printf "the volume of a former member still exists, and a new member cannot use it. Check that `holdfast member list` does not show the member, and then run:\n  %s delete pvc data-%s-%d" $kubectl $name (sub .volumes 1)) -}}
+  {{- else if or (ne $wanted (int (add1 .size))) (ne $v.membershipChange (printf "added-%s" $pod)) -}}
+    {{- fail (printf "%s Add one member at a time:\n  1. %s add %s --peer-urls http://%s.%s-nodes:2380\n  2. Repeat this command with --set replicas=%d,membershipChange=added-%s\n  3. %s promote %s --wait 10m" $intro $member $pod $pod $name (add1 .size) $pod $member $pod) -}}
+  {{- end -}}
+{{- else if lt $wanted .size -}}
+  {{- $pod := printf "%s-%d" $name (sub .size 1) -}}
+  {{- if or (ne $wanted (int (sub .size 1))) (ne $v.membershipChange (printf "removed-%s" $pod)) -}}
+    {{- fail (printf "%s Remove one member at a time:\n  1. %s remove %s\n  2. Repeat this command with --set replicas=%d,membershipChange=removed-%s\n  3. %s delete pvc data-%s" $intro $member $pod (sub .size 1) $pod $kubectl $pod) -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}

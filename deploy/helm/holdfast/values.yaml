@@ -1,0 +1,114 @@
+# docs/operating/kubernetes.md explains these values. values.schema.json rejects all other keys.
+
+image:
+  # The location of the image that you built from deploy/Dockerfile. No image is published yet.
+  repository: holdfast
+  # Default: the chart's appVersion.
+  tag: ""
+  pullPolicy: ""
+  # Names of Secrets.
+  pullSecrets: []
+
+# The number of members. To change it later, run `helm upgrade` and follow the steps that it prints.
+replicas: 3
+# Confirms your latest `holdfast member add` or `member remove`, as in added-holdfast-3. Leave it
+# empty for a new cluster. If it is set, pods with empty volumes join instead of creating a cluster.
+membershipChange: ""
+# Starts the pods with their volumes but without the nodes, for `holdfast backup restore`.
+restore: false
+
+storage:
+  size: 10Gi
+  # Default: the cluster's default class. Network file systems are not supported.
+  className: ""
+
+resources:
+  cpu: 500m
+  # A CPU limit can delay heartbeats and keep-alives, so there is none by default.
+  cpuLimit: ""
+  # The request and the limit. The heap size is derived from this value.
+  memoryMiB: 2048
+
+# Each Secret contains tls.crt, tls.key and ca.crt, as the Secrets of cert-manager do.
+tls:
+  client:
+    # The nodes' certificate for the client port. Setting it turns on TLS.
+    secret: ""
+    # Requires client certificates that are signed by ca.crt.
+    requireCertificates: false
+    # Accepts plaintext connections too, while you move the clients to TLS.
+    allowPlaintext: false
+  peer:
+    # The certificate with which the members authenticate each other. Use a dedicated CA.
+    secret: ""
+    # Accepts members without TLS too, while you turn peer TLS on or off.
+    allowPlaintext: false
+
+networkPolicy:
+  enabled: true
+  # Sources that may reach the client port, in addition to pods in this namespace that have the
+  # label holdfast-client: "true". Each item is a NetworkPolicyPeer.
+  clients: []
+# Allows a cluster that neither TLS nor the NetworkPolicy protects.
+allowUnprotected: false
+
+service:
+  type: ClusterIP
+  annotations: {}
+clusterDomain: cluster.local
+# Further host names by which clients reach the nodes, such as the name of a load balancer.
+allowedHosts: []
+# Advertises holdfast-0.holdfast-nodes.NAMESPACE.svc, for clients in other namespaces.
+advertiseNamespace: false
+
+disruptionBudget:
+  enabled: true
+
+backup:
+  enabled: true
+  schedule: "17 * * * *"
+  size: 10Gi
+  className: ""
+  # With access control: a Secret whose key `token` contains a token of a user with the role root.
+  tokenSecret: ""
+  # With tls.client.requireCertificates: a Secret with the client certificate of the backup job.
+  certificateSecret: ""
+
+monitoring:
+  # Serves /metrics on port 2381, which offers no access to the data.
+  enabled: false
+  # The namespace of Prometheus, which the NetworkPolicy admits to that port. Default: this one.
+  namespace: ""
+  # Creates a PodMonitor for the Prometheus Operator.
+  podMonitor: false
+  interval: 15s
+  # Labels by which your Prometheus selects the PodMonitor and the PrometheusRule.
+  labels: {}
+  # As for backups, except that the token's user needs no role.
+  tokenSecret: ""
+  certificateSecret: ""
+  # Creates a PrometheusRule: --set-file monitoring.alerts=deploy/prometheus/alerts.yaml
+  alerts: ""
+  # Creates a ConfigMap for Grafana: --set-file monitoring.dashboard=deploy/grafana/holdfast.json
+  dashboard: ""
+
+pod:
+  # `required` keeps the nodes on separate machines. Use `preferred` only for test clusters.
+  antiAffinity: required
+  annotations: {}
+  labels: {}
+  nodeSelector: {}
+  tolerations: []
+  topologySpreadConstraints: []
+  priorityClassName: ""
+  securityContext:
+    runAsNonRoot: true
+    runAsUser: 1000
+    runAsGroup: 1000
+    fsGroup: 1000
+    fsGroupChangePolicy: OnRootMismatch
+    seccompProfile:
+      type: RuntimeDefault
+
+# Flags of `holdfast serve` without the dashes, such as `log-level: debug` or `audit-log: "-"`.
+settings: {}

@@ -1,0 +1,111 @@
+/** Renders the Helm chart, and reads the result as a kubelet would. */
+import { spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { parseAllDocuments } from "yaml";
+import { HELM } from "../etcd/programs.js";
+import { ROOT, read } from "../tidy/repository.js";
+
+export const CHART = join(ROOT, "deploy/helm/holdfast");
+
+if (HELM === null) console.warn("helm is not installed: the tests of the chart are skipped");
+
+export type Variables = Record<string, string>;
+
+interface Reference {
+  readonly name: string;
+  readonly key: string;
+}
+
+export interface Container {
+  readonly command?: readonly string[];
+  readonly args?: readonly string[];
+  readonly env: readonly {
+    readonly name: string;
+    readonly value?: string;
+    readonly valueFrom?: {
+      readonly fieldRef?: { readonly fieldPath: string };
+      readonly configMapKeyRef?: Reference;
+      readonly secretKeyRef?: Reference;
+    };
+  }[];
+  readonly volumeMounts: readonly { readonly name: string; readonly mountPath: string }[];
+  readonly readinessProbe?: {
+    readonly httpGet: { readonly path: string; readonly scheme: string };
+  };
+}
+
+export interface PodTemplate {
+  readonly metadata: { readonly labels: Variables };
+  readonly spec: {
+    readonly containers: readonly [Container];
+    readonly volumes?: readonly {
+      readonly name: string;
+      readonly secret?: { readonly secretName: string };
+    }[];
+  };
+}
+
+/** The fields that the tests read, of all kinds of objects. */
+export interface Manifest {
+  readonly kind: string;
+  readonly metadata: { readonly name: string };
+  readonly data: Variables;
+  readonly spec: {
+    readonly replicas: number;
+    readonly serviceName: string;
+    readonly template: PodTemplate;
+    readonly jobTemplate: { readonly spec: { readonly template: PodTemplate } };
+  };
+}
+
+export const manifestsIn = (text: string): Manifest[] =>
+  parseAllDocuments(text).flatMap(one => (one.toJS() as Manifest | null) ?? []);
+
+export function manifestOf(all: readonly Manifest[], kind: string): Manifest {
+  const found = all.find(one => one.kind === kind);
+  if (found === undefined) throw new Error(`there is no ${kind}`);
+  return found;
+}
+
+/** Runs helm without the developer's Kubernetes configuration. Throws its error message. */
+export function helm(...args: string[]): string {
+  const env = { PATH: process.env.PATH, KUBECONFIG: join(CHART, "no-such-file") };
+  const { status, stdout, stderr } = spawnSync(HELM ?? "", args, { env, encoding: "utf8" });
+  if (status !== 0) throw new Error(stdout + stderr);
+  return stdout;
+}
+
+/** `values` has the syntax of `--set`. */
+export const render = (values = "", ...flags: string[]): string =>
+  helm("template", "holdfast", CHART, "--namespace=jobs", `--set=${values}`, ...flags);
+
+/** Turns on TLS, client certificates and the metrics port. */
+export const SECURE =
+  "tls.client.secret=client,tls.client.requireCertificates=true,tls.peer.secret=peer," +
+  "backup.certificateSecret=backup,monitoring.enabled=true";
+
+/** The variables that `ENV` in the Dockerfile sets. */
+export function imageVariables(): Variables {
+  const [, text = ""] = /^ENV ((?:.*\\\n)*.*)$/m.exec(read("deploy/Dockerfile")) ?? [];
+  return Object.fromEntries(
+    [...text.matchAll(/(\w+)=(\S+)/g)].map(([, name, value]) => [name, value]),
+  );
+}
+
+/** Returns the environment that the kubelet gives to `container` in the pod called `pod`. */
+export function environmentOf(all: readonly Manifest[], container: Container, pod: string) {
+  const fields: Variables = { "metadata.name": pod, "metadata.namespace": "jobs" };
+  const variables = imageVariables();
+  for (const { name, value, valueFrom = {} } of container.env) {
+    const { fieldRef, configMapKeyRef, secretKeyRef } = valueFrom;
+    const reference = configMapKeyRef ?? secretKeyRef;
+    const source = all.find(({ metadata }) => metadata.name === reference?.name);
+    const text =
+      value?.replace(/\$\((\w+)\)/g, (whole, other: string) => variables[other] ?? whole) ??
+      fields[fieldRef?.fieldPath ?? ""] ??
+      source?.data[reference?.key ?? ""];
+    if (text === undefined) throw new Error(`${name} refers to something that does not exist`);
+    variables[name] = text;
+  }
+  return variables;
+}

@@ -1,0 +1,94 @@
+/**
+ * Installs and upgrades the Helm chart with a real API server. No controller runs, so the tests
+ * create the volume claims that the StatefulSet controller would create.
+ */
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { CHART, type Manifest, SECURE } from "../deploy/chart.js";
+import { ROOT } from "../tidy/repository.js";
+import type { ApiServer } from "./kubernetes-api.js";
+import { HELM, KUBECTL, output } from "./programs.js";
+
+/** The manifests of release 0.3.0, as `kubectl kustomize` printed them. */
+const OLD_MANIFESTS = join(ROOT, "test/deploy/manifests-0.3.0.yaml");
+
+async function namespaceIn(server: ApiServer, name: string) {
+  const labels = { "pod-security.kubernetes.io/warn": "restricted" };
+  await server.ask("POST", "/api/v1/namespaces", { metadata: { name, labels } });
+  const base = `/api/v1/namespaces/${name}`;
+  const flags = server.flags.flatMap(flag => {
+    const [key = "", value] = flag.split("=");
+    const renamed: Record<string, string> = {
+      "--server": "--kube-apiserver",
+      "--certificate-authority": "--kube-ca-file",
+      "--token": "--kube-token",
+    };
+    return key in renamed ? [`${renamed[key]}=${value}`] : [];
+  });
+  const env = { KUBECONFIG: join(CHART, "no-such-file") };
+  const helm = (...args: string[]) => output(HELM ?? "", [...args, ...flags, "-n", name], env);
+  return {
+    helm,
+    upgrade: (values: string, ...more: string[]) =>
+      helm("upgrade", "--install", "holdfast", CHART, `--set=${values}`, ...more),
+    kubectl: (...args: string[]) =>
+      output(KUBECTL ?? "", [...args, ...server.flags, "-n", name], env),
+    async claim(...ordinals: number[]) {
+      const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "10Gi" } } };
+      for (const at of ordinals) {
+        const claim = { metadata: { name: `data-holdfast-${at}` }, spec };
+        await server.ask("POST", `${base}/persistentvolumeclaims`, claim);
+      }
+    },
+    async members() {
+      const { body } = await server.ask("GET", `${base}/configmaps/holdfast-members`);
+      return (body as unknown as Manifest).data;
+    },
+  };
+}
+
+export function describeHelmReleases(server: () => ApiServer): void {
+  describe.skipIf(HELM === null || KUBECTL === null)("with the Helm chart", () => {
+    test("changes the size one confirmed member at a time, even across an uninstall", async () => {
+      const { upgrade, helm, claim, members } = await namespaceIn(server(), "sizes");
+      const notes = await upgrade(SECURE);
+      expect(notes).toContain("HOLDFAST_ENDPOINTS=https://holdfast-0.holdfast-nodes:2379,");
+      expect(notes).not.toMatch(/warning/i);
+      await claim(0, 1, 2);
+      const added = `${SECURE},membershipChange=added-holdfast-3`;
+      await expect(upgrade(`${added},replicas=5`)).rejects.toThrow("member add holdfast-3 --peer");
+      await expect(upgrade(`${SECURE},replicas=1`)).rejects.toThrow("member remove holdfast-2");
+      expect(await members()).toMatchObject({ replicas: "3", state: "new" });
+      await upgrade(`${added},replicas=4`);
+      await claim(3);
+      await upgrade(`${SECURE},replicas=3,membershipChange=removed-holdfast-3`);
+      await helm("uninstall", "holdfast");
+      await expect(upgrade(`${added},replicas=4`)).rejects.toThrow("delete pvc data-holdfast-3");
+      await upgrade(SECURE);
+      expect(await members()).toMatchObject({ replicas: "3", state: "existing" });
+    });
+
+    test("takes over the manifests of release 0.3.0, and rejects changes that cannot roll out", async () => {
+      const { upgrade, kubectl, claim } = await namespaceIn(server(), "adopted");
+      await kubectl("apply", "--filename", OLD_MANIFESTS);
+      await claim(0, 1, 2);
+      const immutable =
+        "{.spec.selector}{.spec.serviceName}{.spec.podManagementPolicy}{.spec.volumeClaimTemplates}";
+      const shown = () => kubectl("get", "statefulset/holdfast", `--output=jsonpath=${immutable}`);
+      const before = await shown();
+      // Users of kubectl apply the new manifests in place.
+      await kubectl("apply", "--kustomize", join(ROOT, "deploy/kubernetes"), "--dry-run=server");
+      await expect(upgrade("", "--take-ownership")).rejects.toThrow("--cascade=orphan");
+      // An orphaning delete would wait for the garbage collector, which does not run here.
+      await kubectl("delete", "statefulset/holdfast", "cronjob/holdfast-backup");
+      await expect(upgrade("replicas=5", "--take-ownership")).rejects.toThrow("has 3 members");
+      await upgrade("", "--take-ownership");
+      expect(await shown()).toBe(before);
+      await expect(upgrade("storage.size=20Gi")).rejects.toThrow("To enlarge the volumes");
+      await expect(upgrade("tls.peer.secret=peer")).rejects.toThrow("allowPlaintext=true");
+      await expect(upgrade("restore=true")).rejects.toThrow("delete statefulset holdfast");
+      await kubectl("delete", "statefulset/holdfast");
+      expect(await upgrade("restore=true")).toContain("NOT RUNNING");
+    });
+  });
+}
