@@ -7,6 +7,7 @@ interface Options {
   readonly memory?: boolean;
   readonly port?: number;
   readonly json?: boolean;
+  readonly untilStdinCloses?: boolean;
   readonly dataDir: string;
   readonly allowedOrigins?: string;
 }
@@ -21,6 +22,7 @@ export function devCommand(): Command {
       wholeNumber,
     )
     .option("--json", "print one line of JSON when the cluster is ready")
+    .option("--until-stdin-closes", "stop when stdin closes, as it does if the parent process dies")
     .option("--data-dir <dir>", "directory for data and logs", ".holdfast")
     .option("--allowed-origins <origins>", "origins that browsers may send requests from, or *")
     .showHelpAfterError("(holdfast dev --help lists its options)")
@@ -29,6 +31,7 @@ export function devCommand(): Command {
         memory: options.memory === true,
         port: options.port ?? null,
         json: options.json === true,
+        untilStdinCloses: options.untilStdinCloses === true,
         directory: options.dataDir,
         allowedOrigins: options.allowedOrigins ?? null,
       });

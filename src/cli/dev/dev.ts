@@ -32,6 +32,8 @@ export interface DevOptions {
   readonly port: number | null;
   /** Print only one line of JSON on stdout, when the cluster is ready. */
   readonly json: boolean;
+  /** Stop at the end of stdin. A test process that holds the pipe then cannot leak the cluster. */
+  readonly untilStdinCloses: boolean;
   readonly directory: string;
   /** The value of `--allowed-origins` for the nodes, or null if it was not given. */
   readonly allowedOrigins: string | null;
@@ -211,7 +213,15 @@ async function runIn(directory: string, options: DevOptions): Promise<number> {
   const dev = new Dev(options, directory, layout);
   surviveHangup();
   for (const signal of endingSignals()) process.on(signal, () => dev.stop());
-  return (await dev.run()) ? EXIT.done : EXIT.negative;
+  const input = options.untilStdinCloses ? process.stdin : null;
+  for (const event of ["end", "error"]) input?.once(event, () => dev.stop());
+  input?.resume();
+  try {
+    return (await dev.run()) ? EXIT.done : EXIT.negative;
+  } finally {
+    // An open stdin would keep the process alive after a signal has stopped the cluster.
+    input?.destroy();
+  }
 }
 
 /** Runs the cluster until SIGINT, SIGTERM or SIGHUP arrives, and resolves with the exit code. */
