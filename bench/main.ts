@@ -9,7 +9,7 @@ import { startHoldfast } from "./load/cluster.js";
 import { type Driver, HOLDFAST_DRIVER, startDriver, WARM_UP_MS } from "./load/drive.js";
 import { headRow, type Line, type Load, row } from "./load/figures.js";
 import { medianReport, type Report } from "./load/report.js";
-import { buildEtcdDriver } from "./peers/go-programs.js";
+import { buildDriversFor } from "./peers/go-programs.js";
 import { PEERS, type System } from "./peers/index.js";
 import { writePerformancePage } from "./performance-page.js";
 import { workFolder } from "./processes.js";
@@ -37,14 +37,19 @@ const measureMs = positive("measure-ms", flags["measure-ms"] ?? `${usual.measure
 const warmUpMs = positive("warm-up-ms", flags["warm-up-ms"] ?? `${usual.warmUpMs}`);
 const repository = fileURLToPath(new URL("../..", import.meta.url));
 
-async function holdfast(directory: string, needsEtcdClient: boolean): Promise<System> {
-  const etcdDriver = needsEtcdClient ? await buildEtcdDriver().catch(() => null) : null;
+async function holdfast(directory: string, shapes: readonly Workload[]): Promise<System> {
+  const wanted = shapes.filter(({ by }) => !(flags.alone && by === "etcd-client"));
+  const goDrivers = await buildDriversFor(wanted).catch((error: Error) => {
+    console.log(`the clients in Go are not measured: ${error.message.trim()}`);
+    return null;
+  });
   return {
     version: "",
     cluster: await startHoldfast(directory),
     driver({ by }) {
       if (by === undefined) return [process.execPath, HOLDFAST_DRIVER];
-      return etcdDriver === null ? null : [etcdDriver];
+      const program = goDrivers?.get(by);
+      return program === undefined ? null : [program];
     },
   };
 }
@@ -148,8 +153,7 @@ async function main(): Promise<void> {
   const directory = workFolder();
   const systems = new Map<string, System>();
   try {
-    const needsEtcdClient = !flags.alone && shapes.some(({ by }) => by === "etcd-client");
-    systems.set("holdfast", await holdfast(join(directory, "holdfast"), needsEtcdClient));
+    systems.set("holdfast", await holdfast(join(directory, "holdfast"), shapes));
     await startPeers(names, directory, systems);
     const [, ...peers] = systems;
     const versions = Object.fromEntries(peers.map(([name, { version }]) => [name, version]));

@@ -88,6 +88,9 @@ function loadSection({ lines }: Load): readonly string[] {
     ...(byEtcdClient
       ? ["In `etcd-put` and `etcd-mutex`, etcd's own Go client drives both systems."]
       : []),
+    ...(lines.some(({ shape }) => shape.workload === "go-lock-cycle")
+      ? ["In `go-lock-cycle`, Holdfast's Go client is compared with etcd's `concurrency.Mutex`."]
+      : []),
     "",
   ];
 }

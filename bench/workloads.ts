@@ -6,8 +6,8 @@ export interface Workload {
   readonly workload: string;
   readonly workers: number;
   readonly connections: number;
-  /** Which driver: etcd's Go client can drive Holdfast as well. By default each system's own. */
-  readonly by?: "etcd-client";
+  /** The client that drives Holdfast. The default is the TypeScript client. */
+  readonly by?: "etcd-client" | "go-client";
   /**
    * Measured only when it is named, since a complete run should not take longer than 10 minutes.
    */
@@ -22,6 +22,9 @@ export const WORKLOADS: readonly Workload[] = [
   { workload: "lock-cycle", workers: 256, connections: 8 },
   { workload: "lock-cycle", workers: 256, connections: 256 },
   { workload: "lock-cycle", workers: 1, connections: 1 },
+  { workload: "go-lock-cycle", workers: 256, connections: 8, by: "go-client" },
+  { workload: "go-lock-cycle", workers: 256, connections: 256, by: "go-client", isExtra: true },
+  { workload: "go-lock-cycle", workers: 1, connections: 1, by: "go-client", isExtra: true },
   { workload: "hand-over", workers: 64, connections: 8 },
   { workload: "hand-over", workers: 64, connections: 64, isExtra: true },
   { workload: "http-put", workers: 64, connections: 64 },

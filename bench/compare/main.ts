@@ -8,7 +8,7 @@ import { parseArgs } from "node:util";
 import { positive } from "../arguments.js";
 import { startHoldfast } from "../load/cluster.js";
 import { type Driver, HOLDFAST_DRIVER, startDriver, WARM_UP_MS } from "../load/drive.js";
-import { buildEtcdDriver } from "../peers/go-programs.js";
+import { buildDriversFor } from "../peers/go-programs.js";
 import { type Cluster, processorMs, workFolder } from "../processes.js";
 import { chosen, type Workload } from "../workloads.js";
 import { type Build, buildCommit, buildHere } from "./build.js";
@@ -60,13 +60,13 @@ async function turn({ cluster }: Side, driver: Driver, ms: number): Promise<Figu
 async function measure(
   workload: Workload,
   sides: readonly Side[],
-  etcdDriver: string | null,
+  goDriver: string | undefined,
   { rounds, measureMs, warmUpMs }: Readonly<Record<"rounds" | "measureMs" | "warmUpMs", number>>,
 ): Promise<readonly (readonly Figures[])[]> {
   const drivers = sides.map(({ build, cluster }) =>
     startDriver(
-      workload.by === "etcd-client" && etcdDriver !== null
-        ? [etcdDriver]
+      goDriver !== undefined
+        ? [goDriver]
         : [process.execPath, HOLDFAST_DRIVER, `--client=${build.client}`],
       { ...workload, endpoints: cluster.endpoints },
     ),
@@ -114,14 +114,13 @@ async function main({ revisions, workloads, times }: ReturnType<typeof read>): P
   for (const revision of revisions) builds.push(await buildCommit(revision));
   if (builds.length === 1) builds.push(buildHere(join(folder, "here")));
   const names = builds.map(({ name }) => name);
-  const needsEtcd = workloads.some(({ by }) => by === "etcd-client");
-  const etcdDriver = needsEtcd ? await buildEtcdDriver() : null;
+  const goDrivers = await buildDriversFor(workloads);
   const sides: Side[] = [];
   try {
     for (const [at, build] of builds.entries())
       sides.push({ build, cluster: await startHoldfast(join(folder, `data-${at}`), build.node) });
     for (const workload of workloads) {
-      const found = await measure(workload, sides, etcdDriver, times);
+      const found = await measure(workload, sides, goDrivers.get(workload.by), times);
       console.log(table(workload, names, found));
     }
   } finally {

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { cacheFolder } from "../cache.js";
 import { runToEnd } from "../processes.js";
+import type { Workload } from "../workloads.js";
 
 const SOURCE = fileURLToPath(new URL("../../../bench/peers", import.meta.url));
 
@@ -22,6 +23,17 @@ async function build(name: string, packageName: string): Promise<string> {
 }
 
 export const buildEtcdDriver = (): Promise<string> => build("etcd-driver", "./etcd");
+
+/** Builds the drivers that the workloads name in `by`. */
+export async function buildDriversFor(
+  workloads: readonly Workload[],
+): Promise<ReadonlyMap<Workload["by"], string>> {
+  const drivers = new Map<Workload["by"], string>();
+  const needed = new Set(workloads.map(({ by }) => by));
+  if (needed.has("etcd-client")) drivers.set("etcd-client", await buildEtcdDriver());
+  if (needed.has("go-client")) drivers.set("go-client", await build("go-driver", "./go-client"));
+  return drivers;
+}
 
 export const buildFleetDriver = (): Promise<string> => build("fleet-driver", "./fleet");
 

@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"log"
+	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -58,7 +59,7 @@ func cycle(mutex *concurrency.Mutex) turns.Operation {
 func main() {
 	flag.Parse()
 	clients := dial()
-	if *turns.Workload == "lock-cycle" || *turns.Workload == "etcd-mutex" {
+	if strings.HasSuffix(*turns.Workload, "lock-cycle") || *turns.Workload == "etcd-mutex" {
 		for _, client := range clients {
 			newSession(client)
 		}
@@ -81,7 +82,7 @@ func main() {
 				_, err := client.Get(context.Background(), key)
 				return err
 			}
-		case "lock-cycle", "etcd-mutex":
+		case "lock-cycle", "go-lock-cycle", "etcd-mutex":
 			return cycle(concurrency.NewMutex(sessions[w%len(clients)], key))
 		case "hand-over":
 			return cycle(concurrency.NewMutex(newSession(client), "bench/hot/"+turns.Run))

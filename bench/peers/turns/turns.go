@@ -30,9 +30,12 @@ var (
 	Run = fmt.Sprint(os.Getpid())
 )
 
+// Endpoints lists all nodes, for a client that chooses among them.
+func Endpoints() []string { return strings.Split(*endpoints, ",") }
+
 // Endpoint is that of the i-th connection: they are spread over the nodes.
 func Endpoint(i int) string {
-	all := strings.Split(*endpoints, ",")
+	all := Endpoints()
 	return all[i%len(all)]
 }
 
