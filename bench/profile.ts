@@ -89,4 +89,8 @@ async function profile(workload: Workload): Promise<void> {
   }
 }
 
-for (const workload of chosen(process.argv[2] ?? "lock-cycle/8")) await profile(workload);
+for (const workload of chosen(process.argv[2] ?? "lock-cycle/8")) {
+  if (workload.by !== undefined)
+    throw new Error(`${workload.workload} cannot be profiled, because its driver is written in Go`);
+  await profile(workload);
+}

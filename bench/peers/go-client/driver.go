@@ -22,7 +22,7 @@ func main() {
 	}
 	clients := make([]*holdfast.Client, *turns.Connections)
 	for i := range clients {
-		client, err := holdfast.Connect(holdfast.Options{Endpoints: turns.Endpoints(), TTL: time.Minute})
+		client, err := holdfast.Connect(holdfast.Options{Endpoints: turns.Endpoints(i), TTL: time.Minute})
 		if err != nil {
 			log.Fatal(err)
 		}

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -30,14 +31,14 @@ var (
 	Run = fmt.Sprint(os.Getpid())
 )
 
-// Endpoints lists all nodes, for a client that chooses among them.
-func Endpoints() []string { return strings.Split(*endpoints, ",") }
+// Endpoints lists all nodes for the i-th connection, starting with a different node for each.
+func Endpoints(i int) []string {
+	all := strings.Split(*endpoints, ",")
+	return slices.Concat(all[i%len(all):], all[:i%len(all)])
+}
 
 // Endpoint is that of the i-th connection: they are spread over the nodes.
-func Endpoint(i int) string {
-	all := Endpoints()
-	return all[i%len(all)]
-}
+func Endpoint(i int) string { return Endpoints(i)[0] }
 
 // Value is what is written.
 func Value() string { return strings.Repeat("v", *valueBytes) }

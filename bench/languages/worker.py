@@ -1,0 +1,36 @@
+"""The Python worker of `languages`. It does the same as worker.ts."""
+
+from __future__ import annotations
+
+import sys
+import threading
+import time
+
+from holdfast_client import Item, JobRun, connect
+
+endpoints, path, lock_name = sys.argv[1:]
+hf = connect(endpoints, ttl=60, timeout=60, owner="python")
+queue = hf.queue("items")
+
+
+def work(kind: str, identity: int, token: int, seconds: float) -> None:
+    with open(path, "ab", buffering=0) as file:
+        file.write(f"begin {kind} {identity} {token} python\n".encode())
+        time.sleep(seconds)
+        file.write(f"end {kind} {identity} {token} python\n".encode())
+
+
+@hf.schedule("job", cron="* * * * * *", overlap="wait")
+def perform(run: JobRun) -> None:
+    work("run", round(run.scheduled_at.timestamp() * 1000), run.token, 0.3)
+
+
+def handle(item: Item[int]) -> None:
+    work("item", item.value, item.token, 0.01)
+
+
+threading.Thread(target=lambda: queue.work(handle, ttl=60), daemon=True).start()
+while True:
+    with hf.lock(lock_name) as held:
+        queue.push(held.token, group="all")
+        work("lock", held.token, held.token, 0.03)
