@@ -15,7 +15,8 @@ import pytest
 from until import until
 
 from holdfast_client import HoldfastError, LockHeld, LockLost, WaitTimeout, connect
-from holdfast_client._sync.runner import LoopTask, Runner
+from holdfast_client._sync.pending import LoopTask
+from holdfast_client._sync.runner import Runner
 
 
 def test_a_block_holds_the_lock_and_releases_it(holdfast):

@@ -9,18 +9,22 @@ import secrets
 import weakref
 from collections.abc import AsyncGenerator, Awaitable, Mapping
 from functools import cached_property
-from typing import Any, Callable, Protocol, TypeVar, overload
+from typing import Any, Callable, Optional, Protocol, TypeVar, overload
 
 from .._core.call import Call
 from .._core.engine import Engine
 from .._core.failures import closed
 from .._core.platform import FOREVER, Fields
+from .._core.timeouts import Timeouts
 from .._durations import Duration, ms_of
 from .._settings import Settings
 from ..errors import HoldfastError
 from .platform import AsyncioPlatform
 
 T = TypeVar("T")
+#: Receives the result or the error of an operation, once. An operation that reports to a callback
+#: can serve a waiting thread without the cost of a task.
+Report = Callable[[Any, Optional[BaseException]], None]
 log = logging.getLogger("holdfast")
 
 #: These operations are slow, because a node hashes one password at a time with a deliberately slow
@@ -44,6 +48,7 @@ class Context:
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
         self.platform = AsyncioPlatform(settings)
+        self.timeouts = Timeouts(self.platform)
         self.on_state: Callable[[str], None] = lambda _state: None
         self.is_closing = False
         #: Closes the client when the event loop shuts down.
@@ -149,6 +154,21 @@ class Context:
                 future.cancel()
                 self.engine.requests.give_up(call, HoldfastError("cancelled", code="CANCELLED"))
             raise
+
+    def outcome(self, start: Callable[[Report], None]) -> asyncio.Future[Any]:
+        """Starts an operation, which continues even if the returned future is cancelled."""
+        future = self.loop.create_future()
+
+        def report(result: Any, error: BaseException | None) -> None:
+            if future.done():
+                return
+            if error is None:
+                future.set_result(result)
+            else:
+                future.set_exception(error)
+
+        start(report)
+        return future
 
     def send(self, call: Call) -> None:
         """Sends `call` in the background, without a timeout."""

@@ -12,12 +12,14 @@ from .._core.platform import Fields
 from .._core.wire import clipped, text_of
 from .._durations import Duration
 from ..errors import HoldfastError, LockLost, blame, loss_reason
-from .context import Context, log, nothing
+from .context import Context, Report, log, nothing
 from .tenancy import Tenancy
 
 #: How long the exit from a `with` block waits for the release. After this time, the release
 #: continues in the background.
 RELEASE_WITHIN_MS = 2000
+#: The same limit while the client is disconnected.
+DISCONNECTED_MS = 50
 
 
 @dataclass(frozen=True)
@@ -47,7 +49,9 @@ class Held(Tenancy):
         #: The most recent request to release the lock, or None if no client has asked.
         self.asked: YieldAsked | None = None
         self._on_asked: list[Callable[[YieldAsked], None]] = []
-        self._releasing_now: asyncio.Future[bool] | None = None
+        #: Whether the lock was held until its release. None until the release has an outcome.
+        self._outcome: bool | None = None
+        self._on_outcome: list[Callable[[], None]] = []
         #: True once the holder has released the lock or left its `with` block. The automatic
         #: cleanup after a loss does not set this flag.
         self.was_let_go = False
@@ -131,20 +135,37 @@ class Held(Tenancy):
 
         If no response arrives in time, the release continues in the background.
         """
-        self.was_let_go = True
-        if self._releasing_now is None:
-            self._releasing_now = self._send_release()
-        waiting = asyncio.shield(self._releasing_now)
-        try:
-            return await asyncio.wait_for(waiting, self._context.timeout_ms(timeout) / 1000)
-        except asyncio.TimeoutError:
+        was_held: bool = await self._context.outcome(
+            lambda report: self.start_release(timeout, report)
+        )
+        return was_held
+
+    def start_release(self, timeout: Duration | None, report: Report) -> None:
+        """Like `release`, but passes the outcome to `report`."""
+
+        def waited() -> None:
+            if self._outcome is not None:
+                report(self._outcome, None)
+                return
             message = f"{self.name}: the release timed out; it continues in the background"
-            raise HoldfastError(message, code="OUTCOME_UNKNOWN", outcome="unknown") from None
+            report(None, HoldfastError(message, code="OUTCOME_UNKNOWN", outcome="unknown"))
+
+        self.was_let_go = True
+        self.abandon()
+        self._wait_for_release(self._context.timeout_ms(timeout), waited)
+
+    def _wait_for_release(self, within_ms: float, callback: Callable[[], None]) -> None:
+        """Calls `callback` once, when the release has an outcome or `within_ms` have passed."""
+        if self._outcome is not None:
+            callback()
+            return
+        self._context.timeouts.add(callback, within_ms)
+        self._on_outcome.append(callback)
 
     def abandon(self) -> None:
         """Releases the lock in the background."""
-        if self._releasing_now is None:
-            self._releasing_now = self._send_release()
+        if not self._is_given_back:
+            self._send_release()
 
     def release_soon(self) -> None:
         """Releases the lock in the background. Safe to call from any thread."""
@@ -158,20 +179,18 @@ class Held(Tenancy):
         """Releases a grant that the caller never received."""
         self.abandon()
 
-    def _send_release(self) -> asyncio.Future[bool]:
-        """Sends the release, and returns a future that never fails.
-
-        The future's result is True if the lock was held until the release.
-        """
-        future: asyncio.Future[bool] = self._context.loop.create_future()
+    def _send_release(self) -> None:
         was_lost = self.lost
         self._is_given_back = True
         self._listeners = []
 
         def done(ok: Fields | None, error: HoldfastError | None) -> None:
             self._gone()
-            if not future.done():
-                future.set_result(self._was_held(call, ok, error) and not was_lost)
+            self._outcome = self._was_held(call, ok, error) and not was_lost
+            waiting, self._on_outcome = self._on_outcome, []
+            for callback in waiting:
+                if self._context.timeouts.discard(callback):
+                    callback()
 
         call = Call(self._releasing, {"key": self.key}, done, RELEASE)
         call.lease = self._lease.id
@@ -180,7 +199,6 @@ class Held(Tenancy):
             done({"released": False}, None)
         else:
             self._context.engine.requests.run(call, self._lease.ttl)
-        return future
 
     def _was_held(self, call: Call, ok: Fields | None, error: HoldfastError | None) -> bool:
         if ok is None:
@@ -202,9 +220,8 @@ class Held(Tenancy):
 
     def _ended_well(self) -> None:
         """Records that the grant finished normally, through an operation other than a release."""
-        if self._releasing_now is None:
-            self._releasing_now = self._context.loop.create_future()
-            self._releasing_now.set_result(True)
+        if not self._is_given_back:
+            self._outcome = True
         self._is_given_back = self.was_let_go = True
         self._gone()
 
@@ -221,23 +238,28 @@ class Held(Tenancy):
         unreachable, the release continues in the background, because an outage must not make
         finished work fail.
         """
+        await self._context.outcome(self.start_finish)
+
+    def start_finish(self, report: Report) -> None:
+        """Like `finish`, but passes the outcome to `report`."""
+
+        def waited() -> None:
+            if self._outcome is None:
+                log.warning(
+                    "%s: the release has no response yet; it continues in the background", self
+                )
+            report(None, self.loss if self._outcome is False else None)
+
         self.was_let_go = True
-        if self._releasing_now is not None and self._releasing_now.done() and self.loss is None:
-            return  # The holder has already released the lock.
         if self.lost:
             self._lease.check()
             loss = self.loss or self.unproven()
             self.abandon()
-            raise loss
+            report(None, loss)
+            return
         self.abandon()
-        released = self._releasing_now
-        assert released is not None
-        within = RELEASE_WITHIN_MS / 1000 if self._context.engine.link.is_open else 0.05
-        done, _ = await asyncio.wait([released], timeout=within)
-        if not done:
-            log.warning("%s: the release has no response yet; it continues in the background", self)
-        elif not released.result() and self.loss is not None:
-            raise self.loss
+        is_connected = self._context.engine.link.is_open
+        self._wait_for_release(RELEASE_WITHIN_MS if is_connected else DISCONNECTED_MS, waited)
 
 
 class Leadership(Held):

@@ -6,6 +6,7 @@ import os
 from collections.abc import Coroutine, Mapping, Sequence
 from typing import Any, Callable, Generic, TypeVar
 
+from .._aio.context import Report
 from .._aio.held import Held as AioHeld
 from .._aio.held import Leadership as AioLeadership
 from .._aio.held import Run as AioRun
@@ -165,8 +166,12 @@ class Held(Holding[AioHeld]):
 
         If no response arrives in time, the release continues in the background.
         """
+
+        def start(report: Report) -> None:
+            self._inner.start_release(timeout, report)
+
         try:
-            return self.is_own and self._run(self._inner.release(timeout))
+            return self.is_own and bool(self._runner.call(start))
         except BaseException:
             self.release_soon()  # An interrupt must not cancel a release.
             raise
@@ -181,7 +186,7 @@ class Held(Holding[AioHeld]):
         if not self.is_own:
             return  # The parent process is still using the lock.
         try:
-            self._run(self._inner.finish())
+            self._runner.call(self._inner.start_finish)
         except LockLost:
             if error is None:
                 raise

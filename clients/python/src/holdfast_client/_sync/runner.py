@@ -6,11 +6,11 @@ import asyncio
 import os
 import selectors
 from collections.abc import Coroutine
-from typing import Any, Callable, Generic, TypeVar
+from typing import Any, Callable, TypeVar
 
-from .._aio.context import log
-from .._core.failures import closed
+from .._aio.context import Report, log
 from .._threads import Wakeup, native_id, original, start_native, starter
+from .pending import LoopCall, LoopTask, Pending
 from .pool import Pool
 
 T = TypeVar("T")
@@ -20,67 +20,6 @@ STOP_WITHIN = 2.0
 #: The event loops inherited from a parent process. They are kept alive because garbage collection
 #: would close descriptors that are shared with the parent.
 _abandoned: list[object] = []
-
-
-class LoopTask(Generic[T]):
-    """A task in the event loop, with another thread waiting for its result."""
-
-    def __init__(self, loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, T]) -> None:
-        self._loop = loop
-        self._work = work
-        self._task: asyncio.Task[T] | None = None
-        self._is_abandoned = False
-        self.wakeup = Wakeup()
-        self.is_done = False
-        self.on_done: Callable[[LoopTask[T]], None] = lambda _task: None
-
-    # The following methods run in the event loop.
-
-    def begin(self) -> None:
-        """Starts the task.
-
-        Calling this method twice is safe, because an interrupted thread cannot know whether it has
-        already made the call.
-        """
-        if self._task is None and not self.is_done:
-            self._task = self._loop.create_task(self._work)
-            self._task.add_done_callback(self._done)
-
-    def abandon(self) -> None:
-        """Cancels the work of an interrupted caller, or releases what the work just acquired."""
-        self._is_abandoned = True
-        if self._task is None:
-            self.end()
-        elif self.is_done:
-            self._give_back(self._task)
-        else:
-            self._task.cancel()
-
-    def _done(self, task: asyncio.Task[T]) -> None:
-        self.end()
-        if self._is_abandoned:
-            self._give_back(task)
-
-    def _give_back(self, task: asyncio.Task[T]) -> None:
-        if not task.cancelled() and task.exception() is None:
-            give_back = getattr(task.result(), "give_back_unused", None)
-            if give_back is not None:
-                give_back()
-
-    # The following methods can run in any thread.
-
-    def end(self) -> None:
-        """Wakes the caller, because the work has finished or will never run."""
-        if self._task is None:
-            self._work.close()
-        self.is_done = True
-        self.on_done(self)
-        self.wakeup.set()
-
-    def result(self) -> T:
-        if self._task is None or not self._task.done() or self._task.cancelled():
-            raise closed("client")
-        return self._task.result()
 
 
 class _Loop(asyncio.SelectorEventLoop):
@@ -111,7 +50,7 @@ class Runner:
         self._callbacks = Pool(starter(), "holdfast-callbacks", size=1, keeps_threads=True)
         #: The tasks that have no result yet. Each change to this set is atomic, so a signal handler
         #: may also call the client.
-        self._tasks: set[LoopTask[Any]] = set()
+        self._tasks: set[Pending[Any]] = set()
         self._thread_id: int | None = None
         self._is_stopping = False
         self._is_over = False
@@ -127,7 +66,7 @@ class Runner:
                     self.loop.run_forever()
                 except (SystemExit, KeyboardInterrupt):
                     # Application code, such as a codec, raised this exception. The task that ran
-                    # the code passes the exception to its caller.
+                    # the code passes the exception on to whatever awaits the task.
                     continue
             # Another thread may start a task in the meantime.
             while left := asyncio.all_tasks(self.loop):
@@ -150,7 +89,7 @@ class Runner:
         except RuntimeError:
             pass
 
-    def _submit(self, task: LoopTask[Any]) -> None:
+    def _submit(self, task: Pending[Any]) -> None:
         """Submits a task, which always ends even if another thread closes the loop concurrently."""
         task.on_done = self._tasks.discard
         self._tasks.add(task)
@@ -160,10 +99,16 @@ class Runner:
 
     def run(self, work: Coroutine[Any, Any, T], *, cancellable: bool = True) -> T:
         """Waits for the result. If the caller is interrupted, `cancellable` work is cancelled."""
+        return self._wait(LoopTask(self.loop, work), cancellable)
+
+    def call(self, start: Callable[[Report], None]) -> Any:
+        """Like `run`, but for an operation that reports to a callback and cannot be cancelled."""
+        return self._wait(LoopCall(start), cancellable=False)
+
+    def _wait(self, task: Pending[T], cancellable: bool) -> T:
         if native_id() == self._thread_id:
-            work.close()
+            task.end()
             raise RuntimeError("this call would block the client's own thread; use another thread")
-        task = LoopTask(self.loop, work)
         try:
             self._submit(task)
             task.wakeup.wait()
@@ -174,7 +119,7 @@ class Runner:
 
     def start(self, work: Coroutine[Any, Any, Any]) -> None:
         """Runs `work` in the background."""
-        self._submit(LoopTask(self.loop, work))
+        self._submit(LoopTask(self.loop, work, is_awaited=False))
 
     def run_until(
         self, work: Coroutine[Any, Any, T], stop: Callable[[], bool], tell: Callable[[], None]
