@@ -240,7 +240,8 @@ class Session:
         def removed() -> None:
             lease.leave()
             # Defer the cleanup, so that a new grant is attached to the lease first.
-            self.context.loop.call_soon(self.context.engine.keepalive.tidy, lease)
+            if lease.is_orphan:
+                self.context.loop.call_soon(self.context.engine.keepalive.tidy, lease)
 
         call.on_removed = removed
 

@@ -37,12 +37,18 @@ class Outbox:
         self._queue: list[Call] = []
         self._cancels: list[int] = []
         self._is_planned = False
+        #: True if the last frame contained one request, so the caller is probably not concurrent.
+        self._is_sequential = False
         self._bytes = 0
         self._bytes_per_ms = BYTES_PER_MS
 
-    def add(self, call: Call) -> None:
+    def add(self, call: Call, is_alone: bool = False) -> None:
+        """`is_alone` means that the client has no other open request."""
         self._queue.append(call)
-        self._plan()
+        if is_alone and self._is_sequential and not self._is_planned:
+            self.flush()  # Waiting for more requests would only cost a loop iteration.
+        else:
+            self._plan()
 
     def cancel(self, number: int) -> None:
         self._cancels.append(number)
@@ -78,6 +84,7 @@ class Outbox:
             return
         before = self._bytes
         ready = self._ready()
+        self._is_sequential = len(ready) == 1
         cancels, self._cancels = self._cancels, []
         # The caller has given up, so cancel the request. Only its outcome still matters.
         cancels += [one.id for one in ready if one.settled and one.undo is not None]

@@ -228,14 +228,14 @@ class Requests:
 
     def _dispatch(self, call: Call) -> None:
         if self._link.is_open:
-            self._put(call)
+            self._put(call, is_alone=len(self._calls) == 1)
         else:
             call.state = State.QUEUED
             self._link.want()
 
-    def _put(self, call: Call) -> None:
+    def _put(self, call: Call, is_alone: bool = False) -> None:
         call.state = State.QUEUED
-        self._outbox.add(call)
+        self._outbox.add(call, is_alone)
         if not call.policy.is_queued:
             self._deadlines.add(self._platform.now() + call.answer_within)
 
