@@ -19,10 +19,10 @@ Mutex = _thread.RLock
 _GREEN_WAIT = 60.0
 
 
-def _gevent(patched: str) -> Any:
-    """Returns the gevent package if it has patched the given module."""
+def _gevent(*patched: str) -> Any:
+    """Returns the gevent package if it has patched any of the given modules."""
     monkey = sys.modules.get("gevent.monkey")
-    is_patched = monkey is not None and monkey.is_module_patched(patched)
+    is_patched = monkey is not None and any(map(monkey.is_module_patched, patched))
     return sys.modules["gevent"] if is_patched else None
 
 
@@ -34,7 +34,7 @@ def original(module: str, name: str) -> Any:
 
 def current() -> object:
     """Identifies the calling thread or greenlet. Unlike a thread id, the result is never reused."""
-    gevent = _gevent("socket") or _gevent("threading")
+    gevent = _gevent("socket", "threading")
     return gevent.getcurrent() if gevent else threading.current_thread()
 
 
@@ -68,7 +68,7 @@ class Wakeup:
 
     def __init__(self) -> None:
         self._hub: Any = None
-        gevent = _gevent("socket") or _gevent("threading")
+        gevent = _gevent("socket", "threading")
         # Signal handlers may run in gevent's hub, which can only wait by blocking its thread.
         if gevent is not None and gevent.getcurrent() is not gevent.get_hub():
             self._hub = gevent.get_hub()

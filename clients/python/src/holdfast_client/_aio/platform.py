@@ -8,7 +8,7 @@ import os
 import random
 import sys
 import time
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Callable
 
 from .._core.platform import Cancel, WireEvents
@@ -22,10 +22,10 @@ def _clock() -> Callable[[], float]:
     The clock must keep running because leases continue to expire during a suspension.
     """
     if sys.platform == "linux":
-        return lambda: time.clock_gettime(time.CLOCK_BOOTTIME)
+        return partial(time.clock_gettime, time.CLOCK_BOOTTIME)
     if sys.platform == "darwin":
         # On macOS, time.monotonic stops during suspend.
-        return lambda: time.clock_gettime(time.CLOCK_MONOTONIC)
+        return partial(time.clock_gettime, time.CLOCK_MONOTONIC)
     return time.monotonic
 
 

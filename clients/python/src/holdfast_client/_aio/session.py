@@ -57,8 +57,8 @@ class Session:
         """Returns the lease. Concurrent callers share one request, each with its own timeout."""
         if self.is_closed or self.context.is_closing:
             raise closed("session")
-        if self.lease is not None:
-            return self.lease
+        if (lease := self.lease) is not None:
+            return lease
         if self.loss is not None and not self.renews:
             raise self.loss
         self._wait_longer(within_ms)

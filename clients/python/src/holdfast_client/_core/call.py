@@ -153,6 +153,7 @@ class Call:
         "done",
         "doubt",
         "id",
+        "is_write",
         "last_failure",
         "lease",
         "limit",
@@ -174,6 +175,7 @@ class Call:
 
     def __init__(self, op: str, params: Fields, done: Done, policy: Policy = ORDINARY) -> None:
         self.op = op
+        self.is_write = op not in _READS
         self.params = params
         #: Called once, with the result or the error.
         self.done = done
@@ -212,10 +214,6 @@ class Call:
         self.on_removed: Callable[[], None] | None = None
         self.on_position: Callable[[Fields], None] | None = None
         self.last_failure: HoldfastError | None = None
-
-    @property
-    def is_write(self) -> bool:
-        return self.op not in _READS
 
     @property
     def goes_once(self) -> bool:

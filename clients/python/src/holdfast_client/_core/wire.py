@@ -14,7 +14,11 @@ Text = Union[str, bytes]
 #: A frame from a client is limited to 4 MiB, including the messages around the parameters.
 FRAME_BYTES = 4_194_304
 _SUFFIX = "Base64"
-_encode = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), allow_nan=False).encode
+# Messages consist of the copies that `packed` makes, so they contain no cycles.
+_encode = json.JSONEncoder(
+    ensure_ascii=False, separators=(",", ":"), allow_nan=False, check_circular=False
+).encode
+_decode = json.JSONDecoder().decode
 
 
 def packed(params: Mapping[str, Any], path: str = "") -> dict[str, Any]:
@@ -23,16 +27,16 @@ def packed(params: Mapping[str, Any], path: str = "") -> dict[str, Any]:
     for name, value in params.items():
         if value is None:
             continue
-        if isinstance(value, (bytes, bytearray, memoryview)):
+        if isinstance(value, str):
+            out[name] = value if value.isascii() else _text(value, path + name)
+        elif isinstance(value, (int, float)) and math.isfinite(value):
+            out[name] = value
+        elif isinstance(value, (bytes, bytearray, memoryview)):
             _put_bytes(out, name, bytes(value))
-        elif isinstance(value, str):
-            out[name] = _text(value, path + name)
-        elif isinstance(value, Mapping):
-            out[name] = packed(value, f"{path}{name}.")
         elif isinstance(value, (list, tuple)):
             _put_list(out, name, value, path + name)
-        elif isinstance(value, (bool, int, float)) and math.isfinite(value):
-            out[name] = value
+        elif isinstance(value, Mapping):
+            out[name] = packed(value, f"{path}{name}.")
         else:
             raise invalid(
                 path + name, f"text, bytes or a finite number, not {type(value).__name__}"
@@ -72,7 +76,7 @@ def frame_of(messages: list[dict[str, Any]]) -> bytes:
 
 def messages_of(frame: bytes) -> list[dict[str, Any]]:
     """Parses a frame. Raises ValueError if it is malformed."""
-    messages = json.loads(frame)
+    messages = _decode(frame.decode("utf-8"))
     if not isinstance(messages, list) or not all(isinstance(one, dict) for one in messages):
         raise ValueError("a frame must be an array of messages")
     return messages

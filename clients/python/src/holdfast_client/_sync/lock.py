@@ -36,6 +36,8 @@ class Lock(Bridge[AioLock]):
         super().__init__(client, make)
         self.name = name
         self._holds: Holds[Held] = Holds(name)
+        #: The counterpart and its client. A forked process has another client.
+        self._made: tuple[AioClient, AioLock] | None = None
 
     def __repr__(self) -> str:
         return f"<Lock {self.name}>"
@@ -79,7 +81,9 @@ class Lock(Bridge[AioLock]):
         granted: list[AioHeld] = []
 
         async def grant(hf: AioClient) -> AioHeld:
-            lock = self._make(hf)
+            if self._made is None or self._made[0] is not hf:
+                self._made = hf, self._make(hf)
+            lock = self._made[1]
             granted.append(await lock.grant(patience(lock)))
             return granted[0]
 
