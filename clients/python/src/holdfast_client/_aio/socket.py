@@ -22,6 +22,7 @@ from .._settings import Tls
 
 MAX_BYTES = 64 * 1024 * 1024
 CLOSE_WITHIN = 1.0
+BUFFER_BYTES = 65_536
 #: Timeouts and rate limits are temporary. Other 4xx responses are permanent.
 _PASSING = (408, 425, 429)
 _quiet = logging.getLogger("holdfast.websocket")
@@ -33,7 +34,7 @@ _UNTRUSTED = (
 )
 
 
-class Socket(asyncio.Protocol):
+class Socket(asyncio.BufferedProtocol):
     def __init__(self, url: str, events: WireEvents, tls: Union[Tls, ssl.SSLContext, None]) -> None:
         self._loop = asyncio.get_running_loop()
         self._uri = parse_uri(url)
@@ -46,6 +47,8 @@ class Socket(asyncio.Protocol):
             logger=_quiet,
         )
         self._transport: asyncio.Transport | None = None
+        # Without a buffer of its own, asyncio would allocate and shrink 256 KiB for every read.
+        self._buffer = memoryview(bytearray(BUFFER_BYTES))
         self._fragments: list[bytes] = []
         self._is_closed = False
         self.partial_bytes = 0
@@ -119,9 +122,12 @@ class Socket(asyncio.Protocol):
         self._protocol.send_request(self._protocol.connect())
         self._flush()
 
-    def data_received(self, data: bytes) -> None:
-        self.partial_bytes += len(data)
-        self._protocol.receive_data(data)
+    def get_buffer(self, _size_hint: int) -> memoryview:
+        return self._buffer
+
+    def buffer_updated(self, size: int) -> None:
+        self.partial_bytes += size
+        self._protocol.receive_data(bytes(self._buffer[:size]))
         self._flush()
         for event in self._protocol.events_received():
             if self._is_closed:
