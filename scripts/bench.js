@@ -23,6 +23,7 @@ const BENCHMARKS = {
   "lock-queues": node("--expose-gc", "dist/bench/micro/line.js"),
   apply: node("--expose-gc", "dist/bench/micro/apply.js"),
   python: ["clients/python/.venv/bin/python", "bench/peers/python/lock_cycles.py"],
+  "python-instructions": ["clients/python/.venv/bin/python", "bench/peers/python/instructions.py"],
   docs: node("dist/bench/performance-page.js"),
 };
 

@@ -1,0 +1,84 @@
+"""A release whose response is late continues in the background, and its caller stops waiting."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import contextmanager
+
+import pytest
+from fake_platform import FakePlatform
+from until import until
+
+from holdfast_client import HoldfastError, aio
+from holdfast_client._aio import held as held_module
+from holdfast_client._core.timeouts import Timeouts
+from holdfast_client._sync.pending import LoopTask
+from holdfast_client._sync.runner import Runner
+
+
+@contextmanager
+def responses_delayed(held):
+    """Holds back everything that the client of `held` receives until the block exits."""
+    context = held._context
+    requests, late = context.engine.requests, []
+    requests.receive = late.extend
+
+    def deliver():
+        del requests.receive
+        requests.receive(late)
+
+    try:
+        yield
+    finally:
+        context.loop.call_soon_threadsafe(deliver)
+
+
+def test_a_release_that_timed_out_reports_its_outcome_to_the_next_call(holdfast):
+    held = holdfast.lock("x").acquire()
+    with responses_delayed(held.inner), pytest.raises(HoldfastError, match="in the background"):
+        held.release(timeout=0.01)
+    assert held.release() is True
+
+
+def test_a_block_exits_although_its_release_has_no_response(holdfast, monkeypatch, caplog):
+    monkeypatch.setattr(held_module, "RELEASE_WITHIN_MS", 10)
+    held = holdfast.lock("x").acquire()
+    with responses_delayed(held.inner):
+        held.finish()
+    assert "the release has no response yet" in caplog.text
+    until(lambda: not holdfast.lock("x").locked())
+
+
+def test_cancelling_one_release_does_not_affect_another(holdfast):
+    async def main():
+        async with aio.connect() as hf:
+            held = await hf.lock("x").acquire()
+            with responses_delayed(held):
+                first, second = (asyncio.ensure_future(held.release()) for _ in range(2))
+                await asyncio.sleep(0)
+                first.cancel()
+            assert await second is True
+            assert first.cancelled()
+
+    asyncio.run(main())
+
+
+def test_work_that_is_abandoned_before_its_task_starts_still_ends():
+    runner = Runner()
+    task = LoopTask(runner.loop, asyncio.Event().wait())
+    runner.soon(lambda: (task.begin(), task.abandon()))
+    assert task.wakeup.wait(30)
+    runner.stop()
+
+
+def test_timeouts_that_share_a_timer_expire_at_their_own_times():
+    platform, fired = FakePlatform(), []
+    timeouts = Timeouts(platform)
+    late, discarded, early = (lambda: fired.append(platform.now() - 1000) for _ in range(3))
+    timeouts.add(late, 300)
+    timeouts.add(discarded, 50)
+    timeouts.add(early, 100)
+    assert timeouts.discard(discarded)
+    platform.pass_time(1000)
+    assert fired == [100, 300]
+    assert not timeouts.discard(late)
