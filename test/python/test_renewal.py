@@ -48,7 +48,7 @@ class Holder(FakePlatform):
 
     def __init__(self):
         super().__init__()
-        self.wires = []
+        self.wires, self.first_event = [], "on_open"
         self.engine = Engine(self, urls_of("a:1,b:1,c:1"), "0" * 16)
         self.engine.link.want()
         self.pass_time(0)
@@ -59,7 +59,7 @@ class Holder(FakePlatform):
 
     def dial(self, _url, events):
         self.wires.append(Wire(events))
-        self.soon(events.on_open)
+        self.soon(getattr(events, self.first_event))
         return self.wires[-1]
 
     def reconnect(self):
@@ -131,6 +131,19 @@ def test_a_holder_waits_a_quarter_of_its_remaining_time_before_it_dials_in_paral
     assert len(holder.wires) == 2
     holder.pass_time(2)
     assert len(holder.wires) == 3
+
+
+def test_a_holder_waits_longer_for_a_host_that_has_accepted_the_connection():
+    holder = Holder()
+    holder.first_event, left = "on_reached", holder.lease.remaining
+    busy = holder.reconnect()
+    holder.pass_time(left / 2 - 1)
+    assert len(holder.wires) == 2
+    holder.pass_time(left / 4)
+    assert len(holder.wires) > 2
+    assert busy.is_open
+    holder.pass_time(2)
+    assert not busy.is_open
 
 
 def test_a_move_to_a_node_of_another_cluster_does_not_end_the_lease():

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import ssl
 
+import pytest
 from websockets.server import ServerProtocol
 
 from holdfast_client._aio.socket import Socket
@@ -15,6 +17,10 @@ class Events:
     def __init__(self):
         self.frames = []
         self.socket = None
+        self.reached = asyncio.Event()
+
+    def on_reached(self):
+        self.reached.set()
 
     def on_open(self):
         pass
@@ -50,6 +56,22 @@ def test_a_connection_that_the_node_closes_can_be_closed():
         assert (events.frames, problems) == ([b"[]"], [])
 
     asyncio.run(main())
+
+
+@pytest.mark.parametrize(("runner", "scheme"), [("asyncio", "wss"), ("uvloop", "ws")])
+def test_a_host_that_accepts_the_connection_and_stays_silent_counts_as_reached(runner, scheme):
+    async def main():
+        events, writers = Events(), []
+        server = await asyncio.start_server(lambda _, one: writers.append(one), "127.0.0.1", 0)
+        url = f"{scheme}://127.0.0.1:{server.sockets[0].getsockname()[1]}/v1/ws"
+        socket = Socket(url, events, ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT))
+        await asyncio.wait_for(events.reached.wait(), 30)
+        socket.close()
+        await asyncio.wait_for(socket.ended, 30)
+        for one in (server, *writers):
+            one.close()
+
+    pytest.importorskip(runner).run(main())
 
 
 def test_a_connection_that_is_closed_before_it_was_dialled_has_ended():

@@ -37,6 +37,7 @@ _UNTRUSTED = (
 class Socket(asyncio.BufferedProtocol):
     def __init__(self, url: str, events: WireEvents, tls: Union[Tls, ssl.SSLContext, None]) -> None:
         self._loop = asyncio.get_running_loop()
+        self._is_standard_loop = isinstance(self._loop, asyncio.BaseEventLoop)
         self._uri = parse_uri(url)
         self._events = events
         self._tls = tls
@@ -61,10 +62,9 @@ class Socket(asyncio.BufferedProtocol):
             context = _context(self._tls) if self._uri.secure else None
             name = self._tls.server_name if isinstance(self._tls, Tls) else None
             # uvloop does not accept this argument; it tries a host's addresses one at a time.
-            is_standard = isinstance(self._loop, asyncio.BaseEventLoop)
-            racing: dict[str, Any] = {"happy_eyeballs_delay": 0.25} if is_standard else {}
+            racing: dict[str, Any] = {"happy_eyeballs_delay": 0.25} if self._is_standard_loop else {}
             await self._loop.create_connection(
-                lambda: self,
+                self._as_protocol,
                 self._uri.host,
                 self._uri.port,
                 ssl=context,
@@ -75,6 +75,13 @@ class Socket(asyncio.BufferedProtocol):
             # An unreported error would look like a node that does not answer.
             reason, is_final = _explained(error)
             self._end(reason, {"code": "UNAVAILABLE", "message": reason} if is_final else None)
+
+    def _as_protocol(self) -> Socket:
+        # asyncio asks for the protocol between the TCP and TLS handshakes. uvloop asks before both,
+        # so there `connection_made` is the first sign of the host.
+        if self._is_standard_loop:
+            self._events.on_reached()
+        return self
 
     def _dialled(self, task: asyncio.Task[None]) -> None:
         """Handles the end of the dialling task.
@@ -119,6 +126,8 @@ class Socket(asyncio.BufferedProtocol):
         if self._is_closed:
             self._transport.abort()
             return
+        if not self._is_standard_loop:
+            self._events.on_reached()
         self._protocol.send_request(self._protocol.connect())
         self._flush()
 

@@ -17,6 +17,7 @@ from .wire import frame_of, messages_of
 
 
 class AttemptOwner(Protocol):
+    def on_reached(self) -> None: ...
     def on_connected(self) -> None: ...
     def on_welcome(self, attempt: Attempt, welcome: Fields, rest: list[dict[str, Any]]) -> None: ...
     def on_failed(self, attempt: Attempt, reason: str, refusal: HoldfastError | None) -> None: ...
@@ -90,6 +91,10 @@ class Attempt:
         if token is not None:
             self._hello["token"] = token
         self.wire = self._platform.dial(self.url, self)
+
+    def on_reached(self) -> None:
+        if not self._is_over:
+            self.owner.on_reached()
 
     def on_open(self) -> None:
         if self._is_over or self.wire is None:

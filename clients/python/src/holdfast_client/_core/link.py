@@ -33,6 +33,7 @@ NEXT_BESIDE_OPEN_MS = 1200
 #: that they do not multiply the load on the other nodes.
 MAX_NEXT_BESIDE_MS = 3000
 NEXT_BESIDE_WITHOUT_LEASE_MS = 1000
+MAX_NEXT_BESIDE_REACHED_MS = 5000
 #: A connection that breaks within this time counts as a failed connection attempt.
 LASTING_MS = 1000
 #: Rejections within this time of a token refresh are assumed to refer to the old token.
@@ -265,11 +266,23 @@ class Link:
         usual = SLOW_WELCOME_WITHIN_MS if is_slow else WELCOME_WITHIN_MS
         # An abandoned handshake loses its place in the node's queue, so wait if the leases allow.
         left = self.owner.lease_left()
-        within_ms = usual if left == FOREVER else min(max(usual, left / 2), SLOW_WELCOME_WITHIN_MS)
+        # A single endpoint may be a load balancer, where only a new attempt can reach another node.
+        affordable = 0 if left == FOREVER else left * (0.75 if len(self.urls) > 1 else 0.5)
+        within_ms = min(max(usual, affordable), SLOW_WELCOME_WITHIN_MS)
         attempt.start(within_ms, self._client, lambda: self.owner.leases()[:10_000], self.renewal)
 
     def _plan_next(self, after_ms: float) -> None:
         self._plan(self._dial_next if self._round else None, max(after_ms, self._patience))
+
+    def on_reached(self) -> None:
+        """Waits longer for a host that has accepted the connection.
+
+        Its node is more likely to be busy with other handshakes than to be frozen, and the next
+        node is just as busy. Half of the lease's time remains for another endpoint.
+        """
+        left = self.owner.lease_left()
+        if left < FOREVER:
+            self._plan_next(min(left / 2, MAX_NEXT_BESIDE_REACHED_MS))
 
     def on_connected(self) -> None:
         """Allows extra time for the welcome, since the node may check leases or a password."""

@@ -133,6 +133,9 @@ class _Move:
     def _is_drained(self) -> bool:
         return self._placement.requests.is_drained and not self._placement.has_streams()
 
+    def on_reached(self) -> None:
+        pass
+
     def on_connected(self) -> None:
         self._link.is_holding = True
         self._cancel_limit = self._placement.platform.after(MAX_HOLD_MS, self._cancel)

@@ -22,6 +22,9 @@ class Wire(Protocol):
 
 
 class WireEvents(Protocol):
+    def on_reached(self) -> None:
+        """Called when the node's host has accepted the TCP connection."""
+
     def on_open(self) -> None: ...
     def on_frame(self, frame: bytes) -> None: ...
     def on_close(self, reason: str, refusal: Fields | None) -> None:

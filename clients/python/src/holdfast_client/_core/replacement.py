@@ -104,6 +104,9 @@ class _Candidate:
         self._cancel()
         self._cancel = self._search.platform.after(delay_ms, callback)
 
+    def on_reached(self) -> None:
+        pass
+
     def on_connected(self) -> None:
         pass
 
