@@ -38,8 +38,9 @@ def current() -> object:
     return gevent.getcurrent() if gevent else threading.current_thread()
 
 
-def native_id() -> int:
-    return int(original("_thread", "get_ident")())
+#: Returns the id of the operating system thread.
+native_id: Callable[[], int] = original("_thread", "get_ident")
+_allocate_lock = original("_thread", "allocate_lock")
 
 
 def start_native(target: Callable[[], None], name: str) -> None:
@@ -74,7 +75,7 @@ class Wakeup:
             self._hub = gevent.get_hub()
             self._event = __import__("gevent.event").event.Event()
         else:
-            self._lock = original("_thread", "allocate_lock")()
+            self._lock = _allocate_lock()
             self._lock.acquire()
 
     def set(self) -> None:

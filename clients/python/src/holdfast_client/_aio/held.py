@@ -45,7 +45,7 @@ class Held(Tenancy):
         #: The fencing token, which is higher than the token of every earlier holder. The protected
         #: resource should reject lower tokens.
         self.token = int(granted["token"])
-        self._keys = [self.key, *(str(key) for key in granted.get("keys") or [])]
+        self._keys = [self.key, *map(str, granted.get("keys") or ())]
         #: The most recent request to release the lock, or None if no client has asked.
         self.asked: YieldAsked | None = None
         self._on_asked: list[Callable[[YieldAsked], None]] = []

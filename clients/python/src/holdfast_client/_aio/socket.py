@@ -25,6 +25,7 @@ CLOSE_WITHIN = 1.0
 BUFFER_BYTES = 65_536
 #: Timeouts and rate limits are temporary. Other 4xx responses are permanent.
 _PASSING = (408, 425, 429)
+_DATA = (Opcode.TEXT, Opcode.BINARY, Opcode.CONT)
 _quiet = logging.getLogger("holdfast.websocket")
 _quiet.setLevel(logging.ERROR)
 
@@ -62,7 +63,9 @@ class Socket(asyncio.BufferedProtocol):
             context = _context(self._tls) if self._uri.secure else None
             name = self._tls.server_name if isinstance(self._tls, Tls) else None
             # uvloop does not accept this argument; it tries a host's addresses one at a time.
-            racing: dict[str, Any] = {"happy_eyeballs_delay": 0.25} if self._is_standard_loop else {}
+            racing: dict[str, Any] = (
+                {"happy_eyeballs_delay": 0.25} if self._is_standard_loop else {}
+            )
             await self._loop.create_connection(
                 self._as_protocol,
                 self._uri.host,
@@ -159,7 +162,7 @@ class Socket(asyncio.BufferedProtocol):
         self._end(self._protocol.close_reason or "the connection was closed", None)
 
     def _take(self, frame: Frame) -> None:
-        if frame.opcode in (Opcode.TEXT, Opcode.BINARY, Opcode.CONT):
+        if frame.opcode in _DATA:
             self._fragments.append(bytes(frame.data))
             if frame.fin:
                 whole, self._fragments = b"".join(self._fragments), []

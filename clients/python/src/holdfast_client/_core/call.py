@@ -142,6 +142,10 @@ class State(Enum):
     DONE = 5
 
 
+def _ignore(_ok: Fields | None, _error: HoldfastError | None) -> None:
+    return None
+
+
 class Call:
     __slots__ = (
         "answer_by",
@@ -232,7 +236,9 @@ class Call:
         if self.settled:
             return
         self.settled = True
-        self.done(ok, error)
+        # The callback usually refers to this call, and such a cycle is slow to collect.
+        done, self.done = self.done, _ignore
+        done(ok, error)
 
     def shorten_wait(self, now: float) -> None:
         """Reduces the wait of a delayed request to the remaining time, but not to 0.
