@@ -41,7 +41,7 @@ const LONG = [
   "test/etcd/{*libraries,kubernetes,patroni}.test.ts",
   "test/e2e/{crash,crowd,damaged-files,histories,lock-queue,mixed,partitions,pauses}.test.ts",
   "test/e2e/{members,members-by-hand,queue-kills,replaced,size,streams,ticks}.test.ts",
-  "test/e2e/{example-fleet,example-queues,example-scheduler,install,languages}.test.ts",
+  "test/e2e/{example-fleet,example-queues,example-scheduler,install,languages,package}.test.ts",
   "test/browser/{hidden,ui}.test.ts",
   "test/e2e/{chart,discovery}.test.ts",
   "test/etcd/{etcdctl,go}.test.ts",

@@ -2,7 +2,7 @@ import * as fs from "node:fs";
 import { createServer, Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { DirectoryLock } from "../../src/base/disk.js";
 import { lockDirectory } from "../../src/server/disk/lock.js";
 
@@ -87,6 +87,9 @@ describe("without abstract sockets, as on macOS and between two containers", () 
   test("a directory with a path too long for a socket's address is locked all the same", async () => {
     const deep = join(directory, "d".repeat(120), "e".repeat(120));
     fs.mkdirSync(deep, { recursive: true });
+    // On Linux, the lock must not depend on a writable temporary directory.
+    if (process.platform === "linux") vi.stubEnv("TMPDIR", join(directory, "missing"));
+    onTestFinished(() => void vi.unstubAllEnvs());
     const held = await lock(deep);
     expect(fs.readdirSync(deep)).toHaveLength(1);
     expect(await lock(deep)).toBe("LOCKED");

@@ -83,6 +83,11 @@ export const COMMAND_MODULES: readonly CommandModule[] = [
     load: async () => (await import("./access.js")).accessCommands,
   },
   {
+    names: ["licenses", "licences"],
+    group: OTHERS,
+    load: async () => [(await import("./licenses.js")).licensesCommand],
+  },
+  {
     // The `completion` command needs all modules to be loaded. Its name is deliberately left out,
     // because `commandsFor` loads all modules for a name that no module lists.
     names: [],

@@ -17,6 +17,7 @@ import {
   planLayout,
   urlOf,
 } from "./layout.js";
+import { ownCommand } from "./own-command.js";
 import { type NodeEvents, NodeProcess } from "./processes.js";
 
 export interface DevOptions {
@@ -100,6 +101,7 @@ function greeting(all: readonly Layout[], directory: string, cluster: readonly N
     return `  ${node.name}  pid ${pid} ${urlOf(node.clientPort)}`;
   });
   const hosts = all.map(node => `127.0.0.1:${node.clientPort}`);
+  const holdfast = ownCommand();
   return [
     "",
     `A cluster of ${all.length} nodes is ready. Data and logs: ${directory}`,
@@ -109,12 +111,12 @@ function greeting(all: readonly Layout[], directory: string, cluster: readonly N
     "",
     "In another terminal, try:",
     ...(isUsual(all) ? [] : [`  export HOLDFAST_ENDPOINTS=${hosts.join(",")}`]),
-    "  npx holdfast put greeting hello",
-    "  npx holdfast get greeting",
-    "  npx holdfast lock jobs/42 -- sleep 10   # repeat in a third terminal",
-    "  npx holdfast who jobs/42",
+    `  ${holdfast} put greeting hello`,
+    `  ${holdfast} get greeting`,
+    `  ${holdfast} lock jobs/42 -- sleep 10   # repeat in a third terminal`,
+    `  ${holdfast} who jobs/42`,
     `  curl ${hosts[0]}/v1/lock/acquire -d '{"name":"jobs/43","ttlMs":15000}'`,
-    "  npx holdfast status",
+    `  ${holdfast} status`,
     `  kill -9 ${cluster[0]?.pid ?? ""}   # the cluster stays up and the node is restarted`,
     "",
     "Ctrl-C stops the cluster.",

@@ -9,7 +9,7 @@ import { HELD_EXIT } from "../output/exit-codes.js";
 import { isHangupIgnored } from "../signals.js";
 import { ProcessTree, type Target, trySignal } from "./process-tree.js";
 import { problemOfCommand } from "./script-check.js";
-import { SenderDetection } from "./sender.js";
+import { SenderDetection, SHELL } from "./sender.js";
 
 /** An error that explains why CMD could not be started, and carries the exit code to use. */
 export class CannotStart extends Error {
@@ -189,7 +189,7 @@ export function startChild(
   // was started with SIGHUP ignored, CMD must therefore be started with SIGHUP ignored too.
   const isWrapped = terminal && isHangupIgnored();
   const [program, words] = isWrapped
-    ? ["sh", [...HANGUP_IGNORED, command, ...args]]
+    ? [SHELL, [...HANGUP_IGNORED, command, ...args]]
     : [command, args];
   let child: ChildProcess;
   try {

@@ -8,6 +8,9 @@
  */
 import { type ChildProcess, spawn } from "node:child_process";
 
+/** The path is absolute, because PATH may be empty. */
+export const SHELL = "/bin/sh";
+
 /**
  * The helper shell's script. If a signal is pending when the shell's input is closed, the signal's
  * trap runs before `exit 0`.
@@ -24,7 +27,7 @@ interface Shell {
 }
 
 function start(): Shell {
-  const shell = spawn("sh", ["-c", SCRIPT], { stdio: ["pipe", "ignore", "ignore"] });
+  const shell = spawn(SHELL, ["-c", SCRIPT], { stdio: ["pipe", "ignore", "ignore"] });
   shell.stdin?.on("error", () => {}); // The "exit" handler below deals with a dead shell.
   const gotSignal = new Promise<boolean>(resolve => {
     // Any exit code other than 0 means that the shell received the signal. The code is null if the

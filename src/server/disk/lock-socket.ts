@@ -116,9 +116,12 @@ function answers(path: string, done: (isAlive: boolean) => void): void {
   socket.on("error", (error: NodeJS.ErrnoException) => done(!DEAD.has(error.code)));
 }
 
+/** On Linux, this directory contains a short path for every open file. */
+const OPEN_FILES = "/proc/self/fd";
+
 /**
- * Provides a path to the directory that is short enough for a socket, using a temporary symbolic
- * link if necessary.
+ * Provides a path to the directory that is short enough for a socket. A temporary symbolic link is
+ * the last resort, because everything outside the data directory may be read-only.
  */
 function withShortPath(
   directory: string,
@@ -127,6 +130,12 @@ function withShortPath(
   const longest = join(directory, `lock-${"0".repeat(16)}`);
   if (Buffer.byteLength(longest) <= MAX_SOCKET_PATH_BYTES) {
     setImmediate(done, null, directory, () => {});
+    return;
+  }
+  if (fs.existsSync(OPEN_FILES)) {
+    fs.open(directory, "r", (error, fd) => {
+      done(error, `${OPEN_FILES}/${fd}`, () => fs.close(fd, () => {}));
+    });
     return;
   }
   const link = join(tmpdir(), `holdfast-${randomBytes(8).toString("hex")}`);

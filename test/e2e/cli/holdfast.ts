@@ -21,6 +21,8 @@ export interface RunOptions {
   readonly environment?: Readonly<Record<string, string>>;
   /** A file for its output, instead of `out`. */
   readonly outTo?: string;
+  /** The command to run in place of Node and the bundle. */
+  readonly command?: readonly string[];
 }
 
 const running = new Set<Holdfast>();
@@ -39,7 +41,7 @@ export class Holdfast {
   constructor(args: readonly string[], options: RunOptions = {}) {
     const { HOLDFAST_ENDPOINTS: _, ...environment } = process.env;
     const { endpoints } = options;
-    const command = [process.execPath, PROGRAM, ...args];
+    const command = [...(options.command ?? [process.execPath, PROGRAM]), ...args];
     const redirected = ["sh", "-c", 'to=$0; exec "$@" > "$to"', options.outTo ?? "", ...command];
     const [program = "", ...rest] = options.outTo === undefined ? command : redirected;
     this.#child = spawn(program, rest, {

@@ -7,7 +7,7 @@ import { until } from "./until.js";
 const PATIENCE_MS = 60_000;
 
 /** Of the environment with the client for Python, which `.ci/run` makes. */
-const PYTHON = join(ROOT, "clients/python/.venv/bin/python");
+export const PYTHON = join(ROOT, "clients/python/.venv/bin/python");
 
 /** Why programs in Python cannot run here; null: they can. */
 export const noPython: string | null =

@@ -9,8 +9,8 @@
 The cluster is started once for all tests, with ``holdfast dev``. While the cluster runs,
 ``HOLDFAST_ENDPOINTS`` contains its endpoints. The command is taken from the variable
 ``HOLDFAST_COMMAND`` or the ini option ``holdfast_command``. If neither is set, the plugin looks for
-the command in the project's ``node_modules/.bin``, on the PATH, and in the clone from which this
-package was installed.
+the command in the package ``holdfast-server``, in the project's ``node_modules/.bin``, on the PATH,
+and in the clone from which this package was installed.
 """
 
 from __future__ import annotations

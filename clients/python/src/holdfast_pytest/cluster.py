@@ -25,9 +25,9 @@ if TYPE_CHECKING:
 END_WITHIN = 20
 _BACK = re.compile(r"(\w+) is back as pid (\d+)")
 _MISSING = (
-    "the `holdfast` command was not found. It needs Node.js: clone the Holdfast repository, run "
-    "`npm ci` there, and set HOLDFAST_COMMAND (or the ini option holdfast_command) to "
-    "<clone>/node_modules/.bin/holdfast"
+    "the `holdfast` command was not found. Install the wheel holdfast-server, which `npm run "
+    "package` builds in a clone of the Holdfast repository, or set HOLDFAST_COMMAND (or the ini "
+    "option holdfast_command) to the path of the command"
 )
 #: Tests are not expected to configure this queue, so its settings are the defaults.
 _UNUSED_QUEUE = "holdfast/unused"
@@ -36,10 +36,25 @@ _UNUSED_QUEUE = "holdfast/unused"
 def command_in(told: str, root: Path) -> list[str]:
     if told:
         return shlex.split(told)
-    found = _installed_above(root) or shutil.which("holdfast") or _installed_above(_source())
+    found = (
+        _from_wheel()
+        or _installed_above(root)
+        or shutil.which("holdfast")
+        or _installed_above(_source())
+    )
     if found is None:
         raise RuntimeError(_MISSING)
     return [found]
+
+
+def _from_wheel() -> str | None:
+    """Returns the executable of holdfast-server, even if its environment is not activated."""
+    try:
+        files = metadata.files("holdfast-server") or []
+    except metadata.PackageNotFoundError:
+        return None
+    programs = (Path(file.locate()).resolve() for file in files if file.name == "holdfast")
+    return next((str(program) for program in programs if program.is_file()), None)
 
 
 def _installed_above(start: Path) -> str | None:

@@ -56,8 +56,8 @@ def refused_by_all(refusal: HoldfastError, link_failure: str) -> HoldfastError:
 
 def nobody_here(link_failure: str) -> Unavailable:
     return Unavailable(
-        f'no Holdfast node runs on this machine ({link_failure}): start one with "npx holdfast '
-        'dev", or name the nodes of your cluster in connect() or in HOLDFAST_ENDPOINTS',
+        f'no Holdfast node runs on this machine ({link_failure}): start one with "holdfast dev", '
+        "or name the nodes of your cluster in connect() or in HOLDFAST_ENDPOINTS",
         code="UNAVAILABLE",
         retryable=True,
     )

@@ -1,0 +1,80 @@
+// The main script of the single executable. Node runs only this script, so it loads the bundles,
+// which are embedded as assets.
+//
+// An embedded file has a path below the executable, such as /usr/bin/holdfast/dist/cjs/node.cjs.
+// No real file can have such a path, because the executable is not a directory. The programs find
+// each other and their data by relative paths, as they do in the npm package, and the few functions
+// that receive those paths are wrapped here. Nothing is unpacked and no environment variable is
+// set, so a user's command inherits exactly the environment that `holdfast` was given.
+
+/** Runs an embedded program. Workers evaluate this function's text, so it must be self-contained. */
+function boot(program) {
+  const fs = require("node:fs");
+  const Module = require("node:module");
+  const { dirname, resolve } = require("node:path");
+  const { getRawAsset } = require("node:sea");
+  const { fileURLToPath } = require("node:url");
+  const { compileFunction } = require("node:vm");
+  const threads = require("node:worker_threads");
+
+  const ROOT = `${process.execPath}/`;
+  const PARAMETERS = ["exports", "require", "module", "__filename", "__dirname"];
+  const pathOf = file => (file instanceof URL ? fileURLToPath(file) : file);
+
+  /** Returns the contents of an embedded file, or null for any other path or a file descriptor. */
+  function embedded(file) {
+    const path = pathOf(file);
+    if (typeof path !== "string" || !path.startsWith(ROOT)) return null;
+    try {
+      return Buffer.from(getRawAsset(path.slice(ROOT.length)));
+    } catch (error) {
+      if (error.code === "ERR_SINGLE_EXECUTABLE_APPLICATION_ASSET_NOT_FOUND") return null;
+      throw error;
+    }
+  }
+
+  const modules = new Map();
+  function load(filename) {
+    if (modules.has(filename)) return modules.get(filename).exports;
+    const source = embedded(filename);
+    if (source === null) throw new Error(`this executable does not contain ${filename}`);
+    const module = { exports: {} };
+    modules.set(filename, module);
+    const folder = dirname(filename);
+    // Node's `require` is limited to built-in modules, so that no code is loaded from the disk.
+    const inner = id => {
+      if (id.startsWith(".")) return load(resolve(folder, id));
+      if (Module.isBuiltin(id)) return require(id);
+      throw new Error(`this executable does not contain the package ${id}`);
+    };
+    const run = compileFunction(source.toString(), PARAMETERS, { filename });
+    run.call(module.exports, module.exports, inner, module, filename, folder);
+    return module.exports;
+  }
+
+  const { existsSync, readFileSync } = fs;
+  fs.existsSync = file => embedded(file) !== null || existsSync(file);
+  fs.readFileSync = (file, options) => {
+    const bytes = embedded(file);
+    if (bytes === null) return readFileSync(file, options);
+    const encoding = typeof options === "string" ? options : options?.encoding;
+    // An asset lies in read-only memory, so the caller gets a copy.
+    return encoding ? bytes.toString(encoding) : Buffer.from(bytes);
+  };
+  threads.Worker = class extends threads.Worker {
+    constructor(file, options) {
+      super(`(${boot})(${JSON.stringify(pathOf(file))})`, { ...options, eval: true });
+    }
+  };
+  Module.runMain = load;
+  // The cache does not apply to embedded code, and enabling it would create a directory in $HOME.
+  Module.enableCompileCache = undefined;
+
+  load(program);
+}
+
+// `spawn(process.execPath, [program, …])` starts this executable with an embedded path as its first
+// argument. In both cases, `process.argv` ends up as it would be under `node program …`.
+if (process.argv[2]?.startsWith(`${process.execPath}/`)) process.argv.splice(1, 1);
+else process.argv[1] = `${process.execPath}/dist/cjs/holdfast.cjs`;
+boot(process.argv[1]);

@@ -1,0 +1,61 @@
+// `npm run package` builds the single executable and the two Python wheels for this platform.
+import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+import { Command } from "commander";
+import { makeExecutable } from "./executable.js";
+import { CannotPackage, inspectRuntime } from "./runtime.js";
+import { makeWheels, wheelBuilder } from "./wheels.js";
+
+const ROOT = fileURLToPath(new URL("../..", import.meta.url));
+const EARLIER_OUTPUT = /^holdfast(_(server|client)-.*\.whl)?$/;
+
+/** Replaces the output of an earlier build, so that `pip install *.whl` finds one version. */
+function publish(files, directory) {
+  mkdirSync(directory, { recursive: true });
+  // Removing the old executable first also allows it to be replaced while it is running.
+  for (const name of readdirSync(directory))
+    if (EARLIER_OUTPUT.test(name)) rmSync(join(directory, name));
+  for (const file of files) {
+    copyFileSync(file, join(directory, basename(file)));
+    console.log(join(directory, basename(file)));
+  }
+}
+
+function build({ node, nodeLicense, python, wheels, out }, staging) {
+  const runtime = inspectRuntime(node, nodeLicense && resolve(nodeLicense));
+  const builder = wheels ? wheelBuilder(python) : null;
+  console.error(`holdfast: packaging Node ${runtime.version} for ${runtime.tag}`);
+  const executable = makeExecutable(ROOT, runtime, staging);
+  const files = [executable];
+  if (builder !== null) {
+    const folder = makeWheels({ root: ROOT, executable, tag: runtime.tag, staging, builder });
+    const names = readdirSync(folder).filter(name => name.endsWith(".whl"));
+    files.push(...names.map(name => join(folder, name)));
+  }
+  publish(files, out);
+  if (runtime.warning !== null) console.error(`holdfast: warning: ${runtime.warning}`);
+}
+
+const options = new Command("npm run package --")
+  .description("Build holdfast as a single executable, and the wheels of the server and client.")
+  .option("--node <file>", "the Node binary to embed", process.execPath)
+  .option("--node-license <file>", "Node's LICENSE, if it is not installed with the binary")
+  .option("--python <program>", "the Python whose pip builds the wheels (default: python3)")
+  .option("--no-wheels", "build only the executable")
+  .option("--out <directory>", "where to write the files", join(ROOT, "dist/package"))
+  .parse()
+  .opts();
+
+const staging = mkdtempSync(join(tmpdir(), "holdfast-package-"));
+try {
+  build(options, staging);
+} catch (error) {
+  // The message of a failed child process contains its command line and its error output.
+  if (!(error instanceof CannotPackage) && error.status === undefined) throw error;
+  console.error(`holdfast: ${`${error.message}\n${error.stdout ?? ""}`.trim()}`);
+  process.exitCode = 1;
+} finally {
+  rmSync(staging, { recursive: true, force: true });
+}

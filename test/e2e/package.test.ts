@@ -1,0 +1,109 @@
+/** The output of `npm run package`: the single executable and the wheels, used without Node. */
+import { execFile } from "node:child_process";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { ROOT } from "../tidy/repository.js";
+import { endAll, Holdfast } from "./cli/holdfast.js";
+import { lives } from "./cli/processes.js";
+import { freePorts } from "./harness/ports.js";
+import { noPython, PYTHON } from "./harness/program.js";
+import { until } from "./harness/until.js";
+
+const execute = promisify(execFile);
+const { node_shared: isShared } = process.config.variables as { node_shared?: boolean };
+const canEmbed = process.platform === "linux" && isShared !== true;
+
+let folder: string;
+const at = (...names: string[]): string => join(folder, ...names);
+
+/** With this variable, pip builds offline, using the hatchling of the development environment. */
+const build = (...args: string[]) =>
+  execute(process.execPath, [join(ROOT, "scripts/package/main.js"), "--out", at("out"), ...args], {
+    env: { ...process.env, NODE_OPTIONS: "", PIP_NO_BUILD_ISOLATION: "0" },
+  });
+
+/** Starts the executable with no variables other than HOME, TMPDIR, an empty PATH and `more`. */
+function start(args: readonly string[], ...more: string[]): Holdfast {
+  const variables = ["PATH=", `HOME=${at("home")}`, `TMPDIR=${at("home")}`, ...more];
+  return new Holdfast(args, { command: ["env", "-i", ...variables, at("out/holdfast")] });
+}
+
+beforeAll(() => {
+  folder = mkdtempSync(join(tmpdir(), "holdfast-package-test-"));
+  mkdirSync(at("home"));
+});
+afterEach(endAll);
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+test("a binary that does not contain Node is rejected", async () => {
+  await expect(build("--node", "/bin/sh")).rejects.toThrow(/cannot be embedded.*libnode.*--node/);
+});
+
+describe.skipIf(!canEmbed)("the package (needs Linux and a Node without libnode)", () => {
+  beforeAll(async () => {
+    await build(...(noPython === null ? ["--python", PYTHON] : ["--no-wheels"]));
+  });
+
+  test("runs a node, its threads, the web UI, the watchdog and offline commands", async () => {
+    const [client, peer] = (await freePorts(2)).map(port => `http://127.0.0.1:${port}`);
+    const urls = [`--listen-client-urls=${client}`, `--listen-peer-urls=${peer}`];
+    const node = start(
+      ["serve", "--data-dir", at("data"), "--socket-threads", "1", ...urls],
+      "NODE_OPTIONS=--max-old-space-size=300",
+    );
+    await until("the node to serve", async () => (await fetch(`${client}/readyz`)).ok);
+    expect(node.out + node.err).toContain("the heap of 300 MiB");
+    expect(await (await fetch(`${client}/ui`)).text()).toContain("page.js");
+
+    const endpoints = `HOLDFAST_ENDPOINTS=${client}`;
+    const { out } = await start(["lock", "a", "--", "/usr/bin/env"], endpoints).ended;
+    const inherited = out.match(/^(?!HOLDFAST_)\w+(?==)/gm);
+    expect(inherited).toEqual(["PATH", "HOME", "TMPDIR"]);
+
+    const script = "echo $$; exec /bin/sleep 600";
+    const holder = start(["lock", "a", "--", "/bin/sh", "-c", script], endpoints);
+    const pid = Number(await holder.printed(/^(\d+)\n/));
+    holder.signal("SIGKILL");
+    await until("the watchdog to stop the command", () => !lives(pid));
+
+    expect((await start(["backup", "save", at("backup")], endpoints).ended).code).toBe(0);
+    expect((await start(["backup", "verify", at("backup")]).ended).code).toBe(0);
+    node.signal("SIGTERM");
+    expect((await node.ended).code).toBe(0);
+    expect(readdirSync(at("home"))).toEqual([]);
+  });
+
+  test("prints the licences of everything that it contains", async () => {
+    const { out } = await start(["licenses"]).ended;
+    for (const part of ["Apache License", "## fastify", "## preact", "Node.js is licensed"])
+      expect(out).toContain(part);
+  });
+
+  test.skipIf(noPython !== null)("gives pytest a cluster from the wheels alone", async () => {
+    const wheels = readdirSync(at("out")).filter(name => name.endsWith(".whl"));
+    const promised = /^holdfast_server-.*-py3-none-manylinux_2_(\d+)_/.exec(wheels[1] ?? "")?.[1];
+    const symbols = readFileSync(process.execPath, "latin1").matchAll(/\0GLIBC_2\.(\d+)/g);
+    expect(Number(promised)).toBeGreaterThanOrEqual(
+      Math.max(...[...symbols].map(m => Number(m[1]))),
+    );
+
+    await execute(PYTHON, ["-m", "venv", "--without-pip", at("venv")]);
+    const python = at("venv/bin/python");
+    const install = ["-m", "pip", "--python", python, "install", "--no-index", "--no-deps"];
+    await execute(PYTHON, [...install, "--no-compile", ...wheels.map(name => at("out", name))]);
+    // pytest and websockets come from the development environment, after the installed wheels.
+    const SITE = ["-c", "import site; print(site.getsitepackages()[0], end='')"];
+    const site = async (program: string) => (await execute(program, SITE)).stdout;
+    writeFileSync(join(await site(python), "development.pth"), await site(PYTHON));
+    writeFileSync(
+      at("test_lock.py"),
+      'def test_lock(holdfast):\n    with holdfast.lock("a") as held:\n        assert held.token\n',
+    );
+    const options = { cwd: folder, env: { PATH: "" } };
+    const { stdout } = await execute(python, ["-m", "pytest", "test_lock.py"], options);
+    expect(stdout).toContain("1 passed");
+  });
+});
