@@ -82,6 +82,9 @@ export const RARE = {
   "a run was retried": "a worker claims a run whose attempt has failed",
   "a run was taken over": "a worker claims a run whose attempt was abandoned",
   "runs of a job overlapped": "the job's definition allows that",
+  "a mute was removed before it expired": "the finding counts again",
+  "a usual hold time was learned": "a lock was held twice for at least a second",
+  "a purge spared the items that are due": "it deletes only the items that are still delayed",
   "a right was revoked during a call": "the call is refused",
 } as const;
 

@@ -16,6 +16,7 @@ import {
   type TxnResult,
 } from "../../src/state/index.js";
 import { sometimes } from "./coverage.js";
+import { DELAYING } from "./diagnosis-model.js";
 
 /** The workload's queue setting: after so many failures an item is dead. */
 export const MAX_ATTEMPTS = 6;
@@ -67,7 +68,7 @@ export class Items {
     again: boolean,
   ): void {
     if (command?.kind === "queue.push" && result.kind === "pushed") {
-      this.#allPushed(command.items, result);
+      if (command.name !== DELAYING) this.#allPushed(command.items, result);
     } else if (command?.kind === "sequence.next" && result.kind === "sequence") {
       if (!again) this.#drawn(command, result.first);
     } else if (command?.kind === "kv.txn") {

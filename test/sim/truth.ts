@@ -21,6 +21,7 @@ import {
 } from "../../src/state/index.js";
 import { Audit } from "./audit.js";
 import { sometimes } from "./coverage.js";
+import { DiagnosisModel } from "./diagnosis-model.js";
 import { Items } from "./items.js";
 import { JobModel } from "./job-model.js";
 import { KeyHistory } from "./key-history.js";
@@ -64,6 +65,7 @@ export class Truth implements MachineOutput, Conditions {
   readonly jobs: JobModel;
   readonly items: Items;
   readonly pacing: Pacing;
+  readonly #diagnosis: DiagnosisModel;
   readonly #grantsByName = new Map<string, Grant[]>();
   readonly #audit: Audit;
   /** There may be former members that do not know of their removal. */
@@ -104,6 +106,7 @@ export class Truth implements MachineOutput, Conditions {
     this.jobs = new JobModel(this.machine, fail);
     this.items = new Items(fail);
     this.pacing = new Pacing(fail);
+    this.#diagnosis = new DiagnosisModel(this.machine, fail);
   }
 
   count(what: string): void {
@@ -203,6 +206,7 @@ export class Truth implements MachineOutput, Conditions {
     this.jobs.answered(command, result, again);
     this.items.answered(this.machine, command, result, again);
     this.pacing.answered(this.machine, command, result);
+    this.#diagnosis.answered(command, result, again);
     if (command?.kind === "kv.compact" && result.kind === "compacted")
       this.compacted = Math.max(this.compacted, command.revision);
   }
@@ -273,6 +277,7 @@ export class Truth implements MachineOutput, Conditions {
 
   grantEnded(end: RequestEnd): void {
     this.locks.grantEnded(end);
+    this.#diagnosis.grantEnded(end);
     if (end.reason === "expired") this.#expiredFrom = end.name;
     this.onNote(`ended ${end.key} (${end.reason})`);
     for (const one of this.believers)

@@ -5,6 +5,7 @@
  */
 import { randomStream, type SeededRandom } from "../../src/base/random.js";
 import { chosenLeases } from "./chosen-leases.js";
+import { declarations, timedHolders } from "./declarations.js";
 import type { SlowPart } from "./defaults.js";
 import { directories } from "./directories.js";
 import { elections, observers } from "./elections.js";
@@ -77,6 +78,10 @@ const RARE = {
   jobWorkers: {
     oneIn: 6,
     parts: [...times(3, "job", jobWorkers), ...times(1, "jobAdmin", jobAdministrators)],
+  },
+  diagnosis: {
+    oneIn: 12,
+    parts: [...times(2, "declarer", declarations), ...times(2, "timed", timedHolders)],
   },
 } as const;
 const RARE_KINDS = Object.keys(RARE) as readonly (keyof typeof RARE)[];

@@ -5,6 +5,7 @@
 import { ACCESS } from "./access.js";
 import type { Bug } from "./bug.js";
 import { CLIENT } from "./client.js";
+import { DIAGNOSIS_BUGS } from "./diagnosis.js";
 import { JOB_BUGS } from "./jobs.js";
 import { LOCKS } from "./locks.js";
 import { MEMBERSHIP } from "./membership.js";
@@ -24,6 +25,7 @@ export const BUGS: readonly Bug[] = [
   ...LOCKS,
   ...QUEUES,
   ...JOB_BUGS,
+  ...DIAGNOSIS_BUGS,
   ...ACCESS,
   ...CLIENT,
   ...SLOW,
