@@ -1,82 +1,58 @@
 /** Stores expectations, mutes and usual durations in a snapshot. They are empty before format 5. */
-import type { Reader, Writer } from "../../base/codec.js";
-import { ITEM, readText, readWord, writeWord } from "../snapshot/format.js";
+import type { Reader } from "../../base/codec.js";
+import { byteString, count, type Field, oneOf, struct, yesOrNo } from "../command/field.js";
+import { ITEM, readText, readWord, STATE_FORMAT, writeWord } from "../snapshot/format.js";
 import type { Section } from "../snapshot/section.js";
 import { DURATION_KINDS, type Durations } from "./durations.js";
 import { EXPECTED_KINDS, type Expectation } from "./expectations.js";
 import { type Mute, muteKey, SUBJECT_KINDS } from "./mutes.js";
 
-function writeExpectation(into: Writer, expected: Expectation): void {
-  into.string(expected.name);
-  into.count(expected.holdMs);
-  into.count(expected.waitMs);
-  into.boolean(expected.permanent);
-  into.count(expected.declaredMs);
-}
-
-const readExpectation = (from: Reader): Expectation => ({
-  name: readText(from, "name"),
-  holdMs: from.count("holdMs"),
-  waitMs: from.count("waitMs"),
-  permanent: from.boolean("permanent"),
-  declaredMs: from.count("declaredMs"),
+const EXPECTATION: Field<Expectation> = struct({
+  name: byteString,
+  holdMs: count,
+  waitMs: count,
+  permanent: yesOrNo,
+  declaredMs: count,
 });
 
-function writeMute(into: Writer, mute: Mute): void {
-  writeWord(into, SUBJECT_KINDS, mute.subject);
-  into.string(mute.name);
-  into.string(mute.code);
-  into.count(mute.untilWallMs);
-  into.string(mute.by);
-  into.string(mute.why);
-}
-
-const readMute = (from: Reader): Mute => ({
-  subject: readWord(from, SUBJECT_KINDS, "subject"),
-  name: readText(from, "name"),
-  code: readText(from, "code"),
-  untilWallMs: from.count("untilWallMs"),
-  by: readText(from, "by"),
-  why: readText(from, "why"),
+const MUTE: Field<Mute> = struct({
+  subject: oneOf(SUBJECT_KINDS),
+  name: byteString,
+  code: byteString,
+  untilWallMs: count,
+  by: byteString,
+  why: byteString,
 });
 
-function writeDurations(into: Writer, record: Durations): void {
-  into.string(record.name);
-  into.count(record.count);
-  into.count(record.periodStartMs);
-  into.count(record.longestMs);
-  into.count(record.longestEndMs);
-  into.count(record.secondMs);
-  into.count(record.earlierMs);
-  into.count(record.usedMs);
-}
-
-const readDurations = (from: Reader): Durations => ({
-  name: readText(from, "name"),
-  count: from.count("count"),
-  periodStartMs: from.count("periodStartMs"),
-  longestMs: from.count("longestMs"),
-  longestEndMs: from.count("longestEndMs"),
-  secondMs: from.count("secondMs"),
-  earlierMs: from.count("earlierMs"),
-  usedMs: from.count("usedMs"),
+const DURATIONS: Field<Durations> = struct({
+  name: byteString,
+  count,
+  periodStartMs: count,
+  longestMs: count,
+  longestEndMs: count,
+  secondMs: count,
+  earlierMs: count,
+  usedMs: count,
 });
+
+const read = <T>(from: Reader, field: Field<T>): T =>
+  field.read(from, "item", { format: STATE_FORMAT, end: -1 }, 0);
 
 export const DIAGNOSIS_DATA: Section = {
   parts: ({ expectations, mutes, durations }, out) => [
     ...EXPECTED_KINDS.map(kind =>
       out.all(expectations[kind], ITEM.expectation, (into, expected) => {
         writeWord(into, EXPECTED_KINDS, kind);
-        writeExpectation(into, expected);
+        EXPECTATION.write(into, expected);
       }),
     ),
-    out.all(mutes, ITEM.mute, writeMute),
+    out.all(mutes, ITEM.mute, MUTE.write),
     ...DURATION_KINDS.flatMap(kind => {
       const { records, sweptTo } = durations[kind];
       return [
         out.all(records, ITEM.durations, (into, record) => {
           writeWord(into, DURATION_KINDS, kind);
-          writeDurations(into, record);
+          DURATIONS.write(into, record);
         }),
         out.one(sweptTo !== "", ITEM.durationsSwept, into => {
           writeWord(into, DURATION_KINDS, kind);
@@ -88,15 +64,15 @@ export const DIAGNOSIS_DATA: Section = {
   load: ({ expectations, mutes, durations }) => ({
     [ITEM.expectation]: from => {
       const table = expectations[readWord(from, EXPECTED_KINDS, "kind")];
-      const expected = readExpectation(from);
+      const expected = read(from, EXPECTATION);
       table.set(expected.name, expected);
     },
     [ITEM.mute]: from => {
-      const mute = readMute(from);
+      const mute = read(from, MUTE);
       mutes.set(muteKey(mute), mute);
     },
     [ITEM.durations]: from =>
-      durations[readWord(from, DURATION_KINDS, "kind")].set(readDurations(from)),
+      durations[readWord(from, DURATION_KINDS, "kind")].set(read(from, DURATIONS)),
     [ITEM.durationsSwept]: from => {
       const table = durations[readWord(from, DURATION_KINDS, "kind")];
       table.sweptTo = readText(from, "sweptTo");
