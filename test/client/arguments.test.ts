@@ -63,6 +63,7 @@ const MISTAKES: readonly Row[] = [
   ["reason", "a break without a reason", hf => hf.lock("x").break({ token: 1 })],
   ["reason", "a request for no reason in text", hf => hf.lock("x").askToYield({ reason: 3 })],
   ["to", "a request to hand over to a number", hf => hf.lock("x").askToYield({ to: 3 })],
+  ["options", "a declaration of nothing", hf => hf.lock("x").expect()],
   ["slot", "a slot in text", hf => hf.schedule("j").claim("2020-01-01")],
   ["slot", "a slot that is null", hf => hf.schedule("j").claim(null)],
   ["slot", "a slot that is no date", hf => hf.schedule("j").claim(new Date("soon"))],

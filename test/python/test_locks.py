@@ -106,6 +106,21 @@ def test_the_holder_is_asked_for_it(holdfast):
         until(lambda: "progress" in holdfast.lock("x").inspect()["holders"][0])
 
 
+def test_expect_declares_what_is_normal(holdfast):
+    def declared(name):
+        uses = holdfast.call("diagnosis.explain", {"name": name})["uses"]
+        return [use["expected"] for use in uses if "expected" in use]
+
+    holdfast.lock(["normal/a", "normal/b"]).expect(hold="10m")
+    holdfast.election("normal/e").expect(permanent=True)
+    holdfast.queue("normal/q").expect(hold=30, wait="1h")
+    assert declared("normal/b") == [{"holdMs": 600_000}]
+    assert declared("normal/e") == [{"permanent": True}]
+    assert declared("normal/q") == [{"holdMs": 30_000, "waitMs": 3_600_000}]
+    holdfast.election("normal/e").expect()
+    assert declared("normal/e") == []
+
+
 def test_readers_several_names_and_semaphores(holdfast):
     with holdfast.lock("r", shared=True) as one, holdfast.lock("r", shared=True) as other:
         assert one.token == other.token

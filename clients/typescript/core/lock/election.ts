@@ -2,6 +2,7 @@
 
 import { checkFunction, checkText } from "../arguments.js";
 import type { ClientContext } from "../context.js";
+import { declareNormal } from "../expect.js";
 import { beginning, Stream } from "../kv/streams.js";
 import { bytesOf, textOf, type Value } from "../protocol/text.js";
 import type { Fields } from "../request/call.js";
@@ -10,7 +11,14 @@ import type { CallOptions } from "../types.js";
 import { AcquireFlow } from "./acquire.js";
 import { HeldLeadership, isLossOf } from "./held.js";
 import { runHolding } from "./lock.js";
-import type { Election, Leader, Leadership, ObserveOptions, WaitOptions } from "./lock-types.js";
+import type {
+  Election,
+  Leader,
+  Leadership,
+  LockExpectation,
+  ObserveOptions,
+  WaitOptions,
+} from "./lock-types.js";
 
 export class ElectionImpl implements Election {
   readonly name: string;
@@ -64,6 +72,10 @@ export class ElectionImpl implements Election {
     return this.#context.request("election.leader", { name: this.name }, options, ok =>
       leaderOf(ok.leader),
     );
+  }
+
+  expect(normal: LockExpectation, options?: CallOptions): Promise<void> {
+    return declareNormal(this.#context, "lock", [this.name], normal, options);
   }
 
   observe(options?: ObserveOptions): AsyncIterable<Leader | null> {

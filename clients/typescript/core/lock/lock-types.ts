@@ -124,7 +124,25 @@ export interface Lock {
    * `timeoutMs` in `options` limits the whole call but does not cancel the break.
    */
   break(options: BreakOptions): Promise<void>;
+  /**
+   * Tells `holdfast why` and the web UI what is normal for this lock, and replaces any earlier
+   * declaration. Nothing is enforced. Pass `{}` to remove the declaration.
+   */
+  expect(normal: LockExpectation, options?: CallOptions): Promise<void>;
 }
+
+/** What is normal for a lock or an election. */
+export type LockExpectation =
+  | {
+      /** The longest normal hold. A longer hold causes a warning. */
+      readonly holdMs?: number;
+      readonly permanent?: false;
+    }
+  | {
+      /** Waiters are standbys and cause no warning. Having no holder causes a warning. */
+      readonly permanent: true;
+      readonly holdMs?: never;
+    };
 
 export interface YieldOptions extends CallOptions {
   /**
@@ -316,6 +334,8 @@ export interface Election {
    * current leader.
    */
   observe(options?: ObserveOptions): AsyncIterable<Leader | null>;
+  /** Like {@link Lock.expect}. With `permanent`, having no leader causes a warning. */
+  expect(normal: LockExpectation, options?: CallOptions): Promise<void>;
 }
 
 export interface ObserveOptions {

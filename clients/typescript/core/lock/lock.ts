@@ -10,6 +10,7 @@ import {
 } from "../arguments.js";
 import type { ClientContext } from "../context.js";
 import { WaitTimeoutError } from "../errors.js";
+import { declareNormal } from "../expect.js";
 import { holdersOf, listOf } from "../protocol/parse.js";
 import { textOf, textsOf } from "../protocol/text.js";
 import { Call, type Fields, ORDINARY, QUEUED } from "../request/call.js";
@@ -21,6 +22,7 @@ import type {
   BreakOptions,
   Held,
   Lock,
+  LockExpectation,
   LockInfo,
   LockSummary,
   Transition,
@@ -105,6 +107,10 @@ export class LockImpl implements Lock {
     // responds.
     await this.#context.request("lock.inspect", { name: this.name }, options, () => {});
     await this.#context.run(call, { ...options, timeoutMs: Number.POSITIVE_INFINITY });
+  }
+
+  expect(normal: LockExpectation, options?: CallOptions): Promise<void> {
+    return declareNormal(this.#context, "lock", this.names, normal, options);
   }
 
   #grantOf({ token, key }: { readonly token?: number; readonly key?: string }) {

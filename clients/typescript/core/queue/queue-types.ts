@@ -202,6 +202,11 @@ export interface Queue<T = unknown> {
   /** Changes the given settings and leaves the others unchanged. */
   configure(settings: Partial<QueueSettings>, options?: CallOptions): Promise<QueueSettings>;
   /**
+   * Tells `holdfast why` and the web UI what is normal for this queue, and replaces any earlier
+   * declaration. Nothing is enforced. Pass `{}` to remove the declaration.
+   */
+  expect(normal: QueueExpectation, options?: CallOptions): Promise<void>;
+  /**
    * Requeues the given dead or delayed items, or all dead items if `ids` is omitted. Resolves with
    * the number of requeued items.
    */
@@ -234,4 +239,12 @@ export interface Sequence {
    * Deletes the sequence if `next` is its next number. Otherwise rejects with `SEQUENCE_MISMATCH`.
    */
   drop(next: number, options?: CallOptions): Promise<void>;
+}
+
+/** What is normal for a work queue. Exceeding either duration causes a warning. */
+export interface QueueExpectation {
+  /** The longest normal time for which a worker processes one item. */
+  readonly holdMs?: number;
+  /** The longest normal time for which a ready item waits for a worker. */
+  readonly waitMs?: number;
 }

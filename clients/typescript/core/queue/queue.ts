@@ -1,6 +1,7 @@
 /** Work queues and sequences. */
 import { callOptions, checkFunction, checkOptions, checkText, invalid } from "../arguments.js";
 import type { ClientContext } from "../context.js";
+import { declareNormal } from "../expect.js";
 import { listOf, type Page, pageOf } from "../protocol/parse.js";
 import { textOf } from "../protocol/text.js";
 import { leaseTimes, SessionImpl } from "../session/session.js";
@@ -15,6 +16,7 @@ import type {
   PushOptions,
   Queue,
   QueueCodec,
+  QueueExpectation,
   QueueInfo,
   QueueSettings,
   Sequence,
@@ -151,6 +153,10 @@ export class QueueImpl<T> implements Queue<T> {
       options,
       ok => ok.settings as QueueSettings,
     );
+  }
+
+  expect(normal: QueueExpectation, options?: CallOptions): Promise<void> {
+    return declareNormal(this.#context, "queue", [this.name], normal, options);
   }
 
   requeue(ids?: readonly number[], options?: CallOptions): Promise<number> {

@@ -10,6 +10,7 @@ from .._core.platform import FOREVER, Fields
 from .._core.wire import Text, bytes_of, text_of
 from .._durations import Duration, ms_of
 from ..errors import HoldfastError
+from .expect import declare_normal
 from .held import Leadership
 from .lock import run_holding
 from .reader import Reader
@@ -94,6 +95,17 @@ class Election:
     async def leader(self, timeout: Duration | None = None) -> Leader | None:
         params = {"name": self.name}
         return await self._session.context.request("election.leader", params, timeout, _leader)
+
+    async def expect(
+        self,
+        *,
+        hold: Duration | None = None,
+        permanent: bool = False,
+        timeout: Duration | None = None,
+    ) -> None:
+        """Like ``Lock.expect``. With `permanent`, having no leader causes a warning."""
+        context = self._session.context
+        await declare_normal(context, "lock", self.name, timeout, hold=hold, permanent=permanent)
 
     def observe(self, *, start: int = 0) -> Reader[Leader | None]:
         """Yields each new leader or value, and None when there is no leader. Use `async for`.

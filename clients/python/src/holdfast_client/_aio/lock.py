@@ -13,6 +13,7 @@ from .._durations import Duration, ms_of
 from .._holds import Block, Hold, Holds, per_block
 from ..errors import HoldfastError, LockLost, WaitTimeout, invalid
 from .context import nothing
+from .expect import declare_normal
 from .held import Held
 from .scope import Scope
 from .session import Session
@@ -205,6 +206,22 @@ class Lock:
         call = Call("lock.break", params, lambda _ok, _error: None, ORDINARY if force else QUEUED)
         limit = FOREVER if timeout is None and not force else context.timeout_ms(timeout)
         return await context.run(call, limit, lambda ok: ok.get("broken") is True)
+
+    async def expect(
+        self,
+        *,
+        hold: Duration | None = None,
+        permanent: bool = False,
+        timeout: Duration | None = None,
+    ) -> None:
+        """Tells ``holdfast why`` what is normal for this lock. Nothing is enforced.
+
+        `hold` is the longest normal hold. A `permanent` lock should always have a holder, and its
+        waiters are standbys. A call without either argument removes the declaration.
+        """
+        context = self._session.context
+        for name in self.names:
+            await declare_normal(context, "lock", name, timeout, hold=hold, permanent=permanent)
 
     def _by(self) -> object:
         return self._session.context.settings.shown()["owner"]

@@ -17,6 +17,7 @@ from .._durations import Duration, ms_of
 from .._values import JSON, Codec, V
 from ..errors import HoldfastError, invalid
 from .context import Context
+from .expect import declare_normal
 from .item import Item
 from .session import Session
 from .worker import Worker
@@ -249,6 +250,20 @@ class Queue(Generic[V]):
         params = {"name": self.name, **settings}
         ok = await self._context.request("queue.configure", params, timeout)
         return dict(ok["settings"])
+
+    async def expect(
+        self,
+        *,
+        hold: Duration | None = None,
+        wait: Duration | None = None,
+        timeout: Duration | None = None,
+    ) -> None:
+        """Tells ``holdfast why`` what is normal for this queue. Nothing is enforced.
+
+        `hold` is the longest normal time to process one item, and `wait` is the longest normal wait
+        of a ready item for a worker. A call without either argument removes the declaration.
+        """
+        await declare_normal(self._context, "queue", self.name, timeout, hold=hold, wait=wait)
 
     async def requeue(
         self, ids: Sequence[int] | None = None, timeout: Duration | None = None

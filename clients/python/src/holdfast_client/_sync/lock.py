@@ -143,6 +143,20 @@ class Lock(Bridge[AioLock]):
         """Asks the holders to release the lock. The holders may ignore the request."""
         self._run(lambda lock: lock.ask_to_yield(why, grace, timeout))
 
+    def expect(
+        self,
+        *,
+        hold: Duration | None = None,
+        permanent: bool = False,
+        timeout: Duration | None = None,
+    ) -> None:
+        """Tells ``holdfast why`` what is normal for this lock. Nothing is enforced.
+
+        `hold` is the longest normal hold. A `permanent` lock should always have a holder, and its
+        waiters are standbys. A call without either argument removes the declaration.
+        """
+        self._run(lambda lock: lock.expect(hold=hold, permanent=permanent, timeout=timeout))
+
     def break_(
         self,
         token: int | None = None,
@@ -209,6 +223,16 @@ class Election(Bridge[AioElection]):
 
     def leader(self, timeout: Duration | None = None) -> Leader | None:
         return self._run(lambda election: election.leader(timeout))
+
+    def expect(
+        self,
+        *,
+        hold: Duration | None = None,
+        permanent: bool = False,
+        timeout: Duration | None = None,
+    ) -> None:
+        """Like ``Lock.expect``. With `permanent`, having no leader causes a warning."""
+        self._run(lambda election: election.expect(hold=hold, permanent=permanent, timeout=timeout))
 
     def observe(self, *, start: int = 0) -> Iterator[Leader | None]:
         """Yields each new leader or value, and None when there is no leader.

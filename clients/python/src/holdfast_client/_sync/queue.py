@@ -182,6 +182,20 @@ class Queue(Bridge[AioQueue[V]]):
         """Changes settings, named as in docs/reference/protocol.md (``maxAttempts=5``)."""
         return self._run(lambda queue: queue.configure(timeout, **settings))
 
+    def expect(
+        self,
+        *,
+        hold: Duration | None = None,
+        wait: Duration | None = None,
+        timeout: Duration | None = None,
+    ) -> None:
+        """Tells ``holdfast why`` what is normal for this queue. Nothing is enforced.
+
+        `hold` is the longest normal time to process one item, and `wait` is the longest normal wait
+        of a ready item for a worker. A call without either argument removes the declaration.
+        """
+        self._run(lambda queue: queue.expect(hold=hold, wait=wait, timeout=timeout))
+
     def requeue(self, ids: Sequence[int] | None = None, timeout: Duration | None = None) -> int:
         """Requeues the given dead items, or by default all dead items. Returns the count."""
         return self._run(lambda queue: queue.requeue(ids, timeout))

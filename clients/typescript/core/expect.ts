@@ -1,0 +1,23 @@
+/** Declares to the diagnosis what is normal for a lock, an election or a work queue. */
+import { checkOptions, type Options } from "./arguments.js";
+import type { ClientContext } from "./context.js";
+import type { CallOptions } from "./types.js";
+
+const KNOWN: Readonly<Record<"lock" | "queue", Options>> = {
+  lock: new Set(["holdMs", "permanent"]),
+  queue: new Set(["holdMs", "waitMs"]),
+};
+
+export async function declareNormal(
+  context: ClientContext,
+  kind: keyof typeof KNOWN,
+  names: readonly string[],
+  normal: object,
+  options: CallOptions | undefined,
+): Promise<void> {
+  // A missing argument must not remove a declaration, and neither must a misspelled field.
+  checkOptions(normal ?? null, KNOWN[kind]);
+  const declare = (name: string): Promise<void> =>
+    context.request("diagnosis.expect", { ...normal, kind, name }, options, () => {});
+  await Promise.all(names.map(declare));
+}
