@@ -19,6 +19,7 @@ import type { ClusterTime, NodeTime } from "../time.js";
 import type { ItemWaits } from "../waits/item-waits.js";
 import { byUrgency, FINDING_CODES, type Finding, type Moment, SEVERITIES } from "./finding.js";
 import { FindingHistory } from "./history.js";
+import { HistoryTransfer } from "./history-transfer.js";
 import { type ClusterView, clusterFindings } from "./member-findings.js";
 import { MemberWatch } from "./member-watch.js";
 import { withMutes } from "./muting.js";
@@ -82,6 +83,7 @@ export class Diagnosis {
   readonly #rpc: PeerRpc;
   readonly #health: () => NodeHealth;
   readonly #members: MemberWatch;
+  readonly #transfer: HistoryTransfer;
   #last: Diagnosed | null = null;
   /** How long the last survey stays fresh, and the time spent so far on the next survey. */
   #freshMs = FRESH_MS;
@@ -96,6 +98,7 @@ export class Diagnosis {
     this.#health = health;
     this.#members = new MemberWatch(core.log);
     this.history = new FindingHistory(core.time.wallMs());
+    this.#transfer = new HistoryTransfer(core, rpc, this.history);
     this.#nextSampleMs = core.time.nowMs() + SAMPLE_EVERY_MS;
     rpc.serve(NODE_REPORT, (_, respond) => respond(this.#report()));
   }
@@ -174,6 +177,10 @@ export class Diagnosis {
     this.#members.tick(nowMs);
     if (this.#answers !== null && nowMs >= this.#answers.deadlineMs) this.#answered(this.#answers);
     if (nowMs >= this.#nextSampleMs) this.#sample(nowMs);
+    // Members reply from entry format 5 on, and a cluster has no history before its first sample.
+    const { machine, clusterTime } = this.#core;
+    if (machine.entryFormat >= 5 && clusterTime.estimateMs() >= SAMPLE_EVERY_MS)
+      this.#transfer.tick(nowMs);
   }
 
   /** Takes a survey for the history. A node with nothing to examine sends no messages. */

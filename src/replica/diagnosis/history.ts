@@ -4,6 +4,15 @@ import { type Finding, SEVERITIES, type Severity } from "./finding.js";
 
 export type PastFinding = ResultOf<"diagnosis.history">["findings"][number];
 
+/** A history as one node sends it to another node. */
+export interface HistoryCopy {
+  /** The time from which the history is complete. */
+  readonly startWallMs: number;
+  /** The findings that have passed, most important first. */
+  readonly past: readonly PastFinding[];
+  readonly open: readonly PastFinding[];
+}
+
 const KEPT_MS = 86_400_000;
 /** Notices have their own limit, so that they cannot displace more severe findings. */
 export const MAX_PAST = 1_000;
@@ -12,17 +21,22 @@ const SAME_WITHIN_MS = 3 * 60_000;
 
 const idOf = ({ code, kind, name }: Finding | PastFinding): string => `${code} ${kind} ${name}`;
 const rank = (severity: Severity): number => SEVERITIES.indexOf(severity);
+const overlap = (a: PastFinding, b: PastFinding): boolean =>
+  a.startedWallMs <= b.endedWallMs && b.startedWallMs <= a.endedWallMs;
 
 export class FindingHistory {
-  /** The current findings. Their `endedWallMs` has no meaning yet. */
+  /** The current findings. Their `endedWallMs` is the time at which they were last seen. */
   #open = new Map<string, PastFinding>();
   /** Findings that passed less than `SAME_WITHIN_MS` ago, oldest first. */
   readonly #recent = new Map<string, PastFinding>();
   /** Each set is ordered by the end of its findings. */
   readonly #past = { notices: new Set<PastFinding>(), severe: new Set<PastFinding>() };
-  readonly #startWallMs: number;
+  /** When this node started, and when its history starts. An adopted history starts earlier. */
+  readonly #ownWallMs: number;
+  #startWallMs: number;
 
   constructor(wallMs: number) {
+    this.#ownWallMs = wallMs;
     this.#startWallMs = wallMs;
   }
 
@@ -52,6 +66,37 @@ export class FindingHistory {
 
   recordedMs(wallMs: number): number {
     return Math.max(0, Math.min(KEPT_MS, wallMs - this.#startWallMs));
+  }
+
+  copy(wallMs: number): HistoryCopy {
+    const past = this.list(wallMs).sort((a, b) => rank(a.severity) - rank(b.severity));
+    return { startWallMs: this.#startWallMs, past, open: [...this.#open.values()] };
+  }
+
+  /**
+   * Adds the findings that another node saw before this node started. Nodes sample at different
+   * times, so two entries describe the same event if they have the same subject and overlap.
+   */
+  adopt({ startWallMs, past, open }: HistoryCopy): void {
+    this.#startWallMs = Math.min(this.#startWallMs, startWallMs);
+    const known = new Map<string, PastFinding[]>();
+    for (const one of [...this.#past.severe, ...this.#past.notices, ...this.#open.values()]) {
+      const same = known.get(idOf(one));
+      if (same === undefined) known.set(idOf(one), [one]);
+      else same.push(one);
+    }
+    const isNew = (one: PastFinding): boolean =>
+      one.startedWallMs < this.#ownWallMs &&
+      !known.get(idOf(one))?.some(other => overlap(one, other));
+    for (const one of past.filter(isNew)) this.#setOf(one).add(one);
+    // The next survey closes these findings unless this node sees them too.
+    for (const one of open.filter(isNew))
+      if (!this.#open.has(idOf(one))) this.#open.set(idOf(one), one);
+    for (const set of Object.values(this.#past)) {
+      const kept = [...set].sort((a, b) => a.endedWallMs - b.endedWallMs).slice(-MAX_PAST);
+      set.clear();
+      for (const one of kept) set.add(one);
+    }
   }
 
   #setOf({ severity }: PastFinding): Set<PastFinding> {

@@ -24,6 +24,7 @@ export const RPC = {
   /** Nodes that run 0.3.0 or earlier do not answer the following requests. */
   skipReport: 20,
   wallClock: 30,
+  pastFindings: 40,
 } as const;
 
 const VERSION = 1;
