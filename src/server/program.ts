@@ -164,7 +164,9 @@ async function run(sources: Sources): Promise<void> {
     if (error instanceof NodeFailure) logger.fatal({ code: error.code }, error.message);
     throw error;
   }
-  logger.info({ clientUrls: node.clientUrls, data: configuration.dataDirectory }, "listening");
+  const { clientUrls } = node;
+  const webUi = `${clientUrls[0]}/ui`;
+  logger.info({ clientUrls, webUi, data: configuration.dataDirectory }, "listening");
   notifyStarted(reason =>
     logger?.warn({ reason }, "cannot notify systemd that the node has started"),
   );

@@ -80,3 +80,19 @@ test("without a majority the last known state is shown, and what to start", asyn
   await cluster.ready();
   expect((await run("who", "jobs/1")).code).toBe(0);
 });
+
+test("mute and expect confirm their effect, and why shows it", async () => {
+  const text = async (...args: string[]) => (await run(...args)).out.replace(/\s+/g, " ");
+  await run("queue", "push", "bills", "1");
+  await run("queue", "configure", "bills", "--pause", "--reason", "audit");
+  const how = ["--for", "8h", "--reason", "known"];
+  await until("the mute covers the finding", async () =>
+    (await text("mute", "Queue", "bills", ...how)).includes("this covers 1 current finding"),
+  );
+  expect(await text("mute", "lock", "bills", ...how)).toContain("no current finding matches");
+  await run("expect", "queue", "bills", "--wait", "2h");
+  await until("why shows the declaration", async () =>
+    /is muted by .* is expected to have waits of at most 2 h\./.test(await text("why", "bills")),
+  );
+  expect(await text("expect", "election", "boss", "--permanent")).toContain("a permanent holder");
+});

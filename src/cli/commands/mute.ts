@@ -7,6 +7,7 @@ import { defaultAsker } from "../held/owner.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable } from "../output/table.js";
 import { action, clusterCommand, durationWithin } from "../program.js";
+import { expectedText } from "./why.js";
 
 type Finding = WireResultOf<"diagnosis.list">["findings"][number];
 
@@ -37,7 +38,7 @@ const subjectCommand = (name: string, description: string): Command =>
 
 /** The node validates the kind and the code, so that new values need no new command line. */
 const subjectOf = (kind: string, name: string, { code }: SubjectOptions) => ({
-  kind: kind as Finding["kind"],
+  kind: kind.toLowerCase() as Finding["kind"],
   name,
   ...(code === undefined ? {} : { code }),
 });
@@ -45,6 +46,24 @@ const subjectOf = (kind: string, name: string, { code }: SubjectOptions) => ({
 function report({ json, print, printJson }: Context, result: object, text: string): void {
   if (json) printJson(result);
   else print(printable(text));
+}
+
+/** A lock and an election with the same name are one object. */
+const objectKind = (kind: string): string => (kind === "election" ? "lock" : kind);
+
+/** Says what a mute covers now, because a mute with a mistyped name or kind succeeds too. */
+function coverageText(
+  findings: readonly Finding[],
+  { kind, name, code }: ReturnType<typeof subjectOf>,
+): string {
+  const { length } = findings.filter(
+    one =>
+      objectKind(one.kind) === objectKind(kind) &&
+      (kind === "cluster" || one.name === name) &&
+      (code === undefined || one.code === code),
+  );
+  if (length === 0) return "no current finding matches";
+  return `this covers ${length} current finding${length === 1 ? "" : "s"}`;
 }
 
 export function muteCommand(): Command {
@@ -57,7 +76,12 @@ export function muteCommand(): Command {
       const how = { forMs: options.for, why: options.reason, by: options.owner ?? defaultAsker() };
       const params = { ...subjectOf(kind, name, options), ...how };
       await context.client.call("diagnosis.mute", params);
-      report(context, params, `muted for ${formatDuration(options.for)}`);
+      // The mute has taken effect, so a failure to list the findings must not fail the command.
+      const list = await context.client.call("diagnosis.list", { limit: 1_000 }).catch(() => null);
+      const isComplete = list !== null && list.findings.length === list.total;
+      const coverage = isComplete ? `; ${coverageText(list.findings, params)}` : "";
+      const subject = `${params.kind} ${name}`.trim();
+      report(context, params, `muted ${subject} for ${formatDuration(options.for)}${coverage}`);
       return EXIT.done;
     }),
   );
@@ -76,19 +100,27 @@ export function unmuteCommand(): Command {
 
 export function expectCommand(): Command {
   const command = clusterCommand("expect", "Tell holdfast why what is normal for a lock or queue.")
-    .argument("<kind>", "lock or queue")
+    .argument("<kind>", "lock, election or queue")
     .argument("<name>")
     .option("--hold <duration>", "longest normal time to hold the lock or one item", upToAYear)
     .option("--wait <duration>", "longest normal wait of an item for a worker", upToAYear)
-    .option("--permanent", "the lock should always be held; waiters are standbys")
+    .addOption(
+      new Option("--permanent", "the lock should always be held; waiters are standbys").conflicts(
+        "hold",
+      ),
+    )
     .addOption(
       new Option("--clear", "remove the declaration").conflicts(["hold", "wait", "permanent"]),
     )
     .addHelpText("after", "\nEach call replaces the earlier declaration. Nothing is enforced.");
-  return action<ExpectOptions>(command, ([kind = "", name = ""], options) =>
+  return action<ExpectOptions>(command, ([word = "", name = ""], options) =>
     withContext(options, async context => {
       const { hold, wait, permanent, clear } = options;
-      if (kind !== "lock" && kind !== "queue") throw usage("the kind must be lock or queue");
+      const kind = objectKind(word.toLowerCase());
+      if (kind !== "lock" && kind !== "queue")
+        throw usage("the kind must be lock, election or queue");
+      if (kind === "lock" && wait !== undefined)
+        throw usage("--wait applies only to queues; for a lock, use --hold");
       if ((hold ?? wait ?? permanent ?? clear) === undefined)
         throw usage("give --hold, --wait, --permanent or --clear");
       const params = {
@@ -99,7 +131,11 @@ export function expectCommand(): Command {
         ...(permanent === undefined ? {} : { permanent }),
       } as const;
       await context.client.call("diagnosis.expect", params);
-      report(context, params, clear === true ? "cleared" : "declared");
+      report(
+        context,
+        params,
+        `${kind} ${name}: ${clear === true ? "cleared" : expectedText(params)}`,
+      );
       return EXIT.done;
     }),
   );

@@ -80,9 +80,23 @@ async function listAll({ client, json, print, printJson }: Context): Promise<num
   return list.findings.some(needsPerson) ? EXIT.negative : EXIT.done;
 }
 
+type Expected = NonNullable<WireResultOf<"diagnosis.explain">["uses"][number]["expected"]>;
+
+export function expectedText({ holdMs, waitMs, permanent }: Expected): string {
+  const parts = [
+    permanent === true ? "a permanent holder" : "",
+    holdMs === undefined ? "" : `holds of at most ${formatDuration(holdMs)}`,
+    waitMs === undefined ? "" : `waits of at most ${formatDuration(waitMs)}`,
+  ];
+  return `expected to have ${parts.filter(part => part !== "").join(" and ")}`;
+}
+
 async function explain({ client, json, print, printJson }: Context, name: string): Promise<number> {
   const found = await client.call("diagnosis.explain", { name });
-  const text = wrap(printable(`${name}: ${found.answer}`), terminalColumns());
+  const declared = found.uses.map(({ kind, expected }) =>
+    expected === undefined ? "" : ` The ${kind} is ${expectedText(expected)}.`,
+  );
+  const text = wrap(printable(`${name}: ${found.answer}${declared.join("")}`), terminalColumns());
   if (json) printJson(found);
   else print(text + found.findings.map(drawCycle).join("") + commandLine(found.command));
   return found.needsPerson || found.uses.length === 0 ? EXIT.negative : EXIT.done;
