@@ -10,6 +10,7 @@ const BENCHMARKS = {
   profile: node("dist/bench/profile.js"),
   failover: node("dist/bench/failover.js"),
   fleet: node("dist/bench/fleet/main.js"),
+  diagnosis: node("dist/bench/diagnosis.js"),
   idle: node("dist/bench/idle.js"),
   mixed: node("dist/bench/mixed/main.js"),
   memory: node("dist/bench/memory/main.js"),
