@@ -1,6 +1,7 @@
 /**
  * Keeps all displayed data up to date with a single long poll. The node responds to `live.next`
- * when the result of any read has changed. A hidden tab sends no requests.
+ * when the result of any read has changed. A hidden tab reads only the findings, once a minute, to
+ * keep the count in its title up to date.
  */
 import { type ReadonlySignal, type Signal, signal } from "@preact/signals";
 import type { WireParamsOf, WireResultOf } from "holdfast-protocol";
@@ -33,6 +34,7 @@ interface Entry {
 
 const NOTHING = { result: null, error: null, atMs: 0 };
 const PAUSE_MS = 700;
+const HIDDEN_EVERY_MS = 60_000;
 /** The node's limit on reads per call. */
 const MAX_READS = 16;
 
@@ -92,15 +94,23 @@ async function next(): Promise<void> {
   const used = [...entries.values()]
     .filter(({ users, isRejected }) => users > 0 && isRejected !== true)
     .slice(0, MAX_READS);
-  if (used.length === 0 || document.hidden || needsLogin.value) {
-    await new Promise<void>(resolve => {
-      wake = resolve;
-    });
-    return;
+  const isIdle = used.length === 0 || needsLogin.value;
+  if (isIdle || document.hidden) {
+    const isWoken = await sleep(isIdle ? null : HIDDEN_EVERY_MS);
+    if (isWoken) return;
   }
   current = new AbortController();
-  await poll(used, current.signal);
+  const findings = used.filter(({ operation }) => operation === "diagnosis.list");
+  const wanted = document.hidden ? findings : used;
+  if (wanted.length > 0) await poll(wanted, current.signal);
 }
+
+/** Resolves with true when the set of reads changes, or with false after `ms`. */
+const sleep = (ms: number | null): Promise<boolean> =>
+  new Promise(resolve => {
+    wake = () => resolve(true);
+    if (ms !== null) setTimeout(resolve, ms, false);
+  });
 
 /**
  * A single invalid read makes the node reject the whole call, for example if the name in the URL is

@@ -77,7 +77,9 @@ export function Plot({ title, points, series, kind, format = numberText }: Props
     <figure class="plot">
       <figcaption class="row">
         <strong>{title}</strong>
-        <span class="soft">highest {format(highest)}</span>
+        <span class="soft">
+          {heights.every(height => height === null) ? "no data" : `highest ${format(highest)}`}
+        </span>
       </figcaption>
       <div
         role="slider"

@@ -1,13 +1,27 @@
-/** The search field for locks, queues and jobs. Pressing `/` focuses it. */
+/** The search field for locks, queues, jobs and clients. Pressing `/` focuses it. */
 import type { WireResultOf } from "holdfast-protocol";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { hf } from "./connection.js";
 import { UserText } from "./parts.js";
-import { go, thing } from "./route.js";
+import { go, listOf, thing } from "./route.js";
+import { shown } from "./words.js";
 
-type Match = WireResultOf<"diagnosis.find">["matches"][number];
+type Match =
+  | WireResultOf<"diagnosis.find">["matches"][number]
+  | { readonly kind: "client"; readonly name: string };
 
 const TYPED_MS = 120;
+
+/** Finds names, followed by the owners of clients. */
+async function find(text: string, signal: AbortSignal): Promise<readonly Match[]> {
+  const [{ matches }, { clients }] = await Promise.all([
+    hf().call("diagnosis.find", { text, limit: 8 }, { signal }),
+    hf().call("client.list", { search: text, limit: 20 }, { signal }),
+  ]);
+  const owners = [...new Set(clients.map(({ owner = "" }) => shown(owner)))];
+  const named = owners.filter(owner => owner.toLowerCase().includes(text.toLowerCase()));
+  return [...matches, ...named.slice(0, 4).map(name => ({ kind: "client", name }) as const)];
+}
 
 /** Returns the matches for `text`, or null while they are loading. */
 function useMatches(text: string): readonly Match[] | null {
@@ -16,12 +30,10 @@ function useMatches(text: string): readonly Match[] | null {
     if (text === "") return;
     const abort = new AbortController();
     const timer = setTimeout(() => {
-      hf()
-        .call("diagnosis.find", { text, limit: 8 }, { signal: abort.signal })
-        .then(
-          ({ matches }) => setLoaded({ text, matches }),
-          () => {},
-        );
+      find(text, abort.signal).then(
+        matches => setLoaded({ text, matches }),
+        () => {},
+      );
     }, TYPED_MS);
     return () => {
       clearTimeout(timer);
@@ -53,7 +65,7 @@ export function Search() {
     if (match === undefined) return;
     setText("");
     field.current?.blur();
-    go(thing(match.kind, match.name));
+    go(match.kind === "client" ? listOf("clients", match.name) : thing(match.kind, match.name));
   };
   useEffect(() => {
     if (!isEntered || matches === null) return;
@@ -77,11 +89,11 @@ export function Search() {
         ref={field}
         type="text"
         role="combobox"
-        aria-label="Find a lock, queue or job"
+        aria-label="Find a name or an owner"
         aria-expanded={isOpen}
         aria-controls="found"
         aria-activedescendant={isOpen && matches.length > 0 ? `found-${chosen}` : undefined}
-        placeholder="Find a lock, queue or job"
+        placeholder="Find a name or an owner"
         autocomplete="off"
         spellcheck={false}
         maxLength={200}

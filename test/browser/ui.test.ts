@@ -73,6 +73,11 @@ test("a search leads to the page of a lock, which the back button leaves", async
   await type("[role=combobox]", "jobs/דוח");
   await page.send("Input.dispatchKeyEvent", { type: "keyDown", ...enter });
   await shows("h1", name);
+  await type("[role=combobox]", "@DB1");
+  await shows("[role=option]", "import@db1");
+  await page.send("Input.dispatchKeyEvent", { type: "keyDown", ...enter });
+  await shows("h1", "Clients");
+  await shows("table", name);
   expect(await page.evaluate("violations")).toEqual([]);
 });
 
@@ -85,6 +90,7 @@ test("a break says what will happen, wants a reason, and hands the lock on", asy
   await press("Break…");
   await press("Unlock", "dialog");
   await shows("dialog", "The lock then passes to import@db2.");
+  await page.until("the focus in the form", 'document.activeElement.matches("dialog input")');
   await press("Break the lock", "dialog");
   expect(await page.evaluate('document.querySelector("dialog [name=why]").validity.valid')).toBe(
     false,
@@ -96,6 +102,7 @@ test("a break says what will happen, wants a reason, and hands the lock on", asy
   expect((await granted).token).toBeGreaterThan(held.token);
   await shows(".holder", "import@db2");
   await shows(".turns", "had its lock broken by ana (db1 is gone)");
+  await page.until("the focus in the view", 'document.activeElement.closest("main") !== null');
   await next.close();
 });
 
@@ -162,7 +169,7 @@ test("the web UI fails over when the node that served it dies", async () => {
   await shows("table", "jobs/late");
   await late.release();
   await page.evaluate('document.querySelector("a[href*=members]").click()');
-  await shows("table", "(unreachable)");
+  await shows("table", "unreachable");
 });
 
 test("with access control it requires a login and offers only permitted actions", async () => {

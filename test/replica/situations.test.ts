@@ -225,3 +225,11 @@ it.each(["--endpoints=http://x", "--force"])("offers no command for the name %s"
   w.hold(one, w.alive("db1"));
   expect(w.do("diagnosis.explain", { name: one }).command).toBeUndefined();
 });
+
+it("names the unreachable members even without a majority", () => {
+  const w = new Situation();
+  expect(w.do("diagnosis.list", {}).unreachable).toBeUndefined();
+  for (const node of [1, 2]) w.s.logs.isolate(w.s.log(node));
+  w.pass(MINUTE);
+  expect(w.do("diagnosis.list", {}).unreachable).toHaveLength(2);
+});

@@ -26,7 +26,7 @@ export const DIAGNOSIS_OPERATIONS = {
     errors: [],
   },
   "diagnosis.history": {
-    description: "Lists the findings that this node saw during the last day and that have passed.",
+    description: "Lists the findings of the last day that have passed.",
     params: diagnosis.DiagnosisHistoryParams,
     result: diagnosis.DiagnosisHistoryResult,
     errors: [],

@@ -163,6 +163,11 @@ export const DiagnosisListResult = record({
   findings: Type.Array(Finding, { description: "The findings, most severe first." }),
   total: count("The total number of findings that the caller may see."),
   cluster: Cluster,
+  unreachable: Type.Optional(
+    Type.Array(Type.String(), {
+      description: "The ids of the members that this node cannot reach. Absent if there are none.",
+    }),
+  ),
   checkedMs: count("How long ago the locks, queues and jobs were checked."),
   isPartial: Type.Optional(
     flag(
@@ -274,6 +279,6 @@ export const DiagnosisHistoryResult = record({
   findings: Type.Array(PastFinding, { description: "The findings, most recently ended first." }),
   total: count("The total number of past findings that match and that the caller may see."),
   recordedMs: count(
-    "How far back the history reaches. It is less than a day if the node started recently.",
+    "How far back the history reaches. It is less than a day if all members started recently.",
   ),
 });

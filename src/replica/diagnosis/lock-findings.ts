@@ -28,6 +28,11 @@ const ASK: FirstStep = {
   reason: "held for too long",
 };
 
+const NORMAL = " If this is normal, use holdfast expect --hold.";
+/** A service with a standby looks exactly like a hung holder with a waiter. */
+const STANDBYS =
+  " If this is normal, use holdfast expect with --hold, or with --permanent if the waiters are standbys.";
+
 /**
  * Elections differ from locks in that a candidate publishes a value and a lock request does not.
  */
@@ -139,7 +144,7 @@ function longHold(
       : overdue(heldMs, expected.holdMs, undefined);
   if (late === null) return null;
   const { waits, who, ...about } = subject(moment, facts);
-  const declare = late.basis === "declared" ? "" : " If this is normal, use holdfast expect.";
+  const declare = late.basis === "declared" ? "" : facts.waiterCount > 0 ? STANDBYS : NORMAL;
   return {
     ...about,
     code: facts.waiterCount > 0 ? "wait-long" : "hold-long",

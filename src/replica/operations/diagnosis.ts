@@ -1,5 +1,6 @@
 /** The diagnosis operations. Reads use this node's own state, so they work without a leader. */
 
+import { formatNodeId } from "../../base/ids.js";
 import {
   lockFacts,
   NEED,
@@ -93,10 +94,15 @@ export const list: Handler<"diagnosis.list"> = (call, { limit = DEFAULT_SHOWN })
     const { core } = call;
     const { takenMs, isPartial } = diagnosed;
     const seen = core.diagnosis.withMutes(visibleFindings(call, diagnosed));
+    const cluster = core.diagnosis.cluster();
+    const unreachable = cluster.members.filter(({ awayMs }) => awayMs > 0);
     call.succeed({
       findings: seen.slice(0, limit),
       total: seen.length,
-      cluster: reserveOf(core.diagnosis.cluster()),
+      cluster: reserveOf(cluster),
+      ...(unreachable.length > 0
+        ? { unreachable: unreachable.map(({ id }) => formatNodeId(id)) }
+        : {}),
       checkedMs: Math.max(0, core.time.nowMs() - takenMs),
       ...(isPartial ? { isPartial } : {}),
       ...core.diagnosis.lastKnown(),

@@ -78,6 +78,8 @@ export const declareNormal = (kind: "lock" | "queue", name: Text, now: Expected 
   run: async ({ values }) => {
     const msOf = (field: string): number => Math.round(Number(values[field] ?? 0) * 60_000);
     const [holdMs, waitMs] = [msOf("holdMs"), msOf("waitMs")];
+    if (holdMs > 0 && values["permanent"] === "yes")
+      throw new Error("A permanently held lock has no longest hold. Set the longest hold to 0.");
     await hf().call("diagnosis.expect", {
       kind,
       name,

@@ -11,8 +11,20 @@ export function ActionDialog() {
   const action = proposed.value;
   const element = useRef<HTMLDialogElement>(null);
   useEffect(() => {
-    if (action !== null) element.current?.showModal();
+    if (action === null) return;
+    const opener = document.activeElement;
+    element.current?.showModal();
+    // The dialog is removed instead of closed, so the browser does not restore the focus. A
+    // successful action may have removed its button too.
+    return () => {
+      const isThere = opener instanceof HTMLButtonElement && opener.isConnected;
+      (isThere ? opener : document.querySelector("main"))?.focus({ preventScroll: true });
+    };
   }, [action]);
+  // Unlocking replaces the button that had the focus with the form.
+  useEffect(() => {
+    element.current?.querySelector<HTMLElement>("input, button")?.focus();
+  }, [isUnlocked.value]);
   if (action === null) return null;
   const close = () => {
     proposed.value = null;

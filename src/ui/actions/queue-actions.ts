@@ -97,7 +97,11 @@ async function inBatches(
 export const retryItems = (chosen: Chosen): Action => ({
   title: `Retry ${countText(chosen.count, `${chosen.state} item`)}`,
   name: chosen.name,
-  effects: ["The items become ready now. The attempt counts of dead items are reset."],
+  effects: [
+    chosen.state === "dead"
+      ? "The items become ready now, and their attempt counts are reset."
+      : "The items become ready now, before they are due.",
+  ],
   verb: "Retry",
   run: async () => {
     const { name } = chosen;

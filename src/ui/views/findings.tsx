@@ -1,6 +1,7 @@
 /**
  * Problems that need attention, each with its cause, advice and a button for the suggested action.
  */
+import type { WireResultOf } from "holdfast-protocol";
 import type { Action } from "../actions/action.js";
 import { type Finding, mayMute, mute, unmute } from "../actions/diagnosis-actions.js";
 import { ActionButton } from "../actions/dialog.js";
@@ -8,6 +9,7 @@ import { askToYield, breakLock, type Grant, mayBreak } from "../actions/lock-act
 import { mayConfigure, mayWork, requeue, resumeQueue } from "../actions/queue-actions.js";
 import { Command, Link, Named, Rest, UserText } from "../parts.js";
 import { thing } from "../route.js";
+import { timeText } from "../words.js";
 
 const grantOf = ({ name, key = "", waiters, force, cannotBeNotified }: Finding): Grant => ({
   force,
@@ -52,8 +54,12 @@ const Details = ({ finding: { cycle, muted } }: { readonly finding: Finding }) =
       <ol class="cycle" aria-label="The cycle of waits">
         {cycle.map(({ owner, holds, waitsFor }, at) => (
           <li key={at}>
-            <UserText text={owner} /> holds <LockName name={holds} /> and waits for{" "}
-            <LockName name={waitsFor} />
+            <p class="client">
+              <UserText text={owner} /> holds <LockName name={holds} />
+            </p>
+            <p class="waits soft">
+              and waits for <LockName name={waitsFor} />
+            </p>
           </li>
         ))}
       </ol>
@@ -75,6 +81,17 @@ const Pending = ({ finding: { pending } }: { readonly finding: Finding }) =>
     </p>
   );
 
+const Subject = ({ kind, name }: Pick<Finding, "kind" | "name">) => (
+  <>
+    <span class="soft">{KINDS[kind]}</span>{" "}
+    {kind !== "cluster" && (
+      <Link to={thing(kind, name)} class="name">
+        <UserText text={name} />
+      </Link>
+    )}
+  </>
+);
+
 const FindingRow = ({ finding, isOwnPage }: { readonly finding: Finding; isOwnPage: boolean }) => {
   const { severity, kind, name, cause, advice, command } = finding;
   const offered = actionOf(finding);
@@ -83,12 +100,7 @@ const FindingRow = ({ finding, isOwnPage }: { readonly finding: Finding; isOwnPa
       <div class="grow">
         {(!isOwnPage || kind === "cluster") && (
           <div class="subject">
-            <span class="soft">{KINDS[kind]}</span>{" "}
-            {kind !== "cluster" && (
-              <Link to={thing(kind, name)} class="name">
-                <UserText text={name} />
-              </Link>
-            )}
+            <Subject kind={kind} name={name} />
           </div>
         )}
         <p>
@@ -129,6 +141,30 @@ export const Findings = ({ findings, isOwnPage = false }: Props) => (
         finding={one}
         isOwnPage={isOwnPage}
       />
+    ))}
+  </ul>
+);
+
+type PastFindings = Pick<WireResultOf<"diagnosis.history">, "findings">;
+
+export const PastFindingList = ({ findings }: PastFindings) => (
+  <ul class="findings">
+    {findings.map(({ code, severity, kind, name, cause, startedWallMs, endedWallMs, wasMuted }) => (
+      <li
+        key={`${code} ${kind} ${String(name)} ${startedWallMs}`}
+        class={`finding past ${wasMuted === true ? "notice" : severity}`}
+      >
+        <div class="grow">
+          <div class="subject">
+            <Subject kind={kind} name={name} />
+          </div>
+          <UserText text={cause} />
+        </div>
+        <span class="soft">
+          {timeText(startedWallMs)} to {timeText(endedWallMs)}
+          {wasMuted === true && ", muted"}
+        </span>
+      </li>
     ))}
   </ul>
 );

@@ -9,10 +9,12 @@ const ROLES = { voter: "voter", learner: "learner", leaving: "leaving" } as cons
 export function MembersView() {
   const status = useRead("cluster.status", {});
   const diagnosis = useRead("diagnosis.list", {});
-  // The findings say which members are away only while the cluster has a majority.
-  const isAway = (member: unknown): boolean =>
-    diagnosis.result?.findings.some(one => one.code === "member-away" && one.name === member) ??
-    false;
+  const stateOf = (id: string) =>
+    diagnosis.result?.unreachable?.includes(id) === true ? (
+      <span class="bad">unreachable</span>
+    ) : (
+      diagnosis.result !== null && "reachable"
+    );
   return (
     <>
       <ListHead view="members" title="Members" />
@@ -36,6 +38,7 @@ export function MembersView() {
                 <thead>
                   <tr>
                     <th>Member</th>
+                    <th>State</th>
                     <th>Role</th>
                     <th>Client URLs</th>
                   </tr>
@@ -48,8 +51,8 @@ export function MembersView() {
                           <UserText text={name} />
                         </strong>
                         {id === nodeId && <span class="soft"> (connected)</span>}
-                        {isAway(name) && <span class="bad"> (unreachable)</span>}
                       </td>
+                      <td data-label="State">{stateOf(id)}</td>
                       <td data-label="Role">{id === leader ? "leader" : ROLES[role]}</td>
                       <td data-label="Client URLs">
                         {clientUrls.length === 0 && <span class="soft">unknown</span>}

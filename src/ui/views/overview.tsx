@@ -1,11 +1,11 @@
 /** The overview: problems that need attention, followed by the first entries of each list. */
 import type { ComponentChildren } from "preact";
 import { useRead } from "../live.js";
-import { Card, Command, Link, Named, Shown, UserText } from "../parts.js";
+import { Card, Command, Link, Shown } from "../parts.js";
 import { type List, listOf } from "../route.js";
-import { countText, timeText } from "../words.js";
+import { countText } from "../words.js";
 import { ElectionTable } from "./elections.js";
-import { Findings } from "./findings.js";
+import { Findings, PastFindingList } from "./findings.js";
 import { JobTable } from "./jobs.js";
 import { LockTable } from "./locks.js";
 import { QueueTable } from "./queues.js";
@@ -64,17 +64,7 @@ const PastFindings = () => (
     {({ findings, total }) =>
       total > 0 && (
         <Card title="Resolved in the last day">
-          {findings.map(({ code, kind, name, cause, startedWallMs, endedWallMs }) => (
-            <div key={`${code} ${kind} ${String(name)} ${startedWallMs}`}>
-              <Named kind={kind} name={name} />{" "}
-              <span class="soft">
-                {timeText(startedWallMs)} to {timeText(endedWallMs)}
-              </span>
-              <p>
-                <UserText text={cause} />
-              </p>
-            </div>
-          ))}
+          <PastFindingList findings={findings} />
           {total > findings.length && (
             <p class="soft">And {countText(total - findings.length, "earlier finding")}.</p>
           )}
