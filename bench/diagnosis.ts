@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- diagnosis`: the CPU time that the diagnosis costs a node with 10,000 held locks.
+ * `npm run bench -- diagnosis`: the CPU time that the diagnosis costs a node with 10,000 locks.
  * Each of three nodes is measured without an observer, and then with a different kind of observer.
  */
 import { setTimeout as sleep } from "node:timers/promises";

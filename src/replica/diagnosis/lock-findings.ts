@@ -31,7 +31,7 @@ const ASK: FirstStep = {
 const NORMAL = " If this is normal, use holdfast expect --hold.";
 /** A service with a standby looks exactly like a hung holder with a waiter. */
 const STANDBYS =
-  " If this is normal, use holdfast expect with --hold, or with --permanent if the waiters are standbys.";
+  " If this is normal, use holdfast expect with --hold, or with --permanent for standbys.";
 
 /**
  * Elections differ from locks in that a candidate publishes a value and a lock request does not.
