@@ -15,6 +15,8 @@ import { until } from "./harness/until.js";
 const execute = promisify(execFile);
 const { node_shared: isShared } = process.config.variables as { node_shared?: boolean };
 const canEmbed = process.platform === "linux" && isShared !== true;
+/** Rewriting and compressing 100 MB takes minutes on an overloaded machine. */
+const BUILD_LIMIT_MS = 900_000;
 
 let folder: string;
 const at = (...names: string[]): string => join(folder, ...names);
@@ -45,7 +47,7 @@ test("a binary that does not contain Node is rejected", async () => {
 describe.skipIf(!canEmbed)("the package (needs Linux and a Node without libnode)", () => {
   beforeAll(async () => {
     await build(...(noPython === null ? ["--python", PYTHON] : ["--no-wheels"]));
-  });
+  }, BUILD_LIMIT_MS);
 
   test("runs a node, its threads, the web UI, the watchdog and offline commands", async () => {
     const [client, peer] = (await freePorts(2)).map(port => `http://127.0.0.1:${port}`);
