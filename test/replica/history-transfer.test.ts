@@ -65,7 +65,8 @@ it("a restarted node lists the findings from before its start", async () => {
   await t.until(client.queue("späť").push("x"));
   await t.advance(MINUTE + 2_000);
   await t.until(client.queue("späť").purge("all"));
-  await t.advance(2_000);
+  // Each node closes the finding at its next sample.
+  await t.advance(MINUTE);
   const before = await t.until(client.call("diagnosis.history", {}));
   expect(before.findings).toMatchObject([{ code: "no-worker", name: "späť" }]);
   const adopt = vi.spyOn(FindingHistory.prototype, "adopt");
