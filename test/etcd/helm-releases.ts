@@ -12,6 +12,17 @@ import { HELM, KUBECTL, output } from "./programs.js";
 /** The manifests of release 0.3.0, as `kubectl kustomize` printed them. */
 const OLD_MANIFESTS = join(ROOT, "test/deploy/manifests-0.3.0.yaml");
 
+/** Values for the optional parts of the templates, so that the API server validates them too. */
+const OPTIONAL = [
+  "image.pullPolicy=Always,image.pullSecrets={registry},resources.cpuLimit=2",
+  "pod.antiAffinity=preferred,pod.labels.team=a,pod.annotations.note=b,pod.nodeSelector.disk=ssd",
+  "pod.tolerations[0].operator=Exists,networkPolicy.clients[0].ipBlock.cidr=10.1.0.0/16",
+  "service.annotations.note=c,backup.tokenSecret=token,backup.className=slow,settings.audit-log=-",
+].join();
+
+/** The API server validates the objects anyway, and downloading its schemas costs seconds of CPU. */
+const UPGRADE = ["upgrade", "--install", "holdfast", CHART, "--disable-openapi-validation"];
+
 async function namespaceIn(server: ApiServer, name: string) {
   const labels = { "pod-security.kubernetes.io/warn": "restricted" };
   await server.ask("POST", "/api/v1/namespaces", { metadata: { name, labels } });
@@ -29,8 +40,7 @@ async function namespaceIn(server: ApiServer, name: string) {
   const helm = (...args: string[]) => output(HELM ?? "", [...args, ...flags, "-n", name], env);
   return {
     helm,
-    upgrade: (values: string, ...more: string[]) =>
-      helm("upgrade", "--install", "holdfast", CHART, `--set=${values}`, ...more),
+    upgrade: (values: string, ...more: string[]) => helm(...UPGRADE, `--set=${values}`, ...more),
     kubectl: (...args: string[]) =>
       output(KUBECTL ?? "", [...args, ...server.flags, "-n", name], env),
     async claim(...ordinals: number[]) {
@@ -51,20 +61,21 @@ export function describeHelmReleases(server: () => ApiServer): void {
   describe.skipIf(HELM === null || KUBECTL === null)("with the Helm chart", () => {
     test("changes the size one confirmed member at a time, even across an uninstall", async () => {
       const { upgrade, helm, claim, members } = await namespaceIn(server(), "sizes");
-      const notes = await upgrade(SECURE);
+      const same = `${SECURE},${OPTIONAL}`;
+      const notes = await upgrade(same);
       expect(notes).toContain("HOLDFAST_ENDPOINTS=https://holdfast-0.holdfast-nodes:2379,");
       expect(notes).not.toMatch(/warning/i);
       await claim(0, 1, 2);
-      const added = `${SECURE},membershipChange=added-holdfast-3`;
+      const added = `${same},membershipChange=added-holdfast-3`;
       await expect(upgrade(`${added},replicas=5`)).rejects.toThrow("member add holdfast-3 --peer");
       await expect(upgrade(`${SECURE},replicas=1`)).rejects.toThrow("member remove holdfast-2");
       expect(await members()).toMatchObject({ replicas: "3", state: "new" });
       await upgrade(`${added},replicas=4`);
       await claim(3);
-      await upgrade(`${SECURE},replicas=3,membershipChange=removed-holdfast-3`);
+      await upgrade(`${same},replicas=3,membershipChange=removed-holdfast-3`);
       await helm("uninstall", "holdfast");
       await expect(upgrade(`${added},replicas=4`)).rejects.toThrow("delete pvc data-holdfast-3");
-      await upgrade(SECURE);
+      await upgrade(same);
       expect(await members()).toMatchObject({ replicas: "3", state: "existing" });
     });
 

@@ -29,7 +29,8 @@ resources:
   # The request and the limit. The heap size is derived from this value.
   memoryMiB: 2048
 
-# Each Secret contains tls.crt, tls.key and ca.crt, as the Secrets of cert-manager do.
+# Each Secret contains tls.crt, tls.key and ca.crt, as the Secrets of cert-manager do. The
+# certificates must list each pod's name, such as holdfast-0.holdfast-nodes, without a wildcard.
 tls:
   client:
     # The nodes' certificate for the client port. Setting it turns on TLS.
