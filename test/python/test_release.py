@@ -63,9 +63,27 @@ def test_cancelling_one_release_does_not_affect_another(holdfast):
     asyncio.run(main())
 
 
+@pytest.mark.parametrize("is_own", [True, False])
+def test_a_run_is_not_lost_through_its_own_finish(holdfast, is_own):
+    async def main():
+        async with aio.connect() as hf:
+            run = await hf.schedule(f"finishing-{is_own}").claim(1000)
+            if not is_own:
+                await hf.call("lock.release", {"key": run.key})
+            with responses_delayed(run):
+                finishing = asyncio.ensure_future(run.done())
+                await asyncio.sleep(0)
+                event = {"event": "lost", "lease": run._lease.id, "key": run.key}
+                hf.context.engine.keepalive.on_event({**event, "reason": "released"})
+            await asyncio.gather(finishing, return_exceptions=True)
+            assert (run.outcome, run.lost) == (("done", False) if is_own else (None, True))
+
+    asyncio.run(main())
+
+
 def test_work_that_is_abandoned_before_its_task_starts_still_ends():
     runner = Runner()
-    task = LoopTask(runner.loop, asyncio.Event().wait())
+    task = LoopTask(runner.loop, asyncio.sleep(3600))
     runner.soon(lambda: (task.begin(), task.abandon()))
     assert task.wakeup.wait(30)
     runner.stop()

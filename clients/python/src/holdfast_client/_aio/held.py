@@ -301,6 +301,17 @@ class Run(Held):
         self.slot = int(self.name.rpartition("/")[2])
         #: The outcome that this claim has recorded, such as ``done`` or ``failed``.
         self.outcome: str | None = None
+        self._finishing = 0
+        #: A release that the cluster reported while the outcome was being recorded.
+        self._unexplained: LockLost | None = None
+
+    def lose(self, error: LockLost) -> None:
+        # After a reconnect, the check of the grant can report the effect of this client's own
+        # `slot.finish` before the response to that request arrives.
+        if self._finishing and error.details.get("reason") == "released":
+            self._unexplained = error
+        else:
+            super().lose(error)
 
     async def done(self, note: str | None = None, timeout: Duration | None = None) -> None:
         """Marks the run as done, so that it is never run again."""
@@ -324,6 +335,12 @@ class Run(Held):
         params = {"key": self.key, "outcome": outcome, "note": note and clipped(note)}
         # The work is done, so wait at least a whole TTL for the result to be recorded.
         patience = timeout if timeout is not None else max(self._lease.ttl / 1000, 30)
-        await self._context.request("slot.finish", params, patience, nothing)
-        self.outcome = outcome
-        self._ended_well()
+        self._finishing += 1
+        try:
+            await self._context.request("slot.finish", params, patience, nothing)
+            self.outcome = outcome
+            self._ended_well()
+        finally:
+            self._finishing -= 1
+            if self._unexplained is not None:
+                self.lose(self._unexplained)  # This has no effect on a run that has finished.
