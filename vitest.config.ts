@@ -44,7 +44,7 @@ const LONG = [
   "test/e2e/{example-fleet,example-queues,example-scheduler,install,languages,package}.test.ts",
   "test/browser/{hidden,ui}.test.ts",
   "test/e2e/{chart,discovery}.test.ts",
-  "test/etcd/{etcdctl,go}.test.ts",
+  "test/etcd/{etcdctl,go,migration}.test.ts",
   "test/e2e/cli-{dev,held,keys,once,queue,watchdog,who,why}.test.ts",
   "test/e2e/{backup,bad-input,descriptors,disk-full,lagging-follower,orderly-stop}.test.ts",
   "test/e2e/{skipped-commands,small-heap,stuck-lock,testing-kit,tls-members}.test.ts",

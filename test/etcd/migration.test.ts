@@ -19,6 +19,7 @@ const [, copying = "", checking = "", restoring = "", counting = ""] = blocksOf(
 );
 
 const BULK_KEYS = 100_000;
+const ALL_KEYS = BULK_KEYS + 9;
 const KEYS_PER_TXN = 1_000;
 /** The holder's ID exceeds 2^53, and its key sorts after the waiter's key. */
 const [HOLDER, WAITER, NEWCOMER, UNUSED] = ["7587890123456789012", "17", "18", "19"];
@@ -45,6 +46,8 @@ afterAll(async () => {
 async function run(commands: string, url: string): Promise<string> {
   const local = commands
     .replaceAll("http://10.0.0.1:2379", url)
+    // On a busy machine, a large read can exceed the default time limits.
+    .replace(/etcdctl|from-etcd/, "$& --command-timeout 200s")
     .replace("/var/lib/holdfast", node.dataDirectory)
     .replace(/n1=\S+/, node.initialCluster);
   const PATH = [join(cluster.directory, "bin"), dirname(ETCDCTL ?? ""), process.env.PATH].join(":");
@@ -72,23 +75,24 @@ async function fill(url: string): Promise<void> {
   await put(url, lockKey(WAITER), "", WAITER);
 }
 
-/** Returns one line for each key, with all of its fields. */
-async function everything(url: string): Promise<string[]> {
-  const { kvs = [] } = await gateway(url, "kv/range", { key: "AA==", range_end: "AA==" });
-  return kvs.map(one => JSON.stringify(Object.entries(one).sort()));
-}
+/** Writes one line for each key to `file`, with all the fields that etcdctl shows. */
+const dump = (url: string, file: string): Promise<string> =>
+  run(
+    `etcdctl --endpoints ${url} get "" --prefix --write-out json |
+       tr '{' '\\n' | grep '^"key"' > ${file}`,
+    url,
+  );
 
 describe.skipIf(ETCD === null || ETCDCTL === null)("a cluster that was copied from etcd", () => {
-  let before: string[];
   let lastRevision: number;
   beforeAll(async () => {
     const etcd = await RealEtcd.start("old", [`--max-txn-ops=${KEYS_PER_TXN}`]);
     try {
       await etcd.ready();
       await fill(etcd.url);
-      before = await everything(etcd.url);
+      await dump(etcd.url, "before");
       const saved = await run(copying, etcd.url);
-      expect(saved).toContain(`keys: ${before.length}, leases: 3, held locks: 1`);
+      expect(saved).toContain(`keys: ${ALL_KEYS}, leases: 3, held locks: 1`);
       expect(await run(checking, etcd.url)).toContain("etcd has not changed");
       lastRevision = Number((await put(etcd.url, "late")).header.revision);
     } finally {
@@ -100,11 +104,9 @@ describe.skipIf(ETCD === null || ETCDCTL === null)("a cluster that was copied fr
   });
 
   test("has the same keys, values, revisions, versions and leases", async () => {
-    expect(before).toHaveLength(BULK_KEYS + 9);
-    expect(await run(counting, node.url)).toContain(`"Count" : ${before.length}`);
-    const after = await everything(node.url);
-    expect(after).toHaveLength(before.length);
-    expect(after.find((line, at) => line !== before[at])).toBeUndefined();
+    expect(await run(counting, node.url)).toContain(`"Count" : ${ALL_KEYS}`);
+    await dump(node.url, "after");
+    expect(Number(await run("cmp before after && wc -l < after", ""))).toBe(ALL_KEYS);
     for (const ID of [HOLDER, WAITER, UNUSED])
       expect(await gateway(node.url, "lease/timetolive", { ID })).toHaveProperty(
         "grantedTTL",

@@ -92,8 +92,9 @@ function etcdSnapshotAdvice(file: string): string {
     "  etcd --data-dir temporary.etcd --listen-peer-urls http://127.0.0.1:12380 \\",
     `    --listen-client-urls ${url} --advertise-client-urls ${url} &`,
     `  holdfast backup from-etcd ${url} etcd.backup`,
-    "Then stop that etcd and restore etcd.backup. With etcd 3.4, use etcdctl instead of etcdutl.",
-    "Decompress a compressed snapshot first. For a copy of member/snap/db, add --skip-hash-check",
-    "to the first command. See docs/guides/migrating-from-etcd.md",
+    "Repeat the last command if etcd is still starting. Then stop etcd and restore etcd.backup.",
+    "With etcd 3.4, use etcdctl instead of etcdutl. Decompress a compressed snapshot first. For a",
+    "copy of member/snap/db, add --skip-hash-check to the first command.",
+    "See docs/guides/migrating-from-etcd.md",
   ].join("\n");
 }

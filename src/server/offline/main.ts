@@ -108,8 +108,10 @@ function restoreCommand(): Command {
           members.length === 1
             ? "it is the only member; start it with holdfast serve and the same flags"
             : `restore the same file for each of ${members.join(", ")}, then start them all`,
-          `locks are granted ${quietMs / 1_000} s after the start, once the old cluster's ` +
-            "leases have expired",
+          quietMs === 0
+            ? "locks are granted as soon as the cluster has started"
+            : `locks are granted ${quietMs / 1_000} s after the start, once the old cluster's ` +
+              "leases have expired",
         ].join("\n");
       }),
     );

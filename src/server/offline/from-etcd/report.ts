@@ -121,7 +121,7 @@ export function outcomeText(outcome: Outcome): string {
   const { file, sizeBytes, clusterId, copy, users, roles, changes } = outcome;
   const names = (what: string, all: readonly string[] | null): string[] => {
     if (all === null) return [`not copied: ${what}, which only root may list`];
-    return all.length === 0 ? [] : [`not copied: the ${what} ${escaped(all.join(", "))}`];
+    return all.length === 0 ? [] : [`not copied: ${what} (${escaped(all.join(", "))})`];
   };
   const expired = `not copied: ${counted(copy.withoutLease.length, "key")} whose lease has ended:`;
   return [
