@@ -67,7 +67,7 @@ type call struct {
 	id          int64 // stays the same in retries, so that the cluster recognizes them
 	state       callState
 	doubt       bool // an earlier attempt may have taken effect
-	renumbered  bool
+	renumbered  bool // that attempt had another id, so the cluster cannot recognize it
 	abandoned   bool // the caller has received an error, but the request continues
 	attempts    int
 	lastFailure *Error
@@ -138,7 +138,7 @@ func (t *callTable) nextID() int64 {
 
 // number gives k a new id.
 func (t *callTable) number(k *call) {
-	k.renumbered = k.id != 0
+	k.renumbered = k.doubt
 	delete(t.open, k.id)
 	k.id = t.nextID()
 	t.open[k.id] = k

@@ -171,7 +171,7 @@ func (c *Client) stopWork() {
 	// revoked, because the revocation would count as a failed attempt.
 	c.waitUntil(c.closed, closeWithin, func() bool {
 		for _, l := range c.leases {
-			if l.waits > 0 && c.link.conn != nil {
+			if l.waits+l.releases > 0 && c.link.conn != nil {
 				return false
 			}
 		}

@@ -72,7 +72,8 @@ func (e *Election) Lead(
 	for hasLed := false; ; {
 		l, err := e.campaign(ctx, ctx, value, func(cl *claim) { cl.patient = hasLed })
 		if err != nil {
-			if !(hasLed && isTemporary(err) || errors.Is(err, ErrOutcomeUnknown)) {
+			retry := hasLed && isTemporary(err) || errors.Is(err, ErrOutcomeUnknown)
+			if !retry || ctx.Err() != nil {
 				return err
 			}
 			e.c.settings.Logger.Warn("holdfast: the campaign failed and is retried",

@@ -92,7 +92,7 @@ func (e *Error) Is(target error) bool {
 	if strings.HasPrefix(e.Code, "NO_SUCH_") || e.Code == "NOT_FOUND" {
 		return target == ErrNotFound
 	}
-	return target == ErrUnavailable && isTransient(e.Code)
+	return target == ErrUnavailable && isTransient(e.Code) && e.cause != ErrClosed
 }
 
 func (e *Error) detail(name string) string {

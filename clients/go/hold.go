@@ -227,9 +227,9 @@ func (h *hold) release(op string, params fields) {
 		c.finish(k, nil, nil) // The end of the lease has released the hold.
 		return
 	}
-	l.waits++
+	l.releases++
 	k.then = func(result json.RawMessage, err *Error) *Error {
-		defer c.endWait(l)
+		defer c.endRequest(l, &l.releases)
 		var response struct{ Ended *ending }
 		switch {
 		case err != nil && (l.loss != nil || h.loseIfEnded(err)):
@@ -287,7 +287,7 @@ func (h *hold) settle(ctx context.Context, op string, params fields, timeout tim
 		return &LostError{Name: h.name, Reason: Revoked, explanation: "it was already given up"}
 	}
 	k.then = func(_ json.RawMessage, err *Error) *Error {
-		defer c.endWait(l)
+		defer c.endRequest(l, &l.waits)
 		switch {
 		case err == nil || h.loseIfEnded(err) || l.loss != nil:
 		case err.OutcomeUnknown || k.abandoned:

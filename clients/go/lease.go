@@ -36,8 +36,9 @@ type lease struct {
 	denial    string     // why the node rejects keep-alives, if it does
 	loss      *LostError // set once the lease has ended
 
-	holds map[holdID]*hold
-	waits int // the number of open requests that need the lease
+	holds    map[holdID]*hold
+	waits    int // the number of open requests that need the lease
+	releases int // the number of open requests that give a hold back
 	// retired is true if the session no longer uses the lease for new requests. The lease is
 	// revoked once it is vacant.
 	retired bool
@@ -53,7 +54,8 @@ func (l *lease) isVacant() bool {
 			return false
 		}
 	}
-	return l.waits == 0
+	// Revoking an unproven lease does the job of its releases.
+	return l.waits == 0 && (l.releases == 0 || !l.proven)
 }
 
 func (l *lease) loseHolds(loss LostError) {
@@ -293,8 +295,13 @@ func (c *Client) endLease(l *lease, loss LostError) {
 	l.loseHolds(loss)
 	l.session.retire(l)
 	for _, k := range c.calls.open {
-		if k.lease == l && k.abandoned && k.is(persistent) {
+		switch {
+		case k.lease != l || !k.is(persistent):
+		case k.abandoned:
 			c.finish(k, nil, k.err) // The end of the lease releases everything.
+		default:
+			k.deadline = min(k.deadline, c.clock.now()+l.ttl)
+			c.wakeBy(k.deadline)
 		}
 	}
 	c.changed.fire()
@@ -326,9 +333,9 @@ func (c *Client) tidy(l *lease) {
 	}
 }
 
-// endWait records that one of the requests counted in l.waits has finished.
-func (c *Client) endWait(l *lease) {
-	if l.waits--; l.waits == 0 && c.closing.Err() != nil {
+// endRequest records that one of the requests in counter, which is a field of l, has finished.
+func (c *Client) endRequest(l *lease, counter *int) {
+	if *counter--; *counter == 0 && c.closing.Err() != nil {
 		c.changed.fire()
 	}
 	c.tidy(l)

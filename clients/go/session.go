@@ -202,7 +202,7 @@ func (s *session) attempt(ctx context.Context, cl claim) ([]*hold, *Error) {
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	defer c.endWait(l)
+	defer c.endRequest(l, &l.waits)
 	if err != nil {
 		return nil, err
 	}
@@ -228,7 +228,7 @@ func (s *session) attempt(ctx context.Context, cl claim) ([]*hold, *Error) {
 // claimed handles the outcome of a claim, whether or not its caller is still waiting.
 func (s *session) claimed(k *call, cl claim, result json.RawMessage, err *Error) ([]*hold, *Error) {
 	c, l := s.c, k.lease
-	defer c.endWait(l)
+	defer c.endRequest(l, &l.waits)
 	var holds []*hold
 	if err == nil {
 		c.isProven(l, c.clock.now()) // A deadline that has already passed must not hit new holds.

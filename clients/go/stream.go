@@ -29,6 +29,7 @@ type subscription struct {
 
 // A stream receives the events of one request on one connection.
 type stream struct {
+	op     string
 	unread []*message
 	bytes  int
 	ready  chan struct{} // signals a change of unread or ended
@@ -56,15 +57,10 @@ func (c *Client) follow(ctx context.Context, sub *subscription, deliver func(*me
 			return contextError(ctx, sub.op)
 		case err.Code == "HISTORY_GONE" && sub.latest:
 			sub.next = 0
-		case err.Code == "NOT_AUTHENTICATED" && c.settings.TokenFunc != nil && err.Op == "":
-			// The token expired during the stream. The next request renews it.
-		case !err.Retryable && !isTransient(err.Code) && err.Code != "SLOW_READER",
-			err.Op != "" && !err.Retryable, errors.Is(err, ErrClosed), c.hasFoundNoCluster():
+		case !err.Retryable || c.hasFoundNoCluster():
 			return err
 		}
-		if err.Op == "" {
-			sleep(ctx, restartPause)
-		}
+		sleep(ctx, restartPause)
 	}
 }
 
@@ -74,12 +70,11 @@ func (c *Client) hasFoundNoCluster() bool {
 	return c.settings.guessed && c.link.cluster == ""
 }
 
-// followStream runs one stream to its end. It reports whether deliver wants more events. The error
-// has no Op if it ended a stream that had started.
+// followStream runs one stream to its end. It reports whether deliver wants more events.
 func (c *Client) followStream(
 	ctx context.Context, sub *subscription, deliver func(*message) bool,
 ) (bool, *Error) {
-	s := &stream{ready: make(chan struct{}, 1)}
+	s := &stream{op: sub.op, ready: make(chan struct{}, 1)}
 	k := c.newStreamCall(sub, s)
 	defer func() {
 		c.mu.Lock()
@@ -152,8 +147,11 @@ func (c *Client) streamEvent(m *message, size int) {
 	switch {
 	case s == nil:
 	case m.Event == "end":
-		if m.Error != nil {
-			s.err = m.Error.toError("")
+		if e := m.Error; e != nil {
+			s.err = e.toError(s.op)
+			// If the token has expired during the stream, the next request renews it.
+			s.err.Retryable = isTransient(e.Code) || e.Code == "SLOW_READER" ||
+				e.Code == "NOT_AUTHENTICATED" && c.settings.TokenFunc != nil
 		}
 		c.endStream(m.ID)
 	default:
