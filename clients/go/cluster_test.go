@@ -317,24 +317,24 @@ func TestRunIsClaimedOnce(t *testing.T) {
 
 func TestOnlyBusyClientMovesToTheLeader(t *testing.T) {
 	c, ctx, name := connect(t)
-	endpoint := func() int {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		return c.link.last
-	}
-	leader := must(cluster.Leader(ctx))
-	c.link.home = (leader + 1) % len(cluster.Endpoints)
+	c.link.home = (must(cluster.Leader(ctx)) + 1) % len(cluster.Endpoints)
 	h := must(c.Lock(name).Acquire(ctx))
 	if c.mu.Lock(); c.placement.seekAt != 0 {
 		t.Errorf("a quiet client has looked for the leader")
 	}
 	c.mu.Unlock()
 	eventually(t, "the client has moved", func() bool {
+		// On a busy machine, a move can fail, and requests can be too slow to count as busy.
 		c.mu.Lock()
-		c.placement.seekAt = 0 // A move can fail on a busy machine.
+		c.placement.seekAt, c.placement.countedSince = 0, c.clock.now()
 		c.mu.Unlock()
+		for range busyRequests {
+			go c.Sequence(name).Next(ctx)
+		}
 		must(c.Sequence(name).Next(ctx))
-		return endpoint() == leader
+		var status nodeStatus
+		check(c.Call(ctx, "cluster.status", nil, &status))
+		return status.NodeID == status.Leader
 	})
 	check(h.Release())
 }

@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -53,15 +54,22 @@ type Cluster struct {
 	stderr strings.Builder
 }
 
-// Start starts a cluster with its data in memory, and waits until it has a leader.
-func Start() (*Cluster, error) {
-	command, err := Command()
-	if err != nil {
-		return nil, err
+// Start starts a cluster with its data in memory, and waits until it has a leader. If no command
+// is given, Start uses the result of Command.
+func Start(command ...string) (_ *Cluster, err error) {
+	if len(command) == 0 {
+		if command, err = Command(); err != nil {
+			return nil, err
+		}
 	}
-	args := append(command[1:], "dev", "--memory", "--port", "0", "--json")
+	args := slices.Concat(command[1:],
+		[]string{"dev", "--memory", "--port", "0", "--json", "--until-stdin-closes"})
 	c := &Cluster{
 		cmd: exec.Command(command[0], args...), drained: make(chan struct{}), pids: map[int]int{},
+	}
+	// The pipe closes when this process exits, so a test that panics leaves no cluster behind.
+	if _, err := c.cmd.StdinPipe(); err != nil {
+		return nil, err
 	}
 	stdout, err := c.cmd.StdoutPipe()
 	if err != nil {
