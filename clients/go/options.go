@@ -97,6 +97,12 @@ func newSettings(o Options) (settings, error) {
 	if err := s.resolveCredentials(); err != nil {
 		return s, err
 	}
+	switch strings.ToLower(strings.TrimSpace(os.Getenv("HOLDFAST_DISCOVER"))) {
+	case "", "false", "0", "no", "off":
+	default:
+		s.Logger.Warn("holdfast: the Go client does not support HOLDFAST_DISCOVER, and uses only " +
+			"the configured endpoints; list every member, or use a load balancer")
+	}
 	// Report unusable certificate files now, instead of at the first request.
 	if slices.ContainsFunc(s.Endpoints, isSecure) {
 		if _, err := s.tlsConfig(); err != nil {

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, test } from "vitest";
 import { Driver } from "../../clients/conformance/driver.js";
 import { Player, type Scenario } from "../../clients/conformance/scenario.js";
+import { buildGoDriver, GO_DRIVER, hasGo } from "./go-driver.js";
 import { FOLDER, inLanes, PYTHON_DRIVER, SCENARIOS } from "./suite.js";
 
 const LANES = 12;
@@ -29,16 +30,24 @@ const drivers: readonly (readonly [string, readonly string[]])[] =
     ? [
         ["TypeScript", [process.execPath, join(FOLDER, "drivers/typescript.mjs")]],
         ["Python", PYTHON_DRIVER],
+        ["Go", [GO_DRIVER]],
       ]
     : [[own, own.split(" ")]];
 
+/** Returns why a driver cannot run on this machine, or null if it can. */
+function missingFor([program = ""]: readonly string[]): string | null {
+  if (program === GO_DRIVER) return hasGo() ? null : "no go command";
+  return existsSync(program) ? null : `no ${program}`;
+}
+
 describe.each(drivers)("the client for %s", (_name, command) => {
-  const missing = own !== undefined || existsSync(command[0] ?? "") ? null : `no ${command[0]}`;
+  const missing = own === undefined ? missingFor(command) : null;
   let outcomes = new Map<Scenario, Promise<Error | null>>();
   let driver: Driver | undefined;
 
   beforeAll(async () => {
     if (missing !== null) return;
+    if (command[0] === GO_DRIVER) await buildGoDriver();
     const one = new Driver(command);
     driver = one;
     await Player.play(WARM_UP, one, "warm-up.").catch((error: Error) => {
