@@ -98,7 +98,9 @@ func newCall(op string, params fields, p policy) *call {
 		k.lastFailure = invalid("the parameters of %s cannot be encoded: %v", op, err)
 	} else if len(k.params) > maxParamsBytes {
 		k.lastFailure = &Error{Op: op, Code: "FRAME_TOO_LARGE", Message: fmt.Sprintf(
-			"the request is %d bytes, but the limit is %d; split it", len(k.params), maxParamsBytes)}
+			"the request is %d bytes, but the limit is %d; split it",
+			len(k.params), maxParamsBytes,
+		)}
 	}
 	return k
 }
@@ -172,7 +174,9 @@ func (c *Client) do(ctx context.Context, k *call, timeout time.Duration) *Error 
 
 // admit waits until the limit on requests in flight allows k, and returns what is left of timeout.
 // Unless admit fails, the caller must start k.
-func (c *Client) admit(ctx context.Context, k *call, timeout time.Duration) (time.Duration, *Error) {
+func (c *Client) admit(
+	ctx context.Context, k *call, timeout time.Duration,
+) (time.Duration, *Error) {
 	if ctx.Err() != nil {
 		return 0, contextError(ctx, k.op)
 	}

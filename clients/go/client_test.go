@@ -31,7 +31,8 @@ func TestOperationsMatchTheProtocol(t *testing.T) {
 		op, kind, retry, wait, needs, cost := r[1], r[2], r[3], r[4], r[5], r[6]
 		var want traits
 		for trait, applies := range map[traits]bool{
-			read: kind != "write" || retry == "safe", once: retry == "once", local: needs != "quorum",
+			read: kind != "write" || retry == "safe", once: retry == "once",
+			local:    needs != "quorum",
 			blocking: wait != "prompt" && wait != "longPoll", streamed: kind == "stream",
 			slow: wait == "longPoll" || cost == "hash",
 		} {
@@ -126,7 +127,8 @@ func TestTLS(t *testing.T) {
 	secure, plain := newUnstartedNode(t), newFakeNode(t)
 	secure.StartTLS()
 	for endpoint, want := range map[string]string{
-		secure.URL: "HOLDFAST_CACERT", strings.Replace(plain.URL, "http", "https", 1): "use http://",
+		secure.URL:              "HOLDFAST_CACERT",
+		"https" + plain.URL[4:]: "use http://",
 	} {
 		err := newClient(t, Options{Endpoints: []string{endpoint}}).Ready(testContext(t))
 		if err == nil || !strings.Contains(err.Error(), want) {

@@ -17,8 +17,8 @@ import (
 	"holdfast/clients/go/internal/devcluster"
 )
 
-// cluster is shared by the tests in this file and by the examples. It is nil if the holdfast command
-// is not installed.
+// cluster is shared by the tests in this file and by the examples. It is nil if the holdfast
+// command is not installed.
 var cluster *devcluster.Cluster
 
 func TestMain(m *testing.M) {

@@ -100,7 +100,8 @@ func explainDial(err error, response *http.Response) error {
 		return &refusal{"UNAVAILABLE", "its certificate is not signed by a trusted CA; provide " +
 			"the CA's certificate in HOLDFAST_CACERT or Options.TLS"}
 	case errors.As(err, &certificate):
-		return &refusal{"UNAVAILABLE", "its certificate is not accepted: " + certificate.Err.Error()}
+		reason := "its certificate is not accepted: " + certificate.Err.Error()
+		return &refusal{"UNAVAILABLE", reason}
 	case errors.As(err, &record), errors.Is(err, http.ErrSchemeMismatch):
 		return &refusal{"UNAVAILABLE", "it does not use TLS on this port; use http:// in its URL"}
 	case errors.As(err, &network):

@@ -165,7 +165,8 @@ func ExampleClient_Call() {
 	defer hf.Close()
 
 	var result struct{ Settings struct{ MaxAttempts int } }
-	err := hf.Call(ctx, "queue.configure", map[string]any{"name": "mails", "maxAttempts": 3}, &result)
+	params := map[string]any{"name": "mails", "maxAttempts": 3}
+	err := hf.Call(ctx, "queue.configure", params, &result)
 	fmt.Println(result.Settings.MaxAttempts, err)
 	// Output: 3 <nil>
 }

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// A holdID identifies a hold within its lease: a grant by its key, or an item by its queue and token.
+// A holdID identifies a hold within its lease: a grant by its key, or an item by its queue and
+// token.
 type holdID struct {
 	name  string
 	token int64

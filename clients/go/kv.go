@@ -127,7 +127,9 @@ func (kv *KV) Delete(ctx context.Context, key string, conditions ...Condition) (
 // DeletePrefix deletes all keys that begin with prefix, and returns their number. The only
 // condition that applies to a prefix is [HeldBy]. An empty prefix is rejected, because it would
 // delete every key and release every lock.
-func (kv *KV) DeletePrefix(ctx context.Context, prefix string, conditions ...Condition) (int, error) {
+func (kv *KV) DeletePrefix(
+	ctx context.Context, prefix string, conditions ...Condition,
+) (int, error) {
 	if prefix == "" {
 		return 0, errEmptyPrefix()
 	}

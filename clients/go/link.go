@@ -182,7 +182,7 @@ func (c *Client) adopt(cn *conn) {
 	if c.link.warned {
 		c.log(slog.LevelInfo, "holdfast: connected", "endpoint", c.settings.Endpoints[cn.endpoint])
 	}
-	c.stopSearch() // A call that has just failed may have started another call, and with it a search.
+	c.stopSearch() // A call that has just failed may have started another search.
 	now := c.clock.now()
 	c.link = link{
 		conn: cn, cluster: cn.welcome.ClusterID, home: c.link.home, last: cn.endpoint,

@@ -47,7 +47,8 @@ func (c *Client) Semaphore(name string, permits int) *Lock {
 type AcquireOption func(*claim)
 
 // Wait limits how long a request waits. A lock request then fails with [ErrHeld]. With a duration
-// of zero or less, the request does not wait at all. By default, it waits until its context is done.
+// of zero or less, the request does not wait at all. By default, it waits until its context is
+// done.
 func Wait(d time.Duration) AcquireOption {
 	return func(cl *claim) { cl.wait = min(max(d, 0), never) }
 }
@@ -120,8 +121,8 @@ type grant struct {
 	Attempt        int
 }
 
-// grantClaim returns a claim that waits indefinitely and decodes its response into g. The context of
-// the resulting hold is a child of parent.
+// grantClaim returns a claim that waits indefinitely and decodes its response into g. The context
+// of the resulting hold is a child of parent.
 func grantClaim(parent context.Context, op string, params fields, kind holdKind, g *grant) claim {
 	accept := func(l *lease, result json.RawMessage) ([]*hold, *Error) {
 		if err := decode(op, result, g); err != nil {

@@ -102,7 +102,8 @@ func TestClockCountsSuspensions(t *testing.T) {
 		t.Errorf("a suspension of 1h advanced the clock by %v", got)
 	}
 	guessing := &clock{start: time.Now()}
-	if back, forth := jump(guessing, -time.Hour), jump(guessing, time.Hour); back != 0 || forth == 0 {
+	back, forth := jump(guessing, -time.Hour), jump(guessing, time.Hour)
+	if back != 0 || forth == 0 {
 		t.Errorf("without a system clock, the clock moved by %v and %v, want 0 and 1h", back, forth)
 	}
 	if timer := suspensionTimer(); runtime.GOOS == "linux" && timer().Abs() > patience {
@@ -126,7 +127,7 @@ func TestRunReleasesHoweverWorkEnds(t *testing.T) {
 			if value := receive(t, recovered); (value == "boom") != (name == "panic") {
 				t.Errorf("the caller recovered %v", value)
 			}
-			eventually(t, "the lock is released", func() bool { return n.count("lock.release") == 1 })
+			eventually(t, "it is released", func() bool { return n.count("lock.release") == 1 })
 		})
 	}
 }

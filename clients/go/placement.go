@@ -15,7 +15,8 @@ const (
 	quietAfter   = time.Minute
 
 	seekInterval = 10 * time.Second
-	// A quiet client returns home after one to three times this delay, so a fleet returns gradually.
+	// A quiet client returns home after one to three times this delay, so a fleet returns
+	// gradually.
 	returnDelay = 15 * time.Second
 	// Each move doubles the delay before the next move of its kind, because moves may keep failing.
 	maxDoublings       = 4

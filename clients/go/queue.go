@@ -68,7 +68,9 @@ func (q *Queue[T]) Push(ctx context.Context, value T, options ...PushOption) (Pu
 }
 
 // PushAll adds up to 1,000 items atomically. The options apply to every item.
-func (q *Queue[T]) PushAll(ctx context.Context, values []T, options ...PushOption) ([]Pushed, error) {
+func (q *Queue[T]) PushAll(
+	ctx context.Context, values []T, options ...PushOption,
+) ([]Pushed, error) {
 	if len(values) == 0 {
 		return nil, nil
 	}
@@ -123,7 +125,8 @@ type wireItem struct {
 	Group, Error     string
 }
 
-// claim also returns the time until the rate limit allows a claim, if only that limit prevented one.
+// claim also returns the time until the rate limit allows a claim, if only that limit prevented
+// one.
 func (q *Queue[T]) claim(
 	ctx, parent context.Context, s *session, limit int, options ...AcquireOption,
 ) ([]*Item[T], time.Duration, error) {

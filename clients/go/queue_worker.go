@@ -18,9 +18,9 @@ const maxRateLimitPause = 5 * time.Second
 // cancelled before the item can pass to another worker.
 //
 // When ctx is done, Work claims nothing more, and lets the handlers finish for the [Drain] time. It
-// then cancels their contexts, and returns the items of those that fail without counting an attempt.
-// Work returns nil once all handlers have returned. It returns an error if the cluster rejects the
-// worker permanently or the client is closed.
+// then cancels their contexts, and returns the items of those that fail without counting an
+// attempt. Work returns nil once all handlers have returned. It returns an error if the cluster
+// rejects the worker permanently or the client is closed.
 func (q *Queue[T]) Work(
 	ctx context.Context, handle func(context.Context, *Item[T]) error, options ...WorkOption,
 ) error {

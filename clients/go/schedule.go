@@ -7,8 +7,8 @@ import (
 )
 
 // A Schedule is a job that runs at fixed times, on one of its workers. The cluster stores the
-// schedule and decides when a run is due, so the workers' clocks do not matter. To pause, trigger or
-// inspect a job, use [Client.Call] with the job operations.
+// schedule and decides when a run is due, so the workers' clocks do not matter. To pause, trigger
+// or inspect a job, use [Client.Call] with the job operations.
 type Schedule struct {
 	c          *Client
 	job        string
@@ -93,7 +93,8 @@ type Run struct {
 
 // Claim claims the run that is scheduled at the given time, for programs that have a scheduler of
 // their own. Of all clients that pass the same millisecond, only one gets the run. The others fail
-// with [ErrHeld] while the run is in progress, and with [ErrFinished] afterwards. Claim never waits.
+// with [ErrHeld] while the run is in progress, and with [ErrFinished] afterwards. Claim never
+// waits.
 //
 // The caller must end the run with [Run.Finish] or Release. Of the schedule's options, only
 // [MaxLate] and [AtMostOnce] apply.

@@ -15,9 +15,10 @@ import (
 // failed. The handler's context is cancelled before the run can pass to another worker, and when
 // [MaxRun] has passed.
 //
-// When ctx is done, Work claims nothing more, and lets the runs finish for the [Drain] time. It then
-// cancels their contexts and abandons them. Work returns nil once all handlers have returned. It
-// returns an error if the cluster rejects the definition or the worker, or if the client is closed.
+// When ctx is done, Work claims nothing more, and lets the runs finish for the [Drain] time. It
+// then cancels their contexts and abandons them. Work returns nil once all handlers have returned.
+// It returns an error if the cluster rejects the definition or the worker, or if the client is
+// closed.
 func (s *Schedule) Work(
 	ctx context.Context, handle func(context.Context, *Run) error, options ...WorkOption,
 ) error {

@@ -26,11 +26,13 @@ type WorkOption func(*worker)
 func Concurrency(n int) WorkOption { return func(w *worker) { w.concurrency = n } }
 
 // Drain sets how long handlers may continue after the context of Work is done. Their own contexts
-// are cancelled after that time. The default is 30 seconds for a queue, and no limit for a schedule.
+// are cancelled after that time. The default is 30 seconds for a queue, and no limit for a
+// schedule.
 func Drain(d time.Duration) WorkOption { return func(w *worker) { w.drain = d } }
 
 // WorkerTTL sets the time after which the items or runs of a crashed worker pass to other workers.
-// The default is 30 seconds for a queue, and [Options.TTL] for a schedule. The margin is a fifth of d.
+// The default is 30 seconds for a queue, and [Options.TTL] for a schedule. The margin is a fifth of
+// d.
 func WorkerTTL(d time.Duration) WorkOption {
 	return func(w *worker) { w.ttl = cmp.Or(fromMillis(millis(d)), w.ttl) }
 }
@@ -62,7 +64,7 @@ type worker struct {
 	concurrency int
 	drain       time.Duration
 	untilEmpty  bool
-	ttl         time.Duration // of the worker's own lease, or 0 to share the lease of the job workers
+	ttl         time.Duration // of the worker's own lease, or 0 to share that of the job workers
 
 	session  *session
 	claiming context.Context // done when the worker must claim nothing more

@@ -122,7 +122,9 @@ func (t *task) finish(message *string) {
 }
 
 // execute runs a command that uses the client. The task of is the command's "of".
-func (t *task) execute(ctx context.Context, hf *holdfast.Client, c *command, of *task) (any, error) {
+func (t *task) execute(
+	ctx context.Context, hf *holdfast.Client, c *command, of *task,
+) (any, error) {
 	switch c.Do {
 	case "close":
 		hf.Close()
@@ -195,7 +197,8 @@ func (t *task) executeLasting(ctx context.Context, hf *holdfast.Client, c *comma
 		return hf.Election(c.Election).Lead(ctx, c.text(), lead)
 	case "consume":
 		handle := func(ctx context.Context, item *holdfast.Item[any]) error {
-			return t.perform(ctx, item.Token(), fields{"attempt": item.Attempt, "value": item.Value})
+			event := fields{"attempt": item.Attempt, "value": item.Value}
+			return t.perform(ctx, item.Token(), event)
 		}
 		return holdfast.NewQueue[any](hf, c.Queue).Work(ctx, handle, c.workOptions()...)
 	case "work":
