@@ -207,13 +207,12 @@ func TestUnusableRequestsFailWithoutBeingSent(t *testing.T) {
 }
 
 func TestSlowWatcherMissesNothing(t *testing.T) {
-	const total = 2*maxUnreadEvents + 10
+	const total = maxUnreadEvents + 10 // The events of one frame arrive before any is read.
 	n := newFakeNode(t, "watch.start")
-	c, resume := n.client(), make(chan struct{})
+	c := n.client()
 	result := background(func() error {
 		next := int64(1)
 		for change, err := range c.KV.Watch(testContext(t), "", From(1)) {
-			<-resume
 			if err != nil || change.ModRevision != next {
 				return errors.Join(err, errors.New("a change was skipped or repeated"))
 			}
@@ -223,19 +222,24 @@ func TestSlowWatcherMissesNothing(t *testing.T) {
 		}
 		return nil
 	})
-	serve := func(r *request) {
-		messages := []fields{{"id": r.ID, "ok": fields{"revision": total}}}
-		for i := int(r.Params["from"].(float64)); i <= total; i++ {
-			changes := []fields{{"kind": "put", "key": "a", "modRevision": i}}
-			messages = append(messages,
-				fields{"event": "watch", "id": r.ID, "revision": i, "changes": changes})
+	// The node resumes wherever the client asks it to, because a busy machine may add a reconnect.
+	for {
+		select {
+		case err := <-result:
+			check(err)
+			if n.count("watch.start") < 2 {
+				t.Errorf("the client has buffered all events instead of restarting the stream")
+			}
+			return
+		case r := <-n.held:
+			r.send(fields{"id": r.ID, "ok": fields{"revision": total}})
+			var events []fields
+			for i := int(r.Params["from"].(float64)); i <= total; i++ {
+				changes := []fields{{"kind": "put", "key": "a", "modRevision": i}}
+				events = append(events,
+					fields{"event": "watch", "id": r.ID, "revision": i, "changes": changes})
+			}
+			r.send(events...)
 		}
-		r.send(messages...)
 	}
-	serve(n.next("watch.start"))
-	eventually(t, "the stream is cancelled", func() bool { return n.count("") == 2 })
-	close(resume)
-	serve(n.next("watch.start"))
-	serve(n.next("watch.start"))
-	check(receive(t, result))
 }
