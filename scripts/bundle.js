@@ -35,6 +35,7 @@ const PROGRAMS = {
   node: "src/server/main.ts",
   offline: "src/server/offline/main.ts",
   "socket-thread": "src/server/socket-thread.ts",
+  "copy-listener": "src/server/copy-listener.ts",
   watchdog: "src/cli/held/watchdog.ts",
 };
 /** Returns the commit hash, or "" if git is unavailable, as in a packed folder or an image. */
@@ -57,13 +58,16 @@ function changedMs(path) {
 const PROGRAM_PATHS = {
   'new URL("../server/main.js"': 'new URL("./node.cjs"',
   'new URL("../server/offline/main.js"': 'new URL("./offline.cjs"',
+  'new URL("./copy-listener.js"': 'new URL("./copy-listener.cjs"',
   'new URL("./watchdog.js"': 'new URL("./watchdog.cjs"',
   'new URL("./socket-thread.js"': 'new URL("./socket-thread.cjs"',
 };
 const programPaths = {
   name: "program-paths",
   transform: (code, id) =>
-    id.startsWith(join(ROOT, "src/cli")) || id === join(ROOT, "src/server/socket-threads.ts")
+    ["src/cli", "src/server/socket-threads.ts", "src/server/client-sockets.ts"].some(path =>
+      id.startsWith(join(ROOT, path)),
+    )
       ? code.replace(/new URL\("[^"]+"/g, found => PROGRAM_PATHS[found] ?? found)
       : null,
 };

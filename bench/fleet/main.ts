@@ -41,8 +41,13 @@ const perClient = (total: number): number => Number((total / clients).toFixed(2)
 function startDriver({ nodes, driver: [program, ...first], caFile }: FleetSystem, at: number) {
   const count = Math.floor((clients + at) / driverCount);
   const args = [...first, nodes.map(({ url }) => url).join(), `${count}`, `${TTL_SECONDS}`];
-  const env = { ...process.env, HOLDFAST_CACERT: caFile };
-  const child = spawn(program, args, { stdio: ["pipe", "pipe", "inherit"], env });
+  const env = { ...process.env, HOLDFAST_CACERT: caFile, GOMAXPROCS: "1" };
+  // In Linux's batch class, a driver does not preempt a node each time that it receives a message.
+  // Real clients cannot do that either, because they run on other machines.
+  const child = spawn("chrt", ["--batch", "0", program, ...args], {
+    stdio: ["pipe", "pipe", "inherit"],
+    env,
+  });
   process.once("exit", () => child.kill("SIGKILL"));
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   const ask = async (command?: string): Promise<number> => {
@@ -101,7 +106,10 @@ const ofNodes = (read: (pid?: number) => number) => sum(system.running.map(({ pi
 const [emptyKib, beganMs] = [ofNodes(residentKib), performance.now()];
 const drivers = Array.from({ length: driverCount }, (_, at) => startDriver(system, at));
 await askAll(drivers);
-const [connectMs, cpuBeforeMs] = [Math.round(performance.now() - beganMs), ofNodes(cpuMs)];
+const connectMs = Math.round(performance.now() - beganMs);
+// The nodes of a real fleet have handled writes before, so V8 has compiled that code.
+await askAll(drivers, "write");
+const cpuBeforeMs = ofNodes(cpuMs);
 const restMs = repeat === 0 ? TTL_SECONDS * 1000 : REST_MS;
 await sleep(restMs);
 const atRest = {

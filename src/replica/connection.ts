@@ -83,8 +83,8 @@ export class ClientConnection implements Connection, Listener {
   watches = 0;
   /** The number of the last command that this connection proposed, or 0 if there is none. */
   lastProposal = 0;
-  /** When the last keep-alive arrived on this connection, or Infinity if none has arrived. */
-  lastKeepAliveMs = Number.POSITIVE_INFINITY;
+  /** When the last keep-alive arrived on this connection, or null if none has arrived. */
+  lastKeepAliveMs: number | null = null;
 
   constructor(
     core: ReplicaCore,

@@ -17,6 +17,8 @@ export const REPLICA_LIMITS = {
    * A client that sends keep-alives more often has a short TTL or waits for each response.
    */
   routineKeepAliveMs: 1_000,
+  /** From this rate of keep-alives at a node, a connection's first keep-alive is routine too. */
+  crowdedKeepAlivesPerSecond: 100,
   /** The time budget for applying committed entries in one event-loop iteration. */
   applyMs: 5,
   /** The time between two ticks. */

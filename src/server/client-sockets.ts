@@ -1,4 +1,6 @@
 /** Determines the socket threads and the limit on client connections, once at startup. */
+import { type ChildProcess, spawn } from "node:child_process";
+import { fileURLToPath } from "node:url";
 import { API_LIMITS } from "../api/limits.js";
 import type { Configuration } from "./configuration.js";
 import { connectionsWithin, descriptorsAllowed } from "./descriptors.js";
@@ -7,12 +9,21 @@ import type { ApiOptions } from "./listeners/index.js";
 import type { NodeLogger } from "./logger.js";
 import { socketThreads } from "./socket-threads.js";
 
+function spawnListenerCopier(): ChildProcess {
+  const program = fileURLToPath(new URL("./copy-listener.js", import.meta.url));
+  // Settings such as NODE_OPTIONS are meant for the node only.
+  return spawn(process.execPath, [program], {
+    stdio: ["ignore", "ignore", "ignore", "ipc"],
+    env: {},
+  });
+}
+
 /** Logs a warning if the process lacks the file descriptors or the heap for the connections. */
 export function clientSockets(
   configuration: Pick<Configuration, "maxConnections" | "socketThreads">,
   listeners: number,
   logger: Pick<NodeLogger, "warn">,
-): Pick<ApiOptions, "socketThreads" | "maxSockets" | "limits"> {
+): Pick<ApiOptions, "socketThreads" | "spawnListenerCopier" | "maxSockets" | "limits"> {
   const threads = socketThreads(configuration.socketThreads ?? 0);
   const maxConnections = configuration.maxConnections ?? API_LIMITS.maxConnections;
   const descriptors = descriptorsAllowed();
@@ -30,6 +41,7 @@ export function clientSockets(
   if (advice !== null) logger.warn(advice);
   return {
     socketThreads: threads,
+    spawnListenerCopier: process.platform === "linux" ? spawnListenerCopier : undefined,
     maxSockets: connections,
     limits: { ...API_LIMITS, maxConnections },
   };

@@ -127,20 +127,6 @@ describe("input", () => {
     expect(handled.flat().length).toBe(100);
   });
 
-  test("leaves room to accept a queue of connections, of which Node takes one per iteration", () => {
-    const input = new FairInput({ clock, endOfTurn });
-    const done = flood(input, source("a"), 100_000, 0.1);
-    for (let accepted = 0; accepted < 1_000; accepted++) {
-      input.accepted();
-      iterate();
-    }
-    expect(nowMs).toBeLessThan(1_000);
-    expect(done.length).toBeGreaterThan(1_000);
-    const before = done.length;
-    iterate();
-    expect(done.length - before).toBeGreaterThan(40);
-  });
-
   test("that is urgent skips the other connections' input, but not its own", () => {
     const input = new FairInput({ clock, endOfTurn });
     const [flooder, order] = [source("a"), [] as string[]];

@@ -38,6 +38,7 @@ const ENTRIES = [
   "src/server/main.ts",
   "src/server/offline/main.ts",
   "src/server/socket-thread.ts",
+  "src/server/copy-listener.ts",
   "src/testing/index.ts",
   "src/ui/main.tsx",
 ];

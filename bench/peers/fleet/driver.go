@@ -9,6 +9,7 @@ import (
 	"log"
 	"log/slog"
 	"os"
+	"runtime/debug"
 	"strconv"
 	"strings"
 	"sync"
@@ -76,6 +77,8 @@ func each(count, atOnce int, work func(n int)) {
 }
 
 func main() {
+	// The drivers take CPU time from the nodes, so they trade memory for fewer collections.
+	debug.SetGCPercent(400)
 	join := joinHoldfast
 	if os.Args[1] == "etcd" {
 		join = joinEtcd
@@ -84,7 +87,7 @@ func main() {
 	count, ttl := must(strconv.Atoi(os.Args[3])), must(strconv.Atoi(os.Args[4]))
 	members := make([]member, count)
 	var lost atomic.Int64
-	each(count, 25, func(n int) {
+	each(count, 100, func(n int) {
 		members[n] = join(endpoints, ttl, fmt.Sprintf("fleet/%d/%d", os.Getpid(), n))
 		go func() { <-members[n].lost; lost.Add(1) }()
 	})

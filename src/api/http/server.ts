@@ -60,6 +60,8 @@ export const SERVER_TIMES: ServerTimes = {
   sweepEveryMs: 2_000,
 };
 
+export const SOCKET_OPTIONS = { keepAlive: true, keepAliveInitialDelay: 15_000, noDelay: true };
+
 /**
  * Returns the error that every request on a connection gets, or null if the connection is accepted.
  */
@@ -105,9 +107,7 @@ export function makeServer(
       // Node's own check of the Host header responds with a bare 400. `hostless` does the same
       // check and adds a message.
       requireHostHeader: false,
-      keepAlive: true,
-      keepAliveInitialDelay: 15_000,
-      noDelay: true,
+      ...SOCKET_OPTIONS,
     },
     clientErrorHandler: (error, socket) => rejectUnparsable(context, callers, error, socket),
     frameworkErrors: (error, _request, reply) => void answerError(context, error, reply),

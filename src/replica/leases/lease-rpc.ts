@@ -86,6 +86,8 @@ export class LeaseRpc {
   #retryAtMs = 0;
   /** While only routine requests are waiting, they are not sent before this time. */
   #gatherUntilMs = 0;
+  /** The number of requests in the current second and in the second before it. */
+  #counts = { sinceMs: 0, current: 0, previous: 0 };
   #stopped = false;
 
   constructor(method: LeaseMethod, options: LeaseRpcOptions) {
@@ -108,10 +110,27 @@ export class LeaseRpc {
     const nowMs = this.#time.nowMs();
     const group = new Group(leases, waiter, nowMs + this.#limits.keepAliveTimeoutMs);
     this.#deadlines.add(group);
+    this.#count(nowMs);
     this.#waiting.push(group);
     if (!isRoutine) this.#gatherUntilMs = 0;
     this.#scheduler.schedule();
     return true;
+  }
+
+  /**
+   * Whether this node serves a large fleet. The first keep-alive of a connection then counts as
+   * routine, because thousands of clients may be reconnecting at once.
+   */
+  get isCrowded(): boolean {
+    const { current, previous } = this.#counts;
+    return Math.max(current, previous) >= this.#limits.crowdedKeepAlivesPerSecond;
+  }
+
+  #count(nowMs: number): void {
+    const { sinceMs, current } = this.#counts;
+    if (nowMs - sinceMs >= 1000)
+      this.#counts = { sinceMs: nowMs, current: 0, previous: nowMs - sinceMs < 2000 ? current : 0 };
+    this.#counts.current += 1;
   }
 
   /** Called at the end of an event-loop iteration. */

@@ -120,7 +120,10 @@ class KeepAlive implements LeaseWaiter {
   start(): void {
     const { keepAlives, limits } = this.#call.core;
     const { connection } = this.#call;
-    const isRoutine = this.#arrivedMs - connection.lastKeepAliveMs >= limits.routineKeepAliveMs;
+    const isRoutine =
+      connection.lastKeepAliveMs === null
+        ? keepAlives.isCrowded
+        : this.#arrivedMs - connection.lastKeepAliveMs >= limits.routineKeepAliveMs;
     connection.lastKeepAliveMs = this.#arrivedMs;
     if (!keepAlives.request(this.#leases, this, isRoutine)) {
       this.#call.fail(overloaded("keep-alives", limits.maxPendingKeepAlives));

@@ -2,6 +2,7 @@
  * The client listeners of a node. This module connects the transports to the native API, etcd's
  * APIs and the metrics. Tests can use it with their own coordinator.
  */
+import type { ChildProcess } from "node:child_process";
 import type { Socket } from "node:net";
 import type { FastifyBaseLogger, FastifyInstance } from "fastify";
 import { type ApiContext, type ApiContextOptions, makeApiContext } from "../../api/context.js";
@@ -33,11 +34,11 @@ import { Latencies } from "../../metrics/latency.js";
 import { type CertificateExpiries, Metrics } from "../../metrics/metrics.js";
 import { addMetrics, ONLY_METRICS, serveOnlyMetrics } from "../../metrics/routes.js";
 import type { Failure } from "../../replica/coordinator/index.js";
-import { ClientShares } from "../../transport/fairness/connections.js";
 import { Http2Server } from "../../transport/http2/server.js";
 import { sharePort } from "../../transport/port-sharing.js";
 import { type SocketThreadOptions, SocketThreads } from "../../transport/sockets/index.js";
 import { type ApiTls, type ClientTls, TlsAcceptor } from "../../transport/tls.js";
+import { backlogFor, clientConnections } from "./connections.js";
 import { Shutdown } from "./shutdown.js";
 
 export { Durations } from "../../metrics/histogram.js";
@@ -73,6 +74,8 @@ export interface ApiOptions extends ApiContextOptions {
   readonly times?: Partial<ServerTimes>;
   /** If absent, the main thread owns the client sockets. */
   readonly socketThreads?: SocketThreadOptions | undefined;
+  /** See `AcceptorOptions.spawn`. If absent, a listener accepts one connection per iteration. */
+  readonly spawnListenerCopier?: (() => ChildProcess) | undefined;
   /**
    * The maximum number of sockets across all listeners and protocols. Further connections are
    * closed immediately. If null or absent, only each listener's `limits.maxConnections` applies.
@@ -97,14 +100,6 @@ export interface Api {
   /** Drains if necessary, responds to all remaining requests and closes all connections. */
   stop(): Promise<void>;
 }
-
-/**
- * The minimum interval between warnings about rejected connections, because thousands of
- * connections may be rejected.
- */
-const WARN_EVERY_MS = 60_000;
-/** Node's default length of the queue of unaccepted connections. */
-const DEFAULT_BACKLOG = 511;
 
 /**
  * Starts the listeners. If one of them cannot start, closes everything and rejects with Node's
@@ -155,8 +150,6 @@ export async function startApi(options: ApiOptions): Promise<Api> {
       tls: acceptors[at],
     });
     app.server.on("connection", connected);
-    // Socket threads accept connections without waiting for the main thread's iterations.
-    if (threads === null) app.server.on("connection", () => context.input.accepted());
     acceptors[at]?.onDecrypted(connected);
     if (listener.onlyMetrics) return serveOnlyMetrics(app, context, metrics);
     const upgrades = webSocketUpgrades(app.server, serveHttp1, context.input, inFlight);
@@ -174,8 +167,8 @@ export async function startApi(options: ApiOptions): Promise<Api> {
     });
     return app;
   });
-  const open = openSockets(apps, new ClientShares(maxConnections), context);
-  const endpoints = { unaryCalls, streams, sockets, etcd, etcdV2, metrics };
+  const { open, copies } = clientConnections(apps, options, maxConnections, context);
+  const endpoints = { unaryCalls, streams, sockets, etcd, etcdV2, metrics, copies };
   const shutdown = new Shutdown({ ...endpoints, context, apps, open, inFlight, http2, threads });
   const addresses = await listenAll(apps, options.listen, context, shutdown);
   const setCertificates = certificateSetter(acceptors);
@@ -245,40 +238,6 @@ const certificateSetter =
   };
 
 /**
- * Tracks all open sockets. Node's own count is not enough, because it omits sockets that were
- * upgraded to another protocol.
- */
-function openSockets(
-  apps: readonly FastifyInstance[],
-  shares: ClientShares,
-  { clock, logger }: ApiContext,
-): ReadonlySet<Socket> {
-  const open = new Set<Socket>();
-  let warnedMs = Number.NEGATIVE_INFINITY;
-  const refuse = (socket: Socket, client: string): void => {
-    socket.destroy();
-    if (clock.monotonicMs() - warnedMs < WARN_EVERY_MS) return;
-    warnedMs = clock.monotonicMs();
-    const connections = shares.takenBy(client);
-    logger.warn(
-      { client, connections, open: open.size },
-      `connection limit: rejected ${client}, which holds ${connections} of ${open.size} open connections`,
-    );
-  };
-  for (const app of apps)
-    app.server.on("connection", (socket: Socket) => {
-      const client = socket.remoteAddress ?? "";
-      if (!shares.take(client)) return refuse(socket, client);
-      open.add(socket);
-      socket.once("close", () => {
-        open.delete(socket);
-        shares.giveBack(client);
-      });
-    });
-  return open;
-}
-
-/**
  * Starts the listeners in order. If a listener fails to start, stops everything and rethrows the
  * error.
  */
@@ -307,9 +266,7 @@ async function listen(
   const { host, port: wantedPort, requiresTls = false } = wanted;
   const listenTextResolver = (address: string): string =>
     `Server listening at ${requiresTls ? address.replace(/^http:/, "https:") : address}`;
-  // All clients may connect at once. If the queue of unaccepted connections overflows, a client
-  // retries only after a second or more. The kernel lowers the value to `net.core.somaxconn`.
-  const backlog = Math.max(DEFAULT_BACKLOG, limits.maxConnections);
+  const backlog = backlogFor(limits.maxConnections);
   await app.listen({ host, port: wantedPort, backlog, listenTextResolver });
   // Accepting a connection fails when file descriptors run out. Without an error handler, that
   // failure would crash the node.

@@ -12,6 +12,7 @@ import type { WebSocketEndpoint } from "../../api/websocket/endpoint.js";
 import type { EtcdV2Api } from "../../etcd/v2-api.js";
 import type { EtcdV3Api } from "../../etcd/v3-api.js";
 import type { Metrics } from "../../metrics/metrics.js";
+import type { Acceptors } from "../../transport/acceptors.js";
 import type { Http2Server } from "../../transport/http2/server.js";
 import type { SocketThreads } from "../../transport/sockets/index.js";
 
@@ -33,6 +34,7 @@ export interface ApiParts {
   readonly etcdV2: EtcdV2Api;
   readonly metrics: Metrics;
   readonly threads: SocketThreads | null;
+  readonly copies: Acceptors | null;
 }
 
 export class Shutdown {
@@ -50,7 +52,7 @@ export class Shutdown {
   }
 
   async stop(): Promise<void> {
-    const { context, apps, open, unaryCalls, etcd, http2, threads, metrics } = this.#parts;
+    const { context, apps, open, unaryCalls, etcd, http2, threads, metrics, copies } = this.#parts;
     await this.drain();
     unaryCalls.close();
     etcd.stop();
@@ -60,8 +62,10 @@ export class Shutdown {
     const cancelForce = context.clock.after(CLOSE_WITHIN_MS, () => {
       for (const socket of open) socket.destroy();
     });
-    await Promise.all(apps.map(app => app.close()));
+    await Promise.all([...apps.map(app => app.close()), copies?.close()]);
     cancelForce();
+    // No listener waits for the few sockets that were accepted while a descriptor was being copied.
+    if (copies !== null) for (const socket of open) socket.destroy();
     await threads?.stop();
     metrics.close();
   }

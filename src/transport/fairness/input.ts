@@ -11,14 +11,6 @@ import type { ClientSource, Source } from "./source.js";
 /** The time budget for all clients in one event-loop iteration. Further input is queued. */
 const ITERATION_MS = 5;
 /**
- * The same budget while connections are waiting to be accepted. Node accepts only one connection
- * per iteration. With the usual budget, a busy node would accept at most 200 connections a second,
- * and the clients of a failed node would lose their leases in the queue.
- */
-const ACCEPTING_ITERATION_MS = 0.5;
-/** Connections are assumed to be waiting if this many consecutive iterations have accepted one. */
-const ACCEPTING_ITERATIONS = 3;
-/**
  * The budget for one connection in one iteration: a time limit and a number of requests or frames.
  */
 const SHARE_MS = 3;
@@ -42,11 +34,7 @@ export class FairInput {
   /** How much of its budget each connection has used in this iteration. */
   #shares = new Map<object, Share>();
   #tookMs = 0;
-  #budgetMs = ITERATION_MS;
   #isScheduled = false;
-  #hasAccepted = false;
-  /** The number of consecutive iterations that have accepted a connection. */
-  #acceptingIterations = 0;
 
   constructor({ clock, endOfTurn }: { clock: Clock; endOfTurn: EndOfTurn }) {
     this.#clock = clock;
@@ -62,7 +50,7 @@ export class FairInput {
     }
     const share = this.#shares.get(source.connection);
     const isSpent = share !== undefined && (share.count >= SHARE || share.tookMs >= SHARE_MS);
-    if (!isSpent && this.#tookMs < this.#budgetMs) {
+    if (!isSpent && this.#tookMs < ITERATION_MS) {
       this.#run({ source, run }, share);
       return;
     }
@@ -82,15 +70,9 @@ export class FairInput {
     this.#run({ source, run });
   }
 
-  /** Must be called for each accepted connection. */
-  accepted(): void {
-    this.#hasAccepted = true;
-    this.#schedule();
-  }
-
   /** Whether the budget of all clients for this iteration is used up. */
   get isSpent(): boolean {
-    return this.#tookMs >= this.#budgetMs;
+    return this.#tookMs >= ITERATION_MS;
   }
 
   /** Like `handle`, for work that is too cheap to count against the connection's budget. */
@@ -143,12 +125,8 @@ export class FairInput {
   #iterate(): void {
     this.#isScheduled = false;
     this.#shares = new Map();
-    this.#acceptingIterations = this.#hasAccepted ? this.#acceptingIterations + 1 : 0;
-    this.#hasAccepted = false;
-    const isAccepting = this.#acceptingIterations >= ACCEPTING_ITERATIONS;
-    this.#budgetMs = isAccepting ? ACCEPTING_ITERATION_MS : ITERATION_MS;
     this.#tookMs = 0;
-    while (this.#queue.size > 0 && this.#tookMs < this.#budgetMs) {
+    while (this.#queue.size > 0 && this.#tookMs < ITERATION_MS) {
       const work = this.#queue.take();
       if (work === undefined) break;
       this.#run(work, this.#shares.get(work.source.connection));
@@ -157,6 +135,6 @@ export class FairInput {
     // Reset the time budget again. If the queued input had used it up, new input would have to be
     // queued too, instead of being served immediately.
     this.#tookMs = 0;
-    if (this.#queue.size > 0 || this.#acceptingIterations > 0) this.#schedule();
+    if (this.#queue.size > 0) this.#schedule();
   }
 }

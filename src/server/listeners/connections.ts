@@ -1,0 +1,91 @@
+/** Accepts, counts and limits the client connections of all listeners. */
+import type { ChildProcess } from "node:child_process";
+import type { Socket } from "node:net";
+import type { FastifyInstance } from "fastify";
+import type { ApiContext } from "../../api/context.js";
+import { SOCKET_OPTIONS } from "../../api/http/server.js";
+import { Acceptors, COPIES } from "../../transport/acceptors.js";
+import { ClientShares } from "../../transport/fairness/connections.js";
+
+/**
+ * The minimum interval between warnings about rejected connections, because thousands of
+ * connections may be rejected.
+ */
+const WARN_EVERY_MS = 60_000;
+/** Node's default length of the queue of unaccepted connections. */
+const DEFAULT_BACKLOG = 511;
+/** From this number of open connections, a node prepares for a fleet that reconnects at once. */
+const FLEET_CONNECTIONS = 500;
+
+/**
+ * All clients may connect at once. If the queue of unaccepted connections overflows, a client
+ * retries only after a second or more. The kernel lowers the value to `net.core.somaxconn`.
+ */
+export const backlogFor = (maxConnections: number): number =>
+  Math.max(DEFAULT_BACKLOG, maxConnections);
+
+interface ConnectionOptions {
+  readonly socketThreads?: unknown;
+  readonly spawnListenerCopier?: (() => ChildProcess) | undefined;
+}
+
+/** `copies` is null if the listeners' descriptors are never copied. */
+export function clientConnections(
+  apps: readonly FastifyInstance[],
+  { socketThreads, spawnListenerCopier: spawn }: ConnectionOptions,
+  maxConnections: number,
+  context: ApiContext,
+): { readonly open: ReadonlySet<Socket>; readonly copies: Acceptors | null } {
+  const shares = new ClientShares(maxConnections);
+  const open = openSockets(apps, shares, context);
+  // Socket threads accept connections without waiting for the main thread.
+  if (spawn === undefined || socketThreads !== undefined) return { open, copies: null };
+  const copies = new Acceptors({
+    spawn,
+    sockets: { ...SOCKET_OPTIONS, allowHalfOpen: true },
+    backlog: backlogFor(context.limits.maxConnections),
+    onError: err => context.logger.warn({ err }, "connections may be accepted slowly under load"),
+  });
+  for (const { server } of apps)
+    server.on("connection", function prepare() {
+      if (open.size < FLEET_CONNECTIONS) return;
+      server.off("connection", prepare);
+      // The copies count as connections, because the limit protects the node's descriptors.
+      if (Array.from({ length: COPIES }).every(() => shares.take("listeners"))) copies.add(server);
+    });
+  return { open, copies };
+}
+
+/**
+ * Tracks all open sockets. Node's own count is not enough, because it omits sockets that were
+ * upgraded to another protocol.
+ */
+function openSockets(
+  apps: readonly FastifyInstance[],
+  shares: ClientShares,
+  { clock, logger }: ApiContext,
+): ReadonlySet<Socket> {
+  const open = new Set<Socket>();
+  let warnedMs = Number.NEGATIVE_INFINITY;
+  const refuse = (socket: Socket, client: string): void => {
+    socket.destroy();
+    if (clock.monotonicMs() - warnedMs < WARN_EVERY_MS) return;
+    warnedMs = clock.monotonicMs();
+    const connections = shares.takenBy(client);
+    logger.warn(
+      { client, connections, open: open.size },
+      `connection limit: rejected ${client}, which holds ${connections} of ${open.size} open connections`,
+    );
+  };
+  for (const app of apps)
+    app.server.on("connection", (socket: Socket) => {
+      const client = socket.remoteAddress ?? "";
+      if (!shares.take(client)) return refuse(socket, client);
+      open.add(socket);
+      socket.once("close", () => {
+        open.delete(socket);
+        shares.giveBack(client);
+      });
+    });
+  return open;
+}

@@ -1,0 +1,65 @@
+/** A listener whose descriptor has been copied, with the real child process from the build. */
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { fileURLToPath } from "node:url";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { Acceptors, COPIES } from "../../src/transport/acceptors.js";
+
+const PROGRAM = fileURLToPath(new URL("../../dist/cjs/copy-listener.cjs", import.meta.url));
+
+async function echoListener(program = process.execPath) {
+  const accepted: Socket[] = [];
+  const server = createServer(socket => accepted.push(socket.on("error", () => {}).pipe(socket)));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const { port } = server.address() as AddressInfo;
+  const child: ChildProcess = spawn(program, [PROGRAM], { stdio: ["ignore", 1, 2, "ipc"] });
+  const onError = vi.fn();
+  const acceptors = new Acceptors({ spawn: () => child, sockets: {}, backlog: 1000, onError });
+  acceptors.add(server);
+  const close = async () => {
+    for (const socket of accepted) socket.destroy();
+    await Promise.all([acceptors.close(), new Promise(resolve => server.close(resolve))]);
+  };
+  onTestFinished(close);
+  const echo = async () => {
+    const socket = connect(port, "127.0.0.1");
+    socket.write("ping");
+    const [data] = await once(socket, "data");
+    socket.destroy();
+    return String(data);
+  };
+  return { server, child, onError, echo, close };
+}
+
+test.runIf(process.platform === "linux")(
+  "copies accept many connections per iteration, lose none, and free the port",
+  { timeout: 120_000 },
+  async () => {
+    const { server, child, echo, close } = await echoListener();
+    while (child.exitCode === null)
+      expect(new Set(await Promise.all(Array.from({ length: 8 }, echo)))).toEqual(
+        new Set(["ping"]),
+      );
+    expect(child.exitCode).toBe(0);
+
+    let [inIteration, most] = [0, 0];
+    server.on("connection", () => {
+      most = Math.max(most, ++inIteration);
+      setImmediate(() => {
+        inIteration = 0;
+      });
+    });
+    await Promise.all(Array.from({ length: 100 }, echo));
+    expect(most).toBeGreaterThan(COPIES);
+
+    await close();
+    await expect(echo()).rejects.toThrow("ECONNREFUSED");
+  },
+);
+
+test("the listener keeps working if the child cannot start", async () => {
+  const { onError, echo } = await echoListener("/does/not/exist");
+  expect(await echo()).toBe("ping");
+  expect(onError).toHaveBeenCalledOnce();
+});
