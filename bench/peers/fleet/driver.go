@@ -9,6 +9,7 @@ import (
 	"log"
 	"log/slog"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"strconv"
 	"strings"
@@ -77,8 +78,6 @@ func each(count, atOnce int, work func(n int)) {
 }
 
 func main() {
-	// The drivers take CPU time from the nodes, so they trade memory for fewer collections.
-	debug.SetGCPercent(400)
 	join := joinHoldfast
 	if os.Args[1] == "etcd" {
 		join = joinEtcd
@@ -94,6 +93,10 @@ func main() {
 	fmt.Println(0)
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		if lines.Text() != "write" {
+			// A collection slows down thousands of clients at once, which cannot happen to a real
+			// fleet. The driver therefore collects its garbage only here, between the faults.
+			debug.SetGCPercent(-1)
+			runtime.GC()
 			fmt.Println(lost.Load())
 			continue
 		}
