@@ -23,7 +23,7 @@ function follower() {
     nowMs += ms;
     rpc.flush();
   };
-  return { calls, keepAlive, advance };
+  return { rpc, calls, keepAlive, advance };
 }
 
 test("routine keep-alives that follow a call are sent together after a short delay", () => {
@@ -40,4 +40,17 @@ test("any other keep-alive is sent immediately, together with the waiting keep-a
   keepAlive("b", true);
   keepAlive("c", false);
   expect(calls).toEqual(["a", "b,c"]);
+});
+
+test("a node counts as crowded only while many keep-alives arrive", () => {
+  const { rpc, keepAlive, advance } = follower();
+  for (let n = 1; n < REPLICA_LIMITS.crowdedKeepAlivesPerSecond; n++) keepAlive("a", true);
+  expect(rpc.isCrowded).toBe(false);
+  keepAlive("a", true);
+  advance(1000);
+  keepAlive("a", true);
+  expect(rpc.isCrowded).toBe(true);
+  advance(1000);
+  keepAlive("a", true);
+  expect(rpc.isCrowded).toBe(false);
 });
