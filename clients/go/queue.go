@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"slices"
@@ -93,13 +94,15 @@ func (q *Queue[T]) PushAll(
 
 // PushStep returns a step that adds an item as part of a transaction or of [Item.Ack].
 func (q *Queue[T]) PushStep(value T, options ...PushOption) Step {
-	encoded, err := json.Marshal(value)
-	if err != nil {
+	var encoded bytes.Buffer
+	encoder := json.NewEncoder(&encoded)
+	encoder.SetEscapeHTML(false) // The escapes would count towards the size limit of an item.
+	if err := encoder.Encode(value); err != nil {
 		failure := invalid("an item of %s cannot be encoded as JSON: %v", q.name, err)
 		failure.cause = err
 		return Step{err: failure}
 	}
-	params := fields{"name": q.name, "value": encoded}
+	params := fields{"name": q.name, "value": bytes.TrimSuffix(encoded.Bytes(), []byte("\n"))}
 	for _, option := range options {
 		option(params)
 	}
@@ -181,7 +184,9 @@ func (q *Queue[T]) decodeItem(h *hold, w *wireItem) *Item[T] {
 		hold: h, ID: w.ID, Attempt: w.Attempt, Group: w.Group, Age: fromMillis(w.AgeMs),
 		LastError: w.Error,
 	}
-	err := protect(func() error { return json.Unmarshal(w.value(), &item.Value) })
+	// Files saved on Windows can begin with a byte order mark, which the other clients also ignore.
+	encoded := bytes.TrimPrefix(w.value(), []byte("\uFEFF"))
+	err := protect(func() error { return json.Unmarshal(encoded, &item.Value) })
 	if err == nil {
 		return item
 	}
