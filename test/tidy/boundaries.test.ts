@@ -34,11 +34,11 @@ const ENTRIES = [
   "src/cli/main.ts",
   "src/protocol/index.ts",
   "src/protocol/schemas/index.ts",
+  "src/server/copy-listener.ts",
   "src/server/index.ts",
   "src/server/main.ts",
   "src/server/offline/main.ts",
   "src/server/socket-thread.ts",
-  "src/server/copy-listener.ts",
   "src/testing/index.ts",
   "src/ui/main.tsx",
 ];
