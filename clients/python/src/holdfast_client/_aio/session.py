@@ -14,7 +14,7 @@ from .._core.platform import FOREVER, Fields
 from ..errors import HoldfastError, LockLost, OutcomeUnknown, Unavailable, invalid
 from .context import Context
 from .held import Held
-from .waiting import wait_for
+from .waiting import result_within, wait_for
 
 H = TypeVar("H", bound=Held)
 CLOSE_WITHIN = 2.0
@@ -68,7 +68,7 @@ class Session:
         granting = self._granting
         timeout = None if within_ms == FOREVER else within_ms / 1000
         try:
-            return await asyncio.wait_for(asyncio.shield(granting), timeout)
+            return await result_within(asyncio.shield(granting), timeout)
         except asyncio.CancelledError:
             # `close` cancelled the request; the caller's task was not cancelled.
             if granting.cancelled():
@@ -274,7 +274,7 @@ class Session:
         lease.waits += 1
         lease.when_proven(tell)
         try:
-            await asyncio.wait_for(proven, None if within_ms == FOREVER else within_ms / 1000)
+            await result_within(proven, None if within_ms == FOREVER else within_ms / 1000)
             held.check()
         except asyncio.TimeoutError:
             held.give_back_unused()
