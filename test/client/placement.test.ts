@@ -49,6 +49,20 @@ test("a move reports a lock that was lost during the move", async () => {
   expect(held.signal.aborted).toBe(true);
 });
 
+test("a move to a node of another cluster is cancelled and does not affect a lock", async () => {
+  const client = cluster.connect();
+  const held = await cluster.outcome(client.lock("a").acquire());
+  leader.welcome = { ...leader.welcome, clusterId: "other" };
+  leader.receive = (connection, [, keepAlive]) => {
+    const { leases } = (keepAlive as { params: { leases: string[] } }).params;
+    const ended = leases.map(lease => ({ lease, ended: { reason: "forgotten" } }));
+    connection.send({ welcome: leader.welcome }, { id: keepAlive?.id, ok: { leases: ended } });
+  };
+  await becomeBusy(client);
+  expect([home.connection.isOpen, leader.connection.isOpen]).toEqual([true, false]);
+  expect(held.signal.aborted).toBe(false);
+});
+
 test("a move is cancelled if a write stays unanswered, and the held requests are sent", async () => {
   const client = await cluster.connectWithLease();
   watchFate(client.kv.delete("unanswered"));

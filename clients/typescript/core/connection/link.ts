@@ -271,16 +271,11 @@ export class Link {
   }
 
   /** Tries to move to another endpoint of the same cluster. The move may be cancelled silently. */
-  move({ at, accepts, onEnd = () => {} }: MovePlan): void {
-    if (!this.mayMove || at === this.#at) {
-      onEnd();
+  move(plan: MovePlan): void {
+    if (!this.mayMove || plan.at === this.#at) {
+      plan.onEnd?.();
       return;
     }
-    const plan = {
-      at,
-      onEnd,
-      accepts: (one: Welcome) => one.clusterId === this.#clusterId && accepts(one),
-    };
     this.#move = new Move(this.#platform, plan, {
       attempt: (to, owner) => this.#attempt(to, owner, true),
       isDrained: () => this.#owner.isDrained(),
@@ -346,19 +341,25 @@ export class Link {
     attempt.start();
   }
 
-  #attempt(at: number, owner: AttemptOwner, defersHello = false): ConnectionAttempt {
+  #attempt(at: number, owner: AttemptOwner, isMove = false): ConnectionAttempt {
     const { urls, book, client, token, hasPassword = false } = this.#options;
+    // A move never changes the cluster, whereas a reconnect may have to.
+    const objectionTo = (id: string): string | null =>
+      isMove && id !== this.#clusterId
+        ? "the node belongs to another cluster"
+        : (book?.objectionTo(at, id) ?? null);
     const hello = {
       client,
       leases: () => this.#owner.leases().slice(0, LIMITS.leasesPerMessage),
       renewal: () => this.#renewal(),
-      ...(book === undefined ? {} : { objectionTo: (id: string) => book.objectionTo(at, id) }),
+      ...(book === undefined && !isMove ? {} : { objectionTo }),
       ...(token === undefined ? {} : { token }),
     };
     const url = urls[at] ?? "";
     const isSlow = hasPassword || url.startsWith("wss:");
     const withinMs = welcomeWithinMs(isSlow, this.#owner.leaseLeftMs(), urls.length);
-    return new ConnectionAttempt(this.#platform, { at, url, withinMs, defersHello }, hello, owner);
+    const target = { at, url, withinMs, defersHello: isMove };
+    return new ConnectionAttempt(this.#platform, target, hello, owner);
   }
 
   #renewal(): Renewal | null {
