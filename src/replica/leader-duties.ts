@@ -23,8 +23,13 @@ import type { ClusterTime, NodeTime } from "./time.js";
 
 /** The maximum amount of cluster time that can be lost when the leader changes. */
 const TIME_EVERY_MS = 5_000;
-/** The same limit if only displayed ages, and the findings based on them, depend on the time. */
-const AGES_EVERY_MS = 60_000;
+/**
+ * If only displayed ages, and the findings based on them, depend on the time, the limit is this
+ * share of the time since the last command, up to a maximum. A short age then stays accurate, and a
+ * cluster that stays quiet rarely writes.
+ */
+const AGES_SHARE = 0.1;
+const MAX_AGES_EVERY_MS = 60_000;
 
 const hasAges = ({ lockQueues, workQueues, expectations }: ReadonlyState): boolean =>
   lockQueues.occupied + expectations.lock.size > 0 || workQueues.items.size > workQueues.dead.size;
@@ -52,6 +57,9 @@ export class LeaderDuties {
   readonly #parts: LeaderDutiesParts;
   #servingTerm: Term | null = null;
   #leaseDue = false;
+  /** The batcher's count of commands, and the cluster time at which the count last changed. */
+  #commands = 0;
+  #quietSinceMs = 0;
 
   constructor(parts: LeaderDutiesParts) {
     this.#parts = parts;
@@ -84,6 +92,7 @@ export class LeaderDuties {
     if (!serving || this.#servingTerm !== null) return false;
     this.#servingTerm = term;
     clusterTime.begin();
+    this.#quietSinceMs = clusterTime.stampMs();
     this.leaseClock.begin(term, core().machine.state.leases);
     this.jobs.begin(term);
     return true;
@@ -149,7 +158,15 @@ export class LeaderDuties {
     const hasDeadline = nextMs !== Number.POSITIVE_INFINITY;
     if (!hasDeadline && !hasAges(machine.state)) return;
     const nowMs = clusterTime.stampMs();
-    const isOld = machine.clusterTimeMs + (hasDeadline ? TIME_EVERY_MS : AGES_EVERY_MS) <= nowMs;
-    if (nextMs <= nowMs || isOld) batcher.appendTime(term);
+    const everyMs = hasDeadline ? TIME_EVERY_MS : this.#agesEveryMs(nowMs);
+    if (nextMs <= nowMs || machine.clusterTimeMs + everyMs <= nowMs) batcher.appendTime(term);
+  }
+
+  #agesEveryMs(nowMs: number): number {
+    const { commandsAppended } = this.#parts.batcher;
+    if (commandsAppended !== this.#commands) this.#quietSinceMs = nowMs;
+    this.#commands = commandsAppended;
+    const shareMs = AGES_SHARE * (nowMs - this.#quietSinceMs);
+    return Math.min(Math.max(shareMs, TIME_EVERY_MS), MAX_AGES_EVERY_MS);
   }
 }

@@ -27,3 +27,13 @@ test("nothing is written while nothing waits for a deadline", async () => {
   await t.advance(60_000);
   expect((await client.cluster.status()).commitIndex).toBe(commitIndex);
 });
+
+test("a new leader of a quiet cluster keeps the age of a recently acquired lock", async () => {
+  const t = await begin();
+  const client = t.connect();
+  await client.lock("nightly").acquire();
+  await t.advance(12_000);
+  await t.dropLeader();
+  const { holders } = await t.until(client.call("lock.inspect", { name: "nightly" }), 10_000);
+  expect(holders[0]?.sinceMs).toBeGreaterThanOrEqual(10_000);
+});
