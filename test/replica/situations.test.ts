@@ -233,3 +233,34 @@ it("names the unreachable members even without a majority", () => {
   w.pass(MINUTE);
   expect(w.do("diagnosis.list", {}).unreachable).toHaveLength(2);
 });
+
+it("keeps the warning about a declared limit if a deadlock is only possible", () => {
+  const w = new Situation();
+  lock(w, { holdMs: MINUTE });
+  lock(w, { holdMs: 9 * HOUR }, "b");
+  ring(w, ["a", "b"]);
+  w.pass(5 * MINUTE);
+  expect(w.findings()).toMatchObject([
+    { code: "wait-long", severity: "warning", name },
+    { code: "deadlock", severity: "notice" },
+  ]);
+  expect(w.do("diagnosis.explain", { name }).needsPerson).toBe(true);
+});
+
+it("reports a warning behind thousands of notices", () => {
+  const w = new Situation();
+  const client = w.s.client(3);
+  for (let i = 0; i < 5_000; i++) client.call("queue.configure", { name: `q${i}`, paused: true });
+  w.do("queue.configure", { name: "z", paused: true });
+  w.do("queue.push", { name: "z", value: "" });
+  expect(w.findings()[0]).toMatchObject({ name: "z", severity: "warning" });
+});
+
+it("writes the time only once a minute after a lock has been held for long", () => {
+  const w = new Situation();
+  w.hold(name, w.alive("db1"));
+  w.pass(HOUR);
+  const before = w.do("cluster.status", {}).commitIndex;
+  w.pass(HOUR);
+  expect(w.do("cluster.status", {}).commitIndex - before).toBeLessThanOrEqual(60);
+});

@@ -142,11 +142,13 @@ function ownFindings(
   const cycle = diagnosed.cycles.find(links =>
     links.some(({ holds }) => (holds.request.extra.claim?.job ?? holds.request.name) === name),
   );
+  const ofCycle = cycle && deadlockFinding(state, moment, cycle, sees);
+  const ofHolder = lockFinding(state, moment, facts);
+  // A cycle that is only a notice must not hide a warning about the holder.
+  const isOutranked = ofCycle?.severity === "notice" && ofHolder?.severity === "warning";
   const ofLock = isSilent
     ? silentHolder(moment, facts, lastKeepAlive)
-    : ((cycle && deadlockFinding(state, moment, cycle, sees)) ??
-      lockFinding(state, moment, facts) ??
-      missingHolder(state, moment, facts));
+    : ((isOutranked ? ofHolder : ofCycle) ?? ofHolder ?? missingHolder(state, moment, facts));
   // The survey's oldest claim may have ended since.
   const claims = diagnosed.claims.get(name);
   const isClaimed = state.workQueues.claimed(claims?.oldest.token ?? 0) !== undefined;

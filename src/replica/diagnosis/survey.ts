@@ -18,7 +18,7 @@ import {
 } from "../../state/index.js";
 import { MAX_SILENT, type SilentLease } from "../leases/last-keepalives.js";
 import { type Cycle, deadlockFinding, WaitCycles } from "./deadlocks.js";
-import { byUrgency, type Finding, type Moment } from "./finding.js";
+import { byUrgency, type Finding, type Moment, needsPerson } from "./finding.js";
 import { findingsOfJob, type Workerless, workerlessSinceMs } from "./jobs.js";
 import { isElection, lockFinding, missingHolder, silentHolder } from "./lock-findings.js";
 import type { WaitingWorker } from "./node-report.js";
@@ -32,6 +32,7 @@ const OTHERS_A_STEP = 20;
 /** Limits on how much is examined in a whole survey. */
 const MAX_LOCKS = 100_000;
 const MAX_OTHERS = 20_000;
+/** Notices have their own limit, so that they cannot displace more severe findings. */
 const MAX_FINDINGS = 5_000;
 /** The maximum number of locks without waiters that the survey lists. */
 const MAX_IDLE = 20_000;
@@ -100,10 +101,12 @@ class Collected {
   readonly waits = new WaitCycles();
   readonly workerless = new Map<string, number>();
   isPartial = false;
+  readonly #counts = { notices: 0, severe: 0 };
 
   add(finding: Finding | null): void {
     if (finding === null) return;
-    if (this.findings.length < MAX_FINDINGS) this.findings.push(finding);
+    const kind = needsPerson(finding) ? "severe" : "notices";
+    if (this.#counts[kind]++ < MAX_FINDINGS) this.findings.push(finding);
     else this.isPartial = true;
   }
 
@@ -215,18 +218,28 @@ function lock(machine: StateMachine, moment: Moment, facts: LockFacts, all: Coll
   if (isAwaited) all.waits.add(machine.state, moment, facts);
 }
 
-/** Reports each cycle once. The cycle replaces the findings about its individual locks. */
+/**
+ * Reports each cycle once. The cycle replaces the findings about its individual locks, except that
+ * a cycle that is only a notice leaves their warnings.
+ */
 function* deadlocks({ machine, moment }: SurveyInput, all: Collected) {
   const cycles = yield* all.waits.find();
   if (cycles.length === 0) return cycles;
   const keys = new Set(cycles.flat().map(({ holds }) => holds.key));
-  all.findings = all.findings.filter(({ key = "" }) => !keys.has(key));
+  const uncertain = new Set<string>();
+  const found: Finding[] = [];
   if (cycles.length > MAX_CYCLES) all.isPartial = true;
   const shown = cycles.slice(0, MAX_CYCLES);
   for (const cycle of shown) {
-    all.add(deadlockFinding(machine().state, moment, cycle, () => true));
+    const finding = deadlockFinding(machine().state, moment, cycle, () => true);
+    if (finding !== null) found.push(finding);
+    if (finding?.severity === "notice") for (const { holds } of cycle) uncertain.add(holds.key);
     yield;
   }
+  all.findings = all.findings.filter(
+    ({ key = "", severity }) => !keys.has(key) || (uncertain.has(key) && severity !== "notice"),
+  );
+  for (const finding of found) all.add(finding);
   return shown;
 }
 
