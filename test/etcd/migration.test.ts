@@ -162,15 +162,18 @@ describe.skipIf(ETCD === null || ETCDCTL === null)("holdfast backup from-etcd", 
     await gateway(etcd.url, "lease/grant", { ID: 5, TTL: 3_000 });
     await put(etcd.url, "expiring", "", "5");
     await put(etcd.url, "deleted");
+    await gateway(etcd.url, "lease/grant", { ID: 6, TTL: 3_000 });
+    await put(etcd.url, "logged-out", "", "6");
     expect(await copy("checked")).toMatchObject({ code: 0 });
     await gateway(etcd.url, "lease/revoke", { ID: 5 });
     expect(await copy("checked", "--check")).toMatchObject({ code: 0 });
-    await gateway(etcd.url, "kv/deleterange", { key: base64("deleted") });
+    for (const key of ["deleted", "logged-out"])
+      await gateway(etcd.url, "kv/deleterange", { key: base64(key) });
     const { revision } = (await put(etcd.url, "new\xff")).header;
     const changed = await copy("checked", "--check", "--json");
     expect(changed.code).toBe(1);
     expect(JSON.parse(changed.out)).toMatchObject({
-      changedKeys: [{ key: "deleted" }, { keyBase64: base64("new\xff") }],
+      changedKeys: [{ key: "deleted" }, { key: "logged-out" }, { keyBase64: base64("new\xff") }],
       changedKeysComplete: true,
     });
     await gateway(etcd.url, "kv/compaction", { revision, physical: true });

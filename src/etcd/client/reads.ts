@@ -129,12 +129,13 @@ const MAX_CHANGED_KEYS = 1_000;
 const DELETE = ENUMS.EventType.indexOf("DELETE");
 
 /**
- * Lists the keys that have changed after revision `since`. The deletion of a key with a lease does
- * not count, because such keys keep expiring after all clients have stopped.
+ * Lists the keys that have changed after revision `since`. The deletion of a key whose lease has
+ * ended does not count, because leases keep expiring after all clients have stopped.
  */
 export async function readChanges(etcd: EtcdCalls, since: number): Promise<Changes> {
   const { revision } = await readPosition(etcd);
   const keys = new Set<string>();
+  const leasesOfDeleted = new Map<string, string>();
   let isComplete = revision <= since;
   // Start one revision early, because some versions of etcd omit a deletion at exactly the revision
   // of the last compaction instead of reporting that the history is gone.
@@ -145,12 +146,24 @@ export async function readChanges(etcd: EtcdCalls, since: number): Promise<Chang
         if (kv === null || numberOf(kv.mod_revision) <= since) continue;
         // Every revision changes at least one key, so an event of the last revision must arrive.
         isComplete = !fragment && numberOf(kv.mod_revision) >= revision;
-        if (type === DELETE && prev_kv !== null && hexOf(prev_kv.lease) !== "0") continue;
+        if (type === DELETE && prev_kv !== null && hexOf(prev_kv.lease) !== "0") {
+          leasesOfDeleted.set(byteString(kv.key), hexOf(prev_kv.lease));
+          continue;
+        }
         if (keys.add(byteString(kv.key)).size < MAX_CHANGED_KEYS) continue;
         isComplete = false;
         return true;
       }
       return isComplete || canceled;
     });
+  // If the lease of a deleted key still exists, the key did not expire: a client deleted it.
+  const existing = new Set<string>();
+  if (leasesOfDeleted.size > 0)
+    await readLeases(etcd, leasesOfDeleted.values(), id => existing.add(id));
+  for (const [key, lease] of leasesOfDeleted) {
+    if (!existing.has(lease)) continue;
+    if (keys.size < MAX_CHANGED_KEYS) keys.add(key);
+    else isComplete = false;
+  }
   return { revision, keys: [...keys].sort(), isComplete };
 }

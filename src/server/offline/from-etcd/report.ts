@@ -85,7 +85,7 @@ export const changesJson = (changes: Changes): object => ({
 export function changesText(changes: Changes, since: number): string {
   const { revision, keys, isComplete } = changes;
   if (!hasChanged(changes)) {
-    const expiries = revision > since ? ", except that keys with leases were deleted" : "";
+    const expiries = revision > since ? ", except for keys whose leases have ended" : "";
     return `etcd has not changed since revision ${since}${expiries}`;
   }
   const what =
