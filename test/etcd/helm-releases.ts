@@ -61,14 +61,16 @@ export function describeHelmReleases(server: () => ApiServer): void {
   describe.skipIf(HELM === null || KUBECTL === null)("with the Helm chart", () => {
     test("changes the size one confirmed member at a time, even across an uninstall", async () => {
       const { upgrade, helm, claim, members } = await namespaceIn(server(), "sizes");
-      const same = `${SECURE},${OPTIONAL}`;
+      // The API server rewrites this size as 1Ti, which must not count as a change.
+      const same = `${SECURE},${OPTIONAL},storage.size=1024Gi`;
       const notes = await upgrade(same);
       expect(notes).toContain("HOLDFAST_ENDPOINTS=https://holdfast-0.holdfast-nodes:2379,");
       expect(notes).not.toMatch(/warning/i);
       await claim(0, 1, 2);
       const added = `${same},membershipChange=added-holdfast-3`;
       await expect(upgrade(`${added},replicas=5`)).rejects.toThrow("member add holdfast-3 --peer");
-      await expect(upgrade(`${SECURE},replicas=1`)).rejects.toThrow("member remove holdfast-2");
+      const shrinking = /keep the size, set replicas=3.*member remove holdfast-2/s;
+      await expect(upgrade(`${same},replicas=1`)).rejects.toThrow(shrinking);
       expect(await members()).toMatchObject({ replicas: "3", state: "new" });
       await upgrade(`${added},replicas=4`);
       await claim(3);

@@ -57,6 +57,12 @@ pods with empty volumes. `lookup` finds nothing under `helm template`, so nothin
 {{- if .Values.membershipChange }}existing{{ else }}{{ get $record "state" | default "new" }}{{ end -}}
 {{- end -}}
 
+{{/* Sizes are compared in bytes, because the API server rewrites 1024Gi as 1Ti. */}}
+{{- define "holdfast.bytes" -}}
+{{- $units := dict "G" 1000000000 "T" 1000000000000 "Gi" 1073741824 "Ti" 1099511627776 -}}
+{{- with get $units (regexFind "[A-Za-z]+$" .) }}{{ mul (regexFind "^[0-9]+" $) . }}{{ else }}{{ . }}{{ end -}}
+{{- end -}}
+
 {{- define "holdfast.checkStatefulSet" -}}
 {{- $v := .root.Values -}}
 {{- $name := .set.metadata.name -}}
@@ -68,7 +74,8 @@ pods with empty volumes. `lookup` finds nothing under `helm template`, so nothin
 {{- if ne $v.restore (hasKey (first .set.spec.template.spec.containers) "command") -}}
   {{- fail (printf "changing `restore` stops all pods, which a rolling update cannot do. Follow \"Restore on Kubernetes\" in docs/operating/backup.md, which starts with:\n  %s delete statefulset %s" $kubectl $name) -}}
 {{- end -}}
-{{- if or (ne (toString $claim.resources.requests.storage) $v.storage.size) (ne (get $claim "storageClassName") $v.storage.className) -}}
+{{- $bytes := include "holdfast.bytes" (toString $claim.resources.requests.storage) -}}
+{{- if or (ne $bytes (include "holdfast.bytes" $v.storage.size)) (ne (get $claim "storageClassName") $v.storage.className) -}}
   {{- fail (printf "Kubernetes cannot change the storage of a StatefulSet, which is %s of class %q. To enlarge the volumes:\n  1. Raise spec.resources.requests.storage in each PersistentVolumeClaim data-%s-N.\n  2. %s delete statefulset %s --cascade=orphan\n  3. Repeat this command.\nA new class applies only to volumes that are created after step 3." (toString $claim.resources.requests.storage) (get $claim "storageClassName") $name $kubectl $name) -}}
 {{- end -}}
 {{- end -}}
@@ -80,18 +87,18 @@ pods with empty volumes. `lookup` finds nothing under `helm template`, so nothin
 {{- $wanted := int $v.replicas -}}
 {{- $kubectl := printf "kubectl --namespace %s" .root.Release.Namespace -}}
 {{- $member := printf "%s exec %s-0 -- holdfast member" $kubectl $name -}}
-{{- $intro := printf "the cluster has %d members, and changing replicas alone would not change its membership." .size -}}
+{{- $intro := printf "the cluster has %d members, and changing replicas alone would not change its membership. To keep the size, set replicas=%d." .size .size -}}
 {{- if gt $wanted .size -}}
   {{- $pod := printf "%s-%d" $name .size -}}
   {{- if gt (int .volumes) .size -}}
     {{- fail (printf "the volume of a former member still exists, and a new member cannot use it. Check that `holdfast member list` does not show the member, and then run:\n  %s delete pvc data-%s-%d" $kubectl $name (sub .volumes 1)) -}}
   {{- else if or (ne $wanted (int (add1 .size))) (ne $v.membershipChange (printf "added-%s" $pod)) -}}
-    {{- fail (printf "%s Add one member at a time:\n  1. %s add %s --peer-urls http://%s.%s-nodes:2380\n  2. Repeat this command with --set replicas=%d,membershipChange=added-%s\n  3. %s promote %s --wait 10m" $intro $member $pod $pod $name (add1 .size) $pod $member $pod) -}}
+    {{- fail (printf "%s To grow, add one member at a time:\n  1. %s add %s --peer-urls http://%s.%s-nodes:2380\n  2. Repeat this command with --set replicas=%d,membershipChange=added-%s\n  3. %s promote %s --wait 10m" $intro $member $pod $pod $name (add1 .size) $pod $member $pod) -}}
   {{- end -}}
 {{- else if lt $wanted .size -}}
   {{- $pod := printf "%s-%d" $name (sub .size 1) -}}
   {{- if or (ne $wanted (int (sub .size 1))) (ne $v.membershipChange (printf "removed-%s" $pod)) -}}
-    {{- fail (printf "%s Remove one member at a time:\n  1. %s remove %s\n  2. Repeat this command with --set replicas=%d,membershipChange=removed-%s\n  3. %s delete pvc data-%s" $intro $member $pod (sub .size 1) $pod $kubectl $pod) -}}
+    {{- fail (printf "%s To shrink, remove one member at a time:\n  1. %s remove %s\n  2. Repeat this command with --set replicas=%d,membershipChange=removed-%s\n  3. %s delete pvc data-%s" $intro $member $pod (sub .size 1) $pod $kubectl $pod) -}}
   {{- end -}}
 {{- end -}}
 {{- end -}}
