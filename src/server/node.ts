@@ -106,12 +106,17 @@ async function prepareDirectory(configuration: Configuration): Promise<void> {
   rejectEtcdData(configuration);
   const path = configuration.dataDirectory;
   const error = await new Promise<DiskError | null>(resolve => {
-    nodeDisk.makeDirectory(path, resolve);
+    nodeDisk.makeDirectory(path, failed => {
+      // An existing directory may be unreadable, for example after root has restored a backup.
+      if (failed === null) nodeDisk.list(path, resolve);
+      else resolve(failed);
+    });
   });
   if (error === null) return;
   throw new ConfigurationError(
     `--data-dir: ${path} cannot be used as a directory: ${error.message}. Specify a ` +
-      "directory that this process can write to, such as a mounted volume",
+      "directory that this process can write to, such as a mounted volume. If another user " +
+      "created the directory, change its owner with chown -R",
   );
 }
 

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
 import { expect, test, vi } from "vitest";
+import { DISK_ERROR_CODE } from "../../src/base/disk.js";
 import { restoreDirectory } from "../../src/log/index.js";
 import { configurationFrom } from "../../src/server/configuration.js";
 import { nodeDisk } from "../../src/server/disk/index.js";
@@ -46,6 +47,16 @@ test("etcd's data directory is rejected and left untouched", async () => {
   });
   expect(error).toMatch(/contains etcd's data.*migrating-from-etcd\.md/);
   expect(left).toEqual(["member"]);
+});
+
+test("a data directory that belongs to another user is rejected with advice", async () => {
+  // File modes cannot produce this error when the tests run as root.
+  vi.spyOn(nodeDisk, "list").mockImplementationOnce((path, done) =>
+    done({ code: DISK_ERROR_CODE.denied, path, message: "permission denied" }, null),
+  );
+  const { error, left } = await refusedStart({});
+  expect(error).toMatch(/--data-dir: .* permission denied.*chown -R/);
+  expect(left).toEqual([]);
 });
 
 test("a start without a place for the audit log is refused, and nothing goes on in the process", async () => {

@@ -39,7 +39,9 @@ export const isLocal = ({ remoteAddress = "" }: Socket): boolean =>
 export const ACCESS_CONTROL_OFF: Failure = {
   code: "NOT_AUTHENTICATED",
   message:
-    "authentication is off, so this port serves only local clients; run `holdfast auth enable` on the node's machine",
+    "authentication is off, so this port serves only local clients; run `holdfast auth enable` " +
+    "on the node's machine through a loopback address. If the node does not listen on loopback, " +
+    "add a URL such as http://127.0.0.1:12379 to --listen-client-urls",
   details: { reason: "off" },
 };
 
