@@ -2,8 +2,10 @@ import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { pino } from "pino";
 import { afterEach, expect, test } from "vitest";
 import { WebSocket } from "ws";
+import { API_LIMITS } from "../../src/api/limits.js";
 import { startNode } from "./node-under-test.js";
 
 const dialled: (Socket | WebSocket)[] = [];
@@ -76,6 +78,28 @@ test("the number of sockets is limited over all addresses, including WebSockets;
     upgraded.terminate();
     await expect.poll(() => isTaken(second), { timeout: 10_000 }).toBe(true);
     expect(await isTaken(first)).toBe(false);
+  } finally {
+    await node.stop();
+  }
+});
+
+test.each([
+  { limit: 20, accepted: 18 },
+  { limit: 2, accepted: 2 },
+])("a full listener of two is logged and measured, with a limit of $limit", async sizes => {
+  const listen = [1, 2].map(() => ({ host: "127.0.0.1", port: 0 }));
+  const lines: string[] = [];
+  const logger = pino({ level: "warn" }, { write: line => void lines.push(line) });
+  const limits = { ...API_LIMITS, maxConnections: sizes.limit };
+  const node = await startNode({ listen, limits, logger });
+  try {
+    const [first = 0, second = 0] = node.api.addresses.map(({ port }) => port);
+    let accepted = 0;
+    while (await isTaken(first)) accepted++;
+    expect(accepted).toBe(sizes.accepted);
+    expect(lines).toEqual([expect.stringMatching(/connection limit: .*--max-connections/)]);
+    const metrics = await (await fetch(`http://127.0.0.1:${second}/metrics`)).text();
+    expect(metrics).toContain(`\nholdfast_max_open_connections ${sizes.limit}\n`);
   } finally {
     await node.stop();
   }

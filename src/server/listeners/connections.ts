@@ -1,6 +1,6 @@
 /** Accepts, counts and limits the client connections of all listeners. */
 import type { ChildProcess } from "node:child_process";
-import type { Socket } from "node:net";
+import type { DropArgument, Socket } from "node:net";
 import type { FastifyInstance } from "fastify";
 import type { ApiContext } from "../../api/context.js";
 import { SOCKET_OPTIONS } from "../../api/http/server.js";
@@ -63,29 +63,42 @@ export function clientConnections(
 function openSockets(
   apps: readonly FastifyInstance[],
   shares: ClientShares,
-  { clock, logger }: ApiContext,
+  { clock, logger, limits }: ApiContext,
 ): ReadonlySet<Socket> {
   const open = new Set<Socket>();
   let warnedMs = Number.NEGATIVE_INFINITY;
-  const refuse = (socket: Socket, client: string): void => {
-    socket.destroy();
+  const warn = (client: string): void => {
     if (clock.monotonicMs() - warnedMs < WARN_EVERY_MS) return;
     warnedMs = clock.monotonicMs();
     const connections = shares.takenBy(client);
     logger.warn(
       { client, connections, open: open.size },
-      `connection limit: rejected ${client}, which holds ${connections} of ${open.size} open connections`,
+      `connection limit: rejected ${client}, which holds ${connections} of ${open.size} open connections; see --max-connections`,
     );
   };
-  for (const app of apps)
-    app.server.on("connection", (socket: Socket) => {
+  const refuse = (socket: Socket, client: string): void => {
+    socket.destroy();
+    warn(client);
+  };
+  for (const { server } of apps) {
+    // One listener can fill up long before the node does, so each listener has its own reserve.
+    const ofListener = new ClientShares(limits.maxConnections);
+    // Node itself closes the connections that exceed `server.maxConnections`.
+    server.on("drop", (peer?: DropArgument) => warn(peer?.remoteAddress ?? ""));
+    server.on("connection", (socket: Socket) => {
       const client = socket.remoteAddress ?? "";
-      if (!shares.take(client)) return refuse(socket, client);
+      if (!ofListener.take(client)) return refuse(socket, client);
+      if (!shares.take(client)) {
+        ofListener.giveBack(client);
+        return refuse(socket, client);
+      }
       open.add(socket);
       socket.once("close", () => {
         open.delete(socket);
         shares.giveBack(client);
+        ofListener.giveBack(client);
       });
     });
+  }
   return open;
 }

@@ -123,7 +123,9 @@ export async function startApi(options: ApiOptions): Promise<Api> {
   const maxConnections =
     options.maxSockets ?? context.limits.maxConnections * options.listen.length;
   const threads = await socketThreads(options, context, maxConnections);
-  const sources = { ...options, latencies, connections, maxConnections, threads };
+  // Clients usually share one listener, so a second listener does not make room for more of them.
+  const reachable = Math.min(maxConnections, context.limits.maxConnections);
+  const sources = { ...options, latencies, connections, maxConnections: reachable, threads };
   const metrics = new Metrics(context, sources);
   const times = { ...SERVER_TIMES, ...options.times };
   const etcd = new EtcdV3Api(context, inFlight);
