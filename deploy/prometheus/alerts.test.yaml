@@ -105,6 +105,16 @@ tests:
               summary: Items of mails have waited for 20m 0s
               description: There are too few workers, or the queue is paused.
 
+  - name: a muted work queue raises no alert
+    interval: 30s
+    input_series:
+      - { series: 'holdfast_queue_waiting_seconds{job="holdfast",queue="mails"}', values: "400x40" }
+      - { series: 'holdfast_queue_wait_accepted{job="holdfast",queue="mails"}', values: "1x40" }
+      - { series: 'holdfast_state_dead_items{job="holdfast"}', values: "1x40" }
+      - { series: 'holdfast_findings{job="holdfast",code="dead-items",severity="notice"}', values: "0x40" }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 19m, exp_samples: [] }
+
   - name: jobs that need attention are named
     interval: 30s
     input_series:

@@ -137,7 +137,9 @@ groups:
           description: Run holdfast why to see the cause and the remedy.
 
       - alert: HoldfastItemsWait
-        expr: max by (job, queue) (holdfast_queue_waiting_seconds) > 300
+        expr: >-
+          max by (job, queue) (holdfast_queue_waiting_seconds) > 300
+          unless max by (job, queue) (holdfast_queue_wait_accepted) > 0
         for: 5m
         labels: { severity: info }
         annotations:
@@ -145,7 +147,9 @@ groups:
           description: There are too few workers, or the queue is paused.
 
       - alert: HoldfastDeadItems
-        expr: max by (job) (holdfast_state_dead_items) > 0
+        expr: >-
+          max by (job) (holdfast_state_dead_items) > 0
+          unless sum by (job) (holdfast_findings{code=~"dead-items|dead-item-blocks"}) == 0
         for: 10m
         labels: { severity: warning }
         annotations:

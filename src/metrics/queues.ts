@@ -1,14 +1,11 @@
 /** Metrics of work queues. Every node reports all queues. */
-import type { ResultOf } from "holdfast-protocol";
 import type { FieldCodec } from "../api/calls/byte-strings.js";
+import type { MeasuredQueue } from "../replica/coordinator/index.js";
 import { type Family, gauge, nameLabels } from "./family.js";
 
 const STATES = ["ready", "blocked", "delayed", "claimed", "dead"] as const;
 
-export function queueMetrics(
-  queues: readonly ResultOf<"queue.inspect">[],
-  codec: FieldCodec,
-): Family[] {
+export function queueMetrics(queues: readonly MeasuredQueue[], codec: FieldCodec): Family[] {
   const labelled = queues.map(queue => ({ queue, labels: nameLabels("queue", queue.name, codec) }));
   return [
     gauge(
@@ -22,6 +19,14 @@ export function queueMetrics(
       "holdfast_queue_waiting_seconds",
       "How long the next item has been waiting for a worker.",
       labelled.map(({ queue, labels }) => ({ labels, value: (queue.waitingMs ?? 0) / 1_000 })),
+    ),
+    gauge(
+      "holdfast_queue_wait_accepted",
+      "1 if the queue's waiting items are muted, or if its normal waiting time is declared.",
+      labelled.map(({ queue, labels }) => ({
+        labels,
+        value: Number(queue.isWaitAccepted === true),
+      })),
     ),
   ];
 }

@@ -224,6 +224,7 @@ test("/metrics has the items of each work queue, and how long the next one has w
     'holdfast_queue_items{queue="mails",state="claimed"} 3',
     'holdfast_queue_items{queue="mails",state="dead"} 4',
     'holdfast_queue_waiting_seconds{queue="mails"} 1.5',
+    'holdfast_queue_wait_accepted{queue="mails"} 0',
   ]);
   const names = ["%E9", "\u00e9", "\u00c3\u00a9"];
   node.coordinator.workQueues = names.map(name => ({ name, settings, ...counts }));

@@ -262,6 +262,11 @@ export interface MeasuredJob {
   readonly lastDurationMs: number | null;
 }
 
+export type MeasuredQueue = ResultOf<"queue.inspect"> & {
+  /** Whether a mute or a declared waiting time replaces the generic alert about waiting items. */
+  readonly isWaitAccepted?: boolean;
+};
+
 export interface JobMetrics {
   /** The number of jobs with a definition, which may exceed the length of `jobs`. */
   readonly defined: number;
@@ -330,7 +335,7 @@ export interface Coordinator {
   keysIn(range: KeyRange): number;
   /** Returns the lock metrics for /metrics. */
   lockMetrics(): readonly LockGroupMetrics[];
-  queueMetrics(): readonly ResultOf<"queue.inspect">[];
+  queueMetrics(): readonly MeasuredQueue[];
   jobMetrics(): JobMetrics;
   /**
    * Returns the number of findings of each kind in the last diagnosis, or an empty list before the

@@ -3,9 +3,11 @@
 import type { ParamsOf, ResultOf } from "holdfast-protocol";
 import {
   type CommandResult,
+  expectationOf,
   type ItemNumbers,
   listQueueItems,
   listWorkQueues,
+  muteOf,
   NEED,
   nextInSequence,
   type PushedResult,
@@ -17,7 +19,7 @@ import {
   type WorkQueueView,
 } from "../../state/index.js";
 import { seeing, seeingAll, seeingList } from "../access/operation-permissions.js";
-import type { Caller, Failure } from "../coordinator/index.js";
+import type { Caller, Failure, MeasuredQueue } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
 import type { Workers } from "../diagnosis/survey.js";
 import { overloaded, unavailable } from "../failure.js";
@@ -279,10 +281,20 @@ function workersView(workers: Workers = new Map()) {
 /** The number of queues that get their own metrics. The first queues in name order are chosen. */
 const MEASURED_QUEUES = 100;
 
-export const queueMetrics = (core: ReplicaCore): readonly ResultOf<"queue.inspect">[] =>
-  listWorkQueues(core.machine.state, "", "", MEASURED_QUEUES).queues.map(queue =>
-    viewOf(core, queue),
-  );
+/** The findings that explain why items wait. */
+const WAIT_CODES = ["no-worker", "worker-stuck", "backlog-old", "queue-paused"] as const;
+
+export function queueMetrics(core: ReplicaCore): readonly MeasuredQueue[] {
+  const { state } = core.machine;
+  const wallMs = core.time.wallMs();
+  const isWaitAccepted = (name: string): boolean =>
+    (expectationOf(state, "queue", name)?.waitMs ?? 0) > 0 ||
+    WAIT_CODES.some(code => muteOf(state, { subject: "queue", name, code }, wallMs) !== undefined);
+  return listWorkQueues(state, "", "", MEASURED_QUEUES).queues.map(queue => ({
+    ...viewOf(core, queue),
+    isWaitAccepted: isWaitAccepted(queue.name),
+  }));
+}
 
 const numbersView = ({ sequence, first, last }: ItemNumbers) => ({ name: sequence, first, last });
 
