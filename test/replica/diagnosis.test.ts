@@ -2,6 +2,7 @@
 import fc from "fast-check";
 import type { ResultOf } from "holdfast-protocol";
 import { describe, expect, it } from "vitest";
+import { MemberWatch } from "../../src/replica/diagnosis/member-watch.js";
 import { timeText } from "../../src/replica/diagnosis/runs.js";
 import type { NodeHealth } from "../../src/replica/index.js";
 import { Cluster } from "./cluster.js";
@@ -70,6 +71,20 @@ it("finds nothing in a cluster in which all goes well", () => {
   const all = s.result(s.client(3).call("diagnosis.list", {}));
   expect(all).toMatchObject({ findings: [], total: 0 });
   expect(all.cluster).toEqual({ voters: 3, reachable: 3, spare: 1, hasLeader: true });
+});
+
+it("exempts muted queues and declared waits from the alert about waiting items", () => {
+  const s = upgraded();
+  const client = s.client();
+  for (const name of ["a", "b", "c", "d"]) s.result(client.call("queue.push", { name, value: "" }));
+  const mute = { kind: "queue", forMs: MINUTE, why: "known" } as const;
+  s.result(client.call("diagnosis.mute", { ...mute, name: "a" }));
+  s.result(client.call("diagnosis.mute", { ...mute, name: "b", code: "dead-items" }));
+  s.result(client.call("diagnosis.expect", { kind: "queue", name: "c", waitMs: 60 * MINUTE }));
+  const accepted = () => s.replicas[0]?.coordinator.queueMetrics().map(one => one.isWaitAccepted);
+  expect(accepted()).toEqual([true, false, true, false]);
+  s.loop.advance(2 * MINUTE);
+  expect(accepted()).toEqual([false, false, true, false]);
 });
 
 describe("locks", () => {
@@ -292,6 +307,21 @@ describe("the cluster", () => {
       s.loop.advance(1_000);
     }
     expect(found(s)).toMatchObject({ code: "member-behind", name: "n3" });
+  });
+
+  it("no lag from before the restart of a member that replays its log", () => {
+    const s = upgraded();
+    const watch = new MemberWatch(s.log(1));
+    const other = s.log(3).status().nodeId;
+    const behindMs = (atMs: number, appliedIndex: number) => {
+      const reports = new Map([[other, { appliedIndex, blockedMs: 0, workers: [] }]]);
+      return watch.view(atMs, atMs, reports).members.find(({ id }) => id === other)?.behindMs;
+    };
+    watch.tick(0);
+    expect(behindMs(10 * MINUTE, s.log(1).status().appliedIndex)).toBe(0);
+    s.result(s.client().call("kv.put", { key: "a", value: "" }));
+    watch.tick(10 * MINUTE);
+    expect(behindMs(11 * MINUTE, 0)).toBe(MINUTE);
   });
 
   it("no lag in the first entry after a long silence", () => {

@@ -39,6 +39,21 @@ describe("an explanation", () => {
     expect(found).toMatchObject({ needsPerson: false, command: "holdfast why gpu" });
   });
 
+  it("does not blame a lock for which the holder is only a standby", () => {
+    const s = upgraded();
+    const [a = "", b = ""] = ["web1", "web2"].map(owner => lease(s.client(), s, owner));
+    take(s, "shard/1", a);
+    take(s, "shard/2", b);
+    queueUp(s, "shard/1", b);
+    queueUp(s, "shard/2", a);
+    s.result(
+      s.client().call("diagnosis.expect", { kind: "lock", name: "shard/2", permanent: true }),
+    );
+    const found = explain(s, "shard/1");
+    expect(found.answer).not.toContain("itself");
+    expect(found.command).toBe("holdfast who shard/1");
+  });
+
   it("names what is similar to a name that nobody uses", () => {
     const s = upgraded();
     const on = lease(s.client(), s, "web1");

@@ -52,6 +52,10 @@ class Vertex {
 
 const clientOf = ({ lease, request }: ActiveRequest): string => `${lease} ${request.actor}`;
 
+/** Whether the lock's waiters are standbys, which do other work while they wait. */
+export const hasStandbys = (state: ReadonlyState, facts: LockFacts): boolean =>
+  isElection(facts) || expectationOf(state, "lock", facts.name)?.permanent === true;
+
 export class WaitCycles {
   readonly #locks: Vertex[] = [];
   readonly #clients = new Map<string, Vertex>();
@@ -60,8 +64,7 @@ export class WaitCycles {
   add(state: ReadonlyState, moment: Moment, facts: LockFacts): void {
     const { name, holderCount, waiterCount } = facts;
     if (waitOf(moment, facts) < STILL_MS || moment.nowMs - facts.lastGrantMs < STILL_MS) return;
-    // The waiters of these locks are standbys, which do other work while they wait.
-    if (isElection(facts) || expectationOf(state, "lock", name)?.permanent === true) return;
+    if (hasStandbys(state, facts)) return;
     const holders = lockRequests(state, name, 0, Math.min(holderCount, MAX_REQUESTS));
     const lock = new Vertex();
     for (const holder of holders) lock.point(this.#client(holder), holder);
@@ -178,7 +181,7 @@ export function deadlockFinding(
     cycle: shown.map(link => stepOf(moment, link, names)),
     ...nextStep(moment, victim.holds, {
       step: "break",
-      advice: `Break ${lock}, which ${who} holds. To prevent deadlocks, acquire locks in one order or in one request.`,
+      advice: `Break ${lock}, which ${who} holds. To prevent deadlocks, acquire locks in one order or in one request. If the waiters are only standbys, use holdfast expect --permanent instead.`,
       reason: "deadlock",
     }),
   };

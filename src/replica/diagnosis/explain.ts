@@ -12,7 +12,7 @@ import {
   viewWorkQueue,
 } from "../../state/index.js";
 import type { LastKeepAlive } from "../leases/lease-clock.js";
-import { deadlockFinding } from "./deadlocks.js";
+import { deadlockFinding, hasStandbys } from "./deadlocks.js";
 import {
   byUrgency,
   command,
@@ -178,10 +178,10 @@ function waitsItself(
   const { holder, waiterCount } = lockFacts(machine.state, name);
   if (holder === undefined || waiterCount === 0) return null;
   const actor = holder.request.actor;
-  const awaited = holdingsOf(machine.state, holder.lease, 100).filter(
+  const awaited = holdingsOf(machine.state, holder.lease, 100)
     // Tasks that share a lease may take turns at this lock itself.
-    one => !one.isHeld && one.name !== name && one.request?.request.actor === actor,
-  );
+    .filter(one => !one.isHeld && one.name !== name && one.request?.request.actor === actor)
+    .filter(one => !hasStandbys(machine.state, lockFacts(machine.state, one.name)));
   if (awaited.length === 0) return null;
   const waits = awaited.find(one => sees({ kind: "lock", name: one.name }));
   if (waits === undefined)

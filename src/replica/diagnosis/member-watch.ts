@@ -25,6 +25,8 @@ export class MemberWatch {
    * it was first found to be missing.
    */
   readonly #lastSeenMs = new Map<NodeId, number>();
+  /** The highest applied index that each member has reported. */
+  readonly #reached = new Map<NodeId, number>();
   /** One sample for each change of the applied index, oldest first. */
   #samples: Sample[] = [];
   #leaderSeenMs = 0;
@@ -57,15 +59,18 @@ export class MemberWatch {
    * Returns how long a member has been missing an entry that this node has applied, or 0 if the
    * member is up to date.
    */
-  #behindMs(nowMs: number, report: NodeReport | null): number {
+  #behindMs(nowMs: number, id: NodeId, report: NodeReport | null): number {
     if (report === null) return 0;
-    const first = this.#samples.find(({ appliedIndex }) => appliedIndex > report.appliedIndex);
+    // A restarted member replays its log, but it has not been missing those entries all along.
+    const reached = Math.max(report.appliedIndex, this.#reached.get(id) ?? 0);
+    this.#reached.set(id, reached);
+    const first = this.#samples.find(({ appliedIndex }) => appliedIndex > reached);
     return first === undefined ? 0 : nowMs - first.atMs;
   }
 
   #forget(members: readonly NodeId[]): void {
-    for (const id of this.#lastSeenMs.keys())
-      if (!members.includes(id)) this.#lastSeenMs.delete(id);
+    for (const byMember of [this.#lastSeenMs, this.#reached])
+      for (const id of byMember.keys()) if (!members.includes(id)) byMember.delete(id);
   }
 
   /** Returns how long this node has been without a known leader, or 0 if there is a leader. */
@@ -85,7 +90,9 @@ export class MemberWatch {
         ...member,
         isSelf,
         awayMs: isHere ? 0 : Math.max(1, nowMs - lastSeenMs),
-        behindMs: isSelf ? 0 : this.#behindMs(reportedMs, reports.get(member.id) ?? null),
+        behindMs: isSelf
+          ? 0
+          : this.#behindMs(reportedMs, member.id, reports.get(member.id) ?? null),
         report: reports.get(member.id) ?? null,
       };
     });

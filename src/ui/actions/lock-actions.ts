@@ -73,7 +73,7 @@ export function breakLock(grant: Grant): Action {
     effects: [
       grant.cannotBeNotified === true
         ? `${owner} is an etcd client, which cannot be notified and keeps working after the break. Stop its process first.`
-        : `Unless you break the lock immediately, ${owner} is asked to release it, and loses it after its remaining lease time${within}.`,
+        : `${owner} is asked to release the lock and loses it after its remaining lease time${within}, unless you break the lock immediately.`,
       next === undefined ? "The lock is then free." : `The lock then passes to ${next}.`,
       "A frozen holder may still believe that it holds the lock when it resumes. Resources that check fencing tokens reject its writes.",
     ],

@@ -11,13 +11,13 @@ import { Command, Link, Named, Rest, UserText } from "../parts.js";
 import { thing } from "../route.js";
 import { timeText } from "../words.js";
 
-const grantOf = ({ name, key = "", waiters, force, cannotBeNotified }: Finding): Grant => ({
-  force,
-  cannotBeNotified,
-  name,
-  key,
+const grantOf = (finding: Finding): Grant => ({
+  force: finding.force,
+  cannotBeNotified: finding.cannotBeNotified,
+  name: finding.name,
+  key: finding.key ?? "",
   owner: "The holder",
-  next: waiters?.[0],
+  next: finding.waiters?.[0] ?? ((finding.waitingCount ?? 0) > 0 ? "the next waiter" : undefined),
 });
 
 /** Returns the suggested action, or null if there is none or the user lacks permission. */
@@ -74,7 +74,7 @@ const Details = ({ finding: { cycle, muted } }: { readonly finding: Finding }) =
 );
 
 const Pending = ({ finding: { pending } }: { readonly finding: Finding }) =>
-  pending === undefined ? null : (
+  pending === undefined || pending.endsInMs <= 0 ? null : (
     <p class="warn">
       A {pending.action} requested by <UserText text={pending.by ?? "an operator"} /> is pending,
       with <Rest ms={pending.endsInMs} /> left.
