@@ -1,6 +1,6 @@
 import { connect } from "node:net";
 import type { ServerMessage } from "holdfast-protocol";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { WebSocket } from "ws";
 import { API_LIMITS } from "../../src/api/limits.js";
 import { decodeMsgpack, encodeMsgpack } from "../../src/api/websocket/msgpack.js";
@@ -91,11 +91,12 @@ describe("a WebSocket", () => {
 
   // The cluster id in the welcome would be wrong, and the client would take it for another cluster.
   test("is refused while the node starts and does not know its cluster yet", async () => {
-    node.coordinator.state = "starting";
-    await expect(talk(MSGPACK)).rejects.toThrow("503");
-    node.coordinator.state = "no-quorum";
-    (await talk(MSGPACK)).socket.close();
-    node.coordinator.state = "ready";
+    const starting = await startNode();
+    onTestFinished(() => starting.stop());
+    starting.coordinator.state = "starting";
+    await expect(talk(MSGPACK, starting)).rejects.toThrow("503");
+    starting.coordinator.state = "no-quorum";
+    (await talk(MSGPACK, starting)).socket.close();
   });
 
   test("with an unknown subprotocol is refused", async () => {
