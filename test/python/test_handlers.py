@@ -13,6 +13,7 @@ import pytest
 from until import until
 
 from holdfast_client import RAW, Codec, HoldfastError, aio
+from holdfast_client._aio.item import Item
 
 
 def runs(hf, job):
@@ -124,6 +125,21 @@ def test_an_unreadable_item_does_not_end_the_backlog(holdfast, group):
     holdfast.queue("work").work(lambda item: done.append(item.value), until_empty=True)
     assert done == [0, 1, 2]
     assert [item.value for item in holdfast.queue("claim").claim()] == [0]
+
+
+def test_an_item_whose_acknowledgement_is_rejected_is_given_back(holdfast, monkeypatch):
+    ack, rejected, attempts = Item.ack, [], []
+
+    def reject_once(item, **options):
+        steps = [] if rejected else [{"noSuchStep": {}}]
+        rejected.append(item.token)
+        return ack(item, also=steps, **options)
+
+    monkeypatch.setattr(Item, "ack", reject_once)
+    queue = holdfast.queue("orders")
+    queue.push(1)
+    queue.work(lambda item: attempts.append(item.attempt), until_empty=True)
+    assert attempts == [1, 1]
 
 
 def test_values_that_other_languages_cannot_parse_are_rejected(holdfast):

@@ -220,6 +220,9 @@ class Worker:
             await settling
         except HoldfastError as error:
             self._report(error, item, "the item could not be settled")
+            if error.code != "NOT_CLAIMED":
+                # Otherwise the item could stay claimed for as long as the worker runs.
+                await item.give_back()
 
     def _report(self, error: Exception, item: Item, what: str) -> None:
         if self.on_error is None:
