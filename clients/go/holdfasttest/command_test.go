@@ -48,3 +48,15 @@ func TestWrongCommandIsExplained(t *testing.T) {
 		}
 	}
 }
+
+func TestCloseStopsACommandThatGetsNoSignals(t *testing.T) {
+	// Like a cluster behind npx, this command stops only when its stdin is closed.
+	t.Setenv("HOLDFAST_COMMAND", `sh -c "trap '' INT; echo {}; cat; echo stopped >&2"`)
+	c, err := New()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if c.Close(); !strings.Contains(c.dev.Log(), "stopped") {
+		t.Errorf("the command was killed instead of stopped")
+	}
+}

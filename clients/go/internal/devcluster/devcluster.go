@@ -47,6 +47,7 @@ type Cluster struct {
 	Endpoints []string
 
 	cmd     *exec.Cmd
+	stdin   io.Closer
 	drained chan struct{} // closed when the command's stderr has ended
 
 	mu     sync.Mutex
@@ -68,7 +69,7 @@ func Start(command ...string) (_ *Cluster, err error) {
 		cmd: exec.Command(command[0], args...), drained: make(chan struct{}), pids: map[int]int{},
 	}
 	// The pipe closes when this process exits, so a test that panics leaves no cluster behind.
-	if _, err := c.cmd.StdinPipe(); err != nil {
+	if c.stdin, err = c.cmd.StdinPipe(); err != nil {
 		return nil, err
 	}
 	stdout, err := c.cmd.StdoutPipe()
@@ -183,9 +184,8 @@ func (c *Cluster) KillLeader(ctx context.Context) error {
 
 // Close stops the cluster and waits until it has exited.
 func (c *Cluster) Close() {
-	if c.cmd.Process.Signal(os.Interrupt) != nil {
-		c.cmd.Process.Kill()
-	}
+	// A signal would not reach the cluster through a wrapper such as npx, or on Windows.
+	c.stdin.Close()
 	select {
 	case <-c.drained:
 	case <-time.After(20 * time.Second):
