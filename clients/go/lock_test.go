@@ -212,3 +212,58 @@ func TestCloseEndsEverythingInProgress(t *testing.T) {
 		wantError(t, receive(t, result), ErrClosed)
 	}
 }
+
+func TestHolderIsToldBeforeTheMargin(t *testing.T) {
+	n := newFakeNode(t)
+	c := newClient(t, Options{Endpoints: []string{n.URL}, TTL: maxTTL, Margin: 6 * time.Hour})
+	left := must(c.Lock("a").Acquire(testContext(t))).Remaining()
+	if want := maxTTL/100*99 - 6*time.Hour; left > want || left < want-patience {
+		t.Errorf("the lock is trusted for %v, want 99%% of the TTL less the margin", left)
+	}
+}
+
+func TestLostLockIsFreedOnlyAfterTheMargin(t *testing.T) {
+	n := newFakeNode(t, "lease.keepalive")
+	c := n.client()
+	h := must(c.Lock("a").Acquire(testContext(t)))
+	advance := func(d time.Duration) (freed bool) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.clock.slept.Add(int64(d))
+		c.checkLeases(c.clock.now())
+		return h.ending != nil || h.lease.loss != nil
+	}
+	if advance(time.Hour) || advance(time.Minute) {
+		t.Errorf("the lock was freed while its holder still had time to stop")
+	}
+	wantLoss(t, h.Err(), Unproven)
+	if !advance(c.settings.Margin) {
+		t.Errorf("the lock was not freed after the margin")
+	}
+}
+
+func TestItemIsGivenBackIfItsAcknowledgementIsRejected(t *testing.T) {
+	n := newFakeNode(t, "queue.claim", "queue.ack", "queue.nack")
+	c, ctx := n.client(), testContext(t)
+	done := background(func() error {
+		handle := func(context.Context, *Item[int]) error { return nil }
+		return NewQueue[int](c, "q").Work(ctx, handle, UntilEmpty(), WorkerTTL(time.Hour))
+	})
+	r := n.next("queue.claim")
+	r.send(fields{"id": r.ID, "ok": fields{"items": []fields{{"token": 7, "value": "1"}}}})
+	r = n.next("queue.ack")
+	r.send(fields{"id": r.ID, "error": fields{"code": "STATE_FULL"}})
+	n.next("queue.nack").answer()
+	n.next("queue.claim").answer()
+	check(receive(t, done))
+}
+
+func TestTransactionNamesItsHolder(t *testing.T) {
+	n := newFakeNode(t, "kv.txn")
+	c, ctx := n.client(), testContext(t)
+	h := must(c.Lock("a").Acquire(ctx))
+	go c.KV.Txn(ctx, Txn{HeldBy: h})
+	if guard, _ := n.next("kv.txn").Params["heldBy"].(fields); guard["key"] != h.Key() {
+		t.Errorf("heldBy is %v, want the key %s", guard, h.Key())
+	}
+}

@@ -7,7 +7,7 @@
   steps:
     - { call: lock, do: acquire, lock: a }
     - { result: lock }
-    - { told: lock, event: lost, reason: unproven, withinTtl: 6000, notWithin: 500 }
+    - { told: lock, event: lost, reason: unproven, withinTtl: 5500, notWithin: 500 }
 
 - name: a late keep-alive response extends the lease only from the time of sending
   why: the cluster counts from the arrival of the keep-alive, not from its response
