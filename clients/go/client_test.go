@@ -189,6 +189,31 @@ func TestWritesInFlightAreLimited(t *testing.T) {
 	}
 }
 
+func TestSecondConditionOfOneKindIsRejected(t *testing.T) {
+	c, ctx := newFakeNode(t).client(), testContext(t)
+	a, b := must(c.Lock("a").Acquire(ctx)), must(c.Lock("b").Acquire(ctx))
+	_, put := c.KV.Put(ctx, "k", nil, HeldBy(a), HeldBy(b))
+	_, deleted := c.KV.Delete(ctx, "k", IfRevision(1), IfRevision(2))
+	for _, err := range []error{put, deleted} {
+		if codeOf(err) != "INVALID_PARAMETER" {
+			t.Errorf("the error is %v, want INVALID_PARAMETER", err)
+		}
+	}
+	must(c.KV.Put(ctx, "k", nil, HeldBy(a), IfAbsent()))
+}
+
+func TestLargestValueOfControlCharactersFitsInAFrame(t *testing.T) {
+	value := make([]byte, maxBytesInFlight)
+	k := newCall("kv.put", fields{"key": "a", "value": value}, ordinary)
+	if k.lastFailure != nil {
+		t.Fatal(k.lastFailure)
+	}
+	var got wireValue
+	if check(json.Unmarshal(k.params, &got)); !slices.Equal(got.value(), value) {
+		t.Errorf("the value has changed")
+	}
+}
+
 func TestUnusableRequestsFailWithoutBeingSent(t *testing.T) {
 	n := newFakeNode(t)
 	c, ctx := n.client(), testContext(t)

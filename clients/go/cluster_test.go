@@ -211,7 +211,7 @@ func TestQueueWorkerSurvivesItsHandlers(t *testing.T) {
 	check(c.Call(ctx, "queue.configure", fields{"name": name, "retryMs": 600_000}, nil))
 	queue := NewQueue[string](c, name)
 	must(NewQueue[int](c, name).Push(ctx, 1))
-	must(queue.PushAll(ctx, []string{"panic", "exit", "fail", "permanent"}))
+	must(queue.PushAll(ctx, []string{"panic", "exit", "fail", "nil", "permanent"}))
 	must(queue.PushAll(ctx, []string{"1", "2", "3"}, Group("g")))
 	must(queue.Push(ctx, "later", Delay(time.Hour), Dedupe("k", time.Minute)))
 	wantEqual(t, "Duplicate", must(queue.Push(ctx, "again", Dedupe("k", 0))).Duplicate, true)
@@ -226,6 +226,8 @@ func TestQueueWorkerSurvivesItsHandlers(t *testing.T) {
 			runtime.Goexit()
 		case "fail":
 			return errors.New(strings.Repeat("é", 1000))
+		case "nil":
+			return (*Error)(nil)
 		case "permanent":
 			return Permanent(errors.New("no such customer"))
 		}
@@ -233,7 +235,7 @@ func TestQueueWorkerSurvivesItsHandlers(t *testing.T) {
 		return nil
 	}, Concurrency(4), UntilEmpty()))
 	wantEqual(t, "the order of the group", order.Load(), "123")
-	wantEqual(t, "the queue", inspectQueue(ctx, c, name), queueCounts{Delayed: 4, Dead: 2})
+	wantEqual(t, "the queue", inspectQueue(ctx, c, name), queueCounts{Delayed: 5, Dead: 2})
 }
 
 func TestStoppedWorkerReturnsItsItem(t *testing.T) {

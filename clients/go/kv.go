@@ -65,11 +65,14 @@ func (kv *KV) List(ctx context.Context, prefix string) (_ []Record, revision int
 }
 
 // A PutOption configures [KV.Put]. It is either a [Condition] or the result of [TTL].
-type PutOption interface{ applyPut(fields) }
+type PutOption interface{ applyPut(fields) error }
 
 type ttlOption time.Duration
 
-func (d ttlOption) applyPut(params fields) { params["ttlMs"] = millis(time.Duration(d)) }
+func (d ttlOption) applyPut(params fields) error {
+	params["ttlMs"] = millis(time.Duration(d))
+	return nil
+}
 
 // TTL makes the cluster delete the key after d, which must be at least a second. A later put
 // replaces this setting.
@@ -77,13 +80,19 @@ func TTL(d time.Duration) PutOption { return ttlOption(d) }
 
 // A Condition must be met for a write to take effect. The cluster checks it atomically with the
 // write. Unless stated otherwise, a write whose condition is not met fails with
-// [ErrConditionFailed].
+// [ErrConditionFailed]. A write accepts one condition of each kind.
 type Condition struct {
 	field string
 	value any
 }
 
-func (c Condition) applyPut(params fields) { params[c.field] = c.value }
+func (c Condition) applyPut(params fields) error {
+	if params[c.field] != nil {
+		return invalid("a write accepts only one %s condition", c.field)
+	}
+	params[c.field] = c.value
+	return nil
+}
 
 // A Holder is a [*Held], [*Leadership], [*Run] or [*Item].
 type Holder interface{ guard() fields }
@@ -111,7 +120,9 @@ func (kv *KV) Put(
 ) (revision int64, err error) {
 	params := fields{"key": key, "value": value}
 	for _, option := range options {
-		option.applyPut(params)
+		if err := option.applyPut(params); err != nil {
+			return 0, err
+		}
 	}
 	var result struct{ Revision int64 }
 	err = kv.c.Call(ctx, "kv.put", params, &result)
@@ -142,7 +153,9 @@ func errEmptyPrefix() *Error {
 
 func (kv *KV) delete(ctx context.Context, params fields, conditions []Condition) (int, error) {
 	for _, condition := range conditions {
-		condition.applyPut(params)
+		if err := condition.applyPut(params); err != nil {
+			return 0, err
+		}
 	}
 	var result struct{ Deleted int }
 	err := kv.c.Call(ctx, "kv.delete", params, &result)

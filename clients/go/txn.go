@@ -45,7 +45,9 @@ type Step struct {
 func PutStep(key string, value []byte, options ...PutOption) Step {
 	params := fields{"key": key, "value": value}
 	for _, option := range options {
-		option.applyPut(params)
+		if err := option.applyPut(params); err != nil {
+			return Step{err: err}
+		}
 	}
 	return Step{kind: "put", params: params}
 }

@@ -125,7 +125,7 @@ func textOrBase64(value any) (any, string) {
 	case []byte:
 		return textOrBase64(string(v))
 	case string:
-		if !utf8.ValidString(v) {
+		if !utf8.ValidString(v) || len(v) > largeBytes && isShorterInBase64(v) {
 			return base64.StdEncoding.EncodeToString([]byte(v)), "Base64"
 		}
 	case []string:
@@ -138,6 +138,18 @@ func textOrBase64(value any) (any, string) {
 		}
 	}
 	return value, ""
+}
+
+// isShorterInBase64 reports whether text contains so many control characters that their escapes,
+// which add five bytes each, cost more than Base64. A permitted value could then exceed a frame.
+func isShorterInBase64(text string) bool {
+	added := 0
+	for i := range len(text) {
+		if text[i] < ' ' && text[i] != '\n' {
+			added += 5
+		}
+	}
+	return added > len(text)/3
 }
 
 func appendValue(buf []byte, value any) ([]byte, error) {

@@ -167,5 +167,8 @@ func protect(f func() error) (err error) {
 			err = fmt.Errorf("panic: %v\n\n%s", value, debug.Stack())
 		}
 	}()
-	return f()
+	if err = f(); err != nil {
+		_ = err.Error() // If err is a nil pointer, this panics here, where it can be recovered.
+	}
+	return err
 }
