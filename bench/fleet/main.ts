@@ -17,13 +17,14 @@ const { values: flags } = parseArgs({
     drivers: { type: "string", default: "2" },
     fault: { type: "string", default: "kill" },
     repeat: { type: "string", default: "1" },
+    "ttl-s": { type: "string", default: "15" },
     tls: { type: "boolean", default: false },
     go: { type: "boolean", default: false },
     etcd: { type: "boolean", default: false },
     output: { type: "string", default: join(tmpdir(), "fleet.json") },
   },
 });
-const TTL_SECONDS = 15;
+const TTL_SECONDS = positive("ttl-s", flags["ttl-s"]);
 const REST_MS = 5000;
 const clients = positive("clients", flags.clients);
 const driverCount = positive("drivers", flags.drivers);
