@@ -216,6 +216,7 @@ describe("the operator's page", () => {
         .trimEnd()
         .split("\n"),
     )
+    .filter(command => command.startsWith("holdfast "))
     .map(command => command.split(" ").slice(1));
 
   test("has commands with the described effects, in their order", {
