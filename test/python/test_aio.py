@@ -54,6 +54,7 @@ def test_a_cancelled_wait_leaves_the_queue(run):
 def test_hundreds_of_tasks_share_a_client(run):
     async def work(hf):
         holding, most = 0, 0
+        full = asyncio.Event()
 
         async def one(i):
             nonlocal holding, most
@@ -61,6 +62,10 @@ def test_hundreds_of_tasks_share_a_client(run):
                 async with hf.semaphore("pool", 3):
                     holding += 1
                     most = max(most, holding)
+                    if holding == 3:
+                        full.set()
+                    # The first three grants may arrive in separate frames.
+                    await asyncio.wait_for(full.wait(), 60)
                     await asyncio.sleep(0)
                     holding -= 1
             return (await hf.kv.put(f"k/{i}", "1")).revision
