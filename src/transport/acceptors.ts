@@ -43,8 +43,17 @@ export class Acceptors {
       const child = spawn();
       this.#children.push(child);
       child.on("error", onError);
-      child.on("message", (_, handle) => this.#received(server, handle));
-      child.once("spawn", () => this.#isClosed || child.send(backlog, server));
+      let requested = 0;
+      const requestCopy = (): void => {
+        if (this.#isClosed || !child.connected) return;
+        if (requested++ < COPIES) child.send(backlog, server);
+        else child.disconnect();
+      };
+      child.on("message", (_, handle) => {
+        this.#received(server, handle);
+        if (handle instanceof Server) requestCopy();
+      });
+      child.once("spawn", requestCopy);
     } catch (error) {
       onError(error as Error);
     }
@@ -74,17 +83,16 @@ export class Acceptors {
   }
 }
 
-/** The child's side. The child listens too, so it passes on any connection that it accepts. */
+/**
+ * The child's side. Node listens on every server that it receives, and passes back only one socket
+ * per iteration of the parent. If the child kept a server open, it would accept a whole fleet and
+ * delay it. The child therefore returns and closes each server immediately. It still passes on any
+ * connection that it accepts in between.
+ */
 export function returnCopies(parent: NodeJS.Process): void {
   parent.once("disconnect", () => parent.exit());
-  parent.once("message", (backlog: number, received: unknown) => {
+  parent.on("message", (backlog: number, received: unknown) => {
     const server = createServer({ pauseOnConnect: true }, socket => parent.send?.("", socket));
-    server.listen(received, backlog);
-    for (let n = 1; n < COPIES; n++) parent.send?.("", server);
-    parent.send?.("", server, () => {
-      server.close();
-      // Node postpones the disconnection until all queued descriptors have been sent.
-      parent.disconnect();
-    });
+    parent.send?.("", server.listen(received, backlog), () => server.close());
   });
 }

@@ -1,7 +1,7 @@
 /** A listener whose descriptor has been copied, with the real child process from the build. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { type AddressInfo, connect, createServer, Socket } from "node:net";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Acceptors, COPIES } from "../../src/transport/acceptors.js";
@@ -37,11 +37,17 @@ test.runIf(process.platform === "linux")(
   { timeout: 120_000 },
   async () => {
     const { server, child, echo, close } = await echoListener();
+    let detours = 0;
+    child.on("message", (_, handle) => {
+      if (handle instanceof Socket) detours += 1;
+    });
     while (child.exitCode === null)
       expect(new Set(await Promise.all(Array.from({ length: 8 }, echo)))).toEqual(
         new Set(["ping"]),
       );
     expect(child.exitCode).toBe(0);
+    // A connection that the child accepts waits for its turn on the channel to the parent.
+    expect(detours).toBeLessThan(4);
 
     let [inIteration, most] = [0, 0];
     server.on("connection", () => {
