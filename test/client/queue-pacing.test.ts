@@ -3,19 +3,21 @@ import { expect, test } from "vitest";
 import { FIRST_WALL_MS } from "../../src/testing/virtual-loop.js";
 import { begin } from "../testing/begin.js";
 
-test("an item is delivered at its time across a leader change, and nothing is written meanwhile", async () => {
+test("an item is delivered at its time across a leader change, and little is written meanwhile", async () => {
   const t = await begin();
   const client = t.connect();
   const queue = client.queue<string>("reminders");
-  const atMs = FIRST_WALL_MS + 25_000;
+  const atMs = FIRST_WALL_MS + 225_000;
   await queue.push("call back", { at: new Date(atMs) });
   const [waiting] = (await client.call("queue.items", { name: "reminders" })).items;
   expect(waiting).toMatchObject({ state: "delayed", atMs });
   const dueMs = t.nowMs + (waiting?.dueInMs ?? 0);
-  await t.advance(100);
+  // The leader records the time for the item's age, but less and less often. A deadline in cluster
+  // time would cause a write every 5 s.
+  await t.advance(200_000);
   const { commitIndex } = await client.cluster.status();
   await t.advance(12_000);
-  expect((await client.cluster.status()).commitIndex).toBe(commitIndex);
+  expect((await client.cluster.status()).commitIndex).toBeLessThanOrEqual(commitIndex + 1);
   await t.dropLeader();
   const [item] = await t.until(queue.claim(), 120_000);
   expect(item?.value).toBe("call back");
