@@ -1,5 +1,5 @@
-// A share of a fleet of Go clients. The first argument is "holdfast" or "etcd". The other
-// arguments, the input and the output are those of bench/fleet/driver.ts.
+// This program runs a share of a fleet of Go clients. Its first argument is "holdfast" or "etcd".
+// Otherwise, it has the same arguments, input and output as bench/fleet/driver.ts.
 package main
 
 import (
