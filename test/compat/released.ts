@@ -8,8 +8,8 @@ import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "vite";
 
-/** Release 0.3.0. */
-const RELEASED = "b0190e6f";
+/** Release 0.4.0. */
+const RELEASED = "ed590e51";
 const PROGRAM = "dist/server/main.cjs";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
