@@ -1,28 +1,56 @@
 /**
- * How the tests run: TypeScript from source, without a build, through the packages' source
- * condition. Only the e2e project runs `dist`, as real processes, and last.
+ * How vitest runs test files. `npm test` decides which files run (scripts/test/suites.js). The files
+ * of the project `e2e` start the bundles in `dist` as real processes, and run last.
  */
 import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { resolve } from "node:path";
+import { join, relative, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
 import { defineConfig, type Plugin } from "vitest/config";
-import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { TEST_ENVIRONMENT } from "./scripts/test-environment.js";
 
-const conditions = ["holdfast-source", "module", "node", "development|production"];
+const ROOT = fileURLToPath(new URL(".", import.meta.url));
 
-/** `./x.js` means x.ts, even where stray compiler output lies beside it. */
-const sourceFirst: Plugin = {
-  name: "source-first",
+/**
+ * `npm test` has just compiled the server, and lets Node load that output directly, which runs much
+ * faster than code that vitest has transformed. `npx vitest` loads the sources, without a build.
+ */
+const isCompiled = process.env.TEST_COMPILED === "1";
+
+/** Only vitest can reload or mock a module. Tests do that with the client and the server's entry. */
+const ALWAYS_FROM_SOURCE = /^src\/(cli\/|testing\/|ui\/|server\/main\.ts)/;
+
+const PACKAGES: Readonly<Record<string, string>> = {
+  "holdfast-protocol": "src/protocol/index.ts",
+  "holdfast-protocol/schemas": "src/protocol/schemas/index.ts",
+  "holdfast-client": "clients/typescript/node/index.ts",
+  "holdfast-client/redlock": "clients/typescript/redlock/index.ts",
+};
+
+/** Returns the file to load for a source file. */
+function fileFor(source: string): string {
+  if (!isCompiled || !source.startsWith("src/") || ALWAYS_FROM_SOURCE.test(source)) return source;
+  const output = source.replace(/\.ts$/, ".js");
+  return source.startsWith("src/protocol/")
+    ? output.replace("src/protocol/", "src/protocol/dist/")
+    : output.replace("src/", "dist/");
+}
+
+/** Resolves the project's own modules. `./x.js` means x.ts, even beside stray compiler output. */
+const ownModules: Plugin = {
+  name: "own-modules",
   enforce: "pre",
   resolveId(specifier, importer) {
-    if (!specifier.startsWith(".") || !importer?.endsWith(".ts")) return null;
-    const source = resolve(importer, "..", specifier.replace(/\.js$/, ".ts"));
-    return existsSync(source) && source.endsWith(".ts") ? source : null;
+    const source =
+      specifier.startsWith(".") && importer?.endsWith(".ts")
+        ? relative(ROOT, resolve(importer, "..", specifier.replace(/\.js$/, ".ts")))
+        : PACKAGES[specifier];
+    const isOwn = source?.endsWith(".ts") && existsSync(join(ROOT, source));
+    return source !== undefined && isOwn ? join(ROOT, fileFor(source)) : null;
   },
 };
 
-/** Node runs a thread's program itself, and so the built one. */
+/** Node loads a thread's program without vitest, so the sources must start the bundled program. */
 const builtThreads: Plugin = {
   name: "built-threads",
   transform: (code, id) =>
@@ -31,71 +59,25 @@ const builtThreads: Plugin = {
       : null,
 };
 
-/**
- * Minutes of processor time: clusters whose nodes and workers are killed, partitioned and replaced
- * under load, whole examples, and installations. `.ci/run` runs them; `npm test` leaves them out.
- */
-const LONG = [
-  "test/browser/ui-cost.test.ts",
-  "test/compat/upgrade.test.ts",
-  "test/etcd/{*libraries,kubernetes,patroni}.test.ts",
-  "test/e2e/{crash,crowd,damaged-files,histories,lock-queue,mixed,partitions,pauses}.test.ts",
-  "test/e2e/{members,members-by-hand,queue-kills,replaced,size,streams,ticks}.test.ts",
-  "test/e2e/{example-fleet,example-queues,example-scheduler,install,languages,package}.test.ts",
-  "test/browser/{hidden,ui}.test.ts",
-  "test/e2e/{chart,discovery}.test.ts",
-  "test/etcd/{etcdctl,go,migration}.test.ts",
-  "test/e2e/cli-{dev,held,keys,once,queue,watchdog,who,why}.test.ts",
-  "test/e2e/{backup,bad-input,descriptors,disk-full,lagging-follower,orderly-stop}.test.ts",
-  "test/e2e/{skipped-commands,small-heap,stuck-lock,testing-kit,tls-members}.test.ts",
-];
-
-/** Those of the other projects that take longest. */
-const SLOW = /\/(chaos|fuzz|sim|clocks|example-page)\.test\.ts$/;
-
-/**
- * The longest files begin first: a run ends no sooner than a long one that began last. By itself
- * vitest runs the projects by their names and, without a cache, the files by their sizes.
- */
-class LongestFirst extends BaseSequencer {
-  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const place = ({ project, moduleId }: TestSpecification): number =>
-      10 * project.config.sequence.groupOrder +
-      (project.name === "long" ? 0 : 2) +
-      (SLOW.test(moduleId) ? 0 : 1);
-    return (await super.sort(files)).sort((a, b) => place(a) - place(b));
-  }
-}
-
 const shared = {
   environment: "node",
   env: TEST_ENVIRONMENT,
-  // CommonJS packages are read as Node does.
+  // CommonJS packages are read as Node reads them.
   deps: { interopDefault: false },
-  // Files share a worker, since loading the sources anew takes most of a file's time. So a test
-  // leaves no global state behind.
+  server: { deps: { external: [/\/dist\//] } },
+  // Files share a worker, because loading the modules again would take most of a file's time. A test
+  // must therefore leave no global state behind.
   isolate: false,
-  // By default a second, which a busy machine may need for one request.
+  // The default is a second, which a busy machine may need for one request.
   expect: { poll: { timeout: 15_000 } },
-} as const;
+};
 
-/** Tests with real processes. */
-const processes = {
-  ...shared,
-  testTimeout: 300_000,
-  hookTimeout: 300_000,
-  // They wait more than they work: for leases to end, for leaders to be found.
-  maxWorkers: 2 * availableParallelism(),
-  sequence: { groupOrder: 1 },
-} as const;
+const WITH_PROCESSES = "test/{e2e,browser,compat,conformance,etcd,redlock}";
 
 export default defineConfig({
-  root: new URL(".", import.meta.url).pathname,
-  plugins: [sourceFirst, builtThreads],
-  resolve: { conditions },
-  ssr: { resolve: { conditions } },
+  root: ROOT,
+  plugins: [ownModules, builtThreads],
   test: {
-    sequence: { sequencer: LongestFirst },
     projects: [
       {
         extends: true,
@@ -104,13 +86,20 @@ export default defineConfig({
           name: "unit",
           // These workers compute for minutes, so they need V8's optimizing compiler early.
           env: { ...TEST_ENVIRONMENT, NODE_OPTIONS: "" },
+          // Each core has a worker, so threads for garbage collection would only cost time. A large
+          // young generation makes collections rarer.
+          execArgv: [
+            "--single-threaded-gc",
+            "--min-semi-space-size=64",
+            "--max-semi-space-size=64",
+          ],
           setupFiles: ["test/seed.ts"],
           include: ["test/**/*.test.ts"],
-          exclude: ["test/{e2e,browser,compat,conformance,etcd,redlock}/**"],
-          // A test that hangs is found all the same, and a busy machine fails none.
+          exclude: [`${WITH_PROCESSES}/**`],
+          // The timeouts only end a test that hangs, and must not fail a test on a busy machine.
           testTimeout: 180_000,
           hookTimeout: 180_000,
-          // They compute; by default one processor would idle.
+          // By default, one core would stay idle.
           maxWorkers: availableParallelism(),
           sequence: { groupOrder: 0 },
         },
@@ -118,13 +107,16 @@ export default defineConfig({
       {
         extends: true,
         test: {
-          ...processes,
+          ...shared,
           name: "e2e",
-          include: ["test/{e2e,browser,compat,conformance,etcd,redlock}/**/*.test.ts"],
-          exclude: LONG,
+          include: [`${WITH_PROCESSES}/**/*.test.ts`],
+          testTimeout: 300_000,
+          hookTimeout: 300_000,
+          // These tests spend much of their time waiting for leases to expire and for elections.
+          maxWorkers: 2 * availableParallelism(),
+          sequence: { groupOrder: 1 },
         },
       },
-      { extends: true, test: { ...processes, name: "long", include: LONG } },
     ],
   },
 });

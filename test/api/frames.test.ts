@@ -5,6 +5,7 @@ import { FieldCodec, TextError } from "../../src/api/calls/byte-strings.js";
 import { checkedOperations } from "../../src/api/calls/validation.js";
 import { DecodeError, decodeMsgpack, encodeMsgpack } from "../../src/api/websocket/msgpack.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
+import { cases } from "../effort.js";
 
 const codec = new FieldCodec(nodeBytes, "msgpack");
 const jsonCodec = new FieldCodec(nodeBytes, "json");
@@ -51,7 +52,7 @@ describe("msgpack frames", () => {
         const sent = encodeMsgpack(codec.encode({ value: plain }));
         expect(decoded(sent)).toEqual({ value: plain });
       }),
-      { numRuns: 300 },
+      { numRuns: cases(300) },
     );
   });
 
@@ -67,7 +68,7 @@ describe("msgpack frames", () => {
       fc.property(fc.uint8Array({ maxLength: 200 }), bytes => {
         decoded(bytes);
       }),
-      { numRuns: 3000 },
+      { numRuns: cases(3000) },
     );
   });
 
@@ -135,7 +136,7 @@ describe("text and bytes at the codec", () => {
         expect(overJson).toEqual(record);
         expect(record).toEqual(before);
       }),
-      { numRuns: 300 },
+      { numRuns: cases(300) },
     );
   });
 
@@ -176,6 +177,6 @@ test("parameters of any shape are checked without a crash, and only valid ones p
       if (refusal === null) expect(Object.keys(own).every(f => /^\w+$/.test(f))).toBe(true);
       else expect(refusal?.message.length).toBeGreaterThan(5);
     }),
-    { numRuns: 1500 },
+    { numRuns: cases(1500) },
   );
 });

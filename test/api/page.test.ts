@@ -1,9 +1,9 @@
 /** How a node serves its page, and whom it lets in from it. */
-import { existsSync, readdirSync, statSync } from "node:fs";
+import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { request } from "undici";
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { WebSocket } from "ws";
 import { ROOT } from "../tidy/repository.js";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";
@@ -30,10 +30,6 @@ test("only a browser that opens the node's address is sent to the page", async (
 });
 
 describe("the page", () => {
-  beforeEach(({ skip }) => {
-    if (!existsSync(join(ROOT, "dist/cjs/ui"))) skip("not built");
-  });
-
   test("comes packed or plain, under a policy without inline code and other sites", async () => {
     const packed = await request(`${node.url}/ui`, { headers: { "accept-encoding": "gzip, br" } });
     expect(packed.headers["content-encoding"]).toBe("gzip");

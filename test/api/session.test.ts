@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { cases } from "../effort.js";
 import { CLIENT, greeted, HELLO, makeSession, operations } from "./session-under-test.js";
 
 describe("a hello", () => {
@@ -369,7 +370,7 @@ test("any input of a client gets a named error or closes the connection, and nev
     ).toBe(true);
     if (state.closed !== null) expect(state.closed).toEqual([1008, "INVALID_FRAME"]);
   });
-  await fc.assert(property, { numRuns: 400 });
+  await fc.assert(property, { numRuns: cases(400) });
 });
 
 const isCancel = (frame: readonly unknown[]): boolean =>

@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { MessageType } from "../../src/etcd/v3/codec.js";
 import { txnProblem } from "../../src/etcd/v3/txn-check.js";
+import { cases } from "../effort.js";
 
 type Step =
   | { readonly put: string }
@@ -62,7 +63,7 @@ test("a key written twice is found in every combination of ranges and nested tra
         isSound ? undefined : "etcdserver: duplicate key given in txn request",
       );
     }),
-    { seed: 3, numRuns: 2_000 },
+    { seed: 3, numRuns: cases(2_000) },
   );
   expect(seen.size).toBe(2);
 });

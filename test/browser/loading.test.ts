@@ -1,7 +1,6 @@
 /** The ways to load the client in a page, without any module of Node. */
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { bundle } from "./harness/bundle.js";
-import { noChromium } from "./harness/chromium.js";
 import { Stage } from "./harness/stage.js";
 
 describe("the part that a bundler includes", () => {
@@ -24,12 +23,9 @@ describe("in a page, locks work", () => {
   let stage: Stage;
 
   beforeAll(async () => {
-    if (noChromium === null) stage = await Stage.open();
+    stage = await Stage.open();
   });
   afterAll(() => stage?.close());
-  beforeEach(({ skip }) => {
-    if (noChromium !== null) skip(noChromium);
-  });
 
   const LOCKS = (name: string) => `
     const hf = connect(${JSON.stringify(stage.cluster.endpoints)});

@@ -2,9 +2,8 @@
  * Pages whose origin a node refuses, and the errors of their client: browsers themselves do not
  * show the reason.
  */
-import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { freePorts } from "../e2e/harness/ports.js";
-import { noChromium } from "./harness/chromium.js";
 import type { Page } from "./harness/page.js";
 import { Site } from "./harness/site.js";
 import { Stage } from "./harness/stage.js";
@@ -13,16 +12,12 @@ let stage: Stage;
 let foreign: Site;
 
 beforeAll(async () => {
-  if (noChromium !== null) return;
   stage = await Stage.open();
   foreign = await Site.open();
 });
 afterAll(async () => {
   await foreign?.close();
   await stage?.close();
-});
-beforeEach(({ skip }) => {
-  if (noChromium !== null) skip(noChromium);
 });
 
 interface Refused {

@@ -1,8 +1,8 @@
 /** What the page costs a node and its browser while 10,000 locks are held, and 500 change a second. */
 import { connect, type Held } from "holdfast-client";
-import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { Cluster } from "../e2e/harness/cluster.js";
-import { Chromium, noChromium } from "./harness/chromium.js";
+import { Chromium } from "./harness/chromium.js";
 
 const LOCKS = 10_000;
 const AT_ONCE = 50;
@@ -13,15 +13,11 @@ let cluster: Cluster;
 let browser: Chromium;
 
 beforeAll(async () => {
-  if (noChromium !== null) return;
   [cluster, browser] = await Promise.all([Cluster.start(1), Chromium.start()]);
 });
 afterAll(async () => {
   await browser?.close();
   await cluster?.close();
-});
-beforeEach(({ skip }) => {
-  if (noChromium !== null) skip(noChromium);
 });
 
 const pause = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms));

@@ -1,9 +1,9 @@
 /** The web UI in a real browser, against a cluster of three nodes. */
 import { type Client, connect } from "holdfast-client";
-import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test } from "vitest";
 import { Cluster, type Node } from "../e2e/harness/cluster.js";
 import { until } from "../e2e/harness/until.js";
-import { Chromium, noChromium } from "./harness/chromium.js";
+import { Chromium } from "./harness/chromium.js";
 import type { Page } from "./harness/page.js";
 
 let cluster: Cluster;
@@ -40,7 +40,6 @@ async function open(query: string, node?: Node): Promise<void> {
 }
 
 beforeAll(async () => {
-  if (noChromium !== null) return;
   [cluster, browser] = await Promise.all([Cluster.start(3), Chromium.start()]);
   holder = connect(cluster.endpoints, { owner: "import@db1", ttlMs: 5_000 });
   page = await browser.tab();
@@ -49,9 +48,6 @@ afterAll(async () => {
   await holder?.close();
   await browser?.close();
   await cluster?.close();
-});
-beforeEach(({ skip }) => {
-  if (noChromium !== null) skip(noChromium);
 });
 
 test("a search leads to the page of a lock, which the back button leaves", async () => {

@@ -1,6 +1,7 @@
 /** Small random histories: the checker and its reference implementation must agree on every one. */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { cases } from "../effort.js";
 import { entriesOf } from "./core/entries.js";
 import { Search } from "./core/search.js";
 import {
@@ -134,7 +135,7 @@ const timed = (what: fc.Arbitrary<Asked>): fc.Arbitrary<Operation> =>
       return { ...all, return: heard ? call + lasted : null, result: heard ? answer : "unknown" };
     });
 
-const RUNS = Number(process.env.CHECKER_RUNS ?? 600);
+const RUNS = cases(600);
 
 function agree(model: Model, what: fc.Arbitrary<Asked>): void {
   const seen = { linearizable: 0, violation: 0 };

@@ -1,6 +1,7 @@
 /** The client's guarantees with random failures of connections and nodes. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { cases } from "../effort.js";
 import { Cluster, type FakeRequest, watchFate } from "./cluster.js";
 
 /**
@@ -52,7 +53,7 @@ test("every write takes effect once, in the order of the calls, and gets its own
         await cluster.close();
       },
     ),
-    { numRuns: 60 },
+    { numRuns: cases(60) },
   );
 });
 
@@ -108,7 +109,7 @@ test("every grant is delivered to its caller or released, whatever fails or is c
         await cluster.close();
       },
     ),
-    { numRuns: 60 },
+    { numRuns: cases(60) },
   );
 });
 
@@ -151,6 +152,6 @@ test("a watch reports every change once, in order, whatever fails", async () => 
       expect(seen).toEqual(Array.from({ length: last }, (_, n) => n + 1));
       await cluster.close();
     }),
-    { numRuns: 60 },
+    { numRuns: cases(60) },
   );
 });

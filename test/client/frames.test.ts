@@ -10,6 +10,7 @@ import {
   FrameError,
   packable,
 } from "../../clients/typescript/core/protocol/codec.js";
+import { cases } from "../effort.js";
 
 describe("a frame", () => {
   test("has integers from 2^32 on as int64, and returns them as numbers", () => {
@@ -59,7 +60,7 @@ describe("a frame", () => {
           expect(error).toBeInstanceOf(FrameError);
         }
       }),
-      { numRuns: 2000 },
+      { numRuns: cases(2000) },
     );
   });
 
@@ -72,7 +73,7 @@ describe("a frame", () => {
         const frame = encodeFrame(messages.map(one => packable(one)));
         expect(JSON.stringify(decodeFrame(frame))).toBe(JSON.stringify(messages));
       }),
-      { numRuns: 200 },
+      { numRuns: cases(200) },
     );
   });
 });

@@ -7,31 +7,20 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } f
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "vite";
+import { LAST_RELEASE } from "../../scripts/test/programs.js";
 
-/** Release 0.4.0. */
-const RELEASED = "ed590e51";
 const PROGRAM = "dist/server/main.cjs";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const run = (command: string, args: string[], cwd: string) =>
   execFileSync(command, args, { cwd, stdio: ["ignore", "pipe", "pipe"], maxBuffer: 2 ** 30 });
 
-/** False in a clone without history. */
-export function hasRelease(): boolean {
-  try {
-    run("git", ["cat-file", "-e", `${RELEASED}^{commit}`], ROOT);
-    return true;
-  } catch {
-    return false;
-  }
-}
-
 /**
  * The path of its server program. Built once for a checkout, with the dependencies that are
  * installed now: it used the same major versions.
  */
 export async function releasedServer(): Promise<string> {
-  const home = join(ROOT, `node_modules/.released-${RELEASED}-bundled`);
+  const home = join(ROOT, `node_modules/.released-${LAST_RELEASE}-bundled`);
   const program = join(home, PROGRAM);
   if (existsSync(program)) return program;
   // Atomic: another test file may build it at the same time.
@@ -39,7 +28,7 @@ export async function releasedServer(): Promise<string> {
   rmSync(making, { recursive: true, force: true });
   mkdirSync(join(making, "node_modules"), { recursive: true });
   const archive = join(making, "source.tar");
-  run("git", ["archive", "-o", archive, RELEASED, "package.json", "src", "clients"], ROOT);
+  run("git", ["archive", "-o", archive, LAST_RELEASE, "package.json", "src", "clients"], ROOT);
   run("tar", ["-xf", archive], making);
   for (const name of readdirSync(join(ROOT, "node_modules"))) {
     if (name.startsWith("holdfast") || name.startsWith(".")) continue;

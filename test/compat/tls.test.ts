@@ -6,7 +6,7 @@ import { connect } from "../../clients/typescript/node/index.js";
 import { Cluster } from "../e2e/harness/cluster.js";
 import { until } from "../e2e/harness/until.js";
 import { Authority } from "../tls/authority.js";
-import { hasRelease, releasedServer } from "./released.js";
+import { releasedServer } from "./released.js";
 
 const authority = new Authority();
 /** For each node's next start. */
@@ -17,29 +17,26 @@ afterAll(async () => {
   authority.remove();
 });
 
-test.runIf(hasRelease())(
-  "members of the last release are members while TLS is preferred",
-  async () => {
-    const released = await releasedServer();
-    cluster = await Cluster.plan(3, [], { env: () => env });
-    const { nodes } = cluster;
-    for (const node of nodes) node.start(released);
-    for (const node of nodes)
-      await until(`${node.name} serves`, () => node.ready().catch(() => false), 60_000);
-    const client = connect(nodes.map(({ url }) => url));
-    await client.kv.put("n", "plain");
-    const { certFile, keyFile } = authority.issue("member");
-    env["HOLDFAST_PEER_CERT_FILE"] = certFile;
-    env["HOLDFAST_PEER_KEY_FILE"] = keyFile;
-    env["HOLDFAST_PEER_TRUSTED_CA_FILE"] = authority.caFile;
-    env["HOLDFAST_PEER_TLS"] = "prefer";
-    for (const node of nodes) {
-      await node.stop();
-      node.start();
-      await until(`${node.name} is back`, () => node.ready().catch(() => false), 60_000);
-      await client.kv.put("n", node.name);
-    }
-    expect((await client.kv.get("n"))?.value).toBe("n3");
-    await client.close();
-  },
-);
+test("members of the last release are members while TLS is preferred", async () => {
+  const released = await releasedServer();
+  cluster = await Cluster.plan(3, [], { env: () => env });
+  const { nodes } = cluster;
+  for (const node of nodes) node.start(released);
+  for (const node of nodes)
+    await until(`${node.name} serves`, () => node.ready().catch(() => false), 60_000);
+  const client = connect(nodes.map(({ url }) => url));
+  await client.kv.put("n", "plain");
+  const { certFile, keyFile } = authority.issue("member");
+  env["HOLDFAST_PEER_CERT_FILE"] = certFile;
+  env["HOLDFAST_PEER_KEY_FILE"] = keyFile;
+  env["HOLDFAST_PEER_TRUSTED_CA_FILE"] = authority.caFile;
+  env["HOLDFAST_PEER_TLS"] = "prefer";
+  for (const node of nodes) {
+    await node.stop();
+    node.start();
+    await until(`${node.name} is back`, () => node.ready().catch(() => false), 60_000);
+    await client.kv.put("n", node.name);
+  }
+  expect((await client.kv.get("n"))?.value).toBe("n3");
+  await client.close();
+});

@@ -6,16 +6,12 @@ import { nodeBytes, nodeChecksum } from "../../src/server/ports/index.js";
 import { BASE_ENTRY_FORMAT, ENTRY_FORMAT, SnapshotLoader } from "../../src/state/index.js";
 import { Cluster, type Node } from "../e2e/harness/cluster.js";
 import { PATIENT, Workers } from "../e2e/harness/workers.js";
-import { hasRelease, releasedServer } from "./released.js";
-
-const isPossible = hasRelease();
-if (!isPossible) console.log("not run: this clone has no history to build the last release from");
+import { releasedServer } from "./released.js";
 
 let cluster: Cluster;
 let released = "";
 
 beforeAll(async () => {
-  if (!isPossible) return;
   released = await releasedServer();
   // So small that a restarted node may get a snapshot of another version.
   cluster = await Cluster.plan(3, ["--snapshot-after-bytes=65536"]);
@@ -34,7 +30,7 @@ async function entryFormat(node: Node): Promise<number> {
   return loader.finish().entryFormat;
 }
 
-test.runIf(isPossible)("an upgrade node by node, the leader first, loses nothing", async () => {
+test("an upgrade node by node, the leader first, loses nothing", async () => {
   const client = connect(cluster.endpoints, PATIENT);
   const held = await client.lock("held/throughout").acquire();
   const workers = new Workers({

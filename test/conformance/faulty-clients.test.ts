@@ -1,13 +1,5 @@
 /** Tests the scenarios themselves: each faulty variant of the Python client must fail one. */
-import {
-  cpSync,
-  existsSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
@@ -15,7 +7,7 @@ import { Driver } from "../../clients/conformance/driver.js";
 import { matches, Player, StepFailure } from "../../clients/conformance/scenario.js";
 import { ROOT } from "../tidy/repository.js";
 import { FAULTS, type Fault } from "./faulty-clients.js";
-import { inLanes, PYTHON, PYTHON_DRIVER, SCENARIOS } from "./suite.js";
+import { inLanes, pythonDriver, SCENARIOS } from "./suite.js";
 
 const PACKAGE = join(ROOT, "clients/python/src/holdfast_client");
 const SOURCES = readdirSync(PACKAGE, { recursive: true, encoding: "utf8" })
@@ -59,7 +51,7 @@ async function playWith(fault: Fault): Promise<void> {
     cpSync(PACKAGE, copy, { recursive: true, preserveTimestamps: true });
     for (const { file, text } of matchesOf(fault))
       writeFileSync(join(copy, file), text.replace(fault.find, fault.replace));
-    const driver = new Driver(PYTHON_DRIVER, { ...process.env, PYTHONPATH: directory });
+    const driver = new Driver(pythonDriver(), { ...process.env, PYTHONPATH: directory });
     await expectRejection(fault, driver).finally(() => driver.close());
   } finally {
     rmSync(directory, { recursive: true, force: true });
@@ -74,16 +66,14 @@ test.for(FAULTS)("the patch still applies: $name", fault => {
 });
 
 describe("a scenario rejects a client in which", () => {
-  const hasPython = existsSync(PYTHON);
   let outcomes: ReturnType<typeof inLanes<Fault>>;
 
   beforeAll(() => {
-    if (hasPython) outcomes = inLanes(FAULTS, 5, playWith);
+    outcomes = inLanes(FAULTS, 5, playWith);
     return () => Promise.all(outcomes?.values() ?? []);
   });
 
-  test.for(FAULTS)("$name", async (fault, { skip }) => {
-    if (!hasPython) return skip("there is no environment for Python");
+  test.for(FAULTS)("$name", async fault => {
     expect(await outcomes.get(fault)).toBeNull();
   });
 });

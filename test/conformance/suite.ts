@@ -2,11 +2,11 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
 import type { Scenario } from "../../clients/conformance/scenario.js";
+import { pathOf } from "../../scripts/test/programs.js";
 import { ROOT } from "../tidy/repository.js";
 
 export const FOLDER = join(ROOT, "clients/conformance");
-export const PYTHON = join(ROOT, "clients/python/.venv/bin/python");
-export const PYTHON_DRIVER = [PYTHON, join(FOLDER, "drivers/python.py")];
+export const pythonDriver = (): string[] => [pathOf("python"), join(FOLDER, "drivers/python.py")];
 
 export const SCENARIOS = readdirSync(join(FOLDER, "scenarios")).flatMap(
   file => parse(readFileSync(join(FOLDER, "scenarios", file), "utf8")) as Scenario[],

@@ -4,6 +4,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { tickAt } from "../../clients/typescript/core/lock/ticks.js";
 import { cronTimetable, everyTimetable, type Timetable } from "../../src/cron/index.js";
+import { cases } from "../effort.js";
 import { DAY_MS, MINUTE_MS, type ModelField, readingsOf, startsOf } from "./model.js";
 
 /** Past changes, which later time zone data does not alter. */
@@ -89,7 +90,7 @@ describe.each(CHANGES)("in %s on %s, when the clocks go %s", (zone, date) => {
       const timetable = cronTimetable(cron.map(({ text }) => text).join(" "), zone);
       expectTimes(timetable, startsOf(cron, readings), period, at);
     });
-    fc.assert(property, { numRuns: 100 });
+    fc.assert(property, { numRuns: cases(100) });
   });
 
   test.each([15, 35, 40, 45, 60, 90, 120, 300, 1_440, 10_080])(

@@ -3,7 +3,6 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { environmentNames } from "../../src/server/flags.js";
-import { HELM } from "../etcd/programs.js";
 import { ROOT, read, readJson } from "../tidy/repository.js";
 import { CHART, helm, manifestOf, manifestsIn, render, SECURE } from "./chart.js";
 
@@ -25,7 +24,7 @@ test("every setting that the schema allows is a flag of the server", () => {
     expect(environmentNames()).toContain(`HOLDFAST_${flag.toUpperCase().replaceAll("-", "_")}`);
 });
 
-describe.skipIf(HELM === null)("the chart", () => {
+describe("the chart", () => {
   test("passes helm lint", () => {
     for (const values of ["", SECURE])
       expect(helm("lint", "--strict", CHART, `--set=${values}`)).toContain("0 chart(s) failed");

@@ -2,12 +2,10 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
-import { HELM } from "../etcd/programs.js";
+import { pathOf } from "../../scripts/test/programs.js";
 import { ROOT, read } from "../tidy/repository.js";
 
 export const CHART = join(ROOT, "deploy/helm/holdfast");
-
-if (HELM === null) console.warn("helm is not installed: the tests of the chart are skipped");
 
 export type Variables = Record<string, string>;
 
@@ -70,7 +68,7 @@ export function manifestOf(all: readonly Manifest[], kind: string): Manifest {
 /** Runs helm without the developer's Kubernetes configuration. Throws its error message. */
 export function helm(...args: string[]): string {
   const env = { PATH: process.env.PATH, KUBECONFIG: join(CHART, "no-such-file") };
-  const { status, stdout, stderr } = spawnSync(HELM ?? "", args, { env, encoding: "utf8" });
+  const { status, stdout, stderr } = spawnSync(pathOf("helm"), args, { env, encoding: "utf8" });
   if (status !== 0) throw new Error(stdout + stderr);
   return stdout;
 }

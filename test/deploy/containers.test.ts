@@ -8,7 +8,6 @@ import { Callers } from "../../src/api/http/callers.js";
 import { type Configuration, configurationFrom } from "../../src/server/configuration.js";
 import { serveCommand } from "../../src/server/flags.js";
 import { unknownVariables } from "../../src/server/variables.js";
-import { HELM } from "../etcd/programs.js";
 import { filesLike, read } from "../tidy/repository.js";
 import {
   environmentOf,
@@ -85,7 +84,7 @@ describe("in Kubernetes", () => {
     );
   }
 
-  test.skipIf(HELM === null)("the server accepts each stage of the move to TLS", () => {
+  test("the server accepts each stage of the move to TLS", () => {
     const secrets = "tls.client.secret=client,tls.peer.secret=peer";
     const mixed = `${secrets},tls.client.allowPlaintext=true,tls.peer.allowPlaintext=true`;
     const stages = [mixed, secrets, SECURE].map(values => nodes(manifestsIn(render(values)))[0]);
@@ -94,7 +93,7 @@ describe("in Kubernetes", () => {
     expect(needsLogin).toEqual([false, true, false]);
   });
 
-  test.skipIf(HELM === null)("large numbers in the settings reach the server", () => {
+  test("large numbers in the settings reach the server", () => {
     const all = manifestsIn(render("", '--set-json=settings={"history-revisions":1000000}'));
     expect(nodes(all)[0]?.historyRevisions).toBe(1_000_000);
   });

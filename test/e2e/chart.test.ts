@@ -11,7 +11,6 @@ import { delimiter, dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { environmentOf, manifestOf, manifestsIn, render, SECURE } from "../deploy/chart.js";
-import { HELM } from "../etcd/programs.js";
 import { Authority } from "../tls/authority.js";
 import { freePorts } from "./harness/ports.js";
 import { PROGRAMS } from "./harness/programs.js";
@@ -97,7 +96,7 @@ async function killAll(): Promise<void> {
   running.clear();
 }
 
-describe.skipIf(HELM === null)("the containers of the chart, with TLS", () => {
+describe("the containers of the chart, with TLS", () => {
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), "holdfast-chart-"));
     ports = await freePorts(2 * PORTS.length);

@@ -170,8 +170,7 @@ test("every reachable member is shown if others are not", async () => {
   }
 });
 
-const noBash = spawnSync("bash", ["-c", "true"]).status !== 0;
-test.skipIf(noBash)("bash completes commands and options, and not those of CMD", async () => {
+test("bash completes commands and options, and not those of CMD", async () => {
   const { out } = await run("completion", "bash");
   const complete = (...words: string[]) => {
     const script = `${out}

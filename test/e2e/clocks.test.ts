@@ -10,7 +10,7 @@ import { connect } from "holdfast-client";
 import { afterEach, expect, test } from "vitest";
 import { machineMs } from "./harness/actor.js";
 import { Cluster, type Node } from "./harness/cluster.js";
-import { fakeClocks, fakeWallFrom, noFakeTime } from "./harness/fake-time.js";
+import { fakeClocks, fakeWallFrom } from "./harness/fake-time.js";
 import { Load } from "./harness/load.js";
 import { until } from "./harness/until.js";
 
@@ -47,10 +47,7 @@ async function lifeOf(node: Node): Promise<number> {
   return machineMs() - fromMs;
 }
 
-test("nodes with clocks that are days apart and run a tenth too fast or too slow lead in turn", async ({
-  skip,
-}) => {
-  if (noFakeTime !== null) skip(noFakeTime);
+test("nodes with clocks that are days apart and run a tenth too fast or too slow lead in turn", async () => {
   const made = await Cluster.start(3, [], { env: name => fakeClocks(CLOCKS[name] ?? "+0") });
   cluster = made;
   const walls = await Promise.all(made.nodes.map(wallOf));
@@ -87,10 +84,7 @@ test("nodes with clocks that are days apart and run a tenth too fast or too slow
   console.log(`${history.calls.length} calls; a lease of ${TTL_MS} ms by ${lives.join(", ")}`);
 });
 
-test("wall clocks that jump a day forward and a week back end no lease and no session", async ({
-  skip,
-}) => {
-  if (noFakeTime !== null) skip(noFakeTime);
+test("wall clocks that jump a day forward and a week back end no lease and no session", async () => {
   const directory = mkdtempSync(join(tmpdir(), "holdfast-clock-"));
   const file = join(directory, "now");
   writeFileSync(file, "+0\n");

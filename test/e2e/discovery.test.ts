@@ -2,7 +2,7 @@
 import { connect } from "holdfast-client";
 import { expect, onTestFinished, test } from "vitest";
 import { Operator, places } from "./harness/members.js";
-import { noPython, Program } from "./harness/program.js";
+import { Program } from "./harness/program.js";
 
 test("clients survive the replacement of all members, while idle and while holding locks", async () => {
   const future = await places("n4", "n5", "n6");
@@ -21,13 +21,12 @@ test("clients survive the replacement of all members, while idle and while holdi
   const held = await holder.lock("typescript").acquire();
   await Promise.all([idle.ready(), stranded.ready()]);
   const env = { HOLDFAST_ENDPOINTS: first, HOLDFAST_DISCOVER: "true" };
-  const python = noPython === null ? new Program("test/e2e/harness/discovering.py", [], env) : null;
-  if (python === null) console.warn(`without the Python clients: ${noPython}`);
-  onTestFinished(() => python?.kill());
-  await python?.says(/(holding)/);
+  const python = new Program("test/e2e/harness/discovering.py", [], env);
+  onTestFinished(() => python.kill());
+  await python.says(/(holding)/);
   const locks = async () => (await admin.call("lock.list", {})).locks.map(({ name }) => name);
   const before = await locks();
-  expect(before).toHaveLength(python === null ? 1 : 3);
+  expect(before).toHaveLength(3);
 
   for (const [at, place] of future.entries()) {
     await operator.joins(place);
@@ -45,6 +44,6 @@ test("clients survive the replacement of all members, while idle and while holdi
   await expect(stranded.kv.get("idle/typescript", { timeoutMs: 200 })).rejects.toMatchObject({
     code: "UNAVAILABLE",
   });
-  python?.signal("SIGUSR1");
-  if (python !== null) expect(await python.exit, python.said).toBe(0);
+  python.signal("SIGUSR1");
+  expect(await python.exit, python.said).toBe(0);
 });

@@ -7,7 +7,6 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { PATHS, ROOT } from "../tidy/repository.js";
 import { Cluster } from "./harness/cluster.js";
 import { blocksOf } from "./harness/page-files.js";
-import { noPython } from "./harness/program.js";
 
 const execute = promisify(execFile);
 
@@ -59,7 +58,6 @@ test("the commands have the described results, in their order", async () => {
   const commands = blocksOf("examples/README.md", "sh")
     .flatMap(block => block.trimEnd().split("\n"))
     .filter(command => !command.startsWith("pip install "))
-    .filter(command => noPython === null || !command.startsWith("python3 "))
     .map(command => command.replace(/^npx /, ""));
   const said = new Map<string, string>();
   const running: ReturnType<typeof start>[] = [];

@@ -6,8 +6,8 @@ import { type Client, connect } from "holdfast-client";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { randomStream } from "../../src/base/random.js";
 import { Cluster } from "./harness/cluster.js";
-import { noPostgres, type PostgresUnderTest, startPostgres } from "./harness/postgres.js";
-import { noPython, Program } from "./harness/program.js";
+import { type PostgresUnderTest, startPostgres } from "./harness/postgres.js";
+import { Program } from "./harness/program.js";
 
 let cluster: Cluster;
 let client: Client;
@@ -62,10 +62,7 @@ test("orders count once and in their order, while workers are killed at random",
   }
 });
 
-test("workers in Python do the same beside one in JavaScript, when one is killed and one stopped", async ({
-  skip,
-}) => {
-  if (noPython !== null) return skip(noPython);
+test("workers in Python do the same beside one in JavaScript, when one is killed and one stopped", async () => {
   await client.queue("orders").configure({ retryMs: 50 });
   const worker = (name: string) => start("python/worker.py", ["--name", name, "--ttl", "3"]);
   const doomed = worker("p1");
@@ -85,10 +82,7 @@ test("workers in Python do the same beside one in JavaScript, when one is killed
   }
 });
 
-test("a lock in Python waits, is renewed, and leaves the queue when its program is interrupted", async ({
-  skip,
-}) => {
-  if (noPython !== null) return skip(noPython);
+test("a lock in Python waits, is renewed, and leaves the queue when its program is interrupted", async () => {
   const lock = client.lock("python/lock");
   const python = () => {
     const env = { HOLDFAST_ENDPOINTS: cluster.endpoints.join() };
@@ -111,8 +105,7 @@ test("a lock in Python waits, is renewed, and leaves the queue when its program 
   await (await lock.acquire({ waitMs: 10_000 })).release();
 });
 
-test("a service in Python counts on when the instance that counts is killed", async ({ skip }) => {
-  if (noPython !== null) return skip(noPython);
+test("a service in Python counts on when the instance that counts is killed", async () => {
   const service = (name: string) => start("python/service.py", ["--name", name, "--ttl", "2"]);
   const first = service("a");
   const counted = Number(await first.says(/a: (\d+)/));
@@ -143,14 +136,13 @@ test("a service fails over: callers use the next instance when one is killed", a
 });
 
 describe("invoices in PostgreSQL", () => {
-  let database: PostgresUnderTest | undefined;
+  let database: PostgresUnderTest;
   beforeAll(async () => {
-    if (noPostgres === null) database = await startPostgres();
+    database = await startPostgres();
   });
   afterAll(() => database?.stop());
 
-  test("have no gap and no duplicate, and a suspended biller changes nothing", async ({ skip }) => {
-    if (database === undefined) return skip(noPostgres ?? "");
+  test("have no gap and no duplicate, and a suspended biller changes nothing", async () => {
     const { sql, env } = database;
     const billing = client.queue<{ order: string; amount: number }>("billing");
     await billing.configure({ retryMs: 50 });

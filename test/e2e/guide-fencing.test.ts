@@ -12,7 +12,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest"
 import { Cluster } from "./harness/cluster.js";
 import { blocksOf, PageFiles } from "./harness/page-files.js";
 import { freePorts } from "./harness/ports.js";
-import { noPostgres, type PostgresUnderTest, startPostgres } from "./harness/postgres.js";
+import { type PostgresUnderTest, startPostgres } from "./harness/postgres.js";
 import { PROGRAMS } from "./harness/programs.js";
 
 const PAGE = "docs/concepts/fencing.md";
@@ -60,7 +60,6 @@ describe("in PostgreSQL", () => {
   let fenced: Fenced["fenced"];
 
   beforeAll(async () => {
-    if (noPostgres !== null) return;
     database = await startPostgres();
     sql = database.sql;
     for (const statement of blocksOf(PAGE, "sql")) await sql.unsafe(statement);
@@ -68,8 +67,7 @@ describe("in PostgreSQL", () => {
     ({ fenced } = (await import(files.url("fenced.ts"))) as Fenced);
   });
   afterAll(() => database?.stop());
-  beforeEach(async ({ skip }) => {
-    if (noPostgres !== null) skip(noPostgres);
+  beforeEach(async () => {
     await sql`truncate account, fence`;
     await sql`insert into account (id, balance) values ('a', 50), ('b', 0)`;
   });

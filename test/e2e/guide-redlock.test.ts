@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type AnyRedlock, fresh } from "../redlock/contract.js";
 import type { Stage } from "../redlock/guide-stage.js";
 import { type OneNode, oneNode } from "../redlock/node.js";
-import { mockRedis, noRealRedis, type RedisUnderTest, realRedis } from "../redlock/redis.js";
+import { mockRedis, type RedisUnderTest, realRedis } from "../redlock/redis.js";
 import { read } from "../tidy/repository.js";
 import { blocksOf, PageFiles } from "./harness/page-files.js";
 
@@ -132,8 +132,4 @@ test("there are three code blocks on the page, and two name the cluster", () => 
 });
 
 describeGuide("over mocks of Redis,", host => mockRedis(host));
-if (noRealRedis === null) describeGuide("over Redis,", () => realRedis());
-else
-  test("the page over Redis", ({ skip }) => {
-    skip(noRealRedis ?? "");
-  });
+describeGuide("over Redis,", () => realRedis());

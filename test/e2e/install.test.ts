@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { pathOf } from "../../scripts/test/programs.js";
 import { ROOT } from "../tidy/repository.js";
 import { Program } from "./harness/program.js";
 
@@ -115,8 +116,8 @@ describe("holdfast, installed alone,", () => {
   test.for([
     ["bun", []],
     ["deno", ["run", "--no-prompt", "--allow-net", "--allow-env"]],
-  ] as const)("has a client for %s", async ([runtime, flags], { skip }) => {
-    await execute(runtime, ["--version"]).catch(() => skip(`${runtime} is not installed`));
+  ] as const)("has a client for %s", async ([name, flags]) => {
+    const runtime = pathOf(name);
     const code = `import { connect, WaitTimeoutError } from "holdfast/client";
       const hf = connect();
       await hf.lock("runtime").run(async () => {

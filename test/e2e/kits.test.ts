@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { connect } from "holdfast-client";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { parse } from "yaml";
-import { output, PROMTOOL } from "../etcd/programs.js";
+import { pathOf } from "../../scripts/test/programs.js";
+import { output } from "../etcd/programs.js";
 import { ROOT, read } from "../tidy/repository.js";
 import { Cluster } from "./harness/cluster.js";
 import { PATIENT } from "./harness/workers.js";
@@ -52,13 +53,10 @@ test("the alerts", () => {
   expect(missing(groups.flatMap(({ rules }) => rules.map(({ expr }) => expr)))).toEqual([]);
 });
 
-test.skipIf(PROMTOOL === null)(
-  "each alert is raised in Prometheus, and none without cause",
-  async () => {
-    const rules = join(ROOT, "deploy/prometheus/alerts.test.yaml");
-    expect(await output(PROMTOOL ?? "", ["test", "rules", rules])).toContain("SUCCESS");
-  },
-);
+test("each alert is raised in Prometheus, and none without cause", async () => {
+  const rules = join(ROOT, "deploy/prometheus/alerts.test.yaml");
+  expect(await output(pathOf("promtool"), ["test", "rules", rules])).toContain("SUCCESS");
+});
 
 test("the dashboard", () => {
   const { panels } = JSON.parse(read("deploy/grafana/holdfast.json")) as {

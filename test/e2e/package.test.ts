@@ -5,13 +5,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { pathOf } from "../../scripts/test/programs.js";
 import { ROOT } from "../tidy/repository.js";
 import { endAll, Holdfast } from "./cli/holdfast.js";
 import { lives } from "./cli/processes.js";
 import { freePorts } from "./harness/ports.js";
-import { noPython, PYTHON } from "./harness/program.js";
 import { until } from "./harness/until.js";
 
+const PYTHON = pathOf("python");
 const execute = promisify(execFile);
 const { node_shared: isShared } = process.config.variables as { node_shared?: boolean };
 const canEmbed = process.platform === "linux" && isShared !== true;
@@ -46,7 +47,7 @@ test("a binary that does not contain Node is rejected", async () => {
 
 describe.skipIf(!canEmbed)("the package (needs Linux and a Node without libnode)", () => {
   beforeAll(async () => {
-    await build(...(noPython === null ? ["--python", PYTHON] : ["--no-wheels"]));
+    await build("--python", PYTHON);
   }, BUILD_LIMIT_MS);
 
   test("runs a node, its threads, the web UI, the watchdog and offline commands", async () => {
@@ -84,7 +85,7 @@ describe.skipIf(!canEmbed)("the package (needs Linux and a Node without libnode)
       expect(out).toContain(part);
   });
 
-  test.skipIf(noPython !== null)("gives pytest a cluster from the wheels alone", async () => {
+  test("gives pytest a cluster from the wheels alone", async () => {
     const wheels = readdirSync(at("out")).filter(name => name.endsWith(".whl"));
     const promised = /^holdfast_server-.*-py3-none-manylinux_2_(\d+)_/.exec(wheels[1] ?? "")?.[1];
     const symbols = readFileSync(process.execPath, "latin1").matchAll(/\0GLIBC_2\.(\d+)/g);

@@ -2,17 +2,14 @@
  * Users and roles as etcd's own programs know them, and the errors they get when a right is
  * missing.
  */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { pathOf } from "../../scripts/test/programs.js";
 import { Cluster } from "../e2e/harness/cluster.js";
-import { buildGoProgram, ETCDCTL, output } from "./programs.js";
+import { buildGoProgram, output } from "./programs.js";
 
-const directory = mkdtempSync(join(tmpdir(), "holdfast-go-auth-"));
-const program = buildGoProgram(directory);
+const program = await buildGoProgram();
 
-describe.runIf(ETCDCTL !== null)("with users", () => {
+describe("with users", () => {
   let cluster: Cluster;
   let endpoint: string;
   /** What it says, also when it fails. */
@@ -20,7 +17,7 @@ describe.runIf(ETCDCTL !== null)("with users", () => {
     const login = user === "" ? [] : [`--user=${user}:secret`];
     // It has two seconds for a login, and checking a password takes a while on a busy machine.
     const flags = [`--endpoints=${endpoint}`, "--dial-timeout=20s", "--command-timeout=20s"];
-    return output(ETCDCTL ?? "", [...flags, ...login, ...words]).catch(
+    return output(pathOf("etcdctl"), [...flags, ...login, ...words]).catch(
       (error: { stdout: string; stderr: string }) => error.stdout + error.stderr,
     );
   };
@@ -39,7 +36,6 @@ describe.runIf(ETCDCTL !== null)("with users", () => {
   });
   afterAll(async () => {
     await cluster.close();
-    rmSync(directory, { recursive: true, force: true });
   });
 
   test("etcdctl is served what the user may do", async () => {
@@ -93,13 +89,12 @@ describe.runIf(ETCDCTL !== null)("with users", () => {
     expect(await etcdctl("root", "user", "delete", "root")).toContain("invalid auth management");
   });
 
-  test.runIf(program !== null)("etcd's Go client logs in", async () => {
+  test("etcd's Go client logs in", async () => {
     await etcdctl("root", "role", "add", "all");
     await etcdctl("root", "role", "grant-permission", "all", "readwrite", "", "--from-key");
     await etcdctl("root", "user", "add", "bo:secret");
     await etcdctl("root", "user", "grant-role", "bo", "all");
-    const notes = (user: string) =>
-      output(program ?? "", ["notes", endpoint], { PROGRAM_USER: user });
+    const notes = (user: string) => output(program, ["notes", endpoint], { PROGRAM_USER: user });
     expect(await notes("bo:secret")).toContain("PUT name 28\nDELETE name \n");
     await expect(notes("ana:secret")).rejects.toMatchObject({
       stderr: expect.stringContaining("permission denied"),

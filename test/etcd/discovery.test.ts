@@ -3,11 +3,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { pathOf } from "../../scripts/test/programs.js";
 import { discovered } from "../../src/server/discovery/index.js";
 import { Cluster, Node } from "../e2e/harness/cluster.js";
 import { freePorts } from "../e2e/harness/ports.js";
 import { until } from "../e2e/harness/until.js";
-import { ETCD, NEW_ETCD } from "./programs.js";
 import { RealEtcd } from "./real-etcd.js";
 
 const directory = mkdtempSync(join(tmpdir(), "holdfast-discovery-"));
@@ -88,12 +88,15 @@ async function bootstrap(flags: readonly string[], program?: string): Promise<vo
   }
 }
 
-test.runIf(ETCD !== null)("an etcd of two members starts by it", async () => {
+test("an etcd of two members starts by it", async () => {
   await bootstrap([`--discovery=${await newUrl(2)}`]);
 });
 
-test.runIf(NEW_ETCD !== null)("a newer etcd starts by the v3 API", async () => {
+test("a newer etcd starts by the v3 API", async () => {
   const { host } = new URL(service.nodes[0]?.url ?? "");
   const token = (await newUrl(2)).split("/").at(-1);
-  await bootstrap([`--discovery-endpoints=${host}`, `--discovery-token=${token}`], NEW_ETCD ?? "");
+  await bootstrap(
+    [`--discovery-endpoints=${host}`, `--discovery-token=${token}`],
+    pathOf("new-etcd"),
+  );
 });

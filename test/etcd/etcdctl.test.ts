@@ -1,13 +1,14 @@
 /** etcd's own command line, used as in its introduction. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { pathOf } from "../../scripts/test/programs.js";
 import { Cluster } from "../e2e/harness/cluster.js";
 import { type Place, places } from "../e2e/harness/members.js";
 import { until } from "../e2e/harness/until.js";
-import { ETCDCTL, output } from "./programs.js";
+import { output } from "./programs.js";
 
 const KEYS = 10_500;
 
-describe.runIf(ETCDCTL !== null)("etcdctl", () => {
+describe("etcdctl", () => {
   let cluster: Cluster;
   let endpoints: string;
   beforeAll(async () => {
@@ -17,7 +18,7 @@ describe.runIf(ETCDCTL !== null)("etcdctl", () => {
   afterAll(() => cluster.close());
 
   const etcdctl = (...words: string[]): Promise<string> =>
-    output(ETCDCTL ?? "", [`--endpoints=${endpoints}`, ...words]);
+    output(pathOf("etcdctl"), [`--endpoints=${endpoints}`, ...words]);
 
   test("puts, gets, deletes, and lists the members", async () => {
     expect(await etcdctl("put", "key", "value")).toBe("OK\n");

@@ -2,19 +2,13 @@
  * Programs with etcd's Go client, as its users write them, on a cluster whose nodes are restarted.
  */
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Cluster } from "../e2e/harness/cluster.js";
 import { until } from "../e2e/harness/until.js";
 import { buildGoProgram, output } from "./programs.js";
 
-const directory = mkdtempSync(join(tmpdir(), "holdfast-go-"));
-const program = buildGoProgram(directory);
+const program = await buildGoProgram();
 const PATIENCE_MS = 60_000;
-
-afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 /** A program that works until its input ends, and then prints a summary. */
 class Work {
@@ -22,7 +16,7 @@ class Work {
   #said = "";
 
   constructor(name: string, endpoints: string) {
-    this.#child = spawn(program ?? "", [name, endpoints]);
+    this.#child = spawn(program, [name, endpoints]);
     const hear = (text: string): void => {
       this.#said += text;
     };
@@ -59,7 +53,7 @@ class Work {
   }
 }
 
-describe.runIf(program !== null)("etcd's Go client", () => {
+describe("etcd's Go client", () => {
   let cluster: Cluster;
   let endpoints: string;
   let work: Work | null = null;
@@ -73,7 +67,7 @@ describe.runIf(program !== null)("etcd's Go client", () => {
   });
 
   test("puts, reads, deletes and watches", async () => {
-    expect((await output(program ?? "", ["notes", endpoints])).split("\n")).toEqual([
+    expect((await output(program, ["notes", endpoints])).split("\n")).toEqual([
       "get name 28",
       "delete: etcdserver: key is not provided",
       "all: 1",

@@ -4,10 +4,11 @@
  */
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { pathOf } from "../../scripts/test/programs.js";
 import { CHART, type Manifest, SECURE } from "../deploy/chart.js";
 import { ROOT } from "../tidy/repository.js";
 import type { ApiServer } from "./kubernetes-api.js";
-import { HELM, KUBECTL, output } from "./programs.js";
+import { output } from "./programs.js";
 
 /** The manifests of release 0.3.0, as `kubectl kustomize` printed them. */
 const OLD_MANIFESTS = join(ROOT, "test/deploy/manifests-0.3.0.yaml");
@@ -37,12 +38,12 @@ async function namespaceIn(server: ApiServer, name: string) {
     return key in renamed ? [`${renamed[key]}=${value}`] : [];
   });
   const env = { KUBECONFIG: join(CHART, "no-such-file") };
-  const helm = (...args: string[]) => output(HELM ?? "", [...args, ...flags, "-n", name], env);
+  const helm = (...args: string[]) => output(pathOf("helm"), [...args, ...flags, "-n", name], env);
   return {
     helm,
     upgrade: (values: string, ...more: string[]) => helm(...UPGRADE, `--set=${values}`, ...more),
     kubectl: (...args: string[]) =>
-      output(KUBECTL ?? "", [...args, ...server.flags, "-n", name], env),
+      output(pathOf("kubectl"), [...args, ...server.flags, "-n", name], env),
     async claim(...ordinals: number[]) {
       const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "10Gi" } } };
       for (const at of ordinals) {
@@ -58,7 +59,7 @@ async function namespaceIn(server: ApiServer, name: string) {
 }
 
 export function describeHelmReleases(server: () => ApiServer): void {
-  describe.skipIf(HELM === null || KUBECTL === null)("with the Helm chart", () => {
+  describe("with the Helm chart", () => {
     test("changes the size one confirmed member at a time, even across an uninstall", async () => {
       const { upgrade, helm, claim, members } = await namespaceIn(server(), "sizes");
       // The API server rewrites this size as 1Ti, which must not count as a change.

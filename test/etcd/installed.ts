@@ -12,19 +12,14 @@ import { output } from "./programs.js";
 export class InstalledLibraries {
   readonly directory = mkdtempSync(join(tmpdir(), "holdfast-libraries-"));
 
-  /** False if it cannot be installed. */
-  npm(library: string): boolean {
+  npm(library: string): void {
     const how = ["--ignore-scripts", "--no-audit", "--prefix", "."];
-    return this.#run(`npm's ${library}`, ["npm", "install", ...how, library]);
+    this.#run(["npm", "install", ...how, library]);
   }
 
-  /** The same for Python. */
-  pip(...libraries: readonly string[]): boolean {
+  pip(...libraries: readonly string[]): void {
     const how = ["--quiet", "--disable-pip-version-check", "--no-compile", "--target", "."];
-    return this.#run(`Python's ${libraries[0]}`, [
-      ...["python3", "-m", "pip", "install", ...how],
-      ...libraries,
-    ]);
+    this.#run(["python3", "-m", "pip", "install", ...how, ...libraries]);
   }
 
   /** The lines that a program prints, sorted. */
@@ -39,16 +34,10 @@ export class InstalledLibraries {
     rmSync(this.directory, { recursive: true, force: true });
   }
 
-  #run(library: string, [command = "", ...words]: readonly string[]): boolean {
+  #run([command = "", ...words]: readonly string[]): void {
     // vitest.config.ts has put them aside.
     const env = { ...process.env, NODE_EXTRA_CA_CERTS: process.env.REGISTRY_CA_CERTS };
-    const options = { cwd: this.directory, env, stdio: "pipe", timeout: 60_000 } as const;
-    try {
-      execFileSync(command, words, options);
-      return true;
-    } catch (error) {
-      console.warn(`without the test of ${library}: ${(error as Error).message.split("\n")[0]}`);
-      return false;
-    }
+    const options = { cwd: this.directory, env, stdio: "pipe", timeout: 240_000 } as const;
+    execFileSync(command, words, options);
   }
 }

@@ -4,6 +4,7 @@
  */
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { pathOf } from "../../scripts/test/programs.js";
 import { holdfast } from "../e2e/cli/holdfast.js";
 import { Cluster } from "../e2e/harness/cluster.js";
 import { until } from "../e2e/harness/until.js";
@@ -11,7 +12,7 @@ import { ROOT } from "../tidy/repository.js";
 import { describeHelmReleases } from "./helm-releases.js";
 import { ApiServer, type KubernetesObject } from "./kubernetes-api.js";
 import { restoreAll } from "./migration.js";
-import { ETCD, KUBE_APISERVER, KUBECTL, output } from "./programs.js";
+import { output } from "./programs.js";
 import { RealEtcd } from "./real-etcd.js";
 
 const MAPS = "/api/v1/namespaces/default/configmaps";
@@ -21,7 +22,7 @@ async function migrateInto(cluster: Cluster): Promise<KubernetesObject> {
   const etcd = await RealEtcd.start("old", []);
   try {
     await etcd.ready();
-    const server = await ApiServer.start(KUBE_APISERVER ?? "", [etcd.url]);
+    const server = await ApiServer.start(pathOf("kube-apiserver"), [etcd.url]);
     const map = { metadata: { name: "from-etcd" }, data: { greeting: "hello" } };
     const { body } = await server.ask("POST", MAPS, map).finally(() => server.close());
     const file = join(cluster.directory, "etcd.backup");
@@ -33,16 +34,16 @@ async function migrateInto(cluster: Cluster): Promise<KubernetesObject> {
   }
 }
 
-describe.skipIf(KUBE_APISERVER === null)("Kubernetes' API server", () => {
+describe("Kubernetes' API server", () => {
   let cluster: Cluster;
   let server: ApiServer;
   let migrated: KubernetesObject;
   beforeAll(async () => {
     cluster = await Cluster.plan(3);
-    if (ETCD !== null) migrated = await migrateInto(cluster);
+    migrated = await migrateInto(cluster);
     for (const node of cluster.nodes) node.start();
     await cluster.ready();
-    server = await ApiServer.start(KUBE_APISERVER ?? "", cluster.endpoints);
+    server = await ApiServer.start(pathOf("kube-apiserver"), cluster.endpoints);
   }, 500_000);
   afterAll(async () => {
     await server?.close();
@@ -54,7 +55,7 @@ describe.skipIf(KUBE_APISERVER === null)("Kubernetes' API server", () => {
     return (await server.ask("POST", MAPS, map)).status;
   };
 
-  test.skipIf(ETCD === null)("keeps objects and resource versions from etcd", async () => {
+  test("keeps objects and resource versions from etcd", async () => {
     const path = `${MAPS}/from-etcd`;
     expect(await server.ask("GET", path)).toEqual({ status: 200, body: migrated });
     // An update succeeds only if it names the object's current resource version.
@@ -115,10 +116,10 @@ describe.skipIf(KUBE_APISERVER === null)("Kubernetes' API server", () => {
 
   describeHelmReleases(() => server);
 
-  test.skipIf(KUBECTL === null)("takes the manifests in deploy/kubernetes", async () => {
+  test("takes the manifests in deploy/kubernetes", async () => {
     const manifests = join(ROOT, "deploy/kubernetes");
     const how = ["--dry-run=server", "--validate=strict", `--kustomize=${manifests}`];
-    const shown = await output(KUBECTL ?? "", ["apply", ...server.flags, ...how]);
+    const shown = await output(pathOf("kubectl"), ["apply", ...server.flags, ...how]);
     expect(shown).toContain("statefulset.apps/holdfast created (server dry run)");
     expect(shown).not.toMatch(/warning|error/i);
   });

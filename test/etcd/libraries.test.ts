@@ -6,11 +6,11 @@ import { Cluster } from "../e2e/harness/cluster.js";
 import { InstalledLibraries } from "./installed.js";
 
 const libraries = new InstalledLibraries();
-let has = { npm: false, pip: false };
 let cluster: Cluster;
 beforeAll(async () => {
   // Before the node, which would only wait for them.
-  has = { npm: libraries.npm("etcd3@1"), pip: libraries.pip("etcd3==0.12.0", "protobuf<4") };
+  libraries.npm("etcd3@1");
+  libraries.pip("etcd3==0.12.0", "protobuf<4");
   cluster = await Cluster.start(1);
 });
 afterAll(async () => {
@@ -20,8 +20,7 @@ afterAll(async () => {
 
 const addressOf = (): URL => new URL(cluster.nodes[0]?.url ?? "");
 
-test("npm's etcd3", async context => {
-  if (!has.npm) context.skip();
+test("npm's etcd3", async () => {
   expect(await libraries.say("uses-etcd3.mjs", addressOf().host)).toEqual([
     "delete npm/leased",
     "get 1",
@@ -32,8 +31,7 @@ test("npm's etcd3", async context => {
   ]);
 });
 
-test("Python's etcd3", async context => {
-  if (!has.pip) context.skip();
+test("Python's etcd3", async () => {
   const { hostname, port } = addressOf();
   expect(await libraries.say("uses_etcd3.py", hostname, port)).toEqual([
     "DeleteEvent python/leased",

@@ -1,15 +1,16 @@
 /** Copies a real etcd that requires TLS, a client certificate and a login, and has no gateway. */
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { pathOf } from "../../scripts/test/programs.js";
 import { EtcdClient } from "../../src/etcd/client/client.js";
 import { readPosition } from "../../src/etcd/client/reads.js";
 import { endAll, holdfast, type RunOptions } from "../e2e/cli/holdfast.js";
 import { until } from "../e2e/harness/until.js";
 import { Authority, type Issued } from "../tls/authority.js";
-import { ETCD, ETCDCTL, output } from "./programs.js";
+import { output } from "./programs.js";
 import { RealEtcd } from "./real-etcd.js";
 
-describe.skipIf(ETCD === null || ETCDCTL === null)("copying a protected etcd", () => {
+describe("copying a protected etcd", () => {
   let authority: Authority;
   let etcd: RealEtcd;
   /** Client certificates. etcd takes the user from the common name, unless there is a login. */
@@ -23,7 +24,7 @@ describe.skipIf(ETCD === null || ETCDCTL === null)("copying a protected etcd", (
     `--key=${keyFile}`,
   ];
   const etcdctl = (...words: string[]): Promise<string> =>
-    output(ETCDCTL ?? "", [
+    output(pathOf("etcdctl"), [
       ...[`--endpoints=${etcd.url}`, "--dial-timeout=20s", "--command-timeout=30s"],
       ...tls(root),
       ...words,

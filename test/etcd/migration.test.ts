@@ -4,13 +4,14 @@ import { existsSync, mkdirSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { pathOf } from "../../scripts/test/programs.js";
 import { endAll, holdfast } from "../e2e/cli/holdfast.js";
 import { Cluster, type Node } from "../e2e/harness/cluster.js";
 import { blocksOf } from "../e2e/harness/page-files.js";
 import { PROGRAMS } from "../e2e/harness/programs.js";
 import { until } from "../e2e/harness/until.js";
 import { base64, type GatewayKey, gateway } from "./migration.js";
-import { ETCD, ETCDCTL, output } from "./programs.js";
+import { output } from "./programs.js";
 import { RealEtcd } from "./real-etcd.js";
 
 const [, copying = "", checking = "", restoring = "", counting = ""] = blocksOf(
@@ -50,7 +51,9 @@ async function run(commands: string, url: string): Promise<string> {
     .replace(/etcdctl|from-etcd/, "$& --command-timeout 200s")
     .replace("/var/lib/holdfast", node.dataDirectory)
     .replace(/n1=\S+/, node.initialCluster);
-  const PATH = [join(cluster.directory, "bin"), dirname(ETCDCTL ?? ""), process.env.PATH].join(":");
+  const PATH = [join(cluster.directory, "bin"), dirname(pathOf("etcdctl")), process.env.PATH].join(
+    ":",
+  );
   const options = { cwd: cluster.directory, env: { ...process.env, PATH } };
   return (await promisify(execFile)("sh", ["-ec", local], options)).stdout;
 }
@@ -83,7 +86,7 @@ const dump = (url: string, file: string): Promise<string> =>
     url,
   );
 
-describe.skipIf(ETCD === null || ETCDCTL === null)("a cluster that was copied from etcd", () => {
+describe("a cluster that was copied from etcd", () => {
   let lastRevision: number;
   beforeAll(async () => {
     const etcd = await RealEtcd.start("old", [`--max-txn-ops=${KEYS_PER_TXN}`]);
@@ -125,7 +128,7 @@ describe.skipIf(ETCD === null || ETCDCTL === null)("a cluster that was copied fr
     await expect(read).rejects.toThrow("required revision has been compacted");
     for (const revision of [2, lastRevision, lastRevision + 1]) {
       const watch = [`--endpoints=${node.url}`, "watch", "late", `--rev=${revision}`];
-      await expect(output(ETCDCTL ?? "", watch)).rejects.toThrow("has been compacted");
+      await expect(output(pathOf("etcdctl"), watch)).rejects.toThrow("has been compacted");
     }
   });
 
@@ -146,7 +149,7 @@ describe.skipIf(ETCD === null || ETCDCTL === null)("a cluster that was copied fr
   });
 });
 
-describe.skipIf(ETCD === null || ETCDCTL === null)("holdfast backup from-etcd", () => {
+describe("holdfast backup from-etcd", () => {
   let etcd: RealEtcd;
   beforeAll(async () => {
     etcd = await RealEtcd.start("small", ["--max-request-bytes=4000000"]);
@@ -207,7 +210,12 @@ describe.skipIf(ETCD === null || ETCDCTL === null)("holdfast backup from-etcd", 
   });
 
   test("is what a restore recommends for an etcd snapshot", async () => {
-    await output(ETCDCTL ?? "", [`--endpoints=${etcd.url}`, "snapshot", "save", path("snap.db")]);
+    await output(pathOf("etcdctl"), [
+      `--endpoints=${etcd.url}`,
+      "snapshot",
+      "save",
+      path("snap.db"),
+    ]);
     const { code, err } = await holdfast(["backup", "verify", path("snap.db")]);
     expect(code).toBe(1);
     expect(err).toMatch(/it is an etcd snapshot.*snapshot restore \S+snap\.db.*from-etcd/s);

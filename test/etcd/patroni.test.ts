@@ -1,20 +1,17 @@
 /** PostgreSQL fails over by Patroni, whose leader lock is in Holdfast. */
-import { chmodSync, existsSync } from "node:fs";
+import { chmodSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Cluster } from "../e2e/harness/cluster.js";
-import { noPostgres } from "../e2e/harness/postgres.js";
 import { InstalledLibraries } from "./installed.js";
-import { Patroni, PYTHON, patroniFolder } from "./patroni.js";
+import { Patroni, patroniFolder } from "./patroni.js";
 
 const libraries = new InstalledLibraries();
 const folder = patroniFolder();
-const missing = noPostgres ?? (existsSync(PYTHON) ? null : `no ${PYTHON}`);
-let hasPatroni = false;
 let cluster: Cluster;
 beforeAll(async () => {
   // Before the cluster, which would only wait for it.
-  hasPatroni = missing === null && libraries.pip("patroni[etcd3]==4.1.5", "psycopg");
-  if (hasPatroni) cluster = await Cluster.start(3);
+  libraries.pip("patroni[etcd3]==4.1.5", "psycopg");
+  cluster = await Cluster.start(3);
 });
 afterAll(async () => {
   await cluster?.close();
@@ -22,8 +19,7 @@ afterAll(async () => {
   folder.remove();
 });
 
-test("a killed node of Holdfast changes nothing, a killed PostgreSQL server is replaced", async context => {
-  if (!hasPatroni) return context.skip(missing ?? "no Patroni");
+test("a killed node of Holdfast changes nothing, a killed PostgreSQL server is replaced", async () => {
   chmodSync(libraries.directory, 0o755);
   const start = (name: string) =>
     Patroni.start(name, folder.path, libraries.directory, cluster.endpoints);

@@ -8,18 +8,17 @@ import {
   mkdtempSync,
   openSync,
   readFileSync,
-  realpathSync,
   rmSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { freePorts } from "../e2e/harness/ports.js";
-import { POSTGRES } from "../e2e/harness/postgres.js";
+import { postgresPrograms, postgresUser } from "../e2e/harness/postgres.js";
 import { until } from "../e2e/harness/until.js";
 
 /** Of the system: the user that runs PostgreSQL may not be able to read another one. */
-export const PYTHON = "/usr/bin/python3";
+const PYTHON = "/usr/bin/python3";
 
 interface Member {
   readonly name: string;
@@ -45,7 +44,7 @@ const settings = (name: string, directory: string, api: string, own: string, etc
     data_dir: join(directory, name),
     pgpass: join(directory, `${name}.pgpass`),
     // The path may only have links to some of the programs.
-    bin_dir: dirname(realpathSync(join(POSTGRES.programs ?? "", "postgres"))),
+    bin_dir: postgresPrograms(),
     authentication: { superuser: { username: "postgres" }, replication: { username: "copies" } },
     parameters: { unix_socket_directories: directory, fsync: "off" },
   },
@@ -75,7 +74,7 @@ export class Patroni {
     const log = join(directory, `${name}.log`);
     const output = openSync(log, "w");
     const child = spawn(PYTHON, ["-B", "-m", "patroni", file], {
-      ...POSTGRES.user,
+      ...postgresUser(),
       cwd: directory,
       env: { PATH: process.env["PATH"], HOME: directory, PYTHONPATH: libraries },
       stdio: ["ignore", output, output],
@@ -117,6 +116,7 @@ export class Patroni {
 export function patroniFolder(): { readonly path: string; remove(): void } {
   const path = mkdtempSync(join(tmpdir(), "holdfast-patroni-"));
   chmodSync(path, 0o700);
-  if (POSTGRES.user !== null) chownSync(path, POSTGRES.user.uid, POSTGRES.user.gid);
+  const { uid, gid } = postgresUser();
+  chownSync(path, uid, gid);
   return { path, remove: () => rmSync(path, { recursive: true, force: true }) };
 }

@@ -2,8 +2,8 @@
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pathOf } from "../../scripts/test/programs.js";
 import { freePorts } from "../e2e/harness/ports.js";
-import { ETCD } from "./programs.js";
 import { ServerProcess } from "./server-process.js";
 
 export class RealEtcd {
@@ -19,7 +19,11 @@ export class RealEtcd {
    * Does not wait until it is ready. Without a `--discovery` flag it is a cluster of one. With
    * `--cert-file`, it serves clients over TLS.
    */
-  static async start(name: string, more: readonly string[], program = ETCD): Promise<RealEtcd> {
+  static async start(
+    name: string,
+    more: readonly string[],
+    program = pathOf("etcd"),
+  ): Promise<RealEtcd> {
     const directory = mkdtempSync(join(tmpdir(), "holdfast-etcd-"));
     const [clientPort, peerPort] = await freePorts(2);
     const scheme = more.some(flag => flag.startsWith("--cert-file")) ? "https" : "http";
@@ -36,7 +40,7 @@ export class RealEtcd {
         : [`--initial-cluster=${name}=${peer}`]),
       ...more,
     ];
-    return new RealEtcd(client, new ServerProcess(program ?? "", flags, directory));
+    return new RealEtcd(client, new ServerProcess(program, flags, directory));
   }
 
   ready(): Promise<void> {

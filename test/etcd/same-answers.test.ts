@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { pathOf } from "../../scripts/test/programs.js";
 import { MessageType } from "../../src/etcd/v3/codec.js";
 import type { Reply } from "../../src/etcd/v3/messages.js";
 import { bytesOf } from "../../src/etcd/v3/values.js";
@@ -11,7 +12,6 @@ import { GrpcClient } from "../api/grpc-client.js";
 import { Cluster } from "../e2e/harness/cluster.js";
 import { freePorts } from "../e2e/harness/ports.js";
 import { until } from "../e2e/harness/until.js";
-import { ETCD, NEW_ETCD } from "./programs.js";
 import { RealEtcd } from "./real-etcd.js";
 import { type JsonRequest, randomRequests } from "./requests.js";
 
@@ -33,7 +33,7 @@ async function ask(url: string, request: JsonRequest): Promise<unknown> {
   return masked(await response.json(), request);
 }
 
-describe.runIf(ETCD !== null)("compared with a real etcd", () => {
+describe("compared with a real etcd", () => {
   let cluster: Cluster;
   let etcd: ChildProcess;
   let url: string;
@@ -50,7 +50,7 @@ describe.runIf(ETCD !== null)("compared with a real etcd", () => {
       `--initial-advertise-peer-urls=${peer}`,
       `--initial-cluster=default=${peer}`,
     ];
-    etcd = spawn(ETCD ?? "", flags, { stdio: "ignore" });
+    etcd = spawn(pathOf("etcd"), flags, { stdio: "ignore" });
     cluster = await Cluster.start(1);
     await until("etcd to be ready", async () => (await fetch(`${url}/health`)).ok);
   });
@@ -119,9 +119,9 @@ async function largeReads(url: string): Promise<unknown[]> {
   return answers;
 }
 
-test.runIf(NEW_ETCD !== null)("streamed ranges and hashes are as those of etcd 3.7", async () => {
+test("streamed ranges and hashes are as those of etcd 3.7", async () => {
   const [etcd, cluster] = await Promise.all([
-    RealEtcd.start("new", [], NEW_ETCD),
+    RealEtcd.start("new", [], pathOf("new-etcd")),
     Cluster.start(1),
   ]);
   try {

@@ -1,15 +1,16 @@
 /** Libraries for etcd's v2 API. */
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { pathOf } from "../../scripts/test/programs.js";
 import { Cluster } from "../e2e/harness/cluster.js";
 import { InstalledLibraries } from "./installed.js";
-import { ETCDCTL, output } from "./programs.js";
+import { output } from "./programs.js";
 
 const libraries = new InstalledLibraries();
-let has = { npm: false, pip: false };
 let cluster: Cluster;
 beforeAll(async () => {
   // Before the node, which would only wait for them.
-  has = { npm: libraries.npm("node-etcd@7"), pip: libraries.pip("python-etcd==0.4.5") };
+  libraries.npm("node-etcd@7");
+  libraries.pip("python-etcd==0.4.5");
   cluster = await Cluster.start(1);
 });
 afterAll(async () => {
@@ -19,8 +20,7 @@ afterAll(async () => {
 
 const addressOf = (): URL => new URL(cluster.nodes[0]?.url ?? "");
 
-test("npm's node-etcd", async context => {
-  if (!has.npm) context.skip();
+test("npm's node-etcd", async () => {
   expect(await libraries.say("uses-node-etcd.cjs", addressOf().host)).toEqual([
     "compareAndSwap /npm/a",
     "create /npm/queue/N",
@@ -32,8 +32,7 @@ test("npm's node-etcd", async context => {
   ]);
 });
 
-test("Python's etcd, with its lock", async context => {
-  if (!has.pip) context.skip();
+test("Python's etcd, with its lock", async () => {
   const { hostname, port } = addressOf();
   expect(await libraries.say("uses_etcd.py", hostname, port)).toEqual([
     "busy False",
@@ -44,9 +43,11 @@ test("Python's etcd, with its lock", async context => {
   ]);
 });
 
-test.runIf(ETCDCTL !== null)("etcdctl with the v2 API", async () => {
+test("etcdctl with the v2 API", async () => {
   const etcdctl = (...words: string[]): Promise<string> =>
-    output(ETCDCTL ?? "", [`--endpoints=${addressOf().origin}`, ...words], { ETCDCTL_API: "2" });
+    output(pathOf("etcdctl"), [`--endpoints=${addressOf().origin}`, ...words], {
+      ETCDCTL_API: "2",
+    });
   expect(await etcdctl("set", "/ctl/a", "1", "--ttl=60")).toBe("1\n");
   expect(await etcdctl("mkdir", "/ctl/dir")).toBe("");
   expect(await etcdctl("ls", "--recursive", "/ctl")).toBe("/ctl/a\n/ctl/dir\n");

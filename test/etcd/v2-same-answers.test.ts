@@ -1,7 +1,6 @@
 /** Sends random requests to `/v2/keys` of Holdfast and of etcd, and compares answers and events. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Cluster } from "../e2e/harness/cluster.js";
-import { ETCD } from "./programs.js";
 import { RealEtcd } from "./real-etcd.js";
 import { randomV2Requests, type V2Request } from "./v2-requests.js";
 
@@ -95,7 +94,7 @@ class Side {
   }
 }
 
-describe.runIf(ETCD !== null)("etcd's v2 API beside a real etcd", () => {
+describe("etcd's v2 API beside a real etcd", () => {
   let cluster: Cluster;
   let etcd: RealEtcd;
   beforeAll(async () => {

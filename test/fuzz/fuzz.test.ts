@@ -3,6 +3,7 @@
  * second or two, from a fixed seed, so that each run is the same. The long run is `npm run fuzz`.
  */
 import { afterAll, describe, expect, test } from "vitest";
+import { cases } from "../effort.js";
 import { readCorpus, writeCorpusFile } from "./corpus.js";
 import { messageOf, replay, search } from "./runner.js";
 import type { FuzzTarget } from "./target.js";
@@ -47,8 +48,10 @@ describe.each(TARGETS.map(target => [`${target.name}: ${target.promise}`, target
     test(
       "inputs derived from it keep the promise, and reach every outcome",
       async () => {
-        const { shortRuns: runs, reaches, name } = target;
-        const found = await search(target, readCorpus(name), { seed: SEED, size: SIZE, runs });
+        const { shortRuns, reaches, name } = target;
+        const enoughRuns = cases(shortRuns);
+        const how = { seed: SEED, size: SIZE, runs: Math.max(shortRuns, enoughRuns), enoughRuns };
+        const found = await search(target, readCorpus(name), how);
         if (found.finding !== null) {
           const { input, error } = found.finding;
           expect.fail(`${messageOf(error)}\n\nwith this input:\n${textOf(input)}`);

@@ -11,6 +11,8 @@ import type { FuzzTarget } from "./target.js";
 export interface Search {
   readonly seed: number;
   readonly runs: number;
+  /** The search ends after this many runs if they have reached all outcomes of the target. */
+  readonly enoughRuns?: number;
   readonly size: number;
   /** Includes shrinking. Absent: no limit. */
   readonly withinMs?: number;
@@ -44,15 +46,24 @@ export async function replay(target: FuzzTarget, file: CorpusFile): Promise<stri
 export async function search(
   target: FuzzTarget,
   corpus: readonly CorpusFile[],
-  { seed, runs, size, withinMs }: Search,
+  { seed, runs, size, withinMs, enoughRuns = runs }: Search,
 ): Promise<Found> {
   const outcomes = new Map<string, number>();
   const inputs = target.inputs(
     corpus.map(({ input }) => input),
     size,
   );
+  let passed = 0;
+  let hasFailed = false;
   const property = fc.asyncProperty(inputs, async input => {
-    const outcome = await withinBounds(() => target.fuzz(input));
+    // After a failure, further calls shrink the input, and must not be interrupted.
+    if (!hasFailed && passed >= enoughRuns && target.reaches.every(one => outcomes.has(one)))
+      throw new fc.PreconditionFailure(true);
+    const outcome = await withinBounds(() => target.fuzz(input)).catch(error => {
+      hasFailed = true;
+      throw error;
+    });
+    passed += 1;
     outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);
   });
   const result = await fc.check(property, {

@@ -5,6 +5,7 @@
 import { expect, test } from "vitest";
 import { SeededRandom } from "../../src/base/random.js";
 import { DEFAULT_LOG_LIMITS } from "../../src/log/index.js";
+import { cases } from "../effort.js";
 import { Cluster, TEST_LIMITS, type TestNode } from "./cluster.js";
 
 /** Snapshots are installed often, and segments removed. */
@@ -49,7 +50,7 @@ function run(seed: number): void {
 }
 
 test("a member that has lost nothing is never refused", () => {
-  for (let seed = 1; seed <= 8; seed++) {
+  for (let seed = 1; seed <= cases(8); seed++) {
     try {
       run(seed);
     } catch (error) {

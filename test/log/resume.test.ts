@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { DEFAULT_LOG_LIMITS } from "../../src/log/index.js";
 import { IncomingSnapshots } from "../../src/log/snapshot-incoming.js";
+import { cases } from "../effort.js";
 import { BulkWire, type Stream } from "./bulk-wire.js";
 import { Cluster, TEST_LIMITS, type TestNode } from "./cluster.js";
 
@@ -442,6 +443,6 @@ describe("whatever happens during the transfer", () => {
         cluster.until(() => partsOf(away).length === 0, "no part is left");
       },
     );
-    fc.assert(property, { numRuns: 40 });
+    fc.assert(property, { numRuns: cases(40) });
   });
 });

@@ -8,6 +8,7 @@ import { describe, expect, test } from "vitest";
 import { randomStream, type SeededRandom } from "../../src/base/random.js";
 import { DEFAULT_LOG_LIMITS } from "../../src/log/index.js";
 import { nodeChecksum } from "../../src/server/ports/index.js";
+import { cases } from "../effort.js";
 import { type Applied, Cluster, type TestNode } from "./cluster.js";
 
 const NAMES = ["a", "b", "c"];
@@ -163,7 +164,7 @@ function hashOf({ host }: TestNode): number {
 
 describe("random schedules", () => {
   const total = { appended: 0, committed: 0, reads: 0, crashes: 0, snapshots: 0, restores: 0 };
-  const seeds = Number(process.env["LOG_SEEDS"] ?? 12);
+  const seeds = cases(12);
   const first = Number(process.env["LOG_SEED"] ?? 1);
 
   test("hosts agree, nothing committed is lost, and all nodes converge", () => {
@@ -178,7 +179,6 @@ describe("random schedules", () => {
         total[key] += schedule.counts[key];
       }
     }
-    if (seeds < 12) return;
     // Each kind of event must have occurred.
     for (const count of Object.values(total)) expect(count).toBeGreaterThan(0);
   });

@@ -13,6 +13,7 @@ import {
   MAX_REMOVED,
 } from "../../src/raft/message/index.js";
 import { verdict } from "../../src/raft/quorum/quorum.js";
+import { cases } from "../effort.js";
 import { voters } from "./node.js";
 
 const someIds = fc.uniqueArray(fc.integer({ min: 1, max: 7 }).map(nodeId), { maxLength: 2 });
@@ -55,7 +56,7 @@ test("after a change and its completion, the members are those that it names", (
       expect(ids(last, "leaving")).toEqual([]);
       for (const { id } of add) expect(last.members.find(m => m.id === id)?.since).toBe(AT);
     }),
-    { numRuns: 4_000 },
+    { numRuns: cases(4_000) },
   );
   expect(joint).toBeGreaterThan(50);
 });
@@ -78,7 +79,7 @@ test("any quorums of a step and the next have a common member", () => {
         if (wins(joint, a) && wins(other, b)) expect(common).toBe(true);
       }
     }),
-    { numRuns: 20_000 },
+    { numRuns: cases(20_000) },
   );
 });
 

@@ -1,8 +1,9 @@
-/** Many short random schedules. `SEEDS=50000` runs more, `SEED=123` just that one. */
+/** Many short random schedules. `SEED=123` runs only that one. */
 import { expect, test } from "vitest";
+import { cases } from "../effort.js";
 import { Chaos } from "./chaos.js";
 
-const seeds = Number(process.env.SEEDS ?? 300);
+const seeds = cases(300);
 const only = process.env.SEED;
 const STEPS = 2000;
 const REACHED = ["election", "tail cut", "snapshot installed", "read confirmed", "crash"];

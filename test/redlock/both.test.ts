@@ -19,7 +19,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { until } from "../e2e/harness/until.js";
 import { describeContract, fresh } from "./contract.js";
 import { type OneNode, oneNode } from "./node.js";
-import { mockRedis, noRealRedis, type RedisUnderTest, realRedis } from "./redis.js";
+import { mockRedis, type RedisUnderTest, realRedis } from "./redis.js";
 
 describeContract("both over a mock of Redis", async () => {
   const [node, redis] = [await oneNode(), await mockRedis()];
@@ -324,11 +324,7 @@ function describeLosses(title: string, start: () => Promise<RedisUnderTest>): vo
 }
 
 describeLosses("both over a mock of Redis:", mockRedis);
-if (noRealRedis === null) describeLosses("both over Redis:", realRedis);
-else
-  test("both over Redis", ({ skip }) => {
-    skip(noRealRedis ?? "");
-  });
+describeLosses("both over Redis:", realRedis);
 
 test("npm's redlock matches the interface", () => {
   const port: RedisRedlock<RedisLock> = {} as NpmRedlock;

@@ -11,7 +11,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { pauseMs, until } from "../e2e/harness/until.js";
 import { type AnyRedlock, fresh } from "./contract.js";
 import { type OneNode, oneNode } from "./node.js";
-import { mockRedis, noRealRedis, type RedisUnderTest, realRedis } from "./redis.js";
+import { mockRedis, type RedisUnderTest, realRedis } from "./redis.js";
 
 const QUICK = { retryCount: -1, retryDelay: 8, retryJitter: 8 } as const;
 /** Longer than any test here: no lock expires. */
@@ -143,8 +143,4 @@ function describeFleets(title: string, start: () => Promise<RedisUnderTest>): vo
 }
 
 describeFleets("over a mock of Redis,", mockRedis);
-if (noRealRedis === null) describeFleets("over Redis,", realRedis);
-else
-  test("fleets over Redis", ({ skip }) => {
-    skip(noRealRedis ?? "");
-  });
+describeFleets("over Redis,", realRedis);

@@ -3,9 +3,8 @@
  * mock of Redis and over a real one, which shows that the mock behaves alike.
  */
 import Redlock, { ExecutionError, ResourceLockedError } from "redlock";
-import { test } from "vitest";
 import { describeContract, type Subject } from "./contract.js";
-import { mockRedis, noRealRedis, type RedisUnderTest, realRedis } from "./redis.js";
+import { mockRedis, type RedisUnderTest, realRedis } from "./redis.js";
 
 async function npmOver(starting: Promise<RedisUnderTest>): Promise<Subject> {
   const redis = await starting;
@@ -24,8 +23,4 @@ async function npmOver(starting: Promise<RedisUnderTest>): Promise<Subject> {
 
 describeContract("npm's redlock over a mock of Redis", () => npmOver(mockRedis()));
 
-if (noRealRedis === null) describeContract("npm's redlock over Redis", () => npmOver(realRedis()));
-else
-  test("npm's redlock over Redis", ({ skip }) => {
-    skip(noRealRedis ?? "");
-  });
+describeContract("npm's redlock over Redis", () => npmOver(realRedis()));

@@ -1,11 +1,12 @@
-/** An empty Redis on loopback, mocked or real. The real one only where it is installed. */
-import { type ChildProcess, spawn, spawnSync } from "node:child_process";
+/** An empty Redis on loopback, mocked or real. */
+import { type ChildProcess, spawn } from "node:child_process";
 import { EventEmitter, once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Redis } from "ioredis";
 import RedisMock from "ioredis-mock";
+import { pathOf } from "../../scripts/test/programs.js";
 import { freePorts } from "../e2e/harness/ports.js";
 import { until } from "../e2e/harness/until.js";
 
@@ -14,12 +15,6 @@ export interface RedisUnderTest {
   client(): Redis;
   stop(): Promise<void>;
 }
-
-/** Why there is no real Redis, and how to get it; null where there is one. */
-export const noRealRedis: string | null =
-  spawnSync("redis-server", ["--version"]).error === undefined
-    ? null
-    : "no redis-server (Debian: apt-get install redis-server)";
 
 /**
  * Every mock listens to the state that all share; a test has more of them than Node's warning
@@ -49,7 +44,7 @@ export async function realRedis(): Promise<RedisUnderTest> {
   const directory = mkdtempSync(join(tmpdir(), "holdfast-redis-"));
   const [port = 0] = await freePorts(1);
   const flags = ["--port", `${port}`, "--bind", "127.0.0.1", "--dir", directory, "--save", ""];
-  const server = spawn("redis-server", flags, { stdio: "ignore" });
+  const server = spawn(pathOf("redis"), flags, { stdio: "ignore" });
   const clients: Redis[] = [];
   const client = (): Redis => {
     const made = new Redis(port, "127.0.0.1");

@@ -3,6 +3,7 @@ import { OPERATION_NAMES } from "holdfast-protocol";
 import { describe, expect, it } from "vitest";
 import type { CallContext } from "../../src/replica/coordinator/index.js";
 import { OPERATIONS } from "../../src/replica/operations/table.js";
+import { cases } from "../effort.js";
 import { Cluster } from "./cluster.js";
 
 type Waiting = "lock.acquire" | "election.campaign";
@@ -212,7 +213,7 @@ describe("between nodes", () => {
         s.log(1).host.onRequest(s.log(1).id, framed, () => {});
         s.loop.settle();
       }),
-      { numRuns: 500 },
+      { numRuns: cases(500) },
     );
     expect(
       s

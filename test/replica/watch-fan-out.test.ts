@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { InterestIndex } from "../../src/replica/watch/index-of-interests.js";
 import { HistoryCursor } from "../../src/state/watch/cursor.js";
+import { cases } from "../effort.js";
 import { type Client, Cluster } from "./cluster.js";
 
 afterEach(() => vi.restoreAllMocks());
@@ -151,6 +152,6 @@ it("watches that fall behind at any point get the same events as watches that ne
       fc.integer({ min: 50, max: 1_500 }),
       (steps, bytes) => void expect(run(steps, bytes)).toEqual(run(steps, 2 ** 30)),
     ),
-    { numRuns: 40 },
+    { numRuns: cases(40) },
   );
 });

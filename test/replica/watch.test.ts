@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
 import { HistoryCursor } from "../../src/state/watch/cursor.js";
+import { cases } from "../effort.js";
 import { type Client, Cluster } from "./cluster.js";
 
 const put = (s: Cluster, key: string, value = "v") =>
@@ -152,7 +153,7 @@ describe("watches", () => {
           expect(seen(client).map(([revision]) => revision)).toEqual(expected);
         },
       ),
-      { numRuns: 60 },
+      { numRuns: cases(60) },
     );
   });
 

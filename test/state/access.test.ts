@@ -12,9 +12,10 @@ import {
   NOBODY,
   nextDeadlineMs,
 } from "../../src/state/index.js";
+import { cases } from "../effort.js";
 import { Driver, restored } from "./driver.js";
 
-const ROUNDS = { numRuns: Number(process.env.STATE_RUNS ?? 250) };
+const ROUNDS = { numRuns: cases(250) };
 
 const ALL = { from: "", to: null };
 const hash = (letter: string): string => letter.repeat(32);

@@ -3,6 +3,7 @@ import "../seed.js";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Command, claimedItems, listQueueItems } from "../../src/state/index.js";
+import { cases } from "../effort.js";
 import { Driver, restored } from "./driver.js";
 
 const Q = "q";
@@ -163,7 +164,10 @@ test("an item that is tried apart waits for nothing once all others are over", (
   }));
   const steps = fc.array(anyStep, { maxLength: 20, size: "max" });
   const examples: [boolean, string[], typeof again][] = [[false, ["", "", ""], again]];
-  fc.assert(fc.property(fc.boolean(), anyGroups, steps, drained), { numRuns: 300, examples });
+  fc.assert(fc.property(fc.boolean(), anyGroups, steps, drained), {
+    numRuns: cases(300),
+    examples,
+  });
 });
 
 test("no item is claimed before the pause after its worker's crash is over", () => {
@@ -190,5 +194,5 @@ test("no item is claimed before the pause after its worker's crash is over", () 
       driver.do({ kind: "lease.revoke", lease: "1" });
     }
   });
-  fc.assert(property, { numRuns: 60 });
+  fc.assert(property, { numRuns: cases(60) });
 });

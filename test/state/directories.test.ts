@@ -11,6 +11,7 @@ import {
   readHistory,
   type TxnStep,
 } from "../../src/state/index.js";
+import { cases } from "../effort.js";
 import { Driver, restored } from "./driver.js";
 
 const code = (result: CommandResult) => (result.kind === "refused" ? result.code : result.kind);
@@ -146,5 +147,5 @@ test("whatever transactions do: no lease is left without its key, and a snapshot
     driver.do({ kind: "kv.delete", span: { from: "", to: null } });
     expect(counts(driver)).toEqual({ keys: 0, leases: 0, stateBytes: 0 });
   });
-  fc.assert(property, { seed: Number(process.env["SEED"] ?? 1), numRuns: 200 });
+  fc.assert(property, { seed: Number(process.env["SEED"] ?? 1), numRuns: cases(200) });
 });

@@ -13,6 +13,7 @@ import {
   inspectLock,
   SnapshotLoader,
 } from "../../src/state/index.js";
+import { cases } from "../effort.js";
 import { Driver, restored } from "./driver.js";
 import { absurdList } from "./random/absurd.js";
 import { anyCommand } from "./random/arbitrary.js";
@@ -20,7 +21,7 @@ import { modelledCommand } from "./random/modelled.js";
 
 const command = fc.oneof({ weight: 2, arbitrary: modelledCommand }, anyCommand);
 
-const ROUNDS = { numRuns: Number(process.env.STATE_RUNS ?? 300) };
+const ROUNDS = { numRuns: cases(300) };
 
 test("commands with absurd values are answered, each exactly once", () => {
   fc.assert(

@@ -2,6 +2,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { KeyMap } from "../../src/state/kv/key-map.js";
+import { cases } from "../effort.js";
 
 function upward(map: KeyMap<number>, from = "", to: string | null = null): string[] {
   const seen: string[] = [];
@@ -74,7 +75,7 @@ test("finds, counts, iterates and deletes like a sorted array, and its clones do
         for (const [clone, content] of clones) expect(downward(clone)).toEqual(content);
       },
     ),
-    { numRuns: 60 },
+    { numRuns: cases(60) },
   );
 });
 

@@ -10,10 +10,11 @@ import {
   StateMachine,
 } from "../../src/state/index.js";
 import { ReplicatedState } from "../../src/state/replicated-state.js";
+import { cases } from "../effort.js";
 import { Driver, restored } from "./driver.js";
 import { LockModel, type ModelRequest } from "./lock-model.js";
 
-const ROUNDS = { numRuns: Number(process.env.STATE_RUNS ?? 100) };
+const ROUNDS = { numRuns: cases(100) };
 const NAMES = ["a", "b", "c", "d"];
 const POOL = "pool";
 const LEASES = ["a1", "b1", "c1", "d1"];

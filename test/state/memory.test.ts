@@ -10,6 +10,7 @@ import { Answers, KeptAnswer } from "../../src/state/dedup/answers.js";
 import { SequencedKeys, sequencedKey } from "../../src/state/kv/sequence.js";
 import { EndedRequest, EndedRequests } from "../../src/state/lock/ended.js";
 import { NEVER, Timestamp } from "../../src/state/timestamp.js";
+import { cases } from "../effort.js";
 
 const MAX = Number.MAX_SAFE_INTEGER;
 /** Numbers in sequence, far apart, and with equal low bits. */
@@ -99,7 +100,7 @@ test("ended requests are found by key and by token until they are forgotten", ()
         expect(ended.first()).toBe(kept[0]);
       }
     }),
-    { numRuns: 50 },
+    { numRuns: cases(50) },
   );
 });
 

@@ -9,12 +9,13 @@ import {
   listLeases,
   requestPosition,
 } from "../../src/state/index.js";
+import { cases } from "../effort.js";
 import { Driver, type Event, restored } from "./driver.js";
 import { Model, type Said } from "./model.js";
 import { commandList } from "./random/arbitrary.js";
 import { modelledCommand } from "./random/modelled.js";
 
-const ROUNDS = { numRuns: Number(process.env.STATE_RUNS ?? 250) };
+const ROUNDS = { numRuns: cases(250) };
 /** For `commandList`, whose commands mostly take effect and cost more to generate. */
 const LONG_ROUNDS = { numRuns: Math.ceil(ROUNDS.numRuns / 4) };
 

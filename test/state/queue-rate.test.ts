@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Command, newerOption } from "../../src/state/index.js";
 import { MAX_BATCHES } from "../../src/state/work-queue/rate.js";
+import { cases } from "../effort.js";
 import { Driver, restored } from "./driver.js";
 
 const name = "q";
@@ -43,7 +44,7 @@ test("no window contains more claims than the limit, and at most 1 % of a window
       expect(within(WINDOW_MS)).toBeLessThanOrEqual(rateLimit);
     }
   });
-  fc.assert(property, { numRuns: Number(process.env.STATE_RUNS ?? 25) });
+  fc.assert(property, { numRuns: cases(25) });
 });
 
 test("the memory of a limit is bounded even if its window keeps growing", () => {

@@ -20,10 +20,11 @@ import {
   viewWorkQueue,
 } from "../../src/state/index.js";
 import { ReadyItems } from "../../src/state/work-queue/work-queue.js";
+import { cases } from "../effort.js";
 import { Driver, restored } from "./driver.js";
 import { QueueModel } from "./queue-model.js";
 
-const ROUNDS = { numRuns: Number(process.env.STATE_RUNS ?? 250) };
+const ROUNDS = { numRuns: cases(250) };
 const Q = "q";
 
 type Act =

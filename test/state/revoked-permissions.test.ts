@@ -16,9 +16,10 @@ import {
   nextDeadlineMs,
   viewWorkQueue,
 } from "../../src/state/index.js";
+import { cases } from "../effort.js";
 import { Driver, type Event, restored } from "./driver.js";
 
-const ROUNDS = { numRuns: Number(process.env.STATE_RUNS ?? 150) };
+const ROUNDS = { numRuns: cases(150) };
 const ROOT: Caller = { user: 2, credential: 0 };
 const MINUTE = 60_000;
 

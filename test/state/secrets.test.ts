@@ -4,12 +4,13 @@
  */
 import { expect, test } from "vitest";
 import type { AccessChange, Caller, Command, CommandResult } from "../../src/state/index.js";
+import { cases } from "../effort.js";
 import { Driver } from "./driver.js";
 import { commandsOf } from "./random/commands.js";
 import { Dice } from "./random/dice.js";
 import { Subjects } from "./random/subjects.js";
 
-const RUNS = Number(process.env["STATE_RUNS"] ?? 30);
+const RUNS = cases(30);
 const FIRST_SEED = Number(process.env["SEED"] ?? 1);
 const STEPS = 100;
 const ROOT: Caller = { user: 2, credential: 0 };

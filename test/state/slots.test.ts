@@ -2,10 +2,11 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { type CommandResult, checkGrant, listJobs, listSlotRuns } from "../../src/state/index.js";
+import { cases } from "../effort.js";
 import { Driver, restored } from "./driver.js";
 import { type ModelClaim, SlotModel } from "./slot-model.js";
 
-const ROUNDS = { numRuns: Number(process.env.STATE_RUNS ?? 250) };
+const ROUNDS = { numRuns: cases(250) };
 const PER_JOB = 3;
 const WALL_MS = 1_700_000_000_000;
 const STEP_MS = 1_000;

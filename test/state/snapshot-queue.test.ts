@@ -3,6 +3,7 @@ import { runInNewContext } from "node:vm";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { SnapshotQueue } from "../../src/state/snapshot-queue.js";
+import { cases } from "../effort.js";
 
 const MIB = 1024 * 1024;
 
@@ -33,7 +34,7 @@ test("items leave in order, and an iterator is not affected by changes, however 
       for (const one of twin.filter(item => item >= middle)) expect(later.next()).toBe(one);
       expect(later.left).toBe(0);
     }),
-    { numRuns: 60 },
+    { numRuns: cases(60) },
   );
 });
 

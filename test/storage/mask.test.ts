@@ -17,6 +17,7 @@ import {
 } from "../../src/storage/batch.js";
 import { RECORD_HEAD_BYTES, readRecords } from "../../src/storage/record.js";
 import { scanSegment } from "../../src/storage/scan.js";
+import { cases } from "../effort.js";
 import { entry, stairs } from "./world.js";
 
 const SECTOR = 512;
@@ -101,7 +102,7 @@ describe("a batch with zero sectors", () => {
       expect(header).toMatchObject({ mask: want, hasZeroSector: false });
       masks.set(want, (masks.get(want) ?? 0) + 1);
     };
-    fc.assert(fc.property(someEntries, check), { numRuns: 400 });
+    fc.assert(fc.property(someEntries, check), { numRuns: cases(400) });
     for (const mask of [0, 1, 2]) expect(masks.get(mask) ?? 0, `mask ${mask}`).toBeGreaterThan(5);
   });
 

@@ -9,6 +9,7 @@ import type {
   SnapshotSink,
   Storage,
 } from "../../src/storage/contract.js";
+import { cases } from "../effort.js";
 import { lastIndexOf, lastTermOf, ModelLog, termAt, withHardState, withTail } from "./model-log.js";
 import { entry, IDENTITY, metadata, payload, SMALL, vote, World } from "./world.js";
 
@@ -239,15 +240,13 @@ class Run {
 }
 
 describe("against a reference model", () => {
-  for (const block of [0, 1]) {
-    it(`random requests and crashes lose nothing completed and invent nothing (seeds from ${block * 30})`, () => {
-      for (let seed = block * 30; seed < block * 30 + 30; seed += 1) {
-        try {
-          new Run(seed).go(150);
-        } catch (error) {
-          throw new Error(`seed ${seed}`, { cause: error });
-        }
+  it("random requests and crashes lose nothing completed and invent nothing", () => {
+    for (let seed = 0; seed < cases(60); seed += 1) {
+      try {
+        new Run(seed).go(150);
+      } catch (error) {
+        throw new Error(`seed ${seed}`, { cause: error });
       }
-    });
-  }
+    }
+  });
 });

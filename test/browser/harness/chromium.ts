@@ -4,23 +4,12 @@
  * few commands that these tests need; pages are in `page.ts`.
  */
 import { type ChildProcess, spawn } from "node:child_process";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { delimiter, join } from "node:path";
+import { join } from "node:path";
 import type { Readable, Writable } from "node:stream";
+import { pathOf } from "../../../scripts/test/programs.js";
 import { Page } from "./page.js";
-
-const NAMES = ["chromium", "chromium-browser", "google-chrome-stable", "google-chrome"];
-
-const program: string | null =
-  (process.env.PATH ?? "")
-    .split(delimiter)
-    .flatMap(folder => NAMES.map(name => join(folder, name)))
-    .find(path => existsSync(path)) ?? null;
-
-/** Why it is not available, and how to install it; null if it is. */
-export const noChromium: string | null =
-  program === null ? "no Chromium (Debian: apt-get install chromium)" : null;
 
 const FLAGS = [
   "--headless=new",
@@ -91,8 +80,7 @@ export class Chromium {
   }
 
   static async start(flags: readonly string[] = []): Promise<Chromium> {
-    if (program === null) throw new Error(noChromium ?? "");
-    const browser = new Chromium(program, flags);
+    const browser = new Chromium(pathOf("chromium"), flags);
     try {
       await browser.send("Browser.getVersion");
       return browser;

@@ -1,7 +1,6 @@
-/** The stage of a test file: opened before its tests, which are skipped without a browser. */
+/** The stage of a test file: opened before its tests, and closed after them. */
 import { type Client, type ConnectOptions, connect } from "holdfast-client";
-import { afterAll, beforeAll, beforeEach } from "vitest";
-import { noChromium } from "./chromium.js";
+import { afterAll, beforeAll } from "vitest";
 import { Stage } from "./stage.js";
 
 /** `opened` gets the stage, and a client of its cluster; both are closed after the tests. */
@@ -12,7 +11,6 @@ export function useStage(
   let stage: Stage | undefined;
   let client: Client | undefined;
   beforeAll(async () => {
-    if (noChromium !== null) return;
     stage = await Stage.open(1, flags);
     client = connect(stage.cluster.endpoints, options);
     opened(stage, client);
@@ -20,8 +18,5 @@ export function useStage(
   afterAll(async () => {
     await client?.close();
     await stage?.close();
-  });
-  beforeEach(({ skip }) => {
-    if (noChromium !== null) skip(noChromium);
   });
 }

@@ -1,50 +1,24 @@
 /** A PostgreSQL server for one test: on loopback, empty, and removed afterwards. */
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { chownSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir, userInfo } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import postgres, { type Sql } from "postgres";
+import { pathOf } from "../../../scripts/test/programs.js";
 import { freePorts } from "./ports.js";
 import { until } from "./until.js";
 
-const DEBIAN = "/usr/lib/postgresql";
+/** The folder that contains `postgres` and `initdb`. */
+export const postgresPrograms = (): string => dirname(realpathSync(pathOf("postgres")));
 
-/** The folder with `postgres` and `initdb`, which Debian does not add to the PATH. */
-function findPrograms(): string | null {
-  const versions = existsSync(DEBIAN) ? readdirSync(DEBIAN) : [];
-  const debian = versions.sort((a, b) => Number(b) - Number(a)).map(v => join(DEBIAN, v, "bin"));
-  const folders = [...(process.env.PATH ?? "").split(":"), ...debian];
-  const has = (folder: string, name: string): boolean => existsSync(join(folder, name));
-  return folders.find(folder => has(folder, "postgres") && has(folder, "initdb")) ?? null;
-}
-
-interface User {
-  readonly uid: number;
-  readonly gid: number;
-}
-
-/** The user that runs it: it refuses to run as root. */
-function findUser(): User | null {
+/** The user that runs the server, which refuses to run as root. */
+export function postgresUser(): { readonly uid: number; readonly gid: number } {
   const { uid, gid } = userInfo();
   if (uid !== 0) return { uid, gid };
-  try {
-    const id = (what: string) => Number(execFileSync("id", [what, "postgres"], { stdio: "pipe" }));
-    return { uid: id("-u"), gid: id("-g") };
-  } catch {
-    return null;
-  }
+  const id = (what: string) => Number(execFileSync("id", [what, "postgres"], { stdio: "pipe" }));
+  return { uid: id("-u"), gid: id("-g") };
 }
-
-const programs = findPrograms();
-const user = findUser();
-
-/** For tests that start PostgreSQL in other ways. */
-export const POSTGRES = { programs, user };
-
-/** Why it is not available, and how to install it; null if it is. */
-export const noPostgres: string | null =
-  programs !== null && user !== null ? null : "no PostgreSQL (Debian: apt-get install postgresql)";
 
 export interface PostgresUnderTest {
   /** Environment variables for all its clients. */
@@ -54,7 +28,7 @@ export interface PostgresUnderTest {
 }
 
 export async function startPostgres(): Promise<PostgresUnderTest> {
-  if (programs === null || user === null) throw new Error(noPostgres ?? "");
+  const [programs, user] = [postgresPrograms(), postgresUser()];
   const directory = mkdtempSync(join(tmpdir(), "holdfast-postgres-"));
   chownSync(directory, user.uid, user.gid);
   const as = { ...user, cwd: directory, stdio: "ignore" } as const;

@@ -1,19 +1,11 @@
 /** A user's program in a separate process, started as by hand: its output, and its end. */
-import { type ChildProcess, spawn, spawnSync } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { join } from "node:path";
+import { pathOf } from "../../../scripts/test/programs.js";
 import { ROOT } from "../../tidy/repository.js";
 import { until } from "./until.js";
 
 const PATIENCE_MS = 60_000;
-
-/** Of the environment with the client for Python, which `.ci/run` makes. */
-export const PYTHON = join(ROOT, "clients/python/.venv/bin/python");
-
-/** Why programs in Python cannot run here; null: they can. */
-export const noPython: string | null =
-  spawnSync(PYTHON, ["-c", "import holdfast_client"]).status === 0
-    ? null
-    : "clients/python has no environment";
 
 export class Program {
   /** Its output so far, on stdout and stderr. */
@@ -25,7 +17,7 @@ export class Program {
   /** `path` is from the root of the repository. */
   constructor(path: string, args: readonly string[], env: NodeJS.ProcessEnv) {
     this.#called = [path, ...args].join(" ");
-    const program = path.endsWith(".py") ? PYTHON : process.execPath;
+    const program = path.endsWith(".py") ? pathOf("python") : process.execPath;
     const child = spawn(program, [join(ROOT, path), ...args], {
       // Python would leave its compiled files beside the program.
       env: { ...process.env, PYTHONDONTWRITEBYTECODE: "1", ...env },

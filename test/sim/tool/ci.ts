@@ -1,6 +1,8 @@
-/** The run of continuous integration: some seeds, two of them twice, and every injected bug. */
+/** The run of continuous integration: some seeds, the saved scripts, and every injected bug. */
+import { readdirSync, readFileSync } from "node:fs";
 import { PLANS, type Plan } from "../defaults.js";
 import { BUGS } from "../plant/index.js";
+import { parseScript } from "../script.js";
 import type { Verdict } from "../verdict.js";
 import type { Options } from "./options.js";
 import {
@@ -23,6 +25,8 @@ const TWICE: readonly number[] = [11, 13];
 const MAX_FURTHER = 100;
 /** The greatest share of histories that the checker may leave undecided. */
 const MAX_UNKNOWN = 0.01;
+/** The scripts of former failures. This path is relative to the compiled file. */
+const SCRIPTS = new URL("../../../test/sim/seeds/", import.meta.url);
 
 type Counts = ReadonlyMap<string, number>;
 
@@ -46,7 +50,13 @@ export async function ci({ jobs }: Options): Promise<boolean> {
       if (isPlain === true && violation === null) quiet.add(seed);
     }
   };
+  const scripts = savedScripts();
+  const runScripts = async (): Promise<void> => {
+    for (const [name, task] of scripts)
+      if ((await run(task)).violation !== null) console.log(`the failure of ${name} has returned`);
+  };
   await Promise.all(Array.from({ length: jobs }, runFirst));
+  await Promise.all(Array.from({ length: jobs }, runScripts));
   // One at a time, because each result determines the next seed.
   for (const task of furtherSeeds(summary.counts)) await run(task);
   summary.print();
@@ -72,6 +82,13 @@ export async function ci({ jobs }: Options): Promise<boolean> {
   );
   const flaws = [summary.violations, summary.neverHit.length, missed.length, idle.length];
   return isQuiet && flaws.every(count => count === 0);
+}
+
+function* savedScripts(): Generator<readonly [name: string, task: Task]> {
+  for (const name of readdirSync(SCRIPTS).filter(file => file.endsWith(".json"))) {
+    const { seed, overrides } = parseScript(readFileSync(new URL(name, SCRIPTS), "utf8"));
+    yield [name, { seed, overrides }];
+  }
 }
 
 const idlePlans = (counts: Counts): readonly Plan[] =>

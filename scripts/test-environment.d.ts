@@ -1,1 +1,0 @@
-export const TEST_ENVIRONMENT: Readonly<Record<string, string>>;

@@ -1,0 +1,106 @@
+// The ways in which the test runner installs programs. See `programs.js` for the programs.
+import { createHash } from "node:crypto";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { homedir } from "node:os";
+import { dirname, join } from "node:path";
+import { ROOT, run, runOrThrow } from "./commands.js";
+
+/** Installed programs are shared by all checkouts. */
+export const CACHE = join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "holdfast");
+export const VENV = join(ROOT, "clients/python/.venv");
+
+const PATIENT = { timeoutMs: 600_000 };
+
+/**
+ * Makes Go's compiler about a quarter faster, because it collects less garbage and writes no debug
+ * information. All builds use the same flags, so that they share Go's build cache.
+ */
+export const GO_BUILD = {
+  GOFLAGS: `${process.env.GOFLAGS ?? ""} -gcflags=all=-dwarf=false -ldflags=-w`.trim(),
+  GOGC: "400",
+};
+
+/** Returns a function that runs tasks one after another. */
+function inTurn() {
+  /** @type {Promise<unknown>} */
+  let last = Promise.resolve();
+  return (/** @type {() => Promise<unknown>} */ task) => {
+    last = last.then(task, task);
+    return last;
+  };
+}
+
+// Both package managers lock their databases, and parallel Go builds would repeat each other's work.
+const [withApt, withConda, withGo] = [inTurn(), inTurn(), inTurn()];
+
+/**
+ * Installs a Debian package. This changes the system, so it happens only in CI.
+ * @param {string} name
+ */
+export async function installWithApt(name) {
+  if (!process.env.CI) throw new Error(`install it first (on Debian: apt-get install ${name})`);
+  const options = { ...PATIENT, env: { DEBIAN_FRONTEND: "noninteractive" } };
+  const install = ["apt-get", "install", "-y", "-qq", "--no-install-recommends", name];
+  await withApt(async () => {
+    if ((await run(install, options)).ok) return;
+    await runOrThrow(["apt-get", "update", "-qq"], options);
+    await runOrThrow(install, options);
+  });
+}
+
+/** The tests start their own server, so the package must not create or start a cluster. */
+export function installPostgres() {
+  const settings = "/etc/postgresql-common/createcluster.conf";
+  if (process.env.CI && !existsSync(settings)) {
+    mkdirSync(dirname(settings), { recursive: true });
+    writeFileSync(settings, "create_main_cluster = false\n");
+  }
+  return installWithApt("postgresql");
+}
+
+/**
+ * Installs a conda-forge package into its own folder of the cache.
+ * @param {string} folder
+ * @param {string} name
+ */
+export async function installWithConda(folder, name) {
+  if (!(await run(["micromamba", "--version"])).ok)
+    throw new Error(`put it on the PATH, or install micromamba, which can then fetch ${name}`);
+  const create = ["micromamba", "create", "-y", "-q", "-p", join(CACHE, folder)];
+  await withConda(() => runOrThrow([...create, "-c", "conda-forge", name], PATIENT));
+}
+
+/**
+ * Runs the `go` command to build a program into a folder of the cache.
+ * @param {string} folder
+ * @param {readonly string[]} args
+ */
+export async function installWithGo(folder, args) {
+  const env = { ...GO_BUILD, GOBIN: join(CACHE, folder, "bin") };
+  await withGo(() => runOrThrow(["go", ...args], { ...PATIENT, env }));
+}
+
+const STAMP = join(VENV, "installed-for");
+
+const pythonProject = () =>
+  createHash("sha256")
+    .update(readFileSync(join(ROOT, "clients/python/pyproject.toml")))
+    .digest("hex");
+
+/** Whether the Python client's dependencies have changed since they were installed. */
+export const isVenvStale = () =>
+  !existsSync(STAMP) || readFileSync(STAMP, "utf8") !== pythonProject();
+
+/** Creates the Python client's virtual environment, or brings it up to date. */
+export async function installVenv() {
+  if (!existsSync(join(VENV, "bin/pip"))) {
+    if (!(await run(["python3", "-c", "import ensurepip"])).ok)
+      await installWithApt("python3-venv");
+    await runOrThrow(["python3", "-m", "venv", "--clear", VENV]);
+  }
+  // Most of the installed modules are never imported, so compiling them all would waste time.
+  const flags = ["-q", "--disable-pip-version-check", "--no-compile"];
+  const pip = [join(VENV, "bin/python"), "-m", "pip"];
+  await runOrThrow([...pip, "install", ...flags, "-e", "clients/python[dev]"], PATIENT);
+  writeFileSync(STAMP, pythonProject());
+}

@@ -1,0 +1,157 @@
+// The programs other than Node that tests need: where each is found, and how it is installed. A test
+// calls `pathOf(name)`, and its suite lists that name under `needs` (see `suites.js`).
+import { spawnSync } from "node:child_process";
+import { existsSync, readdirSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { ROOT } from "./commands.js";
+import {
+  CACHE,
+  installPostgres,
+  installVenv,
+  installWithApt,
+  installWithConda,
+  installWithGo,
+  isVenvStale,
+  VENV,
+} from "./installers.js";
+
+/**
+ * @typedef {object} Program
+ * @property {() => string | undefined} find Returns the program's path if it is installed.
+ * @property {() => Promise<void>} install Throws an error that says what to do if it cannot.
+ * @property {() => boolean} [isStale] Whether an installed program must be installed again.
+ */
+
+/** The last release, which the tests of rolling upgrades build from the git history. */
+export const LAST_RELEASE = "ed590e51";
+
+const firstOf = (/** @type {string[]} */ ...paths) => paths.find(path => existsSync(path));
+
+const onPath = (/** @type {string} */ name) =>
+  (process.env.PATH ?? "").split(delimiter).map(folder => join(folder, name));
+
+/** Returns the path `rest` below each subfolder of `folder`, with the highest version first. */
+const belowEach = (/** @type {string} */ folder, /** @type {string} */ rest) =>
+  (existsSync(folder) ? readdirSync(folder) : [])
+    .sort((a, b) => b.localeCompare(a, "en", { numeric: true }))
+    .map(name => join(folder, name, rest));
+
+/** @type {(name: string, debianPackage: string) => Program} */
+const fromDebian = (name, debianPackage) => ({
+  find: () => firstOf(...onPath(name)),
+  install: () => installWithApt(debianPackage),
+});
+
+/** @type {(name: string, condaPackage: string, folder?: string) => Program} */
+const fromConda = (name, condaPackage, folder = name) => ({
+  find: () => firstOf(...onPath(name), join(CACHE, folder, "bin", name)),
+  install: () => installWithConda(folder, condaPackage),
+});
+
+/** @type {(name: string, version: string, args: readonly string[]) => Program} */
+const fromGo = (name, version, args) => ({
+  find: () => firstOf(join(CACHE, `${name}-${version}`, "bin", name)),
+  install: () => installWithGo(`${name}-${version}`, args),
+});
+
+/** @type {(advice: string) => Program["install"]} */
+const byHand = advice => () => Promise.reject(new Error(advice));
+
+const CHROMIUM = ["chromium", "chromium-browser", "google-chrome-stable", "google-chrome"];
+
+const PROGRAMS = /** @satisfies {Record<string, Program>} */ ({
+  bun: fromConda("bun", "bun"),
+  chromium: {
+    find: () => firstOf(...CHROMIUM.flatMap(onPath)),
+    install: () => installWithApt("chromium"),
+  },
+  deno: fromConda("deno", "deno"),
+  etcd: fromDebian("etcd", "etcd-server"),
+  // No distribution has this version yet. The benchmark's Go module pins it.
+  "new-etcd": fromGo("etcd", "3.7", [
+    ...["-C", "bench/peers", "build", "-o", join(CACHE, "etcd-3.7/bin/etcd")],
+    "go.etcd.io/etcd/server/v3",
+  ]),
+  etcdctl: fromDebian("etcdctl", "etcd-client"),
+  "git-history": {
+    find: () => {
+      const args = ["cat-file", "-e", `${LAST_RELEASE}^{commit}`];
+      return spawnSync("git", args, { cwd: ROOT }).status === 0 ? ROOT : undefined;
+    },
+    install: byHand("use a full clone, or run git fetch --unshallow"),
+  },
+  go: { find: () => firstOf(...onPath("go")), install: byHand("install Go from go.dev/dl") },
+  h2spec: fromGo("h2spec", "2.2.1", [
+    "install",
+    "github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible",
+  ]),
+  helm: fromConda("helm", "kubernetes-helm"),
+  "kube-apiserver": fromConda("kube-apiserver", "kubernetes-server", "kubernetes"),
+  kubectl: fromConda("kubectl", "kubernetes-client"),
+  libfaketime: {
+    find: () => firstOf(...belowEach("/usr/lib", "faketime/libfaketimeMT.so.1")),
+    install: () => installWithApt("faketime"),
+  },
+  node24: {
+    find: () => firstOf(join(CACHE, "node24/bin/node")),
+    install: () => installWithConda("node24", "nodejs=24"),
+  },
+  openssl: fromDebian("openssl", "openssl"),
+  postgres: {
+    // Debian does not put the server on the PATH.
+    find: () => firstOf(...onPath("postgres"), ...belowEach("/usr/lib/postgresql", "bin/postgres")),
+    install: installPostgres,
+  },
+  promtool: fromConda("promtool", "prometheus"),
+  python: {
+    find: () => firstOf(join(VENV, "bin/python")),
+    install: installVenv,
+    isStale: isVenvStale,
+  },
+  redis: fromDebian("redis-server", "redis-server"),
+  staticcheck: fromGo("staticcheck", "0.8.2", [
+    "install",
+    "honnef.co/go/tools/cmd/staticcheck@v0.8.2",
+  ]),
+});
+
+/** @typedef {keyof typeof PROGRAMS} ProgramName */
+
+/**
+ * Environment variables that select another version of a program.
+ * @type {Partial<Record<ProgramName, string | undefined>>}
+ */
+const CHOSEN = {
+  etcd: process.env.ETCD,
+  "new-etcd": process.env.NEW_ETCD,
+  etcdctl: process.env.ETCDCTL,
+  "kube-apiserver": process.env.KUBE_APISERVER,
+};
+
+/**
+ * Returns the path of a program. It throws if the program is missing, so that no test can pass by
+ * leaving something out.
+ * @param {ProgramName} name
+ */
+export function pathOf(name) {
+  const path = CHOSEN[name] ?? PROGRAMS[name].find();
+  if (path !== undefined) return path;
+  throw new Error(`${name} is not installed; run this test's suite once with npm test -- SUITE`);
+}
+
+/**
+ * Installs a program unless it is present.
+ * @param {ProgramName} name
+ * @returns {Promise<string | null>} Why the program is not available, or null if it is.
+ */
+export async function setUp(name) {
+  /** @type {Program} */
+  const { find, install, isStale } = PROGRAMS[name];
+  if (CHOSEN[name] !== undefined || (find() !== undefined && !isStale?.())) return null;
+  try {
+    await install();
+    return find() === undefined ? `${name} was not found after its installation` : null;
+  } catch (error) {
+    return `${name} is not available: ${/** @type {Error} */ (error).message}`;
+  }
+}

@@ -1,0 +1,50 @@
+// Adds the reports of vitest, pytest and `go test` to a tally.
+
+/** @typedef {import("./tally.js").Tally} Tally */
+
+/**
+ * The report that `reporter.js` writes.
+ * @typedef {object} VitestReport
+ * @property {readonly string[]} errors The errors outside of any test.
+ * @property {readonly { file: string, seconds: number, tests: readonly VitestTest[] }[]} files
+ * @typedef {{ title: string, state: string, details: string }} VitestTest
+ */
+
+/** @type {(tally: Tally, report: VitestReport) => void} */
+export function countVitest(tally, { files, errors }) {
+  for (const error of errors) tally.fail("an error outside of any test", error);
+  for (const { file, tests } of files)
+    for (const { title, state, details } of tests) {
+      if (state === "passed") tally.passed += 1;
+      else if (state === "failed") tally.fail(`${file}: ${title}`, details);
+      else tally.skip(`${file}: ${title}`, details);
+    }
+}
+
+/** @type {(tally: Tally, xml: string) => void} */
+export function countJunit(tally, xml) {
+  for (const test of xml.split("<testcase ").slice(1)) {
+    const title = `${/classname="([^"]*)"/.exec(test)?.[1]}: ${/ name="([^"]*)"/.exec(test)?.[1]}`;
+    const [, outcome, attributes = ""] = /<(failure|error|skipped)\b([^>]*)>/.exec(test) ?? [];
+    const message = /message="([^"]*)"/.exec(attributes)?.[1]?.replaceAll("&#10;", "\n");
+    if (outcome === undefined) tally.passed += 1;
+    else if (outcome === "skipped") tally.skip(title, message);
+    else tally.fail(title, message);
+  }
+}
+
+/** @type {(tally: Tally, jsonLines: string) => void} */
+export function countGo(tally, jsonLines) {
+  /** @type {Map<string, string>} */
+  const outputs = new Map();
+  for (const line of jsonLines.split("\n").filter(line => line.startsWith("{"))) {
+    const { Action, Package, ImportPath, Test, Output = "" } = JSON.parse(line);
+    const title = `${Package ?? ImportPath}${Test === undefined ? "" : `: ${Test}`}`;
+    const output = (outputs.get(title) ?? "") + Output;
+    outputs.set(title, output);
+    if (Action === "fail" || Action === "build-fail") tally.fail(title, output);
+    // Without a test's name, the line is about a package, which is skipped if it has no tests.
+    else if (Action === "pass" && Test !== undefined) tally.passed += 1;
+    else if (Action === "skip" && Test !== undefined) tally.skip(title, output);
+  }
+}

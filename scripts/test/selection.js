@@ -1,0 +1,78 @@
+// Decides which suites a run of `npm test` includes, and which files belong to them.
+import { execFileSync } from "node:child_process";
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { parseArgs } from "node:util";
+import { ROOT } from "./commands.js";
+import { SUITES } from "./suites.js";
+
+/** @typedef {import("./suites.js").Suite} Suite */
+
+/**
+ * @typedef {object} Selection
+ * @property {readonly Suite[]} suites
+ * @property {boolean} isThorough Whether the random tests run all of their cases.
+ */
+
+const isTestFile = (/** @type {string} */ path) => /^test\/.*\.test\.ts$/.test(path);
+
+export const testFiles = () =>
+  readdirSync(join(ROOT, "test"), { recursive: true, encoding: "utf8" })
+    .map(path => `test/${path}`)
+    .filter(isTestFile);
+
+/** @param {string} file */
+export function suiteOf(file) {
+  const matches = SUITES.flatMap(suite =>
+    (suite.files ?? []).filter(start => file.startsWith(start)).map(start => ({ suite, start })),
+  );
+  return matches.sort((a, b) => b.start.length - a.start.length)[0]?.suite;
+}
+
+/** @type {(suite: Suite, path: string) => boolean} */
+const isAffected = (suite, path) =>
+  isTestFile(path) ? suiteOf(path) === suite : suite.covers.some(start => path.startsWith(start));
+
+/** Lists the paths that differ from a commit, including uncommitted and new files. */
+function changedSince(/** @type {string} */ commit) {
+  const git = (/** @type {string[]} */ ...args) =>
+    execFileSync("git", args, { cwd: ROOT, encoding: "utf8", stdio: "pipe" }).split("\0");
+  return [
+    ...git("diff", "--name-only", "--no-renames", "-z", commit, "--"),
+    ...git("ls-files", "--others", "--exclude-standard", "-z"),
+  ];
+}
+
+/**
+ * Reads the arguments of `npm test`. Throws an error that explains a wrong argument.
+ * @param {readonly string[]} args
+ * @param {(commit: string) => readonly string[]} [changed]
+ * @returns {Selection}
+ */
+export function select(args, changed = changedSince) {
+  const { values, positionals } = parseArgs({
+    args: [...args],
+    allowPositionals: true,
+    options: { all: { type: "boolean" }, changed: { type: "boolean" } },
+  });
+  if (values.all) return { suites: SUITES, isThorough: true };
+  if (values.changed) {
+    if (positionals.length > 1) throw new Error("--changed takes at most one commit");
+    const paths = changed(positionals[0] ?? "HEAD");
+    const affected = SUITES.filter(suite => paths.some(path => isAffected(suite, path)));
+    return {
+      suites: SUITES.filter(suite => suite.isFast || affected.includes(suite)),
+      isThorough: affected.some(({ name }) => name === "unit"),
+    };
+  }
+  if (positionals.length === 0)
+    return { suites: SUITES.filter(suite => suite.isFast), isThorough: false };
+  const unknown = positionals.find(name => !SUITES.some(suite => suite.name === name));
+  if (unknown !== undefined)
+    throw new Error(`there is no suite "${unknown}"; to run single files, use npx vitest run PATH`);
+  return { suites: SUITES.filter(({ name }) => positionals.includes(name)), isThorough: true };
+}
+
+/** @param {readonly Suite[]} suites */
+export const describeSuites = suites =>
+  suites.map(({ name, about }) => `  ${name.padEnd(10)} ${about}`).join("\n");

@@ -1,0 +1,145 @@
+// The steps of a test run. Each step adds its results to the tally, and prints how long it took.
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, delimiter, dirname, join, relative } from "node:path";
+import { TEST_ENVIRONMENT } from "../test-environment.js";
+import { ROOT, run } from "./commands.js";
+import { GO_BUILD } from "./installers.js";
+import { pathOf } from "./programs.js";
+import { countGo, countJunit, countVitest } from "./reports.js";
+
+/** @typedef {import("./tally.js").Tally} Tally */
+/** @typedef {import("./commands.js").RunOptions} RunOptions */
+/** @typedef {Awaited<ReturnType<typeof run>>} Result */
+
+const SLOWEST_SHOWN = 10;
+
+/**
+ * Steps run side by side, so each prints its output in one piece, unless `isShown` is set.
+ * @type {(title: string, words: readonly string[], options?: RunOptions,
+ *   shown?: (result: Result) => string) => Promise<Result>}
+ */
+async function timed(
+  title,
+  words,
+  options = {},
+  shown = (/** @type {Result} */ result) => result.output,
+) {
+  const startedMs = Date.now();
+  if (options.isShown) console.log(`\n== ${title}`);
+  const result = await run(words, options);
+  const seconds = ((Date.now() - startedMs) / 1000).toFixed(1);
+  console.log(`${shown(result)}== ${title}: ${result.ok ? "ok" : "failed"} (${seconds} s)`);
+  return result;
+}
+
+/** @type {(tally: Tally, title: string, words: readonly string[], options?: RunOptions) => Promise<boolean>} */
+async function check(tally, title, words, options) {
+  const result = await timed(title, words, options);
+  tally.step(title, result);
+  return result.ok;
+}
+
+/**
+ * Runs a test program that writes a report, and counts the report. The step also fails if the
+ * program fails although its report lists no failure.
+ * @type {(tally: Tally, title: string, start: (path: string) => Promise<Result>,
+ *   count: (report: string) => void) => Promise<void>}
+ */
+async function reported(tally, title, start, count) {
+  const directory = mkdtempSync(join(tmpdir(), "holdfast-test-"));
+  const path = join(directory, "report");
+  const { ok, output } = await start(path);
+  const report = existsSync(path) ? readFileSync(path, "utf8") : null;
+  rmSync(directory, { recursive: true, force: true });
+  const before = tally.failures.length;
+  if (report !== null) count(report);
+  if ((!ok || report === null) && tally.failures.length === before) tally.fail(title, output);
+}
+
+/** @param {Tally} tally */
+export function build(tally) {
+  // The code cache of short-lived.cjs would otherwise keep the files of every earlier build.
+  rmSync(join(ROOT, "node_modules/.cache/holdfast-tests"), { recursive: true, force: true });
+  return check(tally, "build", ["npm", "run", "--silent", "build"]);
+}
+
+/** @param {Tally} tally */
+export const lint = tally =>
+  check(tally, "lint", [join(ROOT, "node_modules/.bin/biome"), "check", "--error-on-warnings"]);
+
+/** @param {Tally} tally */
+export const simulator = tally =>
+  check(tally, "simulator", [process.execPath, "dist/sim/main.js", "ci"], { isBackground: true });
+
+/**
+ * Runs test files on the Node at `node`, which the processes that the tests start then use too.
+ * @type {(tally: Tally, title: string, files: readonly string[], env: NodeJS.ProcessEnv,
+ *   node?: string) => Promise<void>}
+ */
+export async function vitest(tally, title, files, env, node = process.execPath) {
+  if (files.length === 0) return;
+  const reporters = ["dot", join(ROOT, "scripts/test/reporter.js")].map(one => `--reporter=${one}`);
+  const words = [node, join(ROOT, "node_modules/vitest/vitest.mjs"), "run", ...reporters, ...files];
+  const PATH = [dirname(node), process.env.PATH].join(delimiter);
+  const all = { ...TEST_ENVIRONMENT, ...env, PATH, TEST_COMPILED: "1" };
+  await reported(
+    tally,
+    title,
+    TEST_REPORT => timed(title, words, { env: { ...all, TEST_REPORT }, isShown: true }),
+    text => {
+      /** @type {import("./reports.js").VitestReport} */
+      const report = JSON.parse(text);
+      countVitest(tally, report);
+      for (const file of files)
+        if (!report.files.some(ran => ran.file === file)) tally.skip(file, "vitest did not run it");
+      console.log("The slowest files, in seconds:");
+      const slowest = report.files.toSorted((a, b) => b.seconds - a.seconds);
+      for (const { file, seconds } of slowest.slice(0, SLOWEST_SHOWN))
+        console.log(`${seconds.toFixed(1).padStart(7)}  ${file}`);
+    },
+  );
+}
+
+/** @param {Tally} tally */
+export async function pytest(tally) {
+  const tool = (/** @type {string} */ name) => join(dirname(pathOf("python")), name);
+  const settings = "clients/python/pyproject.toml";
+  const places = ["clients", "examples", "test/python", "bench/peers"];
+  await check(tally, "python: ruff", [tool("ruff"), "check", `--config=${settings}`, ...places]);
+  const mypy = [tool("mypy"), `--config-file=${settings}`, "clients/python/src"];
+  await check(tally, "python: mypy", mypy);
+  const words = [tool("pytest"), "-q", "-p", "no:cacheprovider", "test/python"];
+  await reported(
+    tally,
+    "python: tests",
+    path => timed("python: tests", [...words, `--junitxml=${path}`], { env: TEST_ENVIRONMENT }),
+    xml => countJunit(tally, xml),
+  );
+}
+
+function goModules() {
+  const folder = join(ROOT, "clients/go");
+  return readdirSync(folder, { recursive: true, encoding: "utf8" })
+    .filter(file => basename(file) === "go.mod")
+    .map(file => dirname(join(folder, file)))
+    .sort();
+}
+
+/** @param {Tally} tally */
+export async function go(tally) {
+  for (const cwd of goModules()) {
+    const title = (/** @type {string} */ step) => `${relative(ROOT, cwd)}: ${step}`;
+    const options = { cwd, env: { ...TEST_ENVIRONMENT, ...GO_BUILD } };
+    const { ok, output } = await run(["gofmt", "-d", "."], options);
+    tally.step(title("gofmt"), { ok: ok && output === "", output });
+    await check(tally, title("vet"), ["go", "vet", "./..."], options);
+    await check(tally, title("staticcheck"), [pathOf("staticcheck"), "./..."], options);
+    // `go vet` has just run, and would analyze all packages again for the race detector's build.
+    const words = ["go", "test", "-race", "-vet=off", "-json", "-count=1", "-timeout=8m", "./..."];
+    const result = await timed(title("tests"), words, options, () => "");
+    const before = tally.failures.length;
+    countGo(tally, result.output);
+    if (!result.ok && tally.failures.length === before) tally.fail(title("tests"), result.output);
+  }
+}

@@ -1,0 +1,46 @@
+/** Runs all scenarios against one client. */
+import { afterAll, beforeAll, describe, test } from "vitest";
+import { Driver } from "../../clients/conformance/driver.js";
+import { Player, type Scenario } from "../../clients/conformance/scenario.js";
+import { inLanes, SCENARIOS } from "./suite.js";
+
+const LANES = 12;
+
+const WARM_UP: Scenario = {
+  name: "the driver has started",
+  why: "loading the client must not count towards the timeouts of the first scenarios",
+  client: { timeoutMs: 30_000 },
+  steps: [{ call: "write", do: "put", key: "a", value: "1" }, { result: "write" }],
+};
+
+/** Selects the scenarios whose names contain this text. */
+const only = process.env.CONFORMANCE_SCENARIO ?? "";
+const scenarios = SCENARIOS.filter(({ name }) => name.includes(only));
+
+/** `command` starts the client's driver. */
+export function describeClient(language: string, command: readonly string[]): void {
+  describe(`the client for ${language}`, () => {
+    let outcomes = new Map<Scenario, Promise<Error | null>>();
+    let driver: Driver | undefined;
+
+    beforeAll(async () => {
+      const one = new Driver(command);
+      driver = one;
+      await Player.play(WARM_UP, one, "warm-up.").catch((error: Error) => {
+        throw new Error(`${error.message}\n${one.said}`);
+      });
+      outcomes = inLanes(scenarios, LANES, scenario =>
+        Player.play(scenario, one, `${scenarios.indexOf(scenario)}.`),
+      );
+    });
+    afterAll(async () => {
+      await Promise.all(outcomes.values());
+      await driver?.close();
+    });
+
+    test.for(scenarios)("$name", async scenario => {
+      const failure = await outcomes.get(scenario);
+      if (failure) throw new Error(`${failure.message}\n${driver?.said}`);
+    });
+  });
+}
