@@ -273,17 +273,29 @@ func (h *hold) releaseAndWait(timeout time.Duration) error {
 // settle ends the hold with a request that records a result, such as an acknowledgement. If ctx
 // ends first, the request continues in the background for as long as the lease lives. If the
 // cluster rejects the request for another reason than a loss, the caller is still the holder.
+//
+// The request is sent even if ctx is already done, because the client would otherwise keep renewing
+// a hold that its holder has given up.
 func (h *hold) settle(ctx context.Context, op string, params fields, timeout time.Duration) error {
 	c, l := h.c, h.lease
+	if ctx.Err() != nil {
+		ctx, timeout = context.WithoutCancel(ctx), min(timeout, releaseWithin)
+	}
 	k := newCall(op, params, settling)
 	k.lease = l
-	timeout, err := c.admit(ctx, k, timeout)
-	if err != nil {
-		return err
+	if left, err := c.admit(ctx, k, timeout); err == nil {
+		timeout = left
+	} else {
+		// The caller cannot wait for a permit any longer, so the request goes without one.
+		if k.policy &^= limited; ctx.Err() == nil {
+			timeout = 0
+		}
 	}
 	c.mu.Lock()
 	if h.ending != nil {
-		<-c.permits
+		if k.is(limited) {
+			<-c.permits
+		}
 		c.mu.Unlock()
 		return &LostError{Name: h.name, Reason: Revoked, explanation: "it was already given up"}
 	}

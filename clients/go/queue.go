@@ -200,6 +200,10 @@ func (q *Queue[T]) decodeItem(h *hold, w *wireItem) *Item[T] {
 
 // An Item is a claimed item of a [Queue]. The claim lasts until the item is acknowledged, has
 // failed or is returned, or until it is lost like a lock.
+//
+// Ack, Fail and Return take effect even if their context is done, because the item would otherwise
+// stay claimed. The context limits only the wait for the cluster's response. If it is already done
+// at the call, they wait for up to two seconds.
 type Item[T any] struct {
 	*hold
 
