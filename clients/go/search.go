@@ -219,34 +219,45 @@ func (c *Client) greet(ctx context.Context, cn *conn) error {
 	if cn.renewal != nil {
 		frame = appendRequest(append(frame, ','), cn.renewal, 0, 0)
 	}
-	err = cn.ws.Write(ctx, websocket.MessageText, append(frame, ']'))
-	for err == nil && cn.welcome == nil {
-		err = c.readHandshake(ctx, cn)
+	if err := cn.ws.Write(ctx, websocket.MessageText, append(frame, ']')); err != nil {
+		return err
 	}
-	return err
+	return c.readHandshake(ctx, cn)
 }
 
-// readHandshake reads one frame from a connection that is not in use yet. It ignores events,
-// because the client checks all of its grants when it adopts a connection.
+// readHandshake reads one frame from a connection that is not in use yet, and further frames until
+// the welcome has arrived. It ignores events, because the client checks all of its grants when it
+// adopts a connection.
 func (c *Client) readHandshake(ctx context.Context, cn *conn) error {
-	messages, _, err := cn.read(ctx)
-	for _, m := range messages {
-		switch {
-		case m.Welcome != nil:
-			cn.welcome = m.Welcome
-		case m.ID == 0 && m.Error != nil:
-			return errors.New(m.Error.Message)
-		case cn.renewal != nil && m.ID == cn.renewal.id:
-			k := cn.renewal
-			cn.renewal, cn.renewalErr = nil, m.Error
-			if m.OK != nil {
-				c.mu.Lock()
-				k.then(m.OK, nil)
-				c.mu.Unlock()
+	var renewal *message
+	for more := true; more; more = cn.welcome == nil {
+		messages, _, err := cn.read(ctx)
+		if err != nil {
+			return err
+		}
+		for _, m := range messages {
+			switch {
+			case m.Welcome != nil:
+				cn.welcome = m.Welcome
+			case m.ID == 0 && m.Error != nil:
+				return errors.New(m.Error.Message)
+			case cn.renewal != nil && m.ID == cn.renewal.id:
+				renewal = &m
 			}
 		}
 	}
-	return err
+	if renewal == nil {
+		return nil
+	}
+	k := cn.renewal
+	cn.renewal, cn.renewalErr = nil, renewal.Error
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	// The response of another cluster says nothing about the client's leases.
+	if renewal.OK != nil && cn.welcome.ClusterID == c.link.cluster {
+		k.then(renewal.OK, nil)
+	}
+	return nil
 }
 
 // awaitRenewal waits until cn has answered a keep-alive. A welcome alone does not prove that cn is
