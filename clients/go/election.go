@@ -2,7 +2,6 @@ package holdfast
 
 import (
 	"context"
-	"errors"
 	"iter"
 )
 
@@ -57,10 +56,12 @@ func (e *Election) campaign(
 
 // Lead campaigns with value, and calls lead once the caller is the leader. The context of lead is
 // cancelled when ctx is, and before another candidate can take over. If the leadership is lost,
-// Lead waits for lead to return, and then campaigns again, through outages of any length.
+// Lead waits for lead to return, and then campaigns again. It continues through outages of any
+// length, including an outage that is in progress when it is called.
 //
 // When lead returns while the caller is still the leader, Lead resigns and returns the error of
-// lead. Lead also returns when ctx is done or the client is closed.
+// lead, so nil always means that lead has finished. If ctx is done or the client is closed while the
+// caller is only a candidate, the error matches ctx.Err() or [ErrClosed].
 func (e *Election) Lead(
 	ctx context.Context, value string, lead func(context.Context, *Leadership) error,
 ) error {
@@ -68,20 +69,22 @@ func (e *Election) Lead(
 		return err
 	}
 	defer e.c.leave()
-	// Only the first campaign fails if the cluster is unreachable, which reveals a wrong endpoint.
-	for hasLed := false; ; {
-		l, err := e.campaign(ctx, ctx, value, func(cl *claim) { cl.patient = hasLed })
+	// The first campaign has a timeout, so that a wrong endpoint shows in the log.
+	for patient := false; ; patient = true {
+		l, err := e.campaign(ctx, ctx, value, func(cl *claim) { cl.patient = patient })
 		if err != nil {
-			retry := hasLed && isTemporary(err) || errors.Is(err, ErrOutcomeUnknown)
-			if !retry || ctx.Err() != nil {
+			if !isTemporary(err) {
 				return err
 			}
-			e.c.settings.Logger.Warn("holdfast: the campaign failed and is retried",
-				"election", e.name, "error", err)
-			sleep(ctx, workerPause)
+			if ctx.Err() == nil {
+				e.c.settings.Logger.Warn("holdfast: the campaign failed and is retried",
+					"election", e.name, "error", err)
+			}
+			if !sleep(ctx, workerPause) {
+				return contextError(ctx, "election.campaign")
+			}
 			continue
 		}
-		hasLed = true
 		err = l.run(func() error { return lead(l.Context(), l) })
 		if l.loss.Load() == nil {
 			return err
