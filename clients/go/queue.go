@@ -1,7 +1,6 @@
 package holdfast
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"slices"
@@ -10,18 +9,25 @@ import (
 
 const maxItemsPerClaim = 100
 
-// A Queue is a work queue whose items have the type T. Items are stored as JSON, so workers in
-// other languages can share the queue. The first push creates the queue.
+// A Queue is a work queue whose items have the type T. Items are stored as JSON by default, so
+// workers in other languages can share the queue. The first push creates the queue.
 //
 // Each item is processed by one worker at a time, and at least once. To configure or inspect a
 // queue, use [Client.Call] with the queue operations.
 type Queue[T any] struct {
-	c    *Client
-	name string
+	c     *Client
+	name  string
+	codec Codec[T]
 }
 
 // NewQueue returns the queue with the given name.
-func NewQueue[T any](c *Client, name string) *Queue[T] { return &Queue[T]{c, name} }
+func NewQueue[T any](c *Client, name string) *Queue[T] {
+	return &Queue[T]{c, name, jsonCodec[T]{}}
+}
+
+// WithCodec returns a copy of q that converts its items with codec instead of as JSON. All producers
+// and workers of the queue must use the same format.
+func (q *Queue[T]) WithCodec(codec Codec[T]) *Queue[T] { return &Queue[T]{q.c, q.name, codec} }
 
 // A PushOption configures an item that is pushed.
 type PushOption func(item fields)
@@ -45,9 +51,13 @@ func Delay(d time.Duration) PushOption {
 func At(t time.Time) PushOption { return func(item fields) { item["atMs"] = t.UnixMilli() } }
 
 // Dedupe makes the push add nothing if an item with the same key was pushed within window, or has
-// not been claimed yet.
+// not been claimed yet. An empty key means no deduplication.
 func Dedupe(key string, window time.Duration) PushOption {
-	return func(item fields) { item["dedupeKey"], item["dedupeMs"] = key, millis(window) }
+	return func(item fields) {
+		if key != "" {
+			item["dedupeKey"], item["dedupeMs"] = key, millis(window)
+		}
+	}
 }
 
 // Pushed is the result of pushing an item.
@@ -94,15 +104,13 @@ func (q *Queue[T]) PushAll(
 
 // PushStep returns a step that adds an item as part of a transaction or of [Item.Ack].
 func (q *Queue[T]) PushStep(value T, options ...PushOption) Step {
-	var encoded bytes.Buffer
-	encoder := json.NewEncoder(&encoded)
-	encoder.SetEscapeHTML(false) // The escapes would count towards the size limit of an item.
-	if err := encoder.Encode(value); err != nil {
-		failure := invalid("an item of %s cannot be encoded as JSON: %v", q.name, err)
+	encoded, err := q.codec.Encode(value)
+	if err != nil {
+		failure := invalid("an item of %s cannot be encoded: %v", q.name, err)
 		failure.cause = err
 		return Step{err: failure}
 	}
-	params := fields{"name": q.name, "value": bytes.TrimSuffix(encoded.Bytes(), []byte("\n"))}
+	params := fields{"name": q.name, "value": string(encoded)} // The codec may reuse its buffer.
 	for _, option := range options {
 		option(params)
 	}
@@ -184,9 +192,10 @@ func (q *Queue[T]) decodeItem(h *hold, w *wireItem) *Item[T] {
 		hold: h, ID: w.ID, Attempt: w.Attempt, Group: w.Group, Age: fromMillis(w.AgeMs),
 		LastError: w.Error,
 	}
-	// Files saved on Windows can begin with a byte order mark, which the other clients also ignore.
-	encoded := bytes.TrimPrefix(w.value(), []byte("\uFEFF"))
-	err := protect(func() error { return json.Unmarshal(encoded, &item.Value) })
+	err := protect(func() (err error) {
+		item.Value, err = q.codec.Decode(w.value())
+		return err
+	})
 	if err == nil {
 		return item
 	}

@@ -1,6 +1,10 @@
 package holdfast
 
-import "testing"
+import (
+	"strings"
+	"testing"
+	"time"
+)
 
 func TestItemsAreStoredWithoutHTMLEscapes(t *testing.T) {
 	c, ctx, name := connect(t)
@@ -18,4 +22,24 @@ func TestItemMayBeginWithByteOrderMark(t *testing.T) {
 		t.Fatalf("claimed %d items, want 1", len(items))
 	}
 	wantEqual(t, "the value", items[0].Value, 7)
+}
+
+func TestTextCodecReadsAndWritesItemsUnchanged(t *testing.T) {
+	c, ctx, name := connect(t)
+	queue := NewQueue[string](c, name).WithCodec(TextCodec{})
+	check(c.Call(ctx, "queue.push", fields{"name": name, "value": "plain text"}, nil))
+	must(queue.PushAll(ctx, []string{"", "\xff"}))
+	var values []string
+	for _, item := range must(queue.Claim(ctx, 10, Wait(0))) {
+		values = append(values, item.Value)
+	}
+	wantEqual(t, "the values", strings.Join(values, "|"), "plain text||\xff")
+}
+
+func TestEmptyDedupeKeySuppressesNothing(t *testing.T) {
+	c, ctx, name := connect(t)
+	for i := range 2 {
+		pushed := must(NewQueue[int](c, name).Push(ctx, i, Dedupe("", time.Hour)))
+		wantEqual(t, "Duplicate", pushed.Duplicate, false)
+	}
 }
