@@ -5,14 +5,15 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"log/slog"
 	mathrand "math/rand/v2"
 	"sync"
 	"time"
 )
 
-// closeWithin limits each of the two steps of Close: waiting for work to stop, and waiting for the
-// cluster to revoke the leases.
+// closeWithin limits each wait of Close for the cluster. It is also the least time that Close gives
+// a function of the user to return.
 const closeWithin = 2 * time.Second
 
 // A Client is a connection to a Holdfast cluster. It is safe for concurrent use. A program normally
@@ -46,7 +47,9 @@ type Client struct {
 	session   *session // for locks, elections and explicit claims
 	jobs      *session // shared by all job workers; nil while there are none
 	workers   int      // the number of Run, Lead and Work calls in progress
-	changed   signal   // fires when workers decreases, and when a lease or a session changes
+	// functions counts the user's functions that Run, Lead and Work are executing, by session.
+	functions map[*session]int
+	changed   signal // fires when workers decreases, and when a lease or a session changes
 	timer     *time.Timer
 	wakeAt    instant // when timer fires
 }
@@ -66,17 +69,18 @@ func Connect(options Options) (*Client, error) {
 		return nil, err
 	}
 	c := &Client{
-		settings: s,
-		id:       hex.EncodeToString(id[:]),
-		clock:    newClock(),
-		permits:  make(chan struct{}, maxInFlight),
-		calls:    callTable{open: map[int64]*call{}, low: 1},
-		outbox:   outbox{bytesPerSecond: assumedBandwidth},
-		link:     link{home: mathrand.N(len(s.Endpoints)), last: -1},
-		leases:   map[string]*lease{},
-		streams:  map[int64]*stream{},
-		timer:    time.NewTimer(never),
-		wakeAt:   never,
+		settings:  s,
+		id:        hex.EncodeToString(id[:]),
+		clock:     newClock(),
+		permits:   make(chan struct{}, maxInFlight),
+		calls:     callTable{open: map[int64]*call{}, low: 1},
+		outbox:    outbox{bytesPerSecond: assumedBandwidth},
+		link:      link{home: mathrand.N(len(s.Endpoints)), last: -1},
+		leases:    map[string]*lease{},
+		streams:   map[int64]*stream{},
+		functions: map[*session]int{},
+		timer:     time.NewTimer(never),
+		wakeAt:    never,
 	}
 	c.KV = &KV{c}
 	c.session = &session{c: c, ttl: s.TTL, margin: s.Margin}
@@ -133,14 +137,21 @@ func (c *Client) timeout(ctx context.Context) time.Duration {
 
 // Close releases everything that the client holds, and stops the client's goroutines.
 //
-// Close first cancels the contexts of all holders and handlers, and gives the functions passed to
-// Run, Lead and Work two seconds to return. It then revokes the client's leases. If the cluster
-// does not confirm that within another two seconds, Close returns an error, and the locks expire
-// after their TTL. Later calls of Close return nil.
+// Close first cancels the contexts of all holders and handlers. It then waits for the functions
+// passed to Run, Lead and Work to return, and keeps their locks meanwhile. That wait lasts at most
+// for the functions' margin (see [Options.Margin] and [WorkerTTL]), or for two seconds if the margin
+// is shorter. Close cannot wait for work under a holder from Acquire, Campaign or Claim, so stop
+// such work first.
+//
+// Close finally revokes the client's leases. It returns an error if a function was still running
+// at that point. It also returns an error if the cluster does not confirm the revocation within two
+// seconds, and the locks then expire after their TTL. Later calls of Close return nil.
 func (c *Client) Close() (err error) {
 	c.closeOnce.Do(func() {
-		c.stopWork()
-		err = c.revokeLeases()
+		overrun := c.stopWork()
+		if err = c.revokeLeases(); overrun != nil {
+			err = errors.Join(overrun, err)
+		}
 
 		c.mu.Lock()
 		c.endClose()
@@ -156,7 +167,8 @@ func (c *Client) Close() (err error) {
 
 var closedLoss = LostError{Reason: Revoked, explanation: "the client was closed", cause: ErrClosed}
 
-func (c *Client) stopWork() {
+// stopWork returns an error if a function of the user has not returned within its margin.
+func (c *Client) stopWork() (overrun error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.beginClose()
@@ -167,6 +179,14 @@ func (c *Client) stopWork() {
 			l.loseHolds(closedLoss)
 		}
 	}
+	margin := closeWithin
+	for s := range c.functions {
+		margin = max(margin, s.margin)
+	}
+	if !c.waitUntil(c.closed, margin, func() bool { return len(c.functions) == 0 }) {
+		overrun = fmt.Errorf("holdfast: a function was still running %v after Close cancelled its "+
+			"context, so another client may overlap with it; return sooner, or raise the margin", margin)
+	}
 	// A cancelled claim may still receive items. They must be returned before the lease is
 	// revoked, because the revocation would count as a failed attempt.
 	c.waitUntil(c.closed, closeWithin, func() bool {
@@ -175,8 +195,9 @@ func (c *Client) stopWork() {
 				return false
 			}
 		}
-		return c.workers == 0
+		return c.workers == 0 || overrun != nil
 	})
+	return overrun
 }
 
 func (c *Client) revokeLeases() error {
@@ -208,6 +229,25 @@ func (c *Client) leave() {
 	if c.workers--; c.closing.Err() != nil {
 		c.changed.fire()
 	}
+}
+
+// perform calls a function of the user that works under a hold of s. Close waits for it.
+func (s *session) perform(f func() error) error {
+	c := s.c
+	c.mu.Lock()
+	c.functions[s]++
+	c.mu.Unlock()
+	defer func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.functions[s]--; c.functions[s] == 0 {
+			delete(c.functions, s)
+		}
+		if c.closing.Err() != nil {
+			c.changed.fire()
+		}
+	}()
+	return f()
 }
 
 // spawn runs f in a goroutine that Close waits for. It does nothing if the client is closed.

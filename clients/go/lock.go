@@ -159,10 +159,12 @@ func (h *Held) run(work func() error) (err error) {
 			err = fmt.Errorf("%w (the work returned: %w)", loss, err)
 		}
 	}()
-	if ctx := h.Context(); ctx.Err() != nil {
-		return contextError(ctx, "")
-	}
-	return work()
+	return h.lease.session.perform(func() error {
+		if ctx := h.Context(); ctx.Err() != nil {
+			return contextError(ctx, "")
+		}
+		return work()
+	})
 }
 
 // Name returns the name of the lock, or the first name of a lock with several names.

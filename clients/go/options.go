@@ -29,8 +29,8 @@ type Options struct {
 	TTL time.Duration
 
 	// Margin is the time that a holder has to stop its work: if keep-alives fail, the holder's
-	// context is cancelled this long before the lock can expire. It must be at most half of TTL.
-	// The default is a fifth of TTL.
+	// context is cancelled this long before the lock can expire. [Client.Close] also waits this
+	// long. It must be at most half of TTL. The default is a fifth of TTL.
 	Margin time.Duration
 
 	// Timeout limits a call whose context has no deadline, including its retries. Time spent
