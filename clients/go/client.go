@@ -117,6 +117,7 @@ func (c *Client) Call(ctx context.Context, op string, params map[string]any, res
 		k.answerWithin = 30 * time.Second
 	}
 	if err := c.do(ctx, k, timeout); err != nil {
+		c.noteEndedLease(k, err)
 		return err
 	}
 	if result != nil {

@@ -16,6 +16,10 @@ var (
 	// Another client may have taken over, so the caller must stop its work.
 	ErrLost = errors.New("holdfast: the lock is lost")
 
+	// ErrLeaseEnded means that a key cannot be bound to a [Lease], because the lease has ended.
+	// Get a new lease from [Client.Lease], and put the key again.
+	ErrLeaseEnded = errors.New("holdfast: the lease has ended")
+
 	// ErrOutcomeUnknown means that a write may or may not have taken effect. Check the state
 	// before you repeat the write. A write that fails with any other error had no effect.
 	ErrOutcomeUnknown = errors.New("holdfast: the outcome is unknown")
@@ -82,6 +86,10 @@ func (e *Error) Is(target error) bool {
 		return target == ErrHeld
 	case "NOT_HELD", "NOT_CLAIMED":
 		return target == ErrLost
+	case "LEASE_ENDED":
+		return target == ErrLeaseEnded
+	case "NO_SUCH_LEASE":
+		return target == ErrLeaseEnded || target == ErrNotFound
 	case "CONDITION_FAILED":
 		return target == ErrConditionFailed
 	case "HISTORY_GONE":

@@ -97,6 +97,46 @@ func ExampleSchedule_Work() {
 	// Output: heartbeat attempt 1
 }
 
+// Each of three hosts tries to run a daily job, and only the first gets the day's run.
+func ExampleSchedule_Claim() {
+	hf, ctx := connect(), context.Background()
+	defer hf.Close()
+
+	daily := hf.Schedule("invoices", holdfast.Every(24*time.Hour), holdfast.InZone("Europe/Berlin"))
+	now := time.Now()
+	for range 3 {
+		run, err := daily.Claim(ctx, now)
+		if errors.Is(err, holdfast.ErrHeld) || errors.Is(err, holdfast.ErrFinished) {
+			continue
+		} else if err != nil {
+			log.Fatal(err)
+		}
+		berlin, _ := time.LoadLocation("Europe/Berlin")
+		fmt.Println("the run of", run.ScheduledAt.In(berlin).Format(time.TimeOnly))
+		run.Finish(nil)
+	}
+	// Output: the run of 00:00:00
+}
+
+func ExampleQueue_WithCodec() {
+	hf, ctx := connect(), context.Background()
+	defer hf.Close()
+
+	// A shell script could add this item with: holdfast queue push files report.pdf
+	files := holdfast.NewQueue[string](hf, "files").WithCodec(holdfast.TextCodec{})
+	if _, err := files.Push(ctx, "report.pdf"); err != nil {
+		log.Fatal(err)
+	}
+	convert := func(_ context.Context, item *holdfast.Item[string]) error {
+		fmt.Println("converting", item.Value)
+		return nil
+	}
+	if err := files.Work(ctx, convert, holdfast.UntilEmpty()); err != nil {
+		log.Fatal(err)
+	}
+	// Output: converting report.pdf
+}
+
 func ExampleQueue_Work() {
 	hf, ctx := connect(), context.Background()
 	defer hf.Close()
@@ -120,6 +160,59 @@ func ExampleQueue_Work() {
 	// Output:
 	// shipping printer
 	// shipping paper
+}
+
+// An instance of a service keeps its address listed for as long as it runs.
+func ExampleClient_Lease() {
+	hf := connect()
+	defer hf.Close() // This deletes the key at once. After a crash, it expires with the lease.
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+
+	go func() {
+		for ctx.Err() == nil {
+			lease, err := hf.Lease(ctx)
+			if err == nil {
+				_, err = hf.KV.Put(ctx, "api/web1", []byte("web1:8080"), holdfast.WithLease(lease))
+			}
+			if err != nil {
+				time.Sleep(time.Second)
+				continue
+			}
+			<-lease.Context().Done() // The key must be put again on a new lease.
+		}
+	}()
+
+	for change, err := range hf.KV.Watch(ctx, "api/", holdfast.From(1)) {
+		if err != nil {
+			log.Fatal(err)
+		}
+		fmt.Printf("%s is at %s\n", change.Key, change.Value)
+		break
+	}
+	// Output: api/web1 is at web1:8080
+}
+
+func ExampleKV_ListPage() {
+	hf, ctx := connect(), context.Background()
+	defer hf.Close()
+	for _, key := range []string{"users/ana", "users/bo", "users/cy"} {
+		if _, err := hf.KV.Put(ctx, key, nil); err != nil {
+			log.Fatal(err)
+		}
+	}
+
+	for next := (&holdfast.ListOptions{Limit: 2}); next != nil; {
+		page, err := hf.KV.ListPage(ctx, "users/", *next)
+		if err != nil {
+			log.Fatal(err)
+		}
+		fmt.Println(len(page.Records), "from", page.Records[0].Key)
+		next = page.Next
+	}
+	// Output:
+	// 2 from users/ana
+	// 1 from users/cy
 }
 
 // To keep a copy of some keys, list them, and watch from the next revision.

@@ -40,8 +40,8 @@ type Step struct {
 	err    error // reported when the step is used
 }
 
-// PutStep sets the value of key. A transaction may put each key only once. The only option that
-// applies to a step is [TTL].
+// PutStep sets the value of key. A transaction may put each key only once. The only options that
+// apply to a step are [TTL] and [WithLease].
 func PutStep(key string, value []byte, options ...PutOption) Step {
 	params := fields{"key": key, "value": value}
 	for _, option := range options {
