@@ -57,7 +57,7 @@ func (c *Client) dial(ctx context.Context, endpoint int) (*conn, error) {
 		return nil, err
 	}
 	url := c.settings.Endpoints[endpoint]
-	transport := &http.Transport{DisableKeepAlives: true}
+	transport := &http.Transport{DisableKeepAlives: true, DialContext: c.settings.Dial}
 	// This also ends a dial or a TLS handshake that the transport continues in the background.
 	defer transport.CloseIdleConnections()
 	if isSecure(url) {

@@ -53,6 +53,10 @@ type Options struct {
 	// that HOLDFAST_CACERT, HOLDFAST_CERT and HOLDFAST_KEY name, again for each connection.
 	TLS *tls.Config
 
+	// Dial opens the connections to the endpoints, for example through a tunnel. The client adds
+	// TLS itself. The default is the DialContext method of a zero [net.Dialer].
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+
 	// Owner and Labels identify this client to operators. The default owner is "user@host:pid".
 	Owner  string
 	Labels map[string]string

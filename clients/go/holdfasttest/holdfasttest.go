@@ -1,4 +1,5 @@
-// Package holdfasttest starts a real Holdfast cluster for tests.
+// Package holdfasttest starts a real Holdfast cluster for tests, and constructs locks, runs and
+// items for unit tests.
 //
 //	func TestCharge(t *testing.T) {
 //		cluster := holdfasttest.Start(t)
@@ -10,6 +11,16 @@
 //
 // A cluster consists of three node processes on free loopback ports, with their data in a temporary
 // directory. It stops and removes its data even if the test binary panics, times out or is killed.
+//
+// # Unit tests
+//
+// [NewHeld], [NewLeadership], [NewRun] and [NewItem] return the arguments for a handler, with all of
+// their methods working. They need no cluster, network or holdfast command. The [Stub] that comes
+// with each value reports what the handler did, and can take the value away.
+//
+//	item, stub := holdfasttest.NewItem(t, Order{Product: "paper"})
+//	stub.Break()
+//	err := ship(item.Context(), item) // The handler must notice that it has lost the item.
 //
 // # Parallel tests
 //
@@ -101,6 +112,11 @@ func (c *Cluster) Client(t testing.TB) *holdfast.Client {
 func (c *Cluster) ClientWith(t testing.TB, options holdfast.Options) *holdfast.Client {
 	t.Helper()
 	options.Endpoints = c.Endpoints
+	return connect(t, options)
+}
+
+func connect(t testing.TB, options holdfast.Options) *holdfast.Client {
+	t.Helper()
 	if options.Logger == nil {
 		options.Logger = slog.New(slog.NewTextHandler(testLog{t}, nil))
 	}
