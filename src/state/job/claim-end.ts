@@ -2,8 +2,8 @@
 import type { SlotClaim } from "../kv/record.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import type { ClosedSlot } from "../slot/slots.js";
-import { isHeldByPause } from "./due.js";
-import { type Attempt, isWaiting, type Job, type OpenRun } from "./job.js";
+import { isHeldByPause, RESTORED } from "./due.js";
+import { type Attempt, isManual, isWaiting, type Job, type OpenRun } from "./job.js";
 import { closeRun, counted, giveUp, save, withoutRun, withRun } from "./runs.js";
 
 /** A run is not taken over again after this many lost attempts, because it may crash its hosts. */
@@ -50,7 +50,7 @@ function nextAttemptMs(
   outcome: ClosedSlot["outcome"],
 ): number | null {
   const { isExternal, onAbandon, retries } = job.definition;
-  if (outcome === "done" || isExternal) return null;
+  if (outcome === "done" || isExternal || run.claimedBy === "restored") return null;
   const earlier = state.jobs.attempts.of(job.name, run.slot);
   const count = earlier.filter(attempt => attempt.outcome === outcome).length + 1;
   if (outcome === "abandoned") {
@@ -66,8 +66,10 @@ function nextAttemptMs(
 /** The work never began, so the run is as it was before the claim. */
 function givenBack(state: ReplicatedState, job: Job, run: OpenRun): Job {
   // A run that was claimed ahead of its time becomes due at that time.
-  const isAhead = run.claimedBy === "other" && run.slot > job.throughMs;
-  if (isAhead) return withoutRun(job, run.slot);
+  const isRestored = run.claimedBy === "restored";
+  const mayBeAhead = run.claimedBy === "other" || (isRestored && !isManual(run.slot));
+  if (mayBeAhead && run.slot > job.throughMs) return withoutRun(job, run.slot);
+  if (isRestored) return giveUp(state, job, run.slot, { reason: "missed", note: RESTORED });
   return waitAgain(state, job, { ...run, claimedBy: "nobody" });
 }
 

@@ -3,7 +3,7 @@ import type { CommandOf } from "../command/command.js";
 import type { CommandResult } from "../command/result.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
-import { advanced, isManual, isWaiting, type Job, type Period } from "./job.js";
+import { advanced, isManual, isWaiting, type Job, type OpenRun, type Period } from "./job.js";
 import {
   giveUpWaiting,
   makeDue,
@@ -17,7 +17,7 @@ import {
 export type PassedTimes = CommandOf<"job.due">["jobs"][number];
 
 export const DUE_WORK = 2 * WORK.change;
-const RESTORED = "the cluster was restored from a backup";
+export const RESTORED = "the cluster was restored from a backup";
 
 export function applyJobDue(
   state: ReplicatedState,
@@ -92,13 +92,15 @@ export function restoreJobs(state: ReplicatedState): void {
     };
     save(state, {
       ...next,
-      // The lost cluster may have finished the claimed runs, so they are not taken over either.
-      open: [],
+      // A claimed run's worker may have survived, so the run still counts for `overlap`.
+      open: state.applying.format >= 6 ? next.open.map(asRestored) : [],
       periods: [...job.periods.map(lost), sinceBackup],
       version: state.appliedIndex,
     });
   }
 }
+
+const asRestored = (run: OpenRun): OpenRun => ({ ...run, claimedBy: "restored" });
 
 export const scheduleOf = ({ definition: { cron, everyMs, tz } }: Job): Period["schedule"] => ({
   cron,
