@@ -10,6 +10,7 @@ import { claimableItems, claimableRunCount, EntryBuilder, StateMachine } from ".
 import { Audit } from "./access/audit.js";
 import { Identification } from "./access/identification.js";
 import { Rechecks } from "./access/rechecks.js";
+import { TrustedClock } from "./clock/trusted-clock.js";
 import { type Life, ReplicaCore } from "./core.js";
 import { Diagnosis } from "./diagnosis/diagnosis.js";
 import { FlushScheduler } from "./flush-scheduler.js";
@@ -55,6 +56,9 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
   const scheduler = new FlushScheduler(options.endOfTurn);
   const self = ownIdOf(log);
   const rpc = new PeerRpc({ log, bytes, self });
+  const warn = options.onWarning ?? (() => {});
+  const compared = (): void => leader.jobs.wake();
+  const wall = new TrustedClock({ log, rpc, time, self, warn, compared });
   const entryFormat = new EntryFormat({
     log,
     rpc,
@@ -64,7 +68,7 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
   });
   const stamp = {
     clusterTimeMs: () => clusterTime.stampMs(),
-    wallMs: (): number => leader.jobs.wallMs(),
+    wallMs: () => wall.nowMs(),
     format: (term: Term) => entryFormat.of(term),
   };
   const batcher = new EntryBatcher(log, new EntryBuilder(bytes), stamp, limits);
@@ -81,13 +85,10 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
     ...shared,
     clusterTime,
     entryFormat,
-    warn: options.onWarning ?? (() => {}),
+    wall,
+    warn,
   });
-  const local: LocalLeases = {
-    barrier: done => log.barrier(done),
-    lives: lease => core.machine.state.leases.has(lease),
-  };
-  const toLeader = { rpc, limits, time, scheduler, local };
+  const toLeader = { rpc, limits, time, scheduler, local: localLeases(log, forLeases.core) };
   const parts = {
     boot,
     version: options.version ?? "unknown",
@@ -98,6 +99,7 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
     scratch: new Writer(bytes, 1024),
     time,
     clusterTime,
+    wall,
     outbox: new Outbox(scheduler),
     proposals,
     reads: new Reads(log, limits, time, scheduler),
@@ -123,6 +125,11 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
   rpc.serve(STATUS, (_request, respond) => respond(statusView(core, statusOf(core))));
   return { core, scheduler, rpc, batcher, forwardingServer, leader };
 }
+
+const localLeases = (log: ReplicatedLog, core: () => ReplicaCore): LocalLeases => ({
+  barrier: done => log.barrier(done),
+  lives: lease => core().machine.state.leases.has(lease),
+});
 
 /** Returns a getter, because the log knows this node's id only after the log has started. */
 function ownIdOf(log: ReplicatedLog): () => NodeId {

@@ -26,6 +26,7 @@ import { UNKNOWN } from "./access/caller.js";
 import type { Identification } from "./access/identification.js";
 import type { Rechecks } from "./access/rechecks.js";
 import { Activity } from "./activity/activity.js";
+import type { TrustedClock } from "./clock/trusted-clock.js";
 import type { Caller, Failure } from "./coordinator/index.js";
 import type { Diagnosis } from "./diagnosis/diagnosis.js";
 import { LongPolls } from "./diagnosis/long-polls.js";
@@ -66,6 +67,7 @@ class IndependentParts {
   readonly scratch!: Writer;
   readonly time!: NodeTime;
   readonly clusterTime!: ClusterTime;
+  readonly wall!: TrustedClock;
   readonly outbox!: Outbox;
   readonly proposals!: Proposals;
   readonly reads!: Reads;

@@ -8,6 +8,7 @@ import type { NodeId, Term } from "../base/ids.js";
 import type { Clock } from "../base/ports.js";
 import type { Leadership, ReplicatedLog } from "../log/port/index.js";
 import { leaseEndReason, nextDeadlineMs, type ReadonlyState } from "../state/index.js";
+import type { TrustedClock } from "./clock/trusted-clock.js";
 import type { ReplicaCore } from "./core.js";
 import type { FlushScheduler } from "./flush-scheduler.js";
 import { JobScheduler } from "./jobs/scheduler.js";
@@ -39,6 +40,7 @@ export interface LeaderDutiesParts {
   readonly clock: Clock;
   readonly time: NodeTime;
   readonly clusterTime: ClusterTime;
+  readonly wall: TrustedClock;
   readonly limits: ReplicaLimits;
   readonly scheduler: FlushScheduler;
   readonly batcher: EntryBatcher;
@@ -80,8 +82,10 @@ export class LeaderDuties {
   }
 
   /** Returns true if this node has just become the serving leader. */
-  leadershipChanged({ serving, term }: Leadership): boolean {
-    const { clusterTime, core } = this.#parts;
+  leadershipChanged(now: Leadership): boolean {
+    const { serving, term } = now;
+    const { clusterTime, core, wall } = this.#parts;
+    wall.leadershipChanged(now);
     if (this.#servingTerm !== null && (!serving || term !== this.#servingTerm)) {
       this.#servingTerm = null;
       clusterTime.end();
@@ -101,12 +105,13 @@ export class LeaderDuties {
   /** The earliest monotonic time at which a tick has work to do. */
   get nextDueMs(): number {
     if (this.#servingTerm === null) return Number.POSITIVE_INFINITY;
-    const { clusterTime, core, entryFormat, time } = this.#parts;
+    const { clusterTime, core, entryFormat, time, wall } = this.#parts;
     if (!this.keepAlives.isIdle || !entryFormat.isNewest) return 0;
     const { machine } = core();
-    const deadlineMs = nextDeadlineMs(machine.state, this.jobs.wallMs());
+    const wallMs = wall.nowMs();
+    const deadlineMs = nextDeadlineMs(machine.state, wallMs);
     // A deadline by the wall clock is not part of `deadlineMs` until it has passed.
-    const wallInMs = machine.state.workQueues.dueByWall.nextDeadline() - this.jobs.wallMs();
+    const wallInMs = machine.state.workQueues.dueByWall.nextDeadline() - wallMs;
     const dueMs = Math.min(this.leaseClock.nextDueMs, time.nowMs() + wallInMs);
     if (deadlineMs === Number.POSITIVE_INFINITY) return dueMs;
     const entryAtMs = Math.min(deadlineMs, machine.clusterTimeMs + TIME_EVERY_MS);
@@ -120,8 +125,8 @@ export class LeaderDuties {
 
   /** Runs last in a tick. */
   tick(): void {
+    this.#parts.wall.tick();
     this.#bringTime();
-    this.jobs.tick();
     this.#parts.entryFormat.tick(this.#servingTerm);
   }
 
@@ -151,10 +156,10 @@ export class LeaderDuties {
    */
   #bringTime(): void {
     const term = this.#servingTerm;
-    const { batcher, clusterTime, core } = this.#parts;
+    const { batcher, clusterTime, core, wall } = this.#parts;
     if (term === null) return;
     const { machine } = core();
-    const nextMs = nextDeadlineMs(machine.state, this.jobs.wallMs());
+    const nextMs = nextDeadlineMs(machine.state, wall.nowMs());
     const hasDeadline = nextMs !== Number.POSITIVE_INFINITY;
     if (!hasDeadline && !hasAges(machine.state)) return;
     const nowMs = clusterTime.stampMs();

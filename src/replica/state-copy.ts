@@ -29,7 +29,7 @@ export class CopyState implements ReadTask {
   }
 }
 
-function copyOf({ machine, log, version, time }: ReplicaCore): StateCopy {
+function copyOf({ machine, log, version, wall }: ReplicaCore): StateCopy {
   const view = machine.snapshot();
   const { clusterId, name } = log.status();
   const members = log.members();
@@ -39,7 +39,7 @@ function copyOf({ machine, log, version, time }: ReplicaCore): StateCopy {
     version,
     index: view.appliedIndex,
     revision: machine.revision,
-    wallMs: time.wallMs(),
+    wallMs: wall.nowMs(),
     members: members.map(({ name: member, peerUrls }) => ({ name: member, peerUrls })),
     next: maxBytes => view.next(maxBytes),
   };

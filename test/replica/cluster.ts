@@ -72,6 +72,8 @@ export class Cluster {
   readonly logs: FakeCluster;
   readonly replicas: Replica[];
   readonly audit: AuditEvent[] = [];
+  /** The warnings that the nodes have logged, each prefixed with the node's name. */
+  readonly warnings: string[] = [];
   /** What each node measures of its heap. */
   readonly live: LiveHeap[] = [];
   /** The error of each node's wall clock. */
@@ -97,6 +99,7 @@ export class Cluster {
         secrets: quickSecrets(new SeededRandom(100 + i)),
         localAdminToken: ADMIN_TOKEN,
         onAudit: event => this.audit.push(event),
+        onWarning: message => this.warnings.push(`n${i + 1}: ${message}`),
         endOfTurn: this.loop,
         version: "0.0.0",
         onFatal: failure => {

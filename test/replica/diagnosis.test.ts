@@ -311,7 +311,9 @@ describe("the cluster", () => {
 
   it("no lag from before the restart of a member that replays its log", () => {
     const s = upgraded();
-    const watch = new MemberWatch(s.log(1));
+    const watch = new MemberWatch(s.log(1), {
+      view: () => ({ wrong: new Map(), hasMajority: true }),
+    });
     const other = s.log(3).status().nodeId;
     const behindMs = (atMs: number, appliedIndex: number) => {
       const reports = new Map([[other, { appliedIndex, blockedMs: 0, workers: [] }]]);

@@ -48,6 +48,7 @@ const Code = Type.Union(
     Type.Literal("run-unscheduled"),
     Type.Literal("zone-conflict"),
     Type.Literal("schedule-unknown"),
+    Type.Literal("clock-wrong"),
   ],
   { description: "The kind of finding. See docs/operating/stuck-lock.md for the list." },
 );

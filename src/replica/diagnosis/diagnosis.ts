@@ -7,6 +7,7 @@ import type { NodeId } from "../../base/ids.js";
 import type { Bytes } from "../../base/ports.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
 import type { StateMachine } from "../../state/index.js";
+import type { TrustedClock } from "../clock/trusted-clock.js";
 import type { FindingCount } from "../coordinator/index.js";
 import {
   ASKS_SINCE_FORMAT,
@@ -48,6 +49,7 @@ interface DiagnosisCore {
   readonly bytes: Bytes;
   readonly time: NodeTime;
   readonly clusterTime: ClusterTime;
+  readonly wall: TrustedClock;
   readonly reads: Reads;
   readonly proposals: { readonly blockedMs: number };
   readonly lastKeepAlives: LastKeepAlives;
@@ -96,7 +98,7 @@ export class Diagnosis {
     this.#core = core;
     this.#rpc = rpc;
     this.#health = health;
-    this.#members = new MemberWatch(core.log);
+    this.#members = new MemberWatch(core.log, core.wall);
     this.history = new FindingHistory(core.time.wallMs());
     this.#transfer = new HistoryTransfer(core, rpc, this.history);
     this.#nextSampleMs = core.time.nowMs() + SAMPLE_EVERY_MS;
@@ -143,13 +145,13 @@ export class Diagnosis {
   }
 
   withMutes(findings: readonly Finding[]): readonly Finding[] {
-    return withMutes(this.#core.machine.state, findings, this.#core.time.wallMs());
+    return withMutes(this.#core.machine.state, findings, this.#core.wall.nowMs());
   }
 
   moment(): Moment {
-    const { bytes, clusterTime, time } = this.#core;
+    const { bytes, clusterTime, wall } = this.#core;
     const isQuiet = this.#core.machine.quietForMs > 0;
-    return { bytes, nowMs: clusterTime.estimateMs(), wallMs: time.wallMs(), isQuiet };
+    return { bytes, nowMs: clusterTime.estimateMs(), wallMs: wall.nowMs(), isQuiet };
   }
 
   /** The current state of the members, with the reports from the last survey. */
@@ -212,7 +214,9 @@ export class Diagnosis {
   }
 
   #ask(nowMs: number): void {
-    const { log, lastKeepAlives } = this.#core;
+    const { log, lastKeepAlives, wall } = this.#core;
+    // The replies about clocks are urgent, so they arrive before the reports.
+    wall.refresh();
     const answers = new Answers(nowMs, nowMs + ANSWERS_WITHIN_MS);
     this.#answers = answers;
     const { nodeId, peers } = log.status();

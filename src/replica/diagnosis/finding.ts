@@ -19,6 +19,7 @@ export const FINDING_CODES: readonly FindingCode[] = [
   "member-away",
   "member-behind",
   "member-blocked",
+  "clock-wrong",
   "deadlock",
   "holder-silent",
   "progress-stuck",

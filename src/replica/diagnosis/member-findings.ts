@@ -2,6 +2,7 @@
 import { formatDuration } from "holdfast-protocol";
 import { formatNodeId, type NodeId } from "../../base/ids.js";
 import type { LogMember } from "../../log/port/index.js";
+import { type ClockView, skewText } from "../clock/trusted-clock.js";
 import { command, type Finding, type FindingCode, type Moment, type Severity } from "./finding.js";
 import type { NodeReport } from "./node-report.js";
 import { plural, shownText } from "./words.js";
@@ -41,6 +42,7 @@ export interface ClusterView {
   readonly leaderlessMs: number;
   /** What this node is waiting for before it may vote, or "" if it is not waiting. */
   readonly waitingFor: string;
+  readonly clocks: ClockView;
 }
 
 export interface Reserve {
@@ -69,6 +71,7 @@ export function clusterFindings(moment: Moment, cluster: ClusterView): Finding[]
     lost === null ? away(moment, cluster, member) : null,
     behind(moment, member),
     blocked(moment, member),
+    wrongClock(moment, cluster, member),
     ...endingSoon(moment, member),
   ]);
   return [lost, ...found].filter(one => one !== null);
@@ -164,6 +167,25 @@ function blocked(moment: Moment, member: MemberView): Finding | null {
     advice:
       "Send clients to another member. Check the leader's load and log, and the network between the two members.",
     ...command(moment, "status"),
+  };
+}
+
+function wrongClock(moment: Moment, cluster: ClusterView, member: MemberView): Finding | null {
+  const { wrong, hasMajority } = cluster.clocks;
+  const aheadMs = wrong.get(member.id);
+  if (aheadMs === undefined) return null;
+  const isAlone = !hasMajority && reserveOf(cluster).voters === 1;
+  const follows = isAlone
+    ? "The clock has jumped, and a single node accepts such a jump only after ten minutes."
+    : hasMajority
+      ? "Jobs and timed items follow the majority's clocks."
+      : "No majority agrees on the time, so jobs and timed items may be late.";
+  return {
+    ...about(moment, member, "clock-wrong", "warning"),
+    cause: `The member's clock is ${skewText(aheadMs)} the time that the cluster uses. ${follows}`,
+    advice: isAlone
+      ? "Correct the clock. If the new time is right, wait or restart the node."
+      : `Check NTP on ${hasMajority ? "the member's host" : "all nodes, because another clock may be the wrong one"}.`,
   };
 }
 

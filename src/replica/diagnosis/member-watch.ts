@@ -4,6 +4,7 @@
  */
 import type { NodeId } from "../../base/ids.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
+import type { TrustedClock } from "../clock/trusted-clock.js";
 import type { ClusterView, MemberView } from "./member-findings.js";
 import type { NodeReport } from "./node-report.js";
 
@@ -20,6 +21,7 @@ interface Sample {
 
 export class MemberWatch {
   readonly #log: Pick<ReplicatedLog, "status" | "members">;
+  readonly #wall: Pick<TrustedClock, "view">;
   /**
    * When each member was last connected. For a member that has never connected, the time at which
    * it was first found to be missing.
@@ -32,8 +34,9 @@ export class MemberWatch {
   #leaderSeenMs = 0;
   #nextLookMs = 0;
 
-  constructor(log: Pick<ReplicatedLog, "status" | "members">) {
+  constructor(log: Pick<ReplicatedLog, "status" | "members">, wall: Pick<TrustedClock, "view">) {
     this.#log = log;
+    this.#wall = wall;
   }
 
   tick(nowMs: number): void {
@@ -97,6 +100,7 @@ export class MemberWatch {
       };
     });
     const leaderlessMs = this.leaderlessMs(nowMs);
-    return { clusterId, self: nodeId, members, leader, leaderlessMs, waitingFor };
+    const clocks = this.#wall.view();
+    return { clusterId, self: nodeId, members, leader, leaderlessMs, waitingFor, clocks };
   }
 }

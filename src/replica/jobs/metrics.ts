@@ -23,7 +23,7 @@ export function jobMetrics(core: StatusCore, findings: readonly Finding[]): JobM
   return { defined: defined.size, jobs, findings: [...unique.values()] };
 }
 
-function measured({ machine: { state }, time }: StatusCore, job: Job): MeasuredJob {
+function measured({ machine: { state }, wall }: StatusCore, job: Job): MeasuredJob {
   const { name, totals, isPaused } = job;
   return {
     name,
@@ -31,7 +31,7 @@ function measured({ machine: { state }, time }: StatusCore, job: Job): MeasuredJ
     isPaused,
     workers: liveWorkers(state, job).length,
     lastSuccessMs: job.lastSuccessWallMs,
-    nextRunMs: timetableOf(job.definition).next(Math.max(job.throughMs, time.wallMs())),
+    nextRunMs: timetableOf(job.definition).next(Math.max(job.throughMs, wall.nowMs())),
     lastDurationMs: state.slots.latest(name, null)?.heldMs ?? null,
   };
 }

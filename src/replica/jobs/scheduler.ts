@@ -10,7 +10,6 @@ import { type Job, nextRunDeadlineMs, type PassedTimes } from "../../state/index
 import { OF_CLUSTER } from "../access/caller.js";
 import type { ReplicaCore } from "../core.js";
 import { nextDueMs, passedTimes } from "./timetable.js";
-import { TrustedClock, type TrustedClockPorts } from "./trusted-clock.js";
 
 const JOBS_PER_COMMAND = 250;
 /** Limits the deadlines that one event-loop iteration computes to about 10 ms of work. */
@@ -23,28 +22,30 @@ const DUE_PER_TURN = 5_000;
 /** The scheduler wakes at least this often, because its timer does not follow the wall clock. */
 const MAX_SLEEP_MS = 1_000;
 const RETRY_MS = 50;
+const TRANSFER_EVERY_MS = 1_000;
 
-export interface SchedulerPorts extends Omit<TrustedClockPorts, "compared"> {
+export interface SchedulerPorts {
   readonly clock: Clock;
   readonly core: () => ReplicaCore;
+  readonly warn: (message: string) => void;
   /** Asks for a call of `flush` at the end of the event-loop iteration. */
   readonly schedule: () => void;
 }
 
 export class JobScheduler {
   readonly #ports: SchedulerPorts;
-  readonly #clock: TrustedClock;
   /** The wall time at which each job next needs a command. */
   readonly #deadlines = new DeadlineHeap<string>();
   /** Jobs whose deadline must be computed again. */
   readonly #changed = new Set<string>();
   #term: Term | null = null;
   #isAwake = false;
+  /** When this leader last tried to transfer leadership because of its clock. */
+  #transferredMs: number | null = null;
   #cancelTimer: (() => void) | null = null;
 
   constructor(ports: SchedulerPorts) {
     this.#ports = ports;
-    this.#clock = new TrustedClock({ ...ports, compared: () => this.#wake() });
   }
 
   /** Called when this node becomes the serving leader. */
@@ -61,27 +62,21 @@ export class JobScheduler {
     this.#isAwake = false;
     this.#deadlines.clear();
     this.#changed.clear();
-    this.#clock.reset();
+    this.#transferredMs = null;
     this.#cancelTimer?.();
   }
 
   changed(name: string): void {
     if (this.#term === null) return;
     this.#changed.add(name);
-    this.#wake();
+    this.wake();
   }
 
-  /**
-   * Returns the wall time for the header of a log entry. Commands of jobs compare it with due
-   * times, so it must not include a jump that the scheduler ignores.
-   */
-  wallMs(): number {
-    const hasJobs = this.#term !== null && this.#ports.core().machine.state.jobs.defined.size > 0;
-    return hasJobs ? this.#clock.believedMs() : this.#ports.time.wallMs();
-  }
-
-  tick(): void {
-    this.#clock.observe();
+  /** Makes the scheduler check its deadlines, because they or the time may have changed. */
+  wake(): void {
+    if (this.#deadlines.size === 0 && this.#changed.size === 0) return;
+    this.#isAwake = true;
+    this.#ports.schedule();
   }
 
   /** Runs at the end of an event-loop iteration, before the proposals are flushed. */
@@ -91,11 +86,12 @@ export class JobScheduler {
     this.#isAwake = false;
     this.#computeDeadlines();
     if (this.#deadlines.size === 0 && this.#changed.size === 0) return;
-    const nowMs = this.#clock.nowMs();
+    const nowMs = this.#ports.core().wall.confirmedMs();
     if (nowMs === null) {
       this.#sleep(RETRY_MS);
       return;
     }
+    this.#transferIfWrong();
     let isRefused = false;
     for (let count = 0; count < DUE_PER_TURN && !isRefused; count += JOBS_PER_COMMAND) {
       if (this.#deadlines.nextDeadline() > nowMs) break;
@@ -103,6 +99,18 @@ export class JobScheduler {
     }
     const untilNextMs = this.#changed.size > 0 ? 0 : this.#deadlines.nextDeadline() - nowMs;
     this.#sleep(isRefused ? RETRY_MS : Math.min(Math.max(0, untilNextMs), MAX_SLEEP_MS));
+  }
+
+  /** A leader with a right clock starts runs more punctually, because it needs no correction. */
+  #transferIfWrong(): void {
+    const { log, time, wall } = this.#ports.core();
+    const successor = wall.betterLeader();
+    if (successor === null) return;
+    if (this.#transferredMs === null)
+      this.#ports.warn("this node is transferring leadership, because its clock is wrong");
+    else if (time.nowMs() - this.#transferredMs < TRANSFER_EVERY_MS) return;
+    this.#transferredMs = time.nowMs();
+    log.transferLeadership(successor, () => {});
   }
 
   #computeDeadlines(): void {
@@ -154,11 +162,6 @@ export class JobScheduler {
 
   #sleep(delayMs: number): void {
     this.#cancelTimer?.();
-    this.#cancelTimer = this.#ports.clock.after(delayMs, () => this.#wake());
-  }
-
-  #wake(): void {
-    this.#isAwake = true;
-    this.#ports.schedule();
+    this.#cancelTimer = this.#ports.clock.after(delayMs, () => this.wake());
   }
 }

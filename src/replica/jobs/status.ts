@@ -8,8 +8,8 @@ import {
   liveWorkers,
   type ReadonlyState,
 } from "../../state/index.js";
+import type { TrustedClock } from "../clock/trusted-clock.js";
 import { given } from "../given.js";
-import type { NodeTime } from "../time.js";
 import { timetableOf } from "./timetable.js";
 
 export type JobStatus = ResultOf<"job.list">["jobs"][number];
@@ -17,7 +17,7 @@ type ShownRun = JobStatus["lastRuns"][number];
 
 export interface StatusCore {
   readonly machine: { readonly state: ReadonlyState };
-  readonly time: NodeTime;
+  readonly wall: TrustedClock;
   clusterNowMs(): number;
 }
 
@@ -65,7 +65,7 @@ export function jobStatus(core: StatusCore, name: string, runs: number): JobStat
       changedBy: some(job.changedBy),
       formerZone: job.formerTz === "" ? undefined : { tz: job.formerTz, by: job.formerBy },
       paused: job.isPaused ? { ...pause, atMs: job.pausedWallMs } : undefined,
-      nextRunAtMs: timetable.next(Math.max(job.throughMs, core.time.wallMs())) ?? undefined,
+      nextRunAtMs: timetable.next(Math.max(job.throughMs, core.wall.nowMs())) ?? undefined,
       lastSuccessAtMs: some(job.lastSuccessWallMs),
       outsideClaim: outsideClaim(job),
     }),

@@ -6,10 +6,10 @@ import type { Handler } from "./call.js";
 import { needing, type Operations } from "./operation.js";
 
 const ofLock: Handler<"activity.lock"> = (call, { name }) => {
-  const { activity, machine, time } = call.core;
+  const { activity, machine, wall } = call.core;
   const buckets = activity.locks.read(
     name,
-    time.wallMs(),
+    wall.nowMs(),
     lockFacts(machine.state, name).waiterCount,
   );
   call.succeed({
@@ -23,10 +23,10 @@ const ofLock: Handler<"activity.lock"> = (call, { name }) => {
 };
 
 const ofQueue: Handler<"activity.queue"> = (call, { name }) => {
-  const { activity, machine, time } = call.core;
+  const { activity, machine, wall } = call.core;
   const backlog = machine.state.workQueues.get(name)?.backlog ?? 0;
   call.succeed({
-    minutes: activity.queues.read(name, time.wallMs(), backlog).map(bucket => ({
+    minutes: activity.queues.read(name, wall.nowMs(), backlog).map(bucket => ({
       wallMs: bucket.minute * MINUTE_MS,
       backlog: bucket.peak,
       done: bucket.done,

@@ -286,7 +286,7 @@ const WAIT_CODES = ["no-worker", "worker-stuck", "backlog-old", "queue-paused"] 
 
 export function queueMetrics(core: ReplicaCore): readonly MeasuredQueue[] {
   const { state } = core.machine;
-  const wallMs = core.time.wallMs();
+  const wallMs = core.wall.nowMs();
   const isWaitAccepted = (name: string): boolean =>
     (expectationOf(state, "queue", name)?.waitMs ?? 0) > 0 ||
     WAIT_CODES.some(code => muteOf(state, { subject: "queue", name, code }, wallMs) !== undefined);
@@ -313,7 +313,7 @@ function itemView(core: ReplicaCore, item: QueueItem): ResultOf<"queue.items">["
     ageMs: Math.max(0, nowMs - item.pushedMs),
     sinceMs: Math.max(0, nowMs - item.sinceMs),
     ...(dueMs === 0 ? {} : { dueInMs: Math.max(0, dueMs - nowMs) }),
-    ...(atMs === 0 ? {} : { atMs, dueInMs: Math.max(0, atMs - core.time.wallMs()) }),
+    ...(atMs === 0 ? {} : { atMs, dueInMs: Math.max(0, atMs - core.wall.nowMs()) }),
     ...(numbers.length === 0 ? {} : { numbers: numbers.map(numbersView) }),
   };
 }
