@@ -49,7 +49,7 @@ async function run(commands: string, url: string): Promise<string> {
     .replaceAll("http://10.0.0.1:2379", url)
     // On a busy machine, a large read can exceed the default time limits.
     .replace(/etcdctl|from-etcd/, "$& --command-timeout 200s")
-    .replace("/var/lib/holdfast", node.dataDirectory)
+    .replace("/var/lib/holdfast/data", node.dataDirectory)
     .replace(/n1=\S+/, node.initialCluster);
   const PATH = [join(cluster.directory, "bin"), dirname(pathOf("etcdctl")), process.env.PATH].join(
     ":",
@@ -161,7 +161,7 @@ describe("holdfast backup from-etcd", () => {
   const copy = (name: string, ...flags: string[]) =>
     holdfast(["backup", "from-etcd", etcd.url, path(name), ...flags]);
 
-  test("--check reports later writes, but not keys that expire", async () => {
+  test("--check reports later writes, and lists keys whose leases ended separately", async () => {
     await gateway(etcd.url, "lease/grant", { ID: 5, TTL: 3_000 });
     await put(etcd.url, "expiring", "", "5");
     await put(etcd.url, "deleted");
@@ -169,7 +169,10 @@ describe("holdfast backup from-etcd", () => {
     await put(etcd.url, "logged-out", "", "6");
     expect(await copy("checked")).toMatchObject({ code: 0 });
     await gateway(etcd.url, "lease/revoke", { ID: 5 });
-    expect(await copy("checked", "--check")).toMatchObject({ code: 0 });
+    expect(await copy("checked", "--check")).toMatchObject({
+      code: 0,
+      out: expect.stringContaining("have expired or were revoked:\n  expiring\n"),
+    });
     for (const key of ["deleted", "logged-out"])
       await gateway(etcd.url, "kv/deleterange", { key: base64(key) });
     const { revision } = (await put(etcd.url, "new\xff")).header;
@@ -178,6 +181,7 @@ describe("holdfast backup from-etcd", () => {
     expect(JSON.parse(changed.out)).toMatchObject({
       changedKeys: [{ key: "deleted" }, { key: "logged-out" }, { keyBase64: base64("new\xff") }],
       changedKeysComplete: true,
+      endedKeys: [{ key: "expiring" }],
     });
     await gateway(etcd.url, "kv/compaction", { revision, physical: true });
     expect(await copy("checked", "--check")).toMatchObject({

@@ -123,6 +123,8 @@ export interface Changes {
   readonly keys: readonly string[];
   /** False if more keys may have changed, because there are too many or the history is gone. */
   readonly isComplete: boolean;
+  /** The first keys, in key order, that were deleted because their lease expired or was revoked. */
+  readonly endedKeys: readonly string[];
 }
 
 const MAX_CHANGED_KEYS = 1_000;
@@ -130,7 +132,8 @@ const DELETE = ENUMS.EventType.indexOf("DELETE");
 
 /**
  * Lists the keys that have changed after revision `since`. The deletion of a key whose lease has
- * ended does not count, because leases keep expiring after all clients have stopped.
+ * ended is listed separately, because leases keep expiring after all clients have stopped, and etcd
+ * does not say whether a lease expired or was revoked.
  */
 export async function readChanges(etcd: EtcdCalls, since: number): Promise<Changes> {
   const { revision } = await readPosition(etcd);
@@ -160,10 +163,13 @@ export async function readChanges(etcd: EtcdCalls, since: number): Promise<Chang
   const existing = new Set<string>();
   if (leasesOfDeleted.size > 0)
     await readLeases(etcd, leasesOfDeleted.values(), id => existing.add(id));
+  const ended: string[] = [];
   for (const [key, lease] of leasesOfDeleted) {
-    if (!existing.has(lease)) continue;
-    if (keys.size < MAX_CHANGED_KEYS) keys.add(key);
+    if (keys.has(key)) continue;
+    if (!existing.has(lease)) ended.push(key);
+    else if (keys.size < MAX_CHANGED_KEYS) keys.add(key);
     else isComplete = false;
   }
-  return { revision, keys: [...keys].sort(), isComplete };
+  const endedKeys = ended.sort().slice(0, MAX_CHANGED_KEYS);
+  return { revision, keys: [...keys].sort(), isComplete, endedKeys };
 }

@@ -80,13 +80,20 @@ export const changesJson = (changes: Changes): object => ({
   currentRevision: changes.revision,
   changedKeys: changes.keys.map(keyJson),
   changedKeysComplete: changes.isComplete,
+  endedKeys: changes.endedKeys.map(keyJson),
 });
 
 export function changesText(changes: Changes, since: number): string {
-  const { revision, keys, isComplete } = changes;
+  const { revision, keys, isComplete, endedKeys } = changes;
   if (!hasChanged(changes)) {
-    const expiries = revision > since ? ", except for keys whose leases have ended" : "";
-    return `etcd has not changed since revision ${since}${expiries}`;
+    const unchanged = `etcd has not changed since revision ${since}`;
+    if (endedKeys.length === 0) return unchanged;
+    return [
+      `${unchanged}, except for keys whose leases have expired or were revoked:`,
+      ...examples(endedKeys),
+      "After a restore, the backup's copies of these keys last for their leases' full TTL. To " +
+        "leave them out, copy etcd again with --overwrite",
+    ].join("\n");
   }
   const what =
     keys.length === 0
