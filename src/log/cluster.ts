@@ -68,7 +68,7 @@ export function initialConfiguration(cluster: InitialCluster): Configuration {
   return { members: cluster.members, outgoingVoters: [], removed: [] };
 }
 
-function deriveNodeId(clusterId: string, name: string, bytes: Bytes): NodeId {
+export function deriveNodeId(clusterId: string, name: string, bytes: Bytes): NodeId {
   const hash = hash64(bytes.utf8Encode(JSON.stringify([clusterId, name])));
   const value = (hash.high & 0x1f_ffff) * 0x1_0000_0000 + hash.low;
   return nodeId(value === 0 ? 1 : value);

@@ -1,5 +1,5 @@
 /** The embedded replicated log. ./port defines its interface, and README.md states its contract. */
-export type { InitialCluster, InitialMember } from "./cluster.js";
+export { deriveNodeId, type InitialCluster, type InitialMember } from "./cluster.js";
 export { createEmbeddedLog } from "./embedded.js";
 export {
   DEFAULT_LOG_LIMITS,

@@ -9,7 +9,7 @@ import { type Logger, pino } from "pino";
 import { CommandFailure } from "../state/index.js";
 import { IDENTITY_NAME } from "../storage/names.js";
 import { readAppliedIndex } from "./applied-index.js";
-import { ConfigurationError, configurationFrom } from "./configuration.js";
+import { ConfigurationError, configurationFrom, dataDirectoryOf } from "./configuration.js";
 import { discovered } from "./discovery/index.js";
 import type { Joining } from "./discovery/join.js";
 import { describeIgnored } from "./etcd-flags.js";
@@ -17,6 +17,7 @@ import { etcdVariableOf } from "./etcd-variables.js";
 import { type Flags, parseServe } from "./flags.js";
 import { fileWriterTo, LogWriter, writerTo } from "./log-writer.js";
 import { rejectLostSettings, rejectMovedDirectory } from "./lost-settings.js";
+import { rejectMisplacedMember } from "./misplaced-member.js";
 import { NodeFailure, type RunningNode, startNode, VERSION } from "./node.js";
 import { settingsOf } from "./settings.js";
 import { failureText } from "./skipped-commands.js";
@@ -138,6 +139,7 @@ async function run(sources: Sources): Promise<void> {
   let node: RunningNode | null = null;
   stopOnSignals(() => node, given.supervised === true);
   rejectMovedDirectory(sources, holdsMember);
+  if (!holdsMember(dataDirectoryOf(given))) rejectMisplacedMember(given);
   // Discovery needs its own logger, because it waits for all members to register and runs before
   // the main logger is created.
   const early = pino({ base: { node: given.name ?? "default" } }, log);

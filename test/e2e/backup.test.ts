@@ -46,7 +46,7 @@ afterAll(async () => {
 const here = (text: string, node?: Node): string =>
   text
     .replaceAll("/var/backups", cluster.directory)
-    .replaceAll("/var/lib/holdfast", node?.dataDirectory ?? "")
+    .replaceAll("/var/lib/holdfast/data", node?.dataDirectory ?? "")
     .replace(/--name n1/, `--name ${node?.name}`)
     .replace(/http:\/\/10\.0\.0\.(\d):2380/g, (_all, at) => peerUrls.get(`n${at}`) ?? "");
 
@@ -108,6 +108,12 @@ test("what was acknowledged before the backup is there, and every new token is g
   await expect(restore(follower)).rejects.toMatchObject({
     code: 4,
     stderr: expect.stringContaining("already contains a node's data"),
+  });
+  const below = ["--name", follower.name, "--data-dir", join(follower.dataDirectory, "data")];
+  const anyPorts = ["client", "peer"].map(kind => `--listen-${kind}-urls=http://127.0.0.1:0`);
+  expect(await holdfast(["serve", ...below, ...anyPorts])).toMatchObject({
+    code: 4,
+    err: expect.stringContaining("contains this member's data"),
   });
 
   for (const node of cluster.nodes) node.start();

@@ -9,6 +9,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { BackupDecoder, BackupEncoder } from "../../src/base/backup-format.js";
 import { configurationFrom } from "../../src/server/configuration.js";
 import type { Flags } from "../../src/server/flag-values.js";
+import { rejectMisplacedMember } from "../../src/server/misplaced-member.js";
 import { startNode } from "../../src/server/node.js";
 import { type RestoreOptions, restore } from "../../src/server/offline/restore.js";
 import { nodeBytes, nodeChecksum } from "../../src/server/ports/index.js";
@@ -113,4 +114,18 @@ test("a node does not start alone if its flags name others", async () => {
   // One that was added to a cluster, and is its last member.
   expect(await start({ initialCluster: THREE, initialClusterState: "existing" })).toBe("started");
   expect(await start({})).toBe("started");
+});
+
+test("a first start is rejected if the member was restored one directory above or below", async () => {
+  const [above, below] = [join(directory, "above"), join(directory, "below")];
+  for (const dataDir of [above, join(below, "data")])
+    expect(await restored({ dataDir, initialCluster: THREE })).toBe("n1,n2,n3");
+  const start = (name: string, dataDir: string) => () => rejectMisplacedMember({ name, dataDir });
+  expect(start("n1", join(above, "data"))).toThrow(`HOLDFAST_DATA_DIR to ${above}.`);
+  expect(start("n1", `${above}/n1/`)).toThrow(`HOLDFAST_DATA_DIR to ${above}.`);
+  expect(start("n1", below)).toThrow(`HOLDFAST_DATA_DIR to ${below}/data.`);
+  // Another member may live inside this member's directory, and a foreign file is ignored.
+  expect(start("n2", join(above, "n2"))).not.toThrow();
+  writeFileSync(join(directory, "identity"), "a private key");
+  expect(start("n1", join(directory, "new"))).not.toThrow();
 });
