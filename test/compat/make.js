@@ -139,7 +139,32 @@ const led = { name: "scheduler", lease: session.lease, value: "10.0.0.7", waitMs
 await write("election/campaign", led);
 await wait("election/campaign", { name: "scheduler", lease: other.lease, value: "10.0.0.8" });
 
+/**
+ * Writes job definitions with their runs, and settings of the diagnosis. The results must not
+ * depend on the date on which they are read, so runs are started by hand and the job is paused.
+ */
+async function defineJob(job) {
+  const schedule = { cron: "0 3 29 2 *", tz: "Europe/Berlin", retries: 0, overlap: "allow" };
+  await write("job/define", { job, ...schedule, maxRunMs: 86_400_000, by: "worker@web1" });
+  let slot = 0;
+  for (const outcome of ["done", "failed", null]) {
+    ({ slot } = await write("job/run", { job }));
+    const { key } = await write("job/claim", { job, lease: session.lease, waitMs: 5_000 });
+    if (outcome !== null) await write("slot/finish", { key, outcome, note: "a note" });
+  }
+  await write("job/pause", { job, by: "ana", why: "a migration" });
+  await write("diagnosis/expect", { kind: "lock", name: `${job}/lock`, holdMs: 7_200_000 });
+  await write("diagnosis/mute", { kind: "job", name: job, forMs: 3_600_000, why: "known" });
+  return [
+    ["job/get", { job, runs: 0 }, ["job", "definition", "changedBy", "changedAtMs", "paused"]],
+    ["job/runs", { job, before: slot + 1 }],
+    ["lock/inspect", { name: `${job}/lock` }],
+  ];
+}
+
+const jobReads = await defineJob("in-snapshot");
 await fill("between");
+jobReads.push(...(await defineJob("in-log")));
 
 const claims = [];
 for (const [slot, outcome] of [
@@ -160,7 +185,7 @@ async function done(path, body) {
 }
 
 // Work queues: waiting, delayed, claimed, dead and done items, one with a number.
-await write("queue/configure", { name: "mails", maxAttempts: 1 });
+await write("queue/configure", { name: "mails", maxAttempts: 1, rateLimit: 1_000 });
 for (const [value, rest] of [
   ["dead", {}],
   ["done", { group: "g" }],
@@ -223,7 +248,7 @@ const history = await changes();
 
 /** These reads must have the same results with the next program, except for times. */
 const reads = [];
-for (const [path, body] of [
+for (const [path, body, fields] of [
   ["kv/range", { prefix: "data/" }],
   ["kv/range", { prefix: "sequence" }],
   ["kv/range", { prefix: "members/" }],
@@ -255,8 +280,10 @@ for (const [path, body] of [
   ["role/list", {}],
   ["role/get", { role: "ops" }],
   ["token/list", { user: "ana" }],
+  ...jobReads,
 ]) {
-  const { status, body: answer } = await call(path, body);
+  const { status, body: all } = await call(path, body);
+  const answer = fields ? Object.fromEntries(fields.map(field => [field, all[field]])) : all;
   reads.push({ path, body, status, answer });
 }
 

@@ -63,7 +63,7 @@ function likeThen(now: unknown, then: unknown): unknown {
 }
 
 test("there is a directory of each release", () => {
-  expect(releases).toEqual(["0.1.0", "0.2.0", "0.3.0"]);
+  expect(releases).toEqual(["0.1.0", "0.2.0", "0.3.0", "0.4.0"]);
 });
 
 describe.each(releases)("the data directory of release %s", release => {
@@ -95,25 +95,26 @@ describe.each(releases)("the data directory of release %s", release => {
     }
   });
 
-  test.runIf(content.history !== undefined)("has the history of its keys", async () => {
-    const [node] = cluster.nodes;
-    const from = content.writes[0]?.answer?.revision;
-    const { history = [] } = content;
-    const response = await fetch(`${node!.url}/v1/watch?prefix=data/&from=${from}`);
-    const events: unknown[] = [];
-    let text = "";
-    for await (const piece of response.body!.pipeThrough(new TextDecoderStream())) {
-      text += piece;
-      const blocks = text.split("\n\n");
-      text = blocks.pop() ?? "";
-      for (const block of blocks) {
-        const data = /^data: (.*)$/m.exec(block)?.[1];
-        if (data !== undefined && !/^event: /m.test(block)) events.push(JSON.parse(data));
+  const { history } = content;
+  if (history !== undefined)
+    test("has the history of its keys", async () => {
+      const [node] = cluster.nodes;
+      const from = content.writes[0]?.answer?.revision;
+      const response = await fetch(`${node!.url}/v1/watch?prefix=data/&from=${from}`);
+      const events: unknown[] = [];
+      let text = "";
+      for await (const piece of response.body!.pipeThrough(new TextDecoderStream())) {
+        text += piece;
+        const blocks = text.split("\n\n");
+        text = blocks.pop() ?? "";
+        for (const block of blocks) {
+          const data = /^data: (.*)$/m.exec(block)?.[1];
+          if (data !== undefined && !/^event: /m.test(block)) events.push(JSON.parse(data));
+        }
+        if (events.length >= history.length) break;
       }
-      if (events.length >= history.length) break;
-    }
-    expect(likeThen(events, history)).toEqual(likeThen(history, history));
-  });
+      expect(likeThen(events, history)).toEqual(likeThen(history, history));
+    });
 
   test("gives a repeated request its first response, and does nothing twice", async () => {
     const revision = async () => (await cluster.nodes[0]!.status()).revision;
@@ -170,7 +171,8 @@ describe.each(releases)("the data directory of release %s", release => {
 const BACKUPS = readdirSync(RELEASES).filter(file => file.endsWith(".backup.gz"));
 
 /** What a restore keeps as it was; revisions and leases go on from later numbers. */
-const KEPT = /^(kv.range (?!.*countOnly)|queue.items|sequence.list|user.list|role|token.list)/;
+const KEPT =
+  /^(kv.range (?!.*countOnly)|queue.items|sequence.list|job.get|user.list|role|token.list)/;
 
 test.each(BACKUPS)("the backup %s is restored with everything in it", async name => {
   const content = JSON.parse(

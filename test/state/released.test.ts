@@ -4,11 +4,20 @@
  */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
+import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { Driver } from "./driver.js";
 import { FOREST_LIMITS, forest } from "./random/forest.js";
 
 const recorded = new URL("./testdata/released-entries.base64", import.meta.url);
+
+/** Each line is a log entry in base64, or the hash of the state after the entries before it. */
+function replay(driver: Driver, lines: readonly string[]): void {
+  for (const line of lines) {
+    if (line.startsWith("hash ")) expect(`hash ${driver.machine.hash()}`).toBe(line);
+    else expect(driver.applyBytes(Buffer.from(line, "base64"))).toBeNull();
+  }
+}
 
 test("entries of the first release lead to the state that it recorded", () => {
   const driver = new Driver({
@@ -21,11 +30,20 @@ test("entries of the first release lead to the state that it recorded", () => {
     requestClientKeptMs: 20_000,
     idempotencyKeptMs: 15_000,
   });
-  for (const line of readFileSync(recorded, "utf8").trimEnd().split("\n")) {
-    if (line.startsWith("hash ")) expect(`hash ${driver.machine.hash()}`).toBe(line);
-    else expect(driver.applyBytes(Buffer.from(line, "base64"))).toBeNull();
-  }
+  replay(driver, readFileSync(recorded, "utf8").trimEnd().split("\n"));
   expect(driver.machine.entryFormat).toBe(2);
+});
+
+// Release 0.4.0 recorded these logs and hashes with `RandomRun`, for the seeds from 1 to 20.
+test("random logs in format 5 lead to the states that release 0.4.0 recorded", () => {
+  const file = readFileSync(new URL("./testdata/format-5-entries.json.gz", import.meta.url));
+  const logs = JSON.parse(gunzipSync(file).toString()) as { limits: object; lines: string[] }[];
+  expect(logs).toHaveLength(20);
+  for (const { limits, lines } of logs) {
+    const driver = new Driver(limits);
+    replay(driver, lines);
+    expect(driver.machine.entryFormat).toBe(5);
+  }
 });
 
 // The digests were recorded with release 0.3.0, and must never be recorded again with newer code.
