@@ -15,8 +15,8 @@ import { until } from "./harness/until.js";
  * it.
  */
 const TTL_MS = 12_000;
-/** 4 s without a response, another node's welcome, and a busy machine. */
-const MOVED_WITHIN_MS = 20_000;
+/** A client leaves a silent node after 4 s, and must be served again before its lease could end. */
+const MOVED_WITHIN_MS = TTL_MS;
 
 let cluster: Cluster;
 /** Clients with their proxies. */

@@ -12,13 +12,13 @@ import { machineMs } from "./harness/actor.js";
 import { Cluster, type Node } from "./harness/cluster.js";
 import { fakeClocks, fakeWallFrom } from "./harness/fake-time.js";
 import { Load } from "./harness/load.js";
+import { LATE_MS, servedMsUntil } from "./harness/served-time.js";
 import { until } from "./harness/until.js";
 
 const TTL_MS = 2_000;
 /** The fastest of the clocks below, with 1 % added. */
 const FASTEST = 1.1 / 0.99;
-/** For a busy machine, and the slowest of the clocks. */
-const LATE_MS = 30_000;
+const SLOWEST = 0.9;
 const CLOCKS: Record<string, string> = { n1: "+7h x1.1", n2: "-3d x0.9", n3: "+400d x1.0" };
 
 let cluster: Cluster | undefined;
@@ -36,15 +36,20 @@ async function wallOf(node: Node): Promise<number> {
   return Date.parse(response.headers.get("date") ?? "");
 }
 
-/** How long a lease lived without renewal, from before its grant to after its end. */
-async function lifeOf(node: Node): Promise<number> {
+/**
+ * Returns how long a lease lived without renewal, from before its grant to after its end, and
+ * expects that it did not end late.
+ */
+async function lifeOf(among: Cluster, node: Node): Promise<number> {
   const fromMs = machineMs();
   const { body } = await node.post("/v1/lease/grant", { ttlMs: TTL_MS });
-  await until("its end", async () => {
+  const ended = until("its end", async () => {
     const { body: now } = await node.post("/v1/lease/get", { lease: body.lease });
     return now.ended !== undefined;
   });
-  return machineMs() - fromMs;
+  const endedAtMs = ended.then(machineMs);
+  expect(await servedMsUntil(among, endedAtMs)).toBeLessThan(TTL_MS / SLOWEST + LATE_MS);
+  return (await endedAtMs) - fromMs;
 }
 
 test("nodes with clocks that are days apart and run a tenth too fast or too slow lead in turn", async () => {
@@ -68,10 +73,9 @@ test("nodes with clocks that are days apart and run a tenth too fast or too slow
     await running.more(50);
     const leader = await made.leader();
     if (!led.has(leader.name)) {
-      const lifeMs = await lifeOf(leader);
+      const lifeMs = await lifeOf(made, leader);
       led.set(leader.name, lifeMs);
       expect(lifeMs).toBeGreaterThan(TTL_MS / FASTEST);
-      expect(lifeMs).toBeLessThan(LATE_MS);
     }
     // Either of the others may lead next.
     leader.signal("SIGSTOP");

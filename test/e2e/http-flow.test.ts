@@ -10,6 +10,7 @@ import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { machineMs } from "./harness/actor.js";
 import { Cluster, type Node } from "./harness/cluster.js";
+import { LATE_MS, servedMsUntil } from "./harness/served-time.js";
 import { Socket } from "./harness/socket.js";
 import { until } from "./harness/until.js";
 
@@ -245,10 +246,9 @@ test("an Idempotency-Key keeps the position of a closed HTTP connection for one 
   expect(again.body.lease).toBe((line.waiters as { lease: string }[])[0]?.lease);
 
   // Nobody repeats the request: it leaves the queue after one TTL.
-  await until("nobody in line", async () => (await waiterCount(name)) === 0);
-  const keptMs = machineMs() - askedAtMs;
-  expect(keptMs).toBeGreaterThanOrEqual(ttlMs * 0.99);
-  expect(keptMs).toBeLessThan(ttlMs + 10_000);
+  const left = until("nobody in line", async () => (await waiterCount(name)) === 0).then(machineMs);
+  expect(await servedMsUntil(cluster, left)).toBeLessThan(ttlMs + LATE_MS);
+  expect((await left) - askedAtMs).toBeGreaterThanOrEqual(ttlMs * 0.99);
   expect((await operation("lock/check", { key: first.body.key })).status).toBe(200);
   expect(await ask(node)).toMatchObject({ status: 410, body: { error: { code: "LEASE_ENDED" } } });
 });

@@ -16,7 +16,6 @@ let lease: unknown;
 beforeAll(async () => {
   cluster = await Cluster.start();
   leader = await cluster.leader();
-  others = cluster.others(leader);
   await leader.post("/v1/kv/put", { key: "before", value: "acknowledged" });
   lease = (await leader.post("/v1/lease/grant", { ttlMs: 60_000 })).body.lease;
 });
@@ -42,22 +41,34 @@ async function healthOf(node: Node): Promise<number> {
   return response.status;
 }
 
-test("alone it acknowledges no write and no keep-alive, and serves no linearizable read", async () => {
+/**
+ * Pauses the followers, and returns the leader's responses. On a busy machine, the leader can step
+ * down before the write reaches its log. The cluster is then made whole for another attempt.
+ */
+async function askLoneLeader() {
+  leader = await cluster.leader();
+  others = cluster.others(leader);
   for (const node of others) node.signal("SIGSTOP");
-  // At once, while it still considers itself the leader: the first write is appended to its log.
   const answers = await Promise.all([
     put(leader, "tail"),
     leader.post("/v1/lease/keepalive", { lease }),
     leader.post("/v1/lock/acquire", { name: "alone", ttlMs: 5_000 }),
     leader.post("/v1/kv/get", { key: "before" }),
   ]);
+  if (hasOnDisk(leader, "value of tail")) return answers;
+  for (const node of others) node.signal("SIGCONT");
+  await cluster.ready();
+  return null;
+}
+
+test("alone it acknowledges no write and no keep-alive, and serves no linearizable read", async () => {
+  const answers = await cluster.until("a write in the log of the leader alone", askLoneLeader);
   expect(answers.map(({ status }) => status)).toEqual([
     expect.toBeOneOf([503, 504]),
     503,
     expect.toBeOneOf([503, 504]),
     503,
   ]);
-  expect(hasOnDisk(leader, "value of tail")).toBe(true);
   await cluster.until(
     "it to have stepped down",
     async () => (await leader.status()).leader === undefined,

@@ -1,17 +1,16 @@
 /**
  * Clients and nodes that are paused (SIGSTOP) and resumed, or killed while they hold. All times are
  * of the machine's monotonic clock. "Not before" is exact, except for the 1 % by which clock rates
- * may differ. Events may be late: a lease clock advances by at most a heartbeat at a time, and a
- * new leader gives every lease its full TTL. So LATE_MS is only a limit for a very busy machine.
+ * may differ. "Not after" counts only the time in which a leader was serving.
  */
 import { type Client, connect } from "holdfast-client";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { Actor, machineMs } from "./harness/actor.js";
 import { Cluster, type Node } from "./harness/cluster.js";
+import { LATE_MS, servedMsUntil } from "./harness/served-time.js";
 import { pauseMs, until } from "./harness/until.js";
 
 const TTL_MS = 2_000;
-const LATE_MS = 30_000;
 /** Clock rates may differ by 1 %. */
 const CLOCK_RATE = 0.99;
 
@@ -72,11 +71,10 @@ test("a holder paused past its TTL: the next waiter gets the lock after it, not 
 
   const { provenFromMs } = await freshlyRenewed(holder);
   holder.signal("SIGSTOP");
-  const stoppedAtMs = machineMs();
+  expect(await servedMsUntil(cluster, next)).toBeLessThan(TTL_MS + LATE_MS);
   const second = await next;
   const granted = await grantedAtMs;
   expect(granted - provenFromMs).toBeGreaterThanOrEqual(TTL_MS * CLOCK_RATE);
-  expect(granted - stoppedAtMs).toBeLessThan(TTL_MS + LATE_MS);
   expect(second.token).toBeGreaterThan(first.token);
 
   // Calls are answered in order: no message of the cluster can have been read before.
@@ -109,9 +107,8 @@ test("a killed holder's lease expires and the next waiter is granted, without an
     return waiterCount === 1;
   });
   await holder.kill();
-  const killedAtMs = machineMs();
+  expect(await servedMsUntil(cluster, next)).toBeLessThan(TTL_MS + LATE_MS);
   const held = await next;
-  expect(machineMs() - killedAtMs).toBeLessThan(TTL_MS + LATE_MS);
   expect(held.token).toBeGreaterThan(first.token);
 });
 
@@ -128,13 +125,14 @@ test("a killed holder's lease expires although the leader is killed meanwhile", 
   await holder.kill();
   await leader.kill();
   const killedAtMs = machineMs();
-  await next;
-  const tookMs = machineMs() - killedAtMs;
+  const grantedAtMs = next.then(machineMs);
+  const servedMs = await servedMsUntil(cluster, next);
+  const tookMs = (await grantedAtMs) - killedAtMs;
   leader.start();
   await cluster.ready();
   // The new leader gives every lease its full TTL.
   expect(tookMs).toBeGreaterThanOrEqual(TTL_MS * CLOCK_RATE);
-  expect(tookMs).toBeLessThan(TTL_MS + LATE_MS);
+  expect(servedMs).toBeLessThan(TTL_MS + LATE_MS);
 });
 
 test("a leader paused for twice the TTL of all leases expires none when it resumes, wherever their clients are connected", async () => {
@@ -181,13 +179,12 @@ test("all nodes paused for twice a lease's TTL and resumed: it has not expired, 
     return status === 503 || status === 504 ? null : { status, body };
   });
   expect(kept).toMatchObject({ status: 200, body: { lease: id, remainingMs: TTL_MS } });
-  const keptAtMs = machineMs();
-  const next = await node.post("/v1/lock/acquire", {
+  const next = node.post("/v1/lock/acquire", {
     name: "pause/all",
     ttlMs: 15_000,
     waitMs: -1,
   });
-  expect(next.status).toBe(200);
+  expect(await servedMsUntil(cluster, next)).toBeLessThan(TTL_MS + LATE_MS);
+  expect((await next).status).toBe(200);
   expect(machineMs() - askedAtMs).toBeGreaterThanOrEqual(TTL_MS * CLOCK_RATE);
-  expect(machineMs() - keptAtMs).toBeLessThan(TTL_MS + LATE_MS);
 });

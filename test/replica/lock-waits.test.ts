@@ -175,6 +175,7 @@ describe("waiting for a lock", () => {
     const client = s.client(2);
     acquire(client, -1, { ttlMs: 60_000 });
     s.loop.advance(100);
+    expect(inLine(s)).toBe(1);
     client.connection.close(true);
     s.loop.advance(100);
     expect(inLine(s)).toBe(0);

@@ -244,6 +244,7 @@ describe("a crash at every operation", () => {
 
   it("of an own snapshot ahead of the durable log counts its entries as present", () => {
     // Others may have committed an entry, and this node applied it, before its own disk has it.
+    const seen = { finished: 0, unfinished: 0 };
     for (let seed = 0; seed < 60; seed += 1) {
       const world = new World(seed);
       const storage = world.fresh();
@@ -256,11 +257,13 @@ describe("a crash at every operation", () => {
       turnUntil(world, seed % 25);
       world.disk.crash();
       const { recovered, storage: again } = world.open();
+      seen[isDone ? "finished" : "unfinished"] += 1;
       if (isDone) expect(recovered.snapshot?.index).toBe(2);
       const next = again.lastIndex + 1;
       world.append(again, { entries: [entry(next, 2)] });
       world.disk.crash();
       expect(world.open().storage.lastIndex).toBe(next);
     }
+    expect(Math.min(seen.finished, seen.unfinished)).toBeGreaterThanOrEqual(10);
   });
 });
