@@ -154,4 +154,9 @@ export const ON_NODE_24 = ["small-heap", "etcd-unit", "bad-input", "orderly-stop
  * The only tests that may be skipped in CI.
  * @type {readonly { title: RegExp, why: string }[]}
  */
-export const EXPECTED_SKIPS = [];
+export const EXPECTED_SKIPS = [
+  {
+    title: /holdfastgocron: TestRealTime$/,
+    why: "it compares real clocks, and needs an idle machine",
+  },
+];
