@@ -10,6 +10,7 @@ from .._core.platform import FOREVER, Fields
 from .._core.wire import Text, bytes_of, text_of
 from .._durations import Duration, ms_of
 from ..errors import HoldfastError
+from .cancellations import observably
 from .expect import declare_normal
 from .held import Leadership
 from .lock import run_holding
@@ -72,6 +73,9 @@ class Election:
 
         Returns the result of `work`, or None if the client is closed.
         """
+        return await observably(self._lead(value, work))
+
+    async def _lead(self, value: Text, work: Callable[[Leadership], Awaitable[T]]) -> T | None:
         timeout = self._session.context.settings.timeout
         while True:
             try:

@@ -18,6 +18,7 @@ from ..errors import HoldfastError
 from .context import Context, call_safely, log
 from .reader import Reader
 from .records import Change, Entry, changes_of
+from .waiting import result_within
 
 T = TypeVar("T")
 _AGAIN = 1.0
@@ -133,7 +134,7 @@ class LiveMap(Mapping[str, str]):
         ask()
         limit = None if timeout is None else self._context.timeout_ms(timeout) / 1000
         try:
-            return await asyncio.wait_for(found, limit)
+            return await result_within(found, limit)
         finally:
             self._waiting.remove(ask)
 

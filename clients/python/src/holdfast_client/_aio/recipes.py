@@ -15,6 +15,7 @@ from .live import LiveMap
 from .records import Entry
 from .sequence import Sequence
 from .session import Session
+from .waiting import finish_within
 
 T = TypeVar("T")
 Number = Union[int, float]
@@ -33,7 +34,7 @@ class _Recipe:
     async def _within(self, timeout: Duration | None, waiting: Awaitable[T]) -> T:
         limit = math.inf if timeout is None else ms_of("timeout", timeout) / 1000
         try:
-            return await asyncio.wait_for(waiting, None if limit == math.inf else limit)
+            return await finish_within(waiting, None if limit == math.inf else limit)
         except asyncio.TimeoutError:
             message = f"{self.name}: still waiting after {limit:g} s"
             raise WaitTimeout(message, code="WAIT_TIMEOUT", retryable=True) from None

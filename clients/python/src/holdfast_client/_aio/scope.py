@@ -9,6 +9,7 @@ import asyncio
 from typing import Any
 
 from ..errors import LockLost
+from .cancellations import TASKS_COUNT, Cancellations, interrupts_a_cancellation
 from .tenancy import Tenancy
 
 
@@ -16,27 +17,49 @@ class Scope:
     """A cancellation scope like `asyncio.timeout`. Cancellations from other sources propagate."""
 
     def __init__(self, tenancy: Tenancy) -> None:
-        self._task: asyncio.Task[Any] | None = asyncio.current_task()
+        #: None once the scope has been left. The type is `Any` because it depends on the version.
+        self._task: Any = asyncio.current_task()
         self._has_cancelled = False
-        # Python 3.11 and newer count the requests to cancel a task.
-        self._cancelling = self._count("cancelling")
+        #: Whether another source has cancelled the task. Valid after `leave`.
+        self.is_cancelled_from_outside = False
+        self._observed: Cancellations | None = None
+        if self._task is None:
+            return
+        if TASKS_COUNT:
+            self._at_entry: int = self._task.cancelling()
+        else:
+            self._observed = Cancellations.enter(self._task, self)
+            self._at_entry = self._before_loss = self._observed.requested
         tenancy.on_lost(self._lose)
 
-    def _count(self, method: str) -> int:
-        counted = getattr(self._task, method, None)
-        return int(counted()) if counted is not None else 0
-
     def _lose(self, _error: LockLost) -> None:
-        if self._task is not None:
-            self._has_cancelled = True
+        if self._task is None:
+            return
+        self._has_cancelled = True
+        if self._observed is None:
             self._task.cancel()
+        else:
+            self._before_loss = self._observed.delivered
+            self._observed.scopes[self] = True
+            self._observed.uncounted()
 
     def leave(self, error: BaseException | None) -> bool:
         """Returns True if `error` is a cancellation that only this scope requested."""
-        self._task, task = None, self._task
-        if not self._has_cancelled:
+        task, self._task = self._task, None
+        if task is None:
             return False
-        self._task = task
-        is_alone = self._count("uncancel") <= self._cancelling
-        self._task = None
+        if self._observed is None:
+            pending = task.uncancel() if self._has_cancelled else task.cancelling()
+            self.is_cancelled_from_outside = pending > self._at_entry
+        else:
+            self._observed.leave(self)
+            self.is_cancelled_from_outside = self._has_observed_another(self._observed, error)
+        is_alone = self._has_cancelled and not self.is_cancelled_from_outside
         return is_alone and isinstance(error, asyncio.CancelledError)
+
+    def _has_observed_another(self, observed: Cancellations, error: BaseException | None) -> bool:
+        if observed.requested > self._before_loss or any(observed.scopes.values()):
+            return True
+        # Libraries implement timeouts by cancelling the task, and cannot withdraw the request. A
+        # request from before the loss therefore counts only if the task was still handling it.
+        return observed.requested > self._at_entry and interrupts_a_cancellation(error)
