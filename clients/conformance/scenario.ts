@@ -14,6 +14,7 @@ export interface Scenario {
   readonly nodes?: number;
   readonly startsAtFollower?: boolean;
   readonly welcomesLast?: boolean;
+  readonly omitsScheme?: boolean;
   readonly client?: Fields;
   readonly hold?: readonly string[];
   readonly steps: readonly Fields[];
@@ -66,6 +67,12 @@ export class Player {
     },
     stall: ({ stall }) => {
       this.#cluster.stalls = Number(stall);
+    },
+    reject: ({ reject }) => {
+      this.#cluster.rejectsWith = Number(reject);
+    },
+    rejected: async ({ rejected }) => {
+      await this.#until("rejected handshakes", () => this.#cluster.rejected >= Number(rejected));
     },
     dials: step => this.#dials(step),
     at: ({ at }) => {
@@ -136,7 +143,9 @@ export class Player {
     this.#driver.send({
       do: "connect",
       as: this.#prefix,
-      endpoints: this.#cluster.endpoints,
+      endpoints: this.#cluster.endpoints.map(url =>
+        this.#scenario.omitsScheme === true ? new URL(url).host : url,
+      ),
       ...options,
       ...(token === undefined ? {} : { tokenFile: this.#tokenFile }),
     });

@@ -124,6 +124,10 @@ export class ScriptedCluster {
   welcomesLast = false;
   /** The number of future connections whose WebSocket handshake will never be answered. */
   stalls = 0;
+  /** The HTTP status with which WebSocket handshakes are rejected, or 0 if they are accepted. */
+  rejectsWith = 0;
+  /** The number of handshakes that were rejected. */
+  rejected = 0;
   /** The arrival times of all WebSocket handshakes. */
   readonly dialledAtMs: number[] = [];
   /** The responses to successful writes, which retries receive again. */
@@ -232,7 +236,11 @@ export class ScriptedNode {
       verifyClient: (_request, accept) => {
         cluster.dialledAtMs.push(performance.now());
         if (cluster.stalls > 0) cluster.stalls -= 1;
-        else accept(true);
+        else if (cluster.rejectsWith === 0) accept(true);
+        else {
+          cluster.rejected += 1;
+          accept(false, cluster.rejectsWith);
+        }
       },
       handleProtocols: asked => [...asked].find(name => name.startsWith("holdfast.v1.")) ?? false,
     });

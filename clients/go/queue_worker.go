@@ -15,12 +15,13 @@ const maxRateLimitPause = 5 * time.Second
 //
 // If handle returns nil, the item is acknowledged. If handle returns an error or panics, the
 // attempt has failed, as with [Item.Fail]. The handler may also end the item itself. Its context is
-// cancelled before the item can pass to another worker.
+// cancelled before the item can pass to another worker. After that, nil no longer means that the
+// item is done, so a handler that did finish must call [Item.Ack].
 //
 // When ctx is done, Work claims nothing more, and lets the handlers finish for the [Drain] time. It
-// then cancels their contexts, and returns the items of those that fail without counting an
-// attempt. Work returns nil once all handlers have returned. It returns an error if the cluster
-// rejects the worker permanently or the client is closed.
+// then cancels their contexts, and gives their items back without counting an attempt. Work returns
+// nil once all handlers have returned. It returns an error if the cluster rejects the worker
+// permanently or the client is closed.
 func (q *Queue[T]) Work(
 	ctx context.Context, handle func(context.Context, *Item[T]) error, options ...WorkOption,
 ) error {
@@ -106,18 +107,21 @@ func (w *queueWorker[T]) finish(item *Item[T], failure error) {
 			"queue", item.name, "id", item.ID, "attempt", item.Attempt, "error", err)
 	}
 	var err error
-	switch {
-	case item.isEnding():
+	switch verdict, failure := judge(item.hold, failure); verdict {
+	case workSettled:
 		if failure != nil {
 			warn("the handler failed after its item had ended", failure)
 		}
-	case failure == nil:
+	case workDone:
 		err = item.report("queue.ack", item.reference())
-	case item.Err() != nil:
-		item.discard()
-	case w.working.Err() != nil: // Being asked to stop is not a failure.
-		err = item.report("queue.nack", item.nack("return"))
-	default:
+	case workInterrupted:
+		warn("an item is given back, because its handler was told to stop", failure)
+		if item.Err() != nil {
+			item.discard()
+		} else {
+			err = item.report("queue.nack", item.nack("return"))
+		}
+	case workFailed:
 		warn("an attempt at an item has failed", failure)
 		err = item.report("queue.nack", item.failure(failure))
 	}

@@ -2,7 +2,6 @@ package holdfast
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"time"
 )
@@ -13,7 +12,8 @@ import (
 //
 // If handle returns nil, the run is done. If handle returns an error or panics, the attempt has
 // failed. The handler's context is cancelled before the run can pass to another worker, and when
-// [MaxRun] has passed.
+// [MaxRun] has passed. After that, nil no longer means that the run is done, so a handler that did
+// finish must call [Run.Finish].
 //
 // When ctx is done, Work claims nothing more, and lets the runs finish for the [Drain] time. It
 // then cancels their contexts and abandons them. Work returns nil once all handlers have returned.
@@ -126,15 +126,13 @@ func (w *jobWorker) start(run *Run, limit time.Duration) {
 	if limit > 0 {
 		overdue = time.After(limit)
 	}
-	errOverdue := fmt.Errorf("the run exceeded its time limit of %v: %w", limit,
-		context.DeadlineExceeded)
 	w.spawn(func() error {
 		for lost := run.lost; ; {
 			select {
 			case <-stopped:
 				return nil
 			case <-overdue:
-				run.cancel(errOverdue)
+				run.cancel(overdueError{limit})
 			case <-lost:
 				lost = nil
 				if w.lostRun() != nil {
@@ -147,28 +145,24 @@ func (w *jobWorker) start(run *Run, limit time.Duration) {
 	}, func(error) {})
 
 	w.spawn(func() error { return w.handle(run.Context(), run) }, func(failure error) {
-		// Work that was told to stop may return early, so nil does not mean that it is done.
-		interrupted := run.Context().Err() != nil
-		if context.Cause(run.Context()) == errOverdue && run.Err() == nil {
-			failure, interrupted = errOverdue, false
-		}
+		verdict, failure := judge(run.hold, failure)
 		w.mu.Lock()
 		delete(w.running, run)
 		w.mu.Unlock()
 		close(stopped)
-		w.finish(run, failure, interrupted)
+		w.finish(run, verdict, failure)
 	})
 }
 
-func (w *jobWorker) finish(run *Run, failure error, interrupted bool) {
+func (w *jobWorker) finish(run *Run, verdict verdict, failure error) {
 	log := w.c.settings.Logger.With(
 		"job", run.Job, "scheduledAt", run.ScheduledAt, "attempt", run.Attempt)
-	if failure != nil && !interrupted {
+	if failure != nil && verdict != workInterrupted {
 		log.Error("holdfast: a run has failed", "error", failure)
 	}
-	switch {
-	case run.isEnding():
-	case interrupted:
+	switch verdict {
+	case workSettled:
+	case workInterrupted:
 		run.releaseAndWait(releaseWithin)
 	default:
 		if err := run.Finish(failure); err != nil {

@@ -162,7 +162,7 @@ test("a CMD that was ended while holdfast was stopped has not failed", async () 
   expect((await worker.ended).err).not.toContain("exited with");
 });
 
-test("a CMD that is stopped at the end of --drain has not done its item", async () => {
+test("a CMD that is stopped at the end of --drain has not done its item, even if it exits with 0", async () => {
   const name = "drained";
   await pushItem(name, "a");
   const worker = start(
@@ -174,7 +174,7 @@ test("a CMD that is stopped at the end of --drain has not done its item", async 
     "--",
     "sh",
     "-c",
-    "echo on; sleep 60",
+    "trap 'exit 0' TERM; echo on; sleep 60 & wait",
   );
   await worker.printed(/(on)\n/);
   worker.signal("SIGTERM");

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import json
+import os
 import sys
 from collections.abc import Awaitable
-from pathlib import Path
 from typing import Any, Callable
 
-from holdfast_client import HoldfastError, aio
+from holdfast_client import HoldfastError, Tls, aio
 
 
 class WorkFailed(Exception):
@@ -23,7 +23,7 @@ class Driver:
         self.tasks: dict[str, asyncio.Task[None]] = {}
         self.stops: dict[str, asyncio.Event] = {}
         #: For each command, the futures that end its functions in progress, oldest first.
-        self.runs: dict[str, list[asyncio.Future[None]]] = {}
+        self.runs: dict[str, list[asyncio.Future[bool]]] = {}
         self.is_exiting = False
 
     def tell(self, of: str, **what: Any) -> None:
@@ -46,16 +46,19 @@ class Driver:
             self.tell(name, ok={"value": result} if token is None else {"token": token})
 
     async def do_connect(self, command: dict[str, Any]) -> None:
-        path = command.get("tokenFile")
+        os.environ["HOLDFAST_AUTH_TOKEN_FILE"] = command.get("tokenFile", "")
         how: dict[str, Any] = {
             "ttl": command.get("ttlMs", 6000) / 1000,
             "timeout": command.get("timeoutMs", 10_000) / 1000,
+            "token": command.get("fixedToken"),
+            "tls": Tls() if command.get("tls") else None,
         }
         if "marginMs" in command:
             how["margin"] = command["marginMs"] / 1000
-        if path is not None:
-            how["token"] = lambda: Path(path).read_text().strip()
         self.clients[command["as"]] = aio.connect(command["endpoints"], **how)
+
+    async def do_ready(self, command: dict[str, Any]) -> None:
+        await self.clients[command["client"]].ready()
 
     async def do_close(self, command: dict[str, Any]) -> None:
         await self.clients[command["client"]].close()
@@ -121,7 +124,8 @@ class Driver:
                     if self.is_exiting:
                         raise
                     self.tell(name, event="interrupted", token=held.token)
-            finished.result()
+            if finished.result():
+                await (held.ack() if isinstance(held, aio.Item) else held.done())
 
         return perform
 
@@ -160,7 +164,7 @@ class Driver:
         if "error" in command:
             finished.set_exception(WorkFailed(command["error"]))
         else:
-            finished.set_result(None)
+            finished.set_result(command.get("settles", False))
 
     async def do_drain(self, command: dict[str, Any]) -> None:
         self.stops[command["of"]].set()

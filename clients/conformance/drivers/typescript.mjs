@@ -1,5 +1,4 @@
 // The driver for the TypeScript client. It reads commands and reports results as JSON lines.
-import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { connect } from "holdfast-client";
 
@@ -25,8 +24,9 @@ function functionOf(as, describe = () => ({})) {
     if (signal.aborted) interrupted();
     else signal.addEventListener("abort", interrupted);
     return new Promise((resolve, reject) => {
-      runs.get(as).push(error => {
+      runs.get(as).push(async ({ error, settles }) => {
         signal.removeEventListener("abort", interrupted);
+        if (settles) await ("ack" in held ? held.ack() : held.done()).catch(reject);
         if (error === undefined) resolve();
         else reject(Object.assign(new Error(error), { code: "WORK_FAILED" }));
       });
@@ -35,12 +35,22 @@ function functionOf(as, describe = () => ({})) {
 }
 
 const ACTIONS = {
-  connect({ as, endpoints, ttlMs = 6000, marginMs, timeoutMs = 10_000, tokenFile }) {
+  connect({
+    as,
+    endpoints,
+    ttlMs = 6000,
+    marginMs,
+    timeoutMs = 10_000,
+    tokenFile,
+    fixedToken,
+    tls,
+  }) {
     const margin = marginMs === undefined ? {} : { marginMs };
-    const token =
-      tokenFile === undefined ? {} : { token: async () => readFileSync(tokenFile, "utf8").trim() };
-    clients.set(as, connect(endpoints, { ttlMs, timeoutMs, ...margin, ...token }));
+    const security = { token: fixedToken, tls: tls ? {} : undefined };
+    process.env.HOLDFAST_AUTH_TOKEN_FILE = tokenFile ?? "";
+    clients.set(as, connect(endpoints, { ttlMs, timeoutMs, ...margin, ...security }));
   },
+  ready: ({ client }) => clients.get(client).ready(),
   close: ({ client }) => clients.get(client).close(),
   async acquire({ as, client, lock, ...how }, signal) {
     const held = await clients
@@ -98,7 +108,7 @@ const ACTIONS = {
     const schedule = clients.get(client).schedule(job, { cron, overlap });
     return schedule.work(perform, { signal, drain: drainMs, onError() {} });
   },
-  finish: ({ of, error }) => runs.get(of).shift()(error),
+  finish: ({ of, ...how }) => runs.get(of).shift()(how),
   drain: ({ of }) => controllers.get(of).abort(),
   cancel: ({ of }) => controllers.get(of).abort(),
 };

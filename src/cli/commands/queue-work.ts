@@ -44,7 +44,8 @@ ${BAD_DATA}, the item is marked as dead. With any other code, the item is retrie
 
 After SIGTERM or Ctrl-C, no more items are claimed and CMD has the --drain time
 to finish. CMD and its children are killed before another worker can claim the
-item, even if holdfast itself is suspended or killed.
+item, even if holdfast itself is suspended or killed. If holdfast has to stop
+CMD, the item returns to the queue, even if CMD then exits with 0.
 
 If the cluster is unavailable, holdfast waits for up to --timeout (default 30s),
 or longer while it holds claimed items.`;
@@ -91,13 +92,12 @@ async function workOn(
   const run = async (item: Item<Uint8Array>): Promise<void> => {
     try {
       const { code, wasEnded } = await runForItem(command, item, guards);
-      if (code === 0) return;
       // Read the getter for its side effect, which is to abort the signal if the claim has expired.
       // This process may have been suspended, so its timers may not have detected the expiry yet.
       void item.remainingMs;
-      // If the signal is aborted, CMD was stopped instead of exiting on its own, so its exit does
-      // not count as a failure.
+      // If the signal is aborted, CMD was told to stop, so its exit code says nothing about the item.
       if (item.signal.aborted) throw item.signal.reason;
+      if (code === 0) return;
       const error = wasEnded ? UNCERTAIN : `CMD exited with ${code}`;
       const { id, attempt } = item;
       announce("item-failed", `${error} for item ${id} (attempt ${attempt})`, {

@@ -5,6 +5,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -26,6 +27,8 @@ type command struct {
 	Election                                    string
 	Error                                       *string
 	Value                                       any
+	FixedToken                                  string
+	TLS, Settles                                bool
 	Params                                      fields
 	Length, Concurrency                         int
 	TTLMs, MarginMs, TimeoutMs, WaitMs, DrainMs *int64
@@ -77,6 +80,8 @@ type task struct {
 var (
 	output  sync.Mutex
 	errWork = errors.New("the work has failed")
+	// errSettles tells the function of consume or work to record its success itself.
+	errSettles = errors.New("the work has succeeded")
 )
 
 func (t *task) tell(what fields) {
@@ -108,14 +113,16 @@ type workError string
 func (e workError) Error() string        { return string(e) }
 func (e workError) Is(target error) bool { return target == errWork }
 
-func (t *task) finish(message *string) {
+func (t *task) finish(c *command) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.calls) == 0 {
 		return
 	}
-	if message != nil {
-		t.calls[0] <- workError(*message)
+	if c.Error != nil {
+		t.calls[0] <- workError(*c.Error)
+	} else if c.Settles {
+		t.calls[0] <- errSettles
 	}
 	close(t.calls[0])
 	t.calls = t.calls[1:]
@@ -126,6 +133,8 @@ func (t *task) execute(
 	ctx context.Context, hf *holdfast.Client, c *command, of *task,
 ) (any, error) {
 	switch c.Do {
+	case "ready":
+		return nil, hf.Ready(ctx)
 	case "close":
 		hf.Close()
 	case "acquire":
@@ -198,7 +207,10 @@ func (t *task) executeLasting(ctx context.Context, hf *holdfast.Client, c *comma
 	case "consume":
 		handle := func(ctx context.Context, item *holdfast.Item[any]) error {
 			event := fields{"attempt": item.Attempt, "value": item.Value}
-			return t.perform(ctx, item.Token(), event)
+			if err := t.perform(ctx, item.Token(), event); err != errSettles {
+				return err
+			}
+			return item.Ack(ctx)
 		}
 		return holdfast.NewQueue[any](hf, c.Queue).Work(ctx, handle, c.workOptions()...)
 	case "work":
@@ -208,7 +220,10 @@ func (t *task) executeLasting(ctx context.Context, hf *holdfast.Client, c *comma
 		}
 		handle := func(ctx context.Context, run *holdfast.Run) error {
 			event := fields{"attempt": run.Attempt, "slot": run.ScheduledAt.UnixMilli()}
-			return t.perform(ctx, run.Token(), event)
+			if err := t.perform(ctx, run.Token(), event); err != errSettles {
+				return err
+			}
+			return run.Finish(nil)
 		}
 		return hf.Schedule(c.Job, options...).Work(ctx, handle, c.workOptions()...)
 	}
@@ -287,7 +302,12 @@ func (t *task) start(hf *holdfast.Client, c *command, of *task) {
 }
 
 func connect(c *command) (*holdfast.Client, error) {
+	var config *tls.Config
+	if c.TLS {
+		config = new(tls.Config)
+	}
 	return holdfast.Connect(holdfast.Options{
+		Token: c.FixedToken, TLS: config,
 		Endpoints: c.Endpoints, TokenFile: c.TokenFile, Timeout: duration(c.TimeoutMs),
 		TTL: cmp.Or(duration(c.TTLMs), 6*time.Second), Margin: duration(c.MarginMs),
 	})
@@ -308,7 +328,7 @@ func main() {
 			clients[c.As] = hf
 			t.report(nil, err)
 		case "finish":
-			tasks[c.Of].finish(c.Error)
+			tasks[c.Of].finish(c)
 			t.report(nil, nil)
 		case "cancel", "drain":
 			tasks[c.Of].cancel()

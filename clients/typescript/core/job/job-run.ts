@@ -7,6 +7,7 @@ import { HeldClaim, isLossOf } from "../lock/held.js";
 import { textWithin } from "../protocol/text.js";
 import type { Fields } from "../request/call.js";
 import type { Lease } from "../session/lease.js";
+import { endingOf, type Failure, INTERRUPTION, type Stop } from "../session/work-ending.js";
 import type { JobRun } from "./job-types.js";
 
 const NO_TIMEOUT = { timeoutMs: Number.POSITIVE_INFINITY };
@@ -20,7 +21,8 @@ export class HeldRun extends HeldClaim implements JobRun {
   /** The limit comes with the claim, so that every worker follows the latest definition. */
   readonly #maxRunMs: number;
   readonly #abort = new AbortController();
-  #stoppedBy: "maxRun" | "drain" | "loss" | null = null;
+  #stopped: Stop | null = null;
+  #hasOutcome = false;
   #cancelLimit: () => void = () => {};
 
   constructor(context: ClientContext, lease: Lease, granted: Fields, actor: string) {
@@ -46,16 +48,21 @@ export class HeldRun extends HeldClaim implements JobRun {
     if (this.isOver) return;
     super.lose(error);
     this.onLost();
-    this.#stop("loss", error);
+    this.#stop(INTERRUPTION, error);
   }
 
   /** Asks the work to stop because the worker is stopping. The run stays claimed until it does. */
   interrupt(): void {
-    this.#stop("drain", errorNamed("AbortError", `the worker of job ${this.job} is stopping`));
+    this.#stop(INTERRUPTION, errorNamed("AbortError", `the worker of job ${this.job} is stopping`));
   }
 
-  #stop(by: "maxRun" | "drain" | "loss", reason: Error): void {
-    this.#stoppedBy ??= by;
+  protected override endedWell(): void {
+    this.#hasOutcome = true;
+    super.endedWell();
+  }
+
+  #stop(stop: Stop, reason: Error): void {
+    this.#stopped ??= stop;
     this.#cancelLimit();
     this.#abort.abort(reason);
   }
@@ -64,26 +71,25 @@ export class HeldRun extends HeldClaim implements JobRun {
   async perform(fn: (run: JobRun) => unknown, report: (error: unknown) => void): Promise<void> {
     this.#cancelLimit = afterAny(this.context.platform, this.#maxRunMs, () => {
       const message = `the run exceeded its time limit (maxRun) of ${this.#maxRunMs / 1000} s`;
-      this.#stop("maxRun", errorNamed("TimeoutError", message));
+      const error = errorNamed("TimeoutError", message);
+      this.#stop({ failure: { error } }, error);
     });
-    let failure: { readonly error: unknown } | null = null;
-    try {
-      await fn(this);
-    } catch (error) {
-      failure = { error };
-    }
+    const { kind, failure } = await endingOf(
+      () => fn(this),
+      () => ({
+        isSettled: this.#hasOutcome || (this.isOver && !this.isLost),
+        stop: this.#stopped,
+      }),
+    );
     this.#cancelLimit();
-    // The work may have recorded the outcome itself, with a note.
-    if (this.remainingMs === 0 && !this.isLost) {
-      if (failure !== null) report(failure.error);
-      return;
-    }
-    // Work that was told to stop may return early, so a normal return does not mean success.
-    // The signal is read only then, because Node takes long to create one.
-    if (this.#stoppedBy !== null) failure = { error: this.#abort.signal.reason };
-    if (failure !== null && this.#stoppedBy !== "drain") report(failure.error);
-    const isInterrupted = this.isLost || this.#stoppedBy === "drain";
-    if (isInterrupted || (failure !== null && isLossOf(failure.error, this))) {
+    if (kind !== "interrupted" && failure !== null) report(failure.error);
+    else if (kind === "interrupted" && this.isLost) report(this.loss);
+    if (kind === "settled") return;
+    if (
+      kind === "interrupted" ||
+      this.isLost ||
+      (failure !== null && isLossOf(failure.error, this))
+    ) {
       this.abandon();
       return;
     }
@@ -95,7 +101,7 @@ export class HeldRun extends HeldClaim implements JobRun {
     });
   }
 
-  async #record(failure: { readonly error: unknown } | null): Promise<void> {
+  async #record(failure: Failure | null): Promise<void> {
     for (;;) {
       try {
         if (failure === null) return await this.done(undefined, NO_TIMEOUT);

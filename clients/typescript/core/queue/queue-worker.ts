@@ -8,6 +8,7 @@ import { HoldfastError } from "../errors.js";
 import type { Platform } from "../platform.js";
 import type { SessionImpl } from "../session/session.js";
 import { isWorthAnotherTry } from "../session/temporary-errors.js";
+import { type Ending, endingOf, INTERRUPTION } from "../session/work-ending.js";
 import type { QueueClaims } from "./queue-claims.js";
 import type { ClaimedItem } from "./queue-item.js";
 import type { Item, WorkOptions } from "./queue-types.js";
@@ -131,22 +132,21 @@ export class QueueWorker<T> {
   async #runOne(item: ClaimedItem<T>, hold: Hold): Promise<void> {
     this.#running.add(item);
     hold.items++;
-    let failure: { readonly error: unknown } | null = null;
-    try {
-      // Do not start the handler if the claim's response arrived so late that another worker may
-      // already have the item.
-      if (item.remainingMs === 0) throw item.signal.reason;
-      await this.#fn(item);
-    } catch (error) {
-      failure = { error };
-    }
+    const ending = await endingOf(
+      () => {
+        // Do not start the handler if the claim's response arrived so late that another worker may
+        // already have the item.
+        if (item.remainingMs === 0) throw item.signal.reason;
+        return this.#fn(item);
+      },
+      () => ({ isSettled: item.isSettled, stop: item.signal.aborted ? INTERRUPTION : null }),
+    );
     this.#running.delete(item);
     this.#settling++;
     this.#notify();
-    if (failure !== null) this.#report(failure.error, item);
+    if (ending.failure !== null) this.#report(ending.failure.error, item);
     try {
-      const isOver = item.isSettled || (item.isLost && failure !== null);
-      if (!isOver) await this.#settle(item, failure);
+      await this.#settle(item, ending);
     } catch (error) {
       this.#report(error, item);
       // The item may still be claimed, and would stay claimed for as long as the session lives.
@@ -169,13 +169,20 @@ export class QueueWorker<T> {
    * Acknowledges the item or reports its failure. There is no timeout, because the item stays
    * claimed by this worker until the cluster responds.
    */
-  #settle(item: ClaimedItem<T>, failure: { readonly error: unknown } | null): Promise<void> {
+  async #settle(item: ClaimedItem<T>, { kind, failure }: Ending): Promise<void> {
     const timeoutMs = Number.POSITIVE_INFINITY;
-    if (failure === null) return item.ack({ timeoutMs });
-    const { error } = failure;
-    // The handler was aborted, so this does not count as a failed attempt.
-    if (item.signal.aborted) return item.nack({ outcome: "return", timeoutMs });
-    return item.nack({ error: error instanceof Error ? error.message : String(error), timeoutMs });
+    if (item.isSettled || (item.isLost && failure !== null)) return;
+    if (kind === "done") return item.ack({ timeoutMs });
+    if (kind === "failed") {
+      const error = failure?.error;
+      return item.nack({
+        error: error instanceof Error ? error.message : String(error),
+        timeoutMs,
+      });
+    }
+    await item.nack({ outcome: "return", timeoutMs });
+    // The user would otherwise not learn why an item is repeated although its handler returned.
+    if (failure === null) this.#report(item.signal.reason, item);
   }
 
   #report(error: unknown, item: ClaimedItem<T>): void {

@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 import asyncio
-import inspect
 from datetime import datetime, timedelta, timezone
 from typing import Any, Callable
 
 from .._core.lease import Lease
 from .._core.platform import FOREVER, Fields
 from ..errors import HoldfastError, LockLost, OutcomeUnknown
+from .attempt import Attempt
 from .context import Context, log
 from .held import Run
-from .scope import Scope
 
 _EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
 
@@ -31,8 +30,6 @@ class JobRun(Run):
         self.interruption: LockLost | None = None
         #: Resolves when the claim is lost.
         self.claim_lost: asyncio.Future[None] = context.loop.create_future()
-        #: The note to record if the interruption counts as a failure.
-        self._failure: str | None = None
         # The limit comes with the claim, so that every worker follows the latest definition.
         self._max_run = float(granted.get("maxRunMs") or FOREVER) / 1000
 
@@ -70,59 +67,40 @@ class JobRun(Run):
         if self.is_over or self.interruption is not None:
             return
         self.interruption = LockLost(why, reason="revoked")
-        self._failure = why if is_failure else None
+        self.stop_cause = self.stop_cause or ("max_run" if is_failure else "interruption")
         listeners, self._listeners = self._listeners, []
         for callback in listeners:
             self._context.notify(callback, self.interruption)
 
     async def perform(self, work: Callable[[JobRun], Any], *, cancels: bool) -> None:
         """Calls `work` and records the outcome. With `cancels`, an interruption cancels `work`."""
-        failure = await self._call(work, cancels)
-        if self.is_released:  # The work has recorded the outcome itself, or the run is given up.
-            if failure is not None and self.loss is None:
-                log.error("%r raised an exception after it was finished", self, exc_info=failure)
-            return
-        self._lease.check()
-        # Work that was told to stop may return early, so a normal return does not mean success.
-        note = self._failure
-        if self.loss is not None or (self.interruption is not None and note is None):
-            self.abandon()
-            return
-        if note is not None:
-            log.error("%r has failed: %s", self, note)
-        elif failure is not None:
-            note = f"{type(failure).__name__}: {failure}"
-            log.error("%r has failed", self, exc_info=failure)
-        # The request continues even if the claim is lost during an outage. The cluster may have
-        # kept the lease, and the recorded outcome then prevents a second attempt.
-        recording = self._context.spawn(self._record(note))
-        await asyncio.wait([recording, self.claim_lost], return_when=asyncio.FIRST_COMPLETED)
-
-    async def _call(self, work: Callable[[JobRun], Any], cancels: bool) -> Exception | None:
-        """Returns the exception that `work` raised, if any."""
-        scope = Scope(self) if cancels else None
         limit = None
         if self._max_run < FOREVER:
             why = f"the run exceeded its time limit (max_run) of {self._max_run:g} s"
             limit = self._context.loop.call_later(self._max_run, self.interrupt, why, True)
         try:
-            result = work(self)
-            if inspect.isawaitable(result):
-                await result
-        except BaseException as error:
-            is_own = scope is not None and scope.leave(error)
-            if isinstance(error, Exception):
-                return error
-            if not is_own:
-                self.abandon()  # Being cancelled from outside is not a failure.
-                raise
-        else:
-            if scope is not None:
-                scope.leave(None)
+            kind, error = await Attempt(self, cancels=cancels).run(work)
         finally:
             if limit is not None:
                 limit.cancel()
-        return None
+        if kind == "settled":
+            if error is not None:
+                log.error("%r raised an exception after it was finished", self, exc_info=error)
+            return
+        if kind == "interrupted" or self.loss is not None:
+            self.abandon()
+            return
+        note = None
+        if kind == "failed" and self.stop_cause == "max_run":
+            note = str(self.interruption)
+            log.error("%r has failed: %s", self, note)
+        elif error is not None:
+            note = f"{type(error).__name__}: {error}"
+            log.error("%r has failed", self, exc_info=error)
+        # The request continues even if the claim is lost during an outage. The cluster may have
+        # kept the lease, and the recorded outcome then prevents a second attempt.
+        recording = self._context.spawn(self._record(note))
+        await asyncio.wait([recording, self.claim_lost], return_when=asyncio.FIRST_COMPLETED)
 
     async def _record(self, failure: str | None) -> None:
         while True:

@@ -18,7 +18,7 @@ from ..errors import HoldfastError, OutcomeUnknown
 from .context import Context, log
 from .job_run import JobRun
 from .session import Session
-from .waiting import wait_for
+from .waiting import ignore_outcome, wait_for
 from .worker import PAUSE, STOP_WITHIN, is_temporary
 
 _WARN_EVERY_MS = 60_000
@@ -196,6 +196,7 @@ class JobWorker:
     async def _try(self, work: Awaitable[None]) -> None:
         """Runs one step. The step may be cancelled, and a temporary failure is only logged."""
         step = self._step = asyncio.ensure_future(work)
+        ignore_outcome(step)  # The worker may be cancelled just as the step fails.
         await asyncio.wait([step])
         try:
             if not step.cancelled():

@@ -19,6 +19,8 @@ from .._durations import Duration, ms_of
 from .._ticks import Ticks
 from .._zones import zone_name
 from ..errors import HoldfastError, invalid
+from .attempt import Attempt, as_failure
+from .cancellations import observably
 from .context import log
 from .held import Run
 from .job_control import JobControl
@@ -105,8 +107,9 @@ class Schedule(JobControl):
         """Stores the definition, and calls `work` for each run that this worker gets.
 
         The run is done when `work` returns, and has failed when `work` raises. `work` is cancelled
-        if the claim is lost or `max_run` has passed. The worker outlasts outages of any length, and
-        raises if the definition is invalid or access is denied.
+        if the claim is lost or `max_run` has passed. After that, a return no longer means success,
+        so work that did finish must call ``run.done()``. The worker outlasts outages of any length,
+        and raises if the definition is invalid or access is denied.
 
         After `stop` is set, runs may continue for `drain`, by default without a limit. They are
         then cancelled and abandoned, as they are if this call is cancelled or the client is closed.
@@ -141,8 +144,12 @@ class Schedule(JobControl):
 
     async def run(self, work: Callable[[Run], Awaitable[T]], slot: Slot | None = None) -> T | None:
         """Claims a run and calls `work`. Returns None if the run cannot be claimed."""
-        claim = await self.claim(slot)
-        return None if claim is None else await perform(claim, work, cancels=True)
+
+        async def claim_and_perform() -> T | None:
+            claim = await self.claim(slot)
+            return None if claim is None else await perform(claim, work, cancels=True)
+
+        return await observably(claim_and_perform())
 
     def __call__(self, work: R) -> R:
         """Decorates `work`, so that it is called for each run while the client is open."""
@@ -271,10 +278,13 @@ async def perform(claim: Run, work: Callable[[Run], Awaitable[T]], *, cancels: b
         result = await work(claim)
     except BaseException as error:
         is_own = scope is not None and scope.leave(error)
-        if claim.lost and not claim.is_released:
-            claim.abandon()
+        # A `CancelledError` that nobody has requested comes from the work's own code.
+        is_stray = scope is not None and not scope.is_cancelled_from_outside
+        is_stray = is_stray and isinstance(error, asyncio.CancelledError)
+        if claim.lost or not (isinstance(error, Exception) or is_stray):
+            claim.abandon()  # Being asked to stop is not a failure.
         elif not claim.is_released:
-            await _fail(claim, error)
+            await _fail(claim, as_failure(error))
         if is_own and claim.loss is not None:
             raise claim.loss from error
         raise
@@ -291,16 +301,22 @@ async def perform_logged(
     claim: Run, work: Callable[[Run], Awaitable[Any]], *, cancels: bool
 ) -> None:
     """Like `perform`, but logs failures because no caller waits for the outcome."""
-    try:
-        await perform(claim, work, cancels=cancels)
-    except Exception:
-        log.exception("%r has failed", claim)
+    kind, error = await Attempt(claim, cancels=cancels).run(work)
+    if kind == "interrupted":
+        claim.abandon()
+    elif error is not None:
+        log.error("%r has failed", claim, exc_info=error)
+        if kind == "failed":
+            await _fail(claim, error)
+    elif kind == "done":
+        try:
+            await claim.done()
+        except HoldfastError as problem:
+            log.warning("%s: its outcome could not be recorded: %s", claim, problem)
+            claim.abandon()
 
 
-async def _fail(claim: Run, error: BaseException) -> None:
-    if not isinstance(error, Exception):
-        claim.abandon()  # Being asked to stop is not a failure.
-        return
+async def _fail(claim: Run, error: Exception) -> None:
     try:
         await claim.fail(f"{type(error).__name__}: {error}")
     except HoldfastError as problem:

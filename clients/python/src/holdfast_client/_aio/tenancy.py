@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import logging
-from typing import Callable
+from typing import Callable, Literal
 
 from .._core.lease import Lease
 from ..errors import LockLost
 from .context import Context, log
+
+#: Why work was told to stop. An interruption comes from a stopping worker or from a loss.
+StopCause = Literal["interruption", "max_run"]
 
 
 class Tenancy:
@@ -17,6 +20,9 @@ class Tenancy:
         self._context = context
         self._lease = lease
         self.loss: LockLost | None = lease.loss if lease.has_ended else None
+        #: Why the holder was first told to stop. A missed deadline counts only once the holder can
+        #: notice it. A function that blocks the event loop past the deadline finishes its work.
+        self.stop_cause: StopCause | None = None if self.loss is None else "interruption"
         self._is_given_back = False
         self._listeners: list[Callable[[LockLost], None]] = []
 
@@ -35,12 +41,18 @@ class Tenancy:
         The value becomes true before another client can take over. Reading this property is cheap,
         because it only checks the clock.
         """
-        return self.loss is not None or (not self._is_given_back and not self._lease.is_proven)
+        return self._notices_loss()
+
+    def _notices_loss(self) -> bool:
+        if self.loss is None and (self._is_given_back or self._lease.is_proven):
+            return False
+        self.stop_cause = self.stop_cause or "interruption"
+        return True
 
     @property
     def remaining(self) -> float:
         """The number of seconds for which ownership is guaranteed without another keep-alive."""
-        return 0 if self.is_over else self._lease.remaining / 1000
+        return 0 if self.is_over or self._notices_loss() else self._lease.remaining / 1000
 
     def check(self) -> None:
         """Raises :class:`LockLost` if the lock or item is lost."""
@@ -59,6 +71,7 @@ class Tenancy:
         if self.is_over:
             return
         self.loss = error
+        self.stop_cause = self.stop_cause or "interruption"
         level = logging.DEBUG if self._context.is_closing else logging.WARNING
         log.log(level, "%s: %s", self, error)
         listeners, self._listeners = self._listeners, []

@@ -8,10 +8,11 @@ from typing import Any, Callable, Protocol
 
 from .._core.platform import FOREVER
 from ..errors import HoldfastError, LockLost
+from .attempt import Attempt
 from .context import call_safely, log
 from .item import Item
-from .scope import Scope
 from .session import Session
+from .waiting import ignore_outcome
 
 MAX_ITEMS = 100
 #: While a rate limit holds items back, other workers may empty the queue, or the limit may change.
@@ -82,7 +83,7 @@ class Worker:
         #: True if handlers are tasks, which are cancelled when their item is lost. Handlers that
         #: run in threads cannot be cancelled.
         self.cancels = True
-        self._running: dict[asyncio.Task[None], Item] = {}
+        self._running: dict[asyncio.Task[None], tuple[Item, Attempt]] = {}
         #: The number of handlers that have finished.
         self._ended = 0
         self._is_over = asyncio.Event()
@@ -134,12 +135,14 @@ class Worker:
             items = claiming.result()
         except asyncio.CancelledError:
             claiming.cancel()
+            ignore_outcome(claiming)
             raise
         except HoldfastError as error:
             return await self._after(error, session, stopping)
         for item in items:
-            task = asyncio.ensure_future(self._work(item))
-            self._running[task] = item
+            attempt = Attempt(item, cancels=self.cancels)
+            task = asyncio.ensure_future(self._work(item, attempt))
+            self._running[task] = item, attempt
             task.add_done_callback(self._done)
         if items or not self.until_empty:
             return session
@@ -174,37 +177,23 @@ class Worker:
         """Waits until a handler finishes or the worker is asked to stop."""
         await asyncio.wait([*self._running, stopping], return_when=asyncio.FIRST_COMPLETED)
 
-    async def _work(self, item: Item) -> None:
-        scope = Scope(item) if self.cancels else None
-        try:
-            # The response may have arrived so late that another worker already has the item.
-            item.check()
-            await self._handle(item)
-        except BaseException as error:
-            is_own = scope is not None and scope.leave(error)
-            await self._failed(item, error)
-            if not isinstance(error, Exception) and not is_own:
-                raise
-            return
-        if scope is not None:
-            scope.leave(None)
-        if not item.is_settled:
-            await self._settle(item, item.ack(timeout=self._patience))
+    async def _start(self, item: Item) -> None:
+        # The response may have arrived so late that another worker already has the item.
+        await (item.give_back() if item.lost else self._handle(item))
 
-    async def _failed(self, item: Item, error: BaseException) -> None:
+    async def _work(self, item: Item, attempt: Attempt) -> None:
+        kind, error = await attempt.run(self._start)
         if item.is_settled:
-            if isinstance(error, Exception):
+            if error is not None:
                 self._report(error, item, "the handler failed after settling the item")
-        elif item.is_stopped:
-            await item.give_back()  # Being asked to stop is not a failure.
-        elif item.lost:
-            log.warning("%r was lost: %s", item, error)
-        elif isinstance(error, Exception):
+        elif kind == "done":
+            await self._settle(item, item.ack(timeout=self._patience))
+        elif kind == "failed" and error is not None:
             self._report(error, item, f"attempt {item.attempt} has failed")
             why = f"{type(error).__name__}: {error}"
             await self._settle(item, item.nack(why, timeout=self._patience))
         else:
-            item.abandon()
+            await item.give_back()
 
     @property
     def _patience(self) -> float:
@@ -237,13 +226,13 @@ class Worker:
         """
         if self._running:
             await asyncio.wait(list(self._running), timeout=self._drain)
-        for task, item in list(self._running.items()):
-            if not item.is_settled:
+        for item, attempt in self._running.values():
+            if item.is_over:
+                attempt.cancel()
+            else:
                 item.stop()
-            if self.cancels:
-                task.cancel()
         if self._running:
             await asyncio.wait(list(self._running), timeout=STOP_WITHIN)
-        left = [item.give_back() for item in self._running.values() if not item.is_settled]
+        left = [item.give_back() for item, _ in self._running.values() if not item.is_settled]
         if left:
             await asyncio.wait([asyncio.ensure_future(one) for one in left], timeout=STOP_WITHIN)

@@ -18,7 +18,7 @@ from .._aio.tenancy import Tenancy
 from .._core.wire import Text
 from .._durations import Duration
 from .._values import V
-from ..errors import LockLost
+from ..errors import LockLost, Unavailable
 from .blocking import require_blocking
 from .connection import Connection
 
@@ -190,6 +190,11 @@ class Held(Holding[AioHeld]):
         except LockLost:
             if error is None:
                 raise
+        except Unavailable:
+            # The client is closed, and has released the lock unless the holder did so earlier.
+            if error is None and (self.loss is not None or not self._inner.is_released):
+                message = f"{self.name} is no longer held, because its client was closed"
+                raise self.loss or LockLost(message, reason="revoked") from None
         except BaseException:
             self.release_soon()
             raise

@@ -1,0 +1,90 @@
+"""Calls the function of a worker, and decides what its result means.
+
+Queue workers and job workers share this rule; see "Work that was told to stop" in
+docs/reference/client-rules.md.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+from typing import Any, Callable, Literal, NamedTuple
+
+from ..errors import LockLost
+from .held import Run
+from .item import Item
+
+
+class Ending(NamedTuple):
+    #: "settled" means that the function has recorded an outcome itself. "interrupted" means that
+    #: the work is unfinished, and must be given back.
+    kind: Literal["settled", "done", "failed", "interrupted"]
+    #: The exception that the function raised, if any.
+    error: Exception | None = None
+
+
+def as_failure(error: BaseException) -> Exception:
+    """Wraps an error such as `CancelledError`, which callbacks for failures do not expect."""
+    if isinstance(error, Exception):
+        return error
+    failure = RuntimeError(f"the function raised {error!r}, although it was not told to stop")
+    failure.__cause__ = error
+    return failure
+
+
+class Attempt:
+    """One call of a worker's function for an item or a run.
+
+    The function runs in a task of its own. Its code can therefore cancel anything within its reach
+    without cancelling the task that awaits `run`, which only a shutdown of the event loop cancels.
+    """
+
+    def __init__(self, held: Item | Run, *, cancels: bool) -> None:
+        """`cancels` is false for work in threads, which cannot be cancelled."""
+        self._held = held
+        self._cancels = cancels
+        self._task: asyncio.Task[Ending] | None = None
+
+    def cancel(self) -> None:
+        if self._cancels and self._task is not None:
+            self._task.cancel()
+
+    async def run(self, work: Callable[[Any], Any]) -> Ending:
+        """At a shutdown, waits for `work`, gives the claim back and raises `CancelledError`."""
+        task = self._task = asyncio.ensure_future(self._call(work))
+        self._held.on_lost(lambda _loss: self.cancel())
+        try:
+            await asyncio.wait([task])
+        except asyncio.CancelledError:
+            # The shutdown has cancelled `task` too. Another cancellation would abort its cleanup.
+            try:
+                await asyncio.wait([task])
+            finally:
+                self._held.abandon()
+            raise
+        if task.cancelled():  # The task was cancelled before it started, or as `work` returned.
+            return self._ending(asyncio.CancelledError())
+        if task.exception() is not None:  # SystemExit or KeyboardInterrupt is stopping the loop.
+            return Ending("settled" if self._held.is_released else "interrupted")
+        return task.result()
+
+    async def _call(self, work: Callable[[Any], Any]) -> Ending:
+        try:
+            result = work(self._held)
+            if inspect.isawaitable(result):
+                await result
+        except (SystemExit, KeyboardInterrupt, GeneratorExit):
+            raise
+        except BaseException as error:
+            return self._ending(error)
+        return self._ending(None)
+
+    def _ending(self, raised: BaseException | None) -> Ending:
+        cause = self._held.stop_cause
+        error = raised if isinstance(raised, Exception) else None
+        if self._held.is_released:
+            return Ending("settled", None if isinstance(error, LockLost) and cause else error)
+        if cause is None:
+            return Ending("done") if raised is None else Ending("failed", as_failure(raised))
+        # Work that was told to stop may return early, so a normal return does not mean success.
+        return Ending("failed" if cause == "max_run" else "interrupted", error)

@@ -1,0 +1,55 @@
+/**
+ * Calls a worker's function, and decides what its result means. Queue workers and job workers share
+ * this rule; see "Work that was told to stop" in docs/reference/client-rules.md.
+ */
+
+/** An order to stop the work. */
+export interface Stop {
+  /** Set if the order fails the attempt, as a job's `maxRun` does. */
+  readonly failure: Failure | null;
+}
+
+/** The worker is stopping, or the claim is lost. Neither is a failure of the work. */
+export const INTERRUPTION: Stop = { failure: null };
+
+export interface Failure {
+  readonly error: unknown;
+}
+
+/** The state of an item or a run at the moment when its function has returned or thrown. */
+export interface WorkState {
+  /** Whether the function has recorded an outcome itself, or has given up the claim. */
+  readonly isSettled: boolean;
+  /**
+   * The order that fired the function's signal. Do not read the clock for this value. A function
+   * that blocked the event loop past the deadline was never told to stop, so it has finished.
+   */
+  readonly stop: Stop | null;
+}
+
+export interface Ending {
+  /**
+   * - `settled`: Nothing is left to record.
+   * - `done`: The function returned without having been told to stop.
+   * - `failed`: The function threw, or it exceeded its time limit.
+   * - `interrupted`: The work is unfinished, and must be given back.
+   */
+  readonly kind: "settled" | "done" | "failed" | "interrupted";
+  /** What the function threw, or the error for its time limit. */
+  readonly failure: Failure | null;
+}
+
+/** Never rejects. */
+export async function endingOf(work: () => unknown, state: () => WorkState): Promise<Ending> {
+  let failure: Failure | null = null;
+  try {
+    await work();
+  } catch (error) {
+    failure = { error };
+  }
+  const { isSettled, stop } = state();
+  if (isSettled) return { kind: "settled", failure };
+  if (stop === null) return { kind: failure === null ? "done" : "failed", failure };
+  // Work that was told to stop may return early, so a normal return does not mean success.
+  return stop.failure === null ? { kind: "interrupted", failure } : { kind: "failed", ...stop };
+}
