@@ -82,6 +82,10 @@ class Driver:
         held = self.results[command["of"]] if "of" in command else None
         await client.kv.put(command["key"], value, held_by=held, timeout=self.timeout(command))
 
+    async def do_delete(self, command: dict[str, Any]) -> None:
+        held = self.results[command["of"]] if "of" in command else None
+        await self.clients[command["client"]].kv.delete(command["key"], held_by=held)
+
     async def do_push(self, command: dict[str, Any]) -> None:
         queue = self.clients[command["client"]].queue(command["queue"])
         await queue.push(command["value"], group=command.get("group"))
@@ -154,10 +158,21 @@ class Driver:
         name, drain = command["as"], command.get("drainMs")
         stop = self.stops[name] = asyncio.Event()
         perform = self.function(name, "attempt", "slot")
-        schedule = self.clients[command["client"]].schedule(
-            command["job"], cron=command["cron"], overlap=command.get("overlap")
-        )
+        schedule = self.schedule(command)
         await schedule.work(perform, stop=stop, drain=None if drain is None else drain / 1000)
+
+    async def do_once(self, command: dict[str, Any]) -> Any:
+        return await self.schedule(command).claim(command["atMs"])
+
+    def schedule(self, command: dict[str, Any]) -> aio.Schedule:
+        return self.clients[command["client"]].schedule(
+            command["job"],
+            cron=command.get("cron"),
+            every=command["everyMs"] / 1000 if "everyMs" in command else None,
+            tz=command.get("tz"),
+            overlap=command.get("overlap"),
+            on_abandon=command.get("onAbandon"),
+        )
 
     async def do_finish(self, command: dict[str, Any]) -> None:
         finished = self.runs[command["of"]].pop(0)

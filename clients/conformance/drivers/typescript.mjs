@@ -13,6 +13,8 @@ const runs = new Map();
 const tell = (of, what) => process.stdout.write(`${JSON.stringify({ of, ...what })}\n`);
 const limits = ({ timeoutMs }) => (timeoutMs === undefined ? {} : { timeoutMs });
 const waiting = ({ waitMs }) => (waitMs === undefined ? {} : { waitMs });
+const scheduleOf = ({ client, job, cron, everyMs, tz, overlap, onAbandon }) =>
+  clients.get(client).schedule(job, { cron, every: everyMs, tz, overlap, onAbandon });
 
 /** Returns the function that `guard`, `lead`, `consume` and `work` pass to the client. */
 function functionOf(as, describe = () => ({})) {
@@ -71,6 +73,9 @@ const ACTIONS = {
       .get(client)
       .kv.put(key, value ?? "x".repeat(length), { ...limits(how), ...guard });
   },
+  async delete({ client, key, of }) {
+    await clients.get(client).kv.delete(key, of === undefined ? {} : { heldBy: results.get(of) });
+  },
   async push({ client, queue, value, group }) {
     await clients.get(client).queue(queue).push(value, { group });
   },
@@ -103,11 +108,11 @@ const ACTIONS = {
     const options = { signal, concurrency, drainMs, ttlMs, onError() {} };
     return clients.get(client).queue(queue).work(handle, options);
   },
-  work({ as, client, job, cron, overlap, drainMs }, signal) {
+  work({ as, drainMs, ...job }, signal) {
     const perform = functionOf(as, run => ({ attempt: run.attempt, slot: +run.scheduledAt }));
-    const schedule = clients.get(client).schedule(job, { cron, overlap });
-    return schedule.work(perform, { signal, drain: drainMs, onError() {} });
+    return scheduleOf(job).work(perform, { signal, drain: drainMs, onError() {} });
   },
+  once: ({ atMs, ...job }) => scheduleOf(job).claim(atMs),
   finish: ({ of, ...how }) => runs.get(of).shift()(how),
   drain: ({ of }) => controllers.get(of).abort(),
   cancel: ({ of }) => controllers.get(of).abort(),

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	_ "time/tzdata"
 
 	holdfast "holdfast/clients/go"
 )
@@ -29,6 +30,8 @@ type command struct {
 	Value                                       any
 	FixedToken                                  string
 	TLS, Settles                                bool
+	TZ, OnAbandon                               string
+	EveryMs, AtMs                               *int64
 	Params                                      fields
 	Length, Concurrency                         int
 	TTLMs, MarginMs, TimeoutMs, WaitMs, DrainMs *int64
@@ -64,6 +67,20 @@ func (c *command) workOptions() []holdfast.WorkOption {
 		options = append(options, holdfast.Concurrency(c.Concurrency))
 	}
 	return options
+}
+
+func (c *command) schedule(hf *holdfast.Client) *holdfast.Schedule {
+	options := []holdfast.ScheduleOption{holdfast.Cron(c.Cron, ""), holdfast.InZone(c.TZ)}
+	if c.EveryMs != nil {
+		options[0] = holdfast.Every(duration(c.EveryMs))
+	}
+	if c.Overlap != "" {
+		options = append(options, holdfast.Overlap(holdfast.OverlapPolicy(c.Overlap)))
+	}
+	if c.OnAbandon == "close" {
+		options = append(options, holdfast.AtMostOnce())
+	}
+	return hf.Schedule(c.Job, options...)
 }
 
 // A task is a command that has been started.
@@ -154,6 +171,20 @@ func (t *task) execute(
 		}
 		_, err := hf.KV.Put(ctx, c.Key, []byte(c.text()), options...)
 		return nil, err
+	case "delete":
+		var conditions []holdfast.Condition
+		if of != nil {
+			<-of.done
+			conditions = append(conditions, holdfast.HeldBy(of.result.(holdfast.Holder)))
+		}
+		_, err := hf.KV.Delete(ctx, c.Key, conditions...)
+		return nil, err
+	case "once":
+		run, err := c.schedule(hf).Claim(ctx, time.UnixMilli(*c.AtMs))
+		if errors.Is(err, holdfast.ErrHeld) || errors.Is(err, holdfast.ErrFinished) {
+			return nil, nil
+		}
+		return run, err
 	case "call":
 		return nil, hf.Call(ctx, c.Op, c.Params, nil)
 	case "push":
@@ -214,10 +245,6 @@ func (t *task) executeLasting(ctx context.Context, hf *holdfast.Client, c *comma
 		}
 		return holdfast.NewQueue[any](hf, c.Queue).Work(ctx, handle, c.workOptions()...)
 	case "work":
-		options := []holdfast.ScheduleOption{holdfast.Cron(c.Cron, "")}
-		if c.Overlap != "" {
-			options = append(options, holdfast.Overlap(holdfast.OverlapPolicy(c.Overlap)))
-		}
 		handle := func(ctx context.Context, run *holdfast.Run) error {
 			event := fields{"attempt": run.Attempt, "slot": run.ScheduledAt.UnixMilli()}
 			if err := t.perform(ctx, run.Token(), event); err != errSettles {
@@ -225,7 +252,7 @@ func (t *task) executeLasting(ctx context.Context, hf *holdfast.Client, c *comma
 			}
 			return run.Finish(nil)
 		}
-		return hf.Schedule(c.Job, options...).Work(ctx, handle, c.workOptions()...)
+		return c.schedule(hf).Work(ctx, handle, c.workOptions()...)
 	}
 	return fmt.Errorf("unknown command %q", c.Do)
 }
