@@ -60,6 +60,7 @@ const IGNORED: Readonly<Record<string, string>> = {
   "socket-reuse-address": OWN,
   "socket-reuse-port": OWN,
   "v2-deprecation": OWN,
+  "next-cluster-version-compatible": OWN,
   "max-learners": LIMITS,
   "snapshot-catchup-entries": LIMITS,
   "compaction-sleep-interval": HISTORY,
@@ -188,13 +189,13 @@ const MIN_REVISIONS = 1_000;
 /** Translates etcd flags to their Holdfast equivalents. Explicit Holdfast flags take precedence. */
 export function equivalentsOf({ ofEtcd = {} }: Flags): Flags {
   const { "auto-compaction-mode": mode, "auto-compaction-retention": retention = "" } = ofEtcd;
-  const { cors = "", "host-whitelist": hosts = "*" } = ofEtcd;
+  const { cors = "", "host-whitelist": hosts = "" } = ofEtcd;
   const keepsRevisions = mode === "revision" && /^[1-9]\d{0,8}$/.test(retention);
   const revisions = Math.max(Number(retention), MIN_REVISIONS);
   return {
     ...(keepsRevisions ? { historyRevisions: String(revisions) } : {}),
     ...(cors === "" ? {} : { allowedOrigins: cors }),
-    ...(hosts.includes("*") ? {} : { allowedHosts: hosts }),
+    ...(hosts === "" ? {} : { allowedHosts: hosts }),
   };
 }
 

@@ -173,6 +173,8 @@ export function environmentName(flag: string): string {
   return `HOLDFAST_${flag.replaceAll("-", "_").toUpperCase()}`;
 }
 
+export const isSwitch = (name: string): boolean => SWITCHES.some(([flag]) => flag === name);
+
 export const FLAG_NAMES: readonly string[] = [...VALUE_FLAGS, ...SWITCHES].map(([flag]) => flag);
 
 /** Converts a flag name such as `data-dir` to its field in {@link Flags}, `dataDir`. */

@@ -6,13 +6,16 @@
  *     data-dir: /var/lib/holdfast
  *     listen-client-urls: [http://10.0.0.1:2379, http://127.0.0.1:2379]
  */
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
+import { resolve } from "node:path";
 import { fileText } from "holdfast-protocol";
-import { isMap, isScalar, isSeq, LineCounter, type Node, type Pair, parseDocument } from "yaml";
+import { isMap, LineCounter, type Node, type Pair, parseDocument, type YAMLMap } from "yaml";
 import { nearest } from "../api/calls/similar.js";
+import { IDENTITY_NAME } from "../storage/names.js";
 import { ConfigurationError, unreadable } from "./configuration-error.js";
 import { isEtcdOnly } from "./etcd-flags.js";
-import { FLAG_NAMES, type Flags, fieldOf } from "./flags.js";
+import { FLAG_NAMES, type Flags, fieldOf, isSwitch } from "./flags.js";
+import { nameOf, YamlValues } from "./yaml-values.js";
 
 const NAMES = FLAG_NAMES.filter(name => name !== "config-file");
 
@@ -37,18 +40,17 @@ const RENAMED: ReadonlyMap<string, string> = new Map([
   ["peer-allowed-cn", "peer-cert-allowed-cn"],
 ]);
 
-const nameOf = ({ key }: Pair): string => (isScalar(key) ? String(key.value) : "");
-
 /** Yields each setting with the name of its flag. Settings in TLS blocks become top-level flags. */
-function* settingsIn(pairs: readonly Pair[]): Generator<readonly [name: string, pair: Pair]> {
-  for (const pair of pairs) {
+function* settingsIn(map: YAMLMap, yaml: YamlValues): Generator<readonly [string, Pair]> {
+  for (const pair of yaml.pairsOf(map)) {
     const prefix = TLS_BLOCKS.get(nameOf(pair));
-    if (prefix !== undefined && isMap(pair.value)) {
-      for (const inner of pair.value.items) {
+    const block = yaml.resolve(pair.value);
+    if (prefix !== undefined && isMap(block)) {
+      for (const inner of yaml.pairsOf(block)) {
         const name = prefix + nameOf(inner);
         yield [RENAMED.get(name) ?? name, inner];
       }
-    } else if (prefix === undefined || textOf(pair.value) !== "") yield [nameOf(pair), pair];
+    } else if (prefix === undefined || yaml.textOf(block) !== "") yield [nameOf(pair), pair];
   }
 }
 
@@ -71,20 +73,24 @@ export function flagsFromFile(file: string): Flags {
     throw new ConfigurationError(`${file} is not valid YAML: ${what.replace(/:$/, "")}`);
   }
   const { contents } = document;
-  if (contents === null || (isScalar(contents) && contents.value === "")) return {};
+  const yaml = new YamlValues(document);
+  if (yaml.textOf(contents) === "") return {};
   if (!isMap(contents))
     throw new ConfigurationError(`${file} must contain one flag per line, such as "name: n1"`);
   const flags: Record<string, string> = {};
   const ofEtcd: Record<string, string> = {};
   const problems: string[] = [];
-  for (const [name, { key, value }] of settingsIn(contents.items)) {
-    const text = textOf(value);
+  for (const [name, { key, value }] of settingsIn(contents, yaml)) {
+    const mayBeBoolean = isSwitch(name) || isEtcdOnly(name);
+    const text = (mayBeBoolean ? yaml.booleanOf(value) : null) ?? yaml.textOf(value);
     if (isEtcdOnly(name)) {
       ofEtcd[name] ||= text ?? String(value);
       continue;
     }
     const earlier = flags[fieldOf(name)];
-    const problem = NAMES.includes(name) ? problemWith(name, text, earlier) : unknown(name);
+    const problem = NAMES.includes(name)
+      ? (problemWith(name, text, earlier) ?? problemWithNull(name, yaml.nullWordOf(value)))
+      : unknown(name);
     if (text === null || problem !== null) {
       const { line } = lines.linePos((key as Node).range?.[0] ?? 0);
       problems.push(`${file}, line ${line}: ${problem}`);
@@ -115,14 +121,14 @@ function problemWith(name: string, text: string | null, earlier?: string): strin
     : null;
 }
 
-/**
- * Converts a scalar to text, and a list to comma-separated text. Returns null for anything else.
- */
-function textOf(value: unknown): string | null {
-  if (value === null) return "";
-  if (isScalar(value)) return String(value.value ?? "");
-  if (!isSeq(value) || !value.items.every(isScalar)) return null;
-  return value.items.map(item => String((item as { value: unknown }).value)).join(",");
+/** Earlier releases read `data-dir: null` as a directory name, so a member's data may be there. */
+function problemWithNull(name: string, word: string | null): string | null {
+  if (name !== "data-dir" || word === null || !existsSync(resolve(word, IDENTITY_NAME)))
+    return null;
+  return (
+    `data-dir: ${word} selects the default directory, but ./${word} contains a member's data; ` +
+    `write data-dir: ./${word} to keep that member`
+  );
 }
 
 function read(file: string): string {

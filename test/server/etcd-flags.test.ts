@@ -59,6 +59,16 @@ test("what has an equivalent is taken, unless that is given too", () => {
   expect(flagsOf("--auto-compaction-retention=1").historyRevisions).toBeUndefined();
 });
 
+test.each(["*", "a.example,*", "a.example"])(
+  "--host-whitelist=%s sets the allowed hosts",
+  hosts => {
+    const flags = flagsOf(`--host-whitelist=${hosts}`);
+    expect(configurationFrom(flags).allowedHosts).toEqual(hosts.split(","));
+    expect(describeIgnored(flags)).toBeNull();
+    expect(configurationFrom(flagsOf("--enable-v2")).allowedHosts).toEqual([]);
+  },
+);
+
 test("no flag of a node is taken for one of etcd's", () => {
   const all = FLAG_NAMES.map(name => `--${name}=true`);
   expect(flagsOf(...all.filter(word => !word.startsWith("--config-file"))).ofEtcd).toBeUndefined();
@@ -68,6 +78,7 @@ test.each([
   "--proxy-refresh-interval=70000",
   "--proxy=off",
   "--debug=false",
+  "--next-cluster-version-compatible",
   "--snapshot-catchup-entries=5000",
   "--distributed-tracing-address=localhost:4317",
   "--tls-max-version=TLS1.3",

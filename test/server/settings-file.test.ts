@@ -1,13 +1,14 @@
 /** `--config-file`: every flag by its name; what is wrong is named with its line. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { configurationFrom } from "../../src/server/configuration.js";
 import { checkConfig } from "../../src/server/offline/check-config.js";
 import { settingsOf } from "../../src/server/settings.js";
 import { flagsFromFile } from "../../src/server/settings-file.js";
 import { readSources } from "../../src/server/sources.js";
+import { IDENTITY_NAME } from "../../src/storage/names.js";
 
 const directory = mkdtempSync(join(tmpdir(), "holdfast-settings-"));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -39,6 +40,57 @@ listen-peer-urls: http://10.0.0.1:2380
   expect(flagsFromFile(fileOf("# nothing yet\n"))).toEqual({});
 });
 
+test("null leaves a setting unset, unless it is quoted", () => {
+  const text = `
+data-dir: null
+discovery-srv: ~
+allowed-hosts: [a, NULL]
+name: "null"
+initial-cluster-token: !!str null
+peer-transport-security: null
+client-transport-security: { cert-file: Null, allowed-hostname: null }
+`;
+  expect(flagsFromFile(fileOf(text))).toEqual({
+    allowedHosts: "a",
+    name: "null",
+    initialClusterToken: "null",
+    ofEtcd: { "client-cert-allowed-hostname": "" },
+  });
+});
+
+test("a member whose data is in a directory called null does not start with an empty directory", () => {
+  const cwd = vi.spyOn(process, "cwd").mockReturnValue(directory);
+  onTestFinished(() => cwd.mockRestore());
+  mkdirSync(join(directory, "null"));
+  writeFileSync(join(directory, "null", IDENTITY_NAME), "");
+  expect(() => flagsFromFile(fileOf("data-dir: null\n"))).toThrow("write data-dir: ./null");
+});
+
+test("yes and no are booleans only for settings that take a boolean", () => {
+  const text = "name: no\ninsecure: Yes\nproxy: no\nclient-transport-security: { auto-tls: off }\n";
+  const flags = flagsFromFile(fileOf(text));
+  expect(flags).toMatchObject({ name: "no", insecure: "true", autoTls: "false" });
+  expect(configurationFrom(flags).clientTls).toBeNull();
+});
+
+test("aliases and merge keys are followed", () => {
+  const text = `
+listen-client-urls: &url http://127.0.0.1:1
+advertise-client-urls: [*url, http://a:1]
+client-transport-security: &tls { cert-file: a.pem, key-file: a.key }
+peer-transport-security:
+`;
+  expect(flagsFromFile(fileOf(`${text}  *tls`))).toMatchObject({
+    advertiseClientUrls: "http://127.0.0.1:1,http://a:1",
+    peerCertFile: "a.pem",
+  });
+  expect(flagsFromFile(fileOf(`${text}  key-file: b.key\n  <<: *tls`))).toMatchObject({
+    keyFile: "a.key",
+    peerCertFile: "a.pem",
+    peerKeyFile: "b.key",
+  });
+});
+
 test("flags and variables take precedence over the file", () => {
   const configFile = fileOf("name: of-file\nlog-level: warn\n");
   const flags = readSources({ configFile, name: "given" }, {}).flags;
@@ -68,6 +120,8 @@ test.each([
   ["name: n1\nname: n2\n", /is not valid YAML: Map keys must be unique at line 2/],
   ["name: n1\n---\nname: n2\n", /single YAML document, but "---" on line 2 starts another/],
   ["name: n1\ndata-dir: ~/n1\n", /line 2: data-dir must be a full path/],
+  ["name: *unknown\n", /line 1: name must be a string/],
+  ["client-transport-security: &tls\n  <<: *tls\n", /line 2: unknown flag "<<"/],
   ["- name\n", /must contain one flag per line, such as "name: n1"/],
   ["name: [n1\n", /is not valid YAML: .* at line 2, column 1$/],
 ])("%j is refused with what to do", (text, message) => {
