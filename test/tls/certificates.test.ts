@@ -2,6 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { copyFileSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { get } from "node:http";
 import { join } from "node:path";
 import { connect as connectTls, type TLSSocket } from "node:tls";
 import { pino } from "pino";
@@ -38,6 +39,27 @@ async function shownAt(port: number): Promise<unknown> {
   socket.destroy();
   return subject.CN;
 }
+
+test("requests may use the host names in the current certificate", async () => {
+  const certified = (names: string) =>
+    readCertificates({ ...settings, pair: authority.issue("n1", names) });
+  const certificates = certified("DNS:Etcd.example,IP:127.0.0.1,DNS:*.db.example,DNS:*");
+  const node = await startApiAlone({ tls: { certificates, requiresClientCertificate: false } });
+  const statusFor = (host: string) =>
+    new Promise((resolve, reject) => {
+      const options = { headers: { host }, agent: false };
+      const url = `http://127.0.0.1:${node.port}/livez`;
+      get(url, options, response => resolve(response.resume().statusCode)).on("error", reject);
+    });
+  const hosts = ["etcd.example:2379", "n1.db.example", "new.example"];
+  try {
+    expect(await Promise.all(hosts.map(statusFor))).toEqual([200, 200, 403]);
+    node.api.setCertificates(certified("DNS:new.example"), false);
+    expect(await Promise.all(hosts.map(statusFor))).toEqual([403, 403, 200]);
+  } finally {
+    await node.stop();
+  }
+});
 
 test("a renewed certificate is used from the next connection, once its key is there too", async () => {
   const at = (name: string): string => join(authority.directory, name);

@@ -68,12 +68,18 @@ export class Callers {
   readonly #origins: ReadonlySet<string>;
   readonly #hosts: ReadonlySet<string>;
   readonly #memberUrls: () => readonly string[];
+  #certified: ReadonlySet<string> = new Set();
 
   /** The origins in `memberUrls` are allowed too, because all members serve the same web UI. */
   constructor(allowed: AllowedCallers, memberUrls: () => readonly string[] = () => []) {
     this.#memberUrls = memberUrls;
     this.#origins = new Set(allowed.origins.filter(notEmpty).map(normalOrigin));
     this.#hosts = new Set(["localhost", ...allowed.hosts.map(hostName).filter(notEmpty)]);
+  }
+
+  /** Also allows the host names in the node's certificate, until the next call replaces them. */
+  setCertifiedHosts(names: readonly string[]): void {
+    this.#certified = new Set(names.map(hostName));
   }
 
   /**
@@ -98,9 +104,10 @@ export class Callers {
   }
 
   #answersTo(name: string): boolean {
-    if (isIP(name) !== 0 || this.#hosts.has(name) || this.#hosts.has("*")) return true;
+    const isListed = (host: string): boolean => this.#hosts.has(host) || this.#certified.has(host);
+    if (isIP(name) !== 0 || isListed(name) || this.#hosts.has("*")) return true;
     for (let dot = name.indexOf("."); dot >= 0; dot = name.indexOf(".", dot + 1))
-      if (this.#hosts.has(`*${name.slice(dot)}`)) return true;
+      if (isListed(`*${name.slice(dot)}`)) return true;
     return false;
   }
 }

@@ -38,6 +38,7 @@ import { Http2Server } from "../../transport/http2/server.js";
 import { sharePort } from "../../transport/port-sharing.js";
 import { type SocketThreadOptions, SocketThreads } from "../../transport/sockets/index.js";
 import { type ApiTls, type ClientTls, TlsAcceptor } from "../../transport/tls.js";
+import { hostsIn } from "../tls/certificates.js";
 import { backlogFor, clientConnections } from "./connections.js";
 import { Shutdown } from "./shutdown.js";
 
@@ -67,8 +68,8 @@ export interface ApiOptions extends ApiContextOptions {
   readonly diskSyncs?: Durations;
   readonly allowedOrigins: readonly string[];
   /**
-   * Additional host names that requests may use for this node. IP literals, `localhost` and the
-   * hosts in `listen` are always allowed.
+   * Additional host names that requests may use for this node. IP literals, `localhost`, the
+   * hosts in `listen` and the names in the certificate are always allowed.
    */
   readonly allowedHosts: readonly string[];
   readonly times?: Partial<ServerTimes>;
@@ -173,7 +174,7 @@ export async function startApi(options: ApiOptions): Promise<Api> {
   const endpoints = { unaryCalls, streams, sockets, etcd, etcdV2, metrics, copies };
   const shutdown = new Shutdown({ ...endpoints, context, apps, open, inFlight, http2, threads });
   const addresses = await listenAll(apps, options.listen, context, shutdown);
-  const setCertificates = certificateSetter(acceptors);
+  const setCertificates = certificateSetter(acceptors, callers);
   return { addresses, setCertificates, drain: () => shutdown.drain(), stop: () => shutdown.stop() };
 }
 
@@ -182,12 +183,15 @@ function allowedCallers({
   allowedHosts,
   listen,
   coordinator,
+  tls,
 }: ApiOptions): Callers {
   const hosts = [...allowedHosts, ...listen.map(({ host }) => host)];
-  return new Callers(
+  const callers = new Callers(
     { origins: allowedOrigins, hosts },
     () => coordinator.status().memberUrls ?? [],
   );
+  if (tls !== undefined) callers.setCertifiedHosts(hostsIn(tls.certificates));
+  return callers;
 }
 
 const http2Server = ({ clock, endOfTurn, limits, logger, disconnected }: ApiContext): Http2Server =>
@@ -233,9 +237,10 @@ const trackConnection =
   };
 
 const certificateSetter =
-  (acceptors: readonly ClientTls[]): Api["setCertificates"] =>
+  (acceptors: readonly ClientTls[], callers: Callers): Api["setCertificates"] =>
   (certificates, endConnections) => {
     for (const acceptor of acceptors) acceptor.setCertificates(certificates);
+    callers.setCertifiedHosts(hostsIn(certificates));
     if (endConnections) for (const acceptor of acceptors) acceptor.endConnections();
   };
 
@@ -270,8 +275,8 @@ async function listen(
     `Server listening at ${requiresTls ? address.replace(/^http:/, "https:") : address}`;
   const backlog = backlogFor(limits.maxConnections);
   await app.listen({ host, port: wantedPort, backlog, listenTextResolver });
-  // Accepting a connection fails when file descriptors run out. Without an error handler, that
-  // failure would crash the node.
+  // Without a handler, an error from accepting a connection would crash the node. A lack of file
+  // descriptors does not arrive here, because libuv then closes the waiting connections silently.
   app.server.on("error", err => logger.error({ err }, "cannot accept a connection"));
   const address = app.server.address();
   const port = typeof address === "object" && address !== null ? address.port : wanted.port;

@@ -130,6 +130,12 @@ function warnOfExpiry(
 export const endOf = (certificates: SecureContextOptions): number =>
   Math.min(endOfOne(String(certificates.cert)), endOfTrust(certificates));
 
+/** Returns the DNS names, such as `*.example.com`, for which the node's certificate is valid. */
+export function hostsIn({ cert }: SecureContextOptions): string[] {
+  const { subjectAltName = "" } = new X509Certificate(String(cert));
+  return subjectAltName.split(", ").flatMap(name => /^DNS:((\*\.)?[\w.-]+)$/.exec(name)?.[1] ?? []);
+}
+
 export interface Certificates {
   /** The current certificates. */
   readonly current: SecureContextOptions;
