@@ -28,6 +28,7 @@ import {
 import { nodeDisk } from "./disk/index.js";
 import { freeSpaceOf } from "./disk/space.js";
 import { type ObserveSync, timedDisk } from "./disk/timed.js";
+import { withDualStack } from "./dual-stack.js";
 import { rejectEtcdData } from "./etcd-data.js";
 import { refuseIfExpected } from "./expected-member.js";
 import { isForcedNow, noteForced } from "./forced-once.js";
@@ -245,9 +246,10 @@ export async function startNode(
     fail = resolve;
   });
   await prepareDirectory(configuration);
-  const { certificates, peers } = await openNetworks(configuration, logger);
+  const bound = await withBoundHosts(configuration);
+  const { certificates, peers } = await openNetworks(bound, logger);
   const diskSyncs = new Durations(SYNC_BOUNDS_MS);
-  const log: ReplicatedLog = makeLog(configuration, peers.network, logger, diskSyncs.add);
+  const log: ReplicatedLog = makeLog(bound, peers.network, logger, diskSyncs.add);
   const { snapshotAfterBytes, historyBytes, historyRevisions } = configuration;
   const heap = heapToUse(logger);
   const heapMeter = new HeapMeter(heap, message => logger.warn(message));
@@ -274,7 +276,7 @@ export async function startNode(
     liveHeap: heapMeter.live,
     onFatal: failure => fail(new NodeFailure(failure)),
   });
-  const listen = await listenersOf(configuration);
+  const listen = await listenersOf(bound);
   let api: Api;
   try {
     api = await startApi({
@@ -315,6 +317,18 @@ export async function startNode(
     throw peerListenFailure(error, configuration);
   }
   return { clientUrls: clientUrlsOf(configuration, listen, api), failed, stop };
+}
+
+/** Returns the configuration with the hosts that the listeners bind. The URLs stay as given. */
+async function withBoundHosts(configuration: Configuration): Promise<Configuration> {
+  const { listenPeer, listenClient, listenMetrics = [] } = configuration;
+  const all = [...listenPeer, ...listenClient, ...listenMetrics];
+  return {
+    ...configuration,
+    listenPeer: await withDualStack(listenPeer, all),
+    listenClient: await withDualStack(listenClient, all),
+    listenMetrics: await withDualStack(listenMetrics, all),
+  };
 }
 
 /** The client URLs with their actual ports. Each URL may have resolved to several addresses. */

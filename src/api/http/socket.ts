@@ -10,6 +10,7 @@ import type { WebSocket } from "ws";
 import type { Failure } from "../../replica/coordinator/index.js";
 import { ClientSource } from "../../transport/fairness/source.js";
 import { PausableSocket } from "../../transport/pausing.js";
+import { remoteAddressOf } from "../../transport/remote-address.js";
 import { certificateName } from "../../transport/tls.js";
 import { wireError } from "../calls/failure.js";
 import type { ApiContext } from "../context.js";
@@ -21,7 +22,7 @@ export function sourceOf({ socket }: Pick<IncomingMessage, "socket">): ClientSou
   const known = sources.get(socket);
   if (known !== undefined) return known;
   const source = new ClientSource({
-    address: socket.remoteAddress ?? "",
+    address: remoteAddressOf(socket),
     certificate: certificateName(socket),
     connection: socket,
     readable: new PausableSocket(socket),

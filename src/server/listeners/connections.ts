@@ -6,6 +6,7 @@ import type { ApiContext } from "../../api/context.js";
 import { SOCKET_OPTIONS } from "../../api/http/server.js";
 import { Acceptors, COPIES } from "../../transport/acceptors.js";
 import { ClientShares } from "../../transport/fairness/connections.js";
+import { remoteAddressOf } from "../../transport/remote-address.js";
 
 /**
  * The minimum interval between warnings about rejected connections, because thousands of
@@ -84,9 +85,9 @@ function openSockets(
     // One listener can fill up long before the node does, so each listener has its own reserve.
     const ofListener = new ClientShares(limits.maxConnections);
     // Node itself closes the connections that exceed `server.maxConnections`.
-    server.on("drop", (peer?: DropArgument) => warn(peer?.remoteAddress ?? ""));
+    server.on("drop", (peer?: DropArgument) => warn(remoteAddressOf(peer ?? {})));
     server.on("connection", (socket: Socket) => {
-      const client = socket.remoteAddress ?? "";
+      const client = remoteAddressOf(socket);
       if (!ofListener.take(client)) return refuse(socket, client);
       if (!shares.take(client)) {
         ofListener.giveBack(client);

@@ -3,6 +3,7 @@ import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { assert } from "../../base/assert.js";
 import type { Address, CloseReason, Connection, ConnectionEvents } from "../../base/network.js";
+import { remoteAddressOf } from "../../transport/remote-address.js";
 
 const END_WITHIN_MS = 1_000;
 
@@ -14,7 +15,7 @@ export class SocketConnection implements Connection {
 
   constructor(socket: Socket) {
     this.#socket = socket;
-    this.remote = { host: socket.remoteAddress ?? "unknown", port: socket.remotePort ?? 0 };
+    this.remote = { host: remoteAddressOf(socket) || "unknown", port: socket.remotePort ?? 0 };
     socket.setNoDelay(true);
     // Without a handler, a socket error would crash the process. The error is reported as the close
     // reason instead.

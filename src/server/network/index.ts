@@ -82,8 +82,7 @@ function listen(
   server.once("error", failed);
   server.listen({ host: address.host, port: address.port }, () => {
     server.off("error", failed);
-    // Ignore the error. An accept can fail, for example for lack of file descriptors, and the next
-    // accept may succeed.
+    // Ignore an error from accepting a connection, because the next accept may succeed.
     server.on("error", () => undefined);
     done(null, new SocketListener(server, address));
   });

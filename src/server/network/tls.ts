@@ -11,6 +11,7 @@ import {
   type Server,
   type TLSSocket,
 } from "node:tls";
+import { remoteAddressOf } from "../../transport/remote-address.js";
 
 export interface PeerTls {
   /** The current certificates, which change when they are renewed. */
@@ -174,7 +175,7 @@ export class PeerHandshakes {
     socket.destroy();
   }
 
-  #refuse({ remoteAddress = "an unknown address" }: Socket, why: string): void {
-    this.#tls.refused(remoteAddress, why);
+  #refuse(socket: Socket, why: string): void {
+    this.#tls.refused(remoteAddressOf(socket) || "an unknown address", why);
   }
 }

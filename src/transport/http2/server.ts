@@ -5,6 +5,7 @@
 import type { Socket } from "node:net";
 import type { Cancel, Clock, EndOfTurn } from "../../base/ports.js";
 import { ClientSource } from "../fairness/source.js";
+import { remoteAddressOf } from "../remote-address.js";
 import { certificateName } from "../tls.js";
 import { Http2Connection } from "./connection.js";
 import type { Headers } from "./headers.js";
@@ -69,7 +70,7 @@ export class Http2Server {
   accept(socket: Socket, routes: Http2Routes): void {
     // This source gets no socket to pause, because each gRPC call pauses its own stream instead.
     const source = new ClientSource({
-      address: socket.remoteAddress ?? "",
+      address: remoteAddressOf(socket),
       certificate: certificateName(socket),
       connection: socket,
     });

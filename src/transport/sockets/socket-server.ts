@@ -119,8 +119,8 @@ export class SocketServer {
     const acceptor = tls === null ? null : new TlsAcceptor(tls, this.#clock);
     acceptor?.onDecrypted(socket => this.#secured(at, socket as TLSSocket));
     server.on("connection", socket => this.#accept(at, socket, acceptor));
-    // This listener also fires if accepting a connection fails later, because file descriptors have
-    // run out. The main thread ignores the resulting second reply.
+    // This listener also fires if accepting a connection fails later. The main thread ignores the
+    // resulting second reply.
     server.on("error", error => reply({ error: { ...error, message: error.message } }));
     server.listen(options, () => reply({ address: server.address() as object }));
     this.#listeners.set(at, { server, acceptor });
