@@ -1,7 +1,7 @@
 /**
  * The web UI's client. It connects to the node that served the web UI. If that node becomes
- * unreachable, the client fails over to another member, provided that the browser can reach that
- * member's client URL.
+ * unreachable, the client fails over to another member that `failover.ts` allows. All clients of
+ * the page dial only the node that is currently in use.
  */
 import { signal } from "@preact/signals";
 import {
@@ -11,6 +11,7 @@ import {
   type HoldfastError,
   type Platform,
 } from "holdfast-client";
+import { clusterIdAt, mayDial } from "./failover.js";
 
 export type Credentials =
   | { readonly token: string }
@@ -23,6 +24,8 @@ const OTHERS_AFTER_MS = 1_500;
 
 /** The message about a lost connection, or null while connected. */
 export const trouble = signal<string | null>(null);
+/** The client URLs of the other members, except for URLs that cannot refer to a member here. */
+export const others = signal<readonly string[]>([]);
 /** True if the node requires authentication. */
 export const needsLogin = signal(false);
 /** Incremented on each login and logout, so that the former user's data is dropped. */
@@ -34,59 +37,92 @@ export const hasLeader = signal(false);
 const OWN = `${location.protocol}//${location.hostname}:${location.port || (location.protocol === "https:" ? 443 : 80)}`;
 
 /** A proxy may serve the node under a path prefix, so the socket's URL is relative to the page. */
-const platform: Platform = {
+const socketOf = (node: string): string =>
+  (node === OWN ? new URL("v1/ws", location.href).href : `${node}/v1/ws`).replace(/^http/, "ws");
+
+const platformFor = (node: string): Platform => ({
   ...browserPlatform,
-  dial: (url, events) => {
-    const isOwn = url.replace(/^ws/, "http") === `${OWN}/v1/ws`;
-    const own = new URL("v1/ws", location.href).href.replace(/^http/, "ws");
-    return browserPlatform.dial(isOwn ? own : url, events);
-  },
-};
+  dial: (_url, events) => browserPlatform.dial(socketOf(node), events),
+});
 
 const stored = sessionStorage.getItem(TOKEN);
 let credentials: Credentials | null = stored === null ? null : { token: stored };
-let others: readonly string[] = [];
+let clusterId: string | null = null;
+/** The node that is in use. */
+let current = OWN;
 let waiting: ReturnType<typeof setTimeout> | undefined;
-let client = open([OWN]);
+let client = open();
 
 export const hf = (): Client => client;
 
-function open(endpoints: readonly string[]): Client {
-  const opened = connectOver(platform, endpoints, { ...credentials });
+function open(): Client {
+  const opened = connectAs("");
   opened.onState(state => {
     if (opened !== client) return;
     clearTimeout(waiting);
-    if (state !== "connecting") {
-      trouble.value = null;
-      return;
-    }
-    waiting = setTimeout(() => {
-      trouble.value = "The node is not responding. The data below may be out of date.";
-      if (others.length > 0) replace([...others, OWN]);
-    }, OTHERS_AFTER_MS);
+    if (state === "connecting") failOverSoon();
+    else trouble.value = null;
   });
   return opened;
 }
 
-/** Creates a separate client, which the caller must close. Its calls are attributed to `owner`. */
-export const connectAs = (owner: string, as: Credentials | null = credentials): Client =>
-  connectOver(platform, [OWN, ...others], { ...(owner === "" ? {} : { owner }), ...as });
+function failOverSoon(): void {
+  clearTimeout(waiting);
+  waiting = setTimeout(() => void failOver(client), OTHERS_AFTER_MS);
+}
 
-function replace(endpoints: readonly string[]): void {
+async function failOver(stuck: Client): Promise<void> {
+  trouble.value = "The node is not responding. The data below may be out of date.";
+  const found = await respondingNode();
+  if (stuck !== client || stuck.state !== "connecting") return;
+  if (found !== null && found !== current) replace(found);
+  // On the login page, the client has no calls and does not reconnect until the user logs in.
+  else if (found === null || !needsLogin.value) failOverSoon();
+}
+
+/** Returns the page's own node if it responds, or else another member of the same cluster. */
+async function respondingNode(): Promise<string | null> {
+  if ((await clusterIdAt(socketOf(OWN))) !== null) return OWN;
+  const hasSecret = credentials !== null || needsLogin.value;
+  for (const node of others.value.filter(url => mayDial(url, OWN, hasSecret)))
+    if ((await clusterIdAt(socketOf(node))) === clusterId) return node;
+  return null;
+}
+
+/** The node in use may have been chosen before the user had credentials to protect. */
+const nodeForSecrets = (): string => (mayDial(current, OWN, true) ? current : OWN);
+
+/** Creates a separate client, which the caller must close. Its calls are attributed to `owner`. */
+export function connectAs(owner: string): Client {
+  const options = { ...(owner === "" ? {} : { owner }), ...credentials };
+  return connectOver(platformFor(current), current, options);
+}
+
+/** Creates a separate client for a login or a logout, which the caller must close. */
+export function connectWith(as: Credentials | null): Client {
+  const node = nodeForSecrets();
+  return connectOver(platformFor(node), node, { ...as });
+}
+
+function replace(node: string): void {
   const former = client;
-  client = open(endpoints);
+  // The new client reports no change of state if its node is unreachable too.
+  if (former.state === "connecting" || node !== current) failOverSoon();
+  current = node;
+  client = open();
   void former.close();
 }
 
 /** Reconnects with other credentials. */
 export function reconnectWith(next: Credentials | null): void {
   credentials = next;
-  replace([OWN]);
+  replace(nodeForSecrets());
 }
 
-/** Records the members' client URLs for failover. */
-export function knowMembers(urls: readonly string[]): void {
-  others = urls.filter(url => url.startsWith(location.protocol) && url !== OWN);
+/** Records the cluster and its members' client URLs for failover. */
+export function knowMembers(cluster: string, urls: readonly string[]): void {
+  clusterId = cluster;
+  others.value = urls.filter(url => url !== OWN && mayDial(url, OWN, false));
 }
 
 export const codeOf = (error: unknown): string => (error as HoldfastError)?.code ?? "";
@@ -96,5 +132,5 @@ export const messageOf = (error: unknown): string =>
 
 addEventListener("pagehide", () => void client.close());
 addEventListener("pageshow", ({ persisted }) => {
-  if (persisted) replace([OWN]);
+  if (persisted) replace(OWN);
 });

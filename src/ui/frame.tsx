@@ -4,7 +4,7 @@ import { useEffect, useRef } from "preact/hooks";
 import { access } from "./access.js";
 import { isUnlocked, proposed, setUnlocked } from "./actions/action.js";
 import { ActionDialog } from "./actions/dialog.js";
-import { hasLeader, knowMembers, logins, needsLogin, trouble } from "./connection.js";
+import { hasLeader, knowMembers, logins, needsLogin, others, trouble } from "./connection.js";
 import { useRead } from "./live.js";
 import { Login } from "./login.js";
 import { Link, notice, UserText } from "./parts.js";
@@ -39,8 +39,12 @@ function stateOf({ voters, reachable, spare, hasLeader }: Cluster): readonly [st
 
 function ClusterLine() {
   const { result } = useRead("diagnosis.list", {});
-  const members = useRead("cluster.status", {}).result?.members;
-  useEffect(() => knowMembers((members ?? []).flatMap(({ clientUrls }) => clientUrls)), [members]);
+  const status = useRead("cluster.status", {}).result;
+  useEffect(() => {
+    if (status === null) return;
+    const urls = status.members.flatMap(({ clientUrls }) => clientUrls);
+    knowMembers(status.clusterId, urls);
+  }, [status]);
   useEffect(() => {
     hasLeader.value = result?.cluster.hasLeader === true;
   }, [result]);
@@ -53,6 +57,21 @@ function ClusterLine() {
     </Link>
   );
 }
+
+/** The web UI does not send a login to another host, so the user may have to open that host. */
+const Trouble = () =>
+  trouble.value === null ? null : (
+    <p class="card warning" role="alert">
+      {trouble.value}
+      {others.value.length > 0 && " You can open the web UI of another member:"}
+      {others.value.map((url, at) => (
+        <span key={url}>
+          {at === 0 ? " " : ", "}
+          <a href={`${url}/ui${location.search}`}>{url}</a>
+        </span>
+      ))}
+    </p>
+  );
 
 const Lock = () => (
   <button
@@ -127,11 +146,7 @@ function Frame() {
       <div class="frame">
         <Lists view={here.view} />
         <main ref={main} tabIndex={-1}>
-          {trouble.value !== null && (
-            <p class="card warning" role="alert">
-              {trouble.value}
-            </p>
-          )}
+          <Trouble />
           <View place={here} />
         </main>
       </div>

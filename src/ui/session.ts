@@ -7,7 +7,7 @@ import { signal } from "@preact/signals";
 import {
   type Credentials,
   codeOf,
-  connectAs,
+  connectWith,
   hasLeader,
   logins,
   needsLogin,
@@ -39,7 +39,7 @@ let unexchanged: Password | null = null;
 
 /** Verifies the credentials with a read that needs no leader. Returns whether a leader is known. */
 async function check(credentials: Credentials): Promise<boolean> {
-  const client = connectAs("", credentials);
+  const client = connectWith(credentials);
   try {
     const { cluster } = await client.call("diagnosis.list", { limit: 1 }, { timeoutMs: CHECK_MS });
     return cluster.hasLeader;
@@ -54,7 +54,7 @@ async function check(credentials: Credentials): Promise<boolean> {
 }
 
 async function openSession(password: Password): Promise<string> {
-  const client = connectAs("", null);
+  const client = connectWith(null);
   const ask = () => client.call("auth.login", { ...password, exclusive: true });
   try {
     const { token } = await ask().catch(async error => {
@@ -90,15 +90,16 @@ export function logout(): void {
 }
 
 async function revoke(token: string): Promise<void> {
-  const client = connectAs("", { token });
   revoking.value++;
   for (const endMs = Date.now() + REVOKE_MS; Date.now() < endMs; ) {
+    // Each attempt uses a new client, because the web UI may have failed over in the meantime.
+    const client = connectWith({ token });
     const code = await client.call("auth.logout", {}).then(() => "", codeOf);
+    void client.close();
     if (code !== "UNAVAILABLE" && code !== "OUTCOME_UNKNOWN") break;
     await new Promise(resolve => setTimeout(resolve, AGAIN_MS));
   }
   revoking.value--;
-  void client.close();
 }
 
 function adopt(credentials: Credentials | null, user: string | null): void {

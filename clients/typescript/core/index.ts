@@ -3,6 +3,7 @@
 export type { ErrorCode } from "holdfast-protocol";
 export { connectOver } from "./client.js";
 export type * from "./cluster/cluster-types.js";
+export { judgeAddress } from "./connection/address-rules.js";
 export {
   HoldfastError,
   LockLostError,
