@@ -26,12 +26,18 @@ tests:
       - { series: 'holdfast_queue_waiting_seconds{job="holdfast",instance="n1",queue="mails"}', values: "2x40" }
       - series: 'holdfast_lock_ends_total{job="holdfast",instance="n1",prefix="jobs",reason="expired"}'
         values: "0x40"
+      - { series: 'holdfast_disk_sync_duration_seconds_bucket{job="holdfast",le="0.1"}', values: "0+999x40" }
+      - { series: 'holdfast_disk_sync_duration_seconds_bucket{job="holdfast",le="1"}', values: "0+1000x40" }
+      - { series: 'holdfast_disk_sync_duration_seconds_bucket{job="holdfast",le="+Inf"}', values: "0+1000x40" }
+      - { series: 'holdfast_certificate_expiry_timestamp_seconds{job="holdfast"}', values: "1300000x40" }
+      - { series: 'holdfast_findings{job="holdfast",code="run-failed",severity="notice"}', values: "1x40" }
     promql_expr_test:
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 19m, exp_samples: [] }
 
   - name: everything that can go wrong does
     interval: 30s
     input_series:
+      - { series: 'up{job="holdfast-eu",instance="n1"}', values: "1x40" }
       - { series: 'up{job="holdfast-eu",instance="n2"}', values: "1 0x40" }
       - { series: 'holdfast_has_leader{job="holdfast-eu",instance="n1"}', values: "1 0x40" }
       - { series: 'holdfast_peers{job="holdfast-eu",instance="n1"}', values: "2x40" }
@@ -55,6 +61,10 @@ tests:
       - { series: 'holdfast_queue_waiting_seconds{job="holdfast-eu",instance="n1",queue="mails"}', values: "400x40" }
       - series: 'holdfast_lock_ends_total{job="holdfast-eu",instance="n1",prefix="jobs",reason="expired"}'
         values: "0+2x40"
+      - { series: 'holdfast_disk_sync_duration_seconds_bucket{job="holdfast-eu",le="0.1"}', values: "0+900x40" }
+      - { series: 'holdfast_disk_sync_duration_seconds_bucket{job="holdfast-eu",le="1"}', values: "0+1000x40" }
+      - { series: 'holdfast_disk_sync_duration_seconds_bucket{job="holdfast-eu",le="+Inf"}', values: "0+1000x40" }
+      - { series: 'holdfast_findings{job="holdfast-eu",code="run-failed",severity="warning"}', values: "1x40" }
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 19m
@@ -63,6 +73,8 @@ tests:
           - { labels: '{alertname="HoldfastNoLeader"}', value: 1 }
           - { labels: '{alertname="HoldfastMemberUnreachable"}', value: 1 }
           - { labels: '{alertname="HoldfastManyElections"}', value: 1 }
+          - { labels: '{alertname="HoldfastSlowDisk"}', value: 1 }
+          - { labels: '{alertname="HoldfastNeedsPerson"}', value: 1 }
           - { labels: '{alertname="HoldfastLagging"}', value: 1 }
           - { labels: '{alertname="HoldfastStateNearlyFull"}', value: 1 }
           - { labels: '{alertname="HoldfastHeapNearlyFull"}', value: 1 }
@@ -90,6 +102,48 @@ tests:
               summary: the data disk of n1 has 100MiB left
               description: The next snapshot may not fit. The node exits if there is no space for its log.
 
+  - name: a cluster whose nodes are all down or gone is named
+    interval: 30s
+    input_series:
+      - { series: 'up{job="holdfast-gone",instance="n1"}', values: "1 1 stale" }
+      - { series: 'up{job="holdfast-down",instance="n1"}', values: "1 0x20" }
+      - { series: 'up{job="holdfast-degraded",instance="n1"}', values: "1 0x20" }
+      - { series: 'up{job="holdfast-degraded",instance="n2"}', values: "1x20" }
+      - { series: 'up{job="other",instance="n1"}', values: "0x20" }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="HoldfastClusterDown",alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{job="holdfast-gone"}', value: 1 }
+          - { labels: '{job="holdfast-down"}', value: 1 }
+
+  - name: an alert fires if no cluster is scraped
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: HoldfastClusterDown
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: no node of any Holdfast cluster is responding
+              description: All nodes are down or gone, or Prometheus cannot reach them. Other alerts cannot fire.
+
+  - name: backups that have stopped succeeding, or have never succeeded, are named
+    interval: 4m
+    input_series:
+      - { series: 'kube_cronjob_status_last_schedule_time{namespace="good",cronjob="holdfast-backup"}', values: "5x25" }
+      - { series: 'kube_cronjob_status_last_successful_time{namespace="good",cronjob="holdfast-backup"}', values: "1 6x24" }
+      - { series: 'kube_cronjob_status_last_schedule_time{namespace="full",cronjob="holdfast-backup"}', values: "5x25" }
+      - { series: 'kube_cronjob_status_last_successful_time{namespace="full",cronjob="holdfast-backup"}', values: "1x25" }
+      - { series: 'kube_cronjob_status_last_schedule_time{namespace="new",cronjob="a-holdfast-backup"}', values: "5x25" }
+      - { series: 'kube_cronjob_status_last_schedule_time{namespace="other",cronjob="db-backup"}', values: "5x25" }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertname="HoldfastBackupFails",alertstate="firing"}', eval_time: 60m, exp_samples: [] }
+      - expr: count by (namespace) (ALERTS{alertname="HoldfastBackupFails",alertstate="firing"})
+        eval_time: 95m
+        exp_samples:
+          - { labels: '{namespace="full"}', value: 1 }
+          - { labels: '{namespace="new"}', value: 1 }
+
   - name: a work queue with too few workers
     interval: 30s
     input_series:
@@ -109,6 +163,7 @@ tests:
     interval: 30s
     input_series:
       - { series: 'holdfast_queue_waiting_seconds{job="holdfast",queue="mails"}', values: "400x40" }
+      - { series: 'up{job="holdfast"}', values: "1x40" }
       - { series: 'holdfast_queue_wait_accepted{job="holdfast",queue="mails"}', values: "1x40" }
       - { series: 'holdfast_state_dead_items{job="holdfast"}', values: "1x40" }
       - { series: 'holdfast_findings{job="holdfast",code="dead-items",severity="notice"}', values: "0x40" }

@@ -22,6 +22,18 @@ groups:
           summary: "{{ $labels.instance }} is not responding"
           description: One more failure may cost the cluster its quorum.
 
+      # A target that service discovery has dropped has no `up` series, so the rule remembers each
+      # cluster for a day. After that day, it fires only if no cluster at all is scraped.
+      - alert: HoldfastClusterDown
+        expr: >-
+          (group by (job) (max_over_time(up{job=~"holdfast.*"}[1d])) unless on (job) up{job=~"holdfast.*"} == 1)
+          or absent_over_time(up{job=~"holdfast.*"}[1d])
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'no node of {{ or $labels.job "any Holdfast cluster" }} is responding'
+          description: All nodes are down or gone, or Prometheus cannot reach them. Other alerts cannot fire.
+
       - alert: HoldfastNoLeader
         expr: holdfast_has_leader == 0
         for: 30s
@@ -92,6 +104,18 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write snapshots"
           description: Without snapshots, the log grows until the disk is full.
+
+      # For the CronJob of the Helm chart. The metrics come from kube-state-metrics.
+      - alert: HoldfastBackupFails
+        expr: >-
+          max by (namespace, cronjob) (kube_cronjob_status_last_schedule_time{cronjob=~".*holdfast.*-backup"})
+          unless max by (namespace, cronjob) (kube_cronjob_status_last_successful_time)
+          >= max by (namespace, cronjob) (kube_cronjob_status_last_schedule_time)
+        for: 90m
+        labels: { severity: warning }
+        annotations:
+          summary: "the latest backup of {{ $labels.namespace }}/{{ $labels.cronjob }} has not succeeded"
+          description: Read the log of the job's last pod. Look for a volume that is too small or an expired token.
 
       - alert: HoldfastEventLoopLag
         expr: nodejs_eventloop_lag_p99_seconds{job=~"holdfast.*"} > 0.2
