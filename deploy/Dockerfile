@@ -12,10 +12,11 @@ COPY --from=build /holdfast/package.json /holdfast/LICENSE /opt/holdfast/
 COPY --from=build /holdfast/dist/cjs /opt/holdfast/dist/cjs
 RUN ln -s /opt/holdfast/dist/cjs/holdfast.cjs /usr/local/bin/holdfast \
   && install -d -o node -g node -m 0700 /var/lib/holdfast
-USER node
+# The user `node`. Kubernetes can verify runAsNonRoot only for a numeric user.
+USER 1000
 WORKDIR /var/lib/holdfast
 VOLUME /var/lib/holdfast
-# To listen beyond loopback without TLS, a node also needs HOLDFAST_INSECURE=true.
+# 0.0.0.0 includes IPv6. To listen there without TLS, a node also needs HOLDFAST_INSECURE=true.
 ENV NODE_ENV=production \
   HOLDFAST_DATA_DIR=/var/lib/holdfast/data \
   HOLDFAST_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 \

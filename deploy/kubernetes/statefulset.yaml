@@ -31,12 +31,15 @@ kind: StatefulSet
 metadata:
   name: holdfast
   labels: { app.kubernetes.io/name: holdfast }
+  # The chart compares this value to find out whether an upgrade restarts the pods.
+  annotations: { holdfast/rollout-checksum: "0649c383067c166f" }
 spec:
   serviceName: holdfast-nodes
   # Changing the number of replicas also requires `holdfast member add` or `member remove`.
   replicas: 3
   # By default the second pod waits until the first is ready, but readiness needs a quorum.
   podManagementPolicy: Parallel
+  updateStrategy: { type: RollingUpdate }
   selector:
     matchLabels: { app.kubernetes.io/name: holdfast }
   template:
@@ -78,7 +81,7 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             # The short and fully qualified names of both services.
             - name: HOLDFAST_ALLOWED_HOSTS
-              value: holdfast,holdfast.$(POD_NAMESPACE),*.holdfast-nodes,*.holdfast-nodes.$(POD_NAMESPACE),*.svc,*.svc.cluster.local
+              value: holdfast,holdfast.$(POD_NAMESPACE),holdfast-nodes,holdfast-nodes.$(POD_NAMESPACE),*.holdfast-nodes,*.holdfast-nodes.$(POD_NAMESPACE),*.svc,*.svc.cluster.local
             # A port accepts connections without TLS, so only the NetworkPolicy restricts access to it.
             - { name: HOLDFAST_INSECURE, value: "true" }
             # The heap is about three quarters of the memory limit.

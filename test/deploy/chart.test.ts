@@ -1,7 +1,8 @@
 /** The Helm chart without a cluster: its values, and the plain manifests that come from it. */
-import { writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { environmentNames } from "../../src/server/flags.js";
 import { ROOT, read, readJson } from "../tidy/repository.js";
 import { CHART, helm, manifestOf, manifestsIn, render, SECURE } from "./chart.js";
@@ -51,6 +52,7 @@ describe("the chart", () => {
     ["replica=5", "replica"],
     ["tls.client.secrt=x", "secrt"],
     ["settings.force-new-cluster=true", "force-new-cluster"],
+    ["enabled=false", "condition: holdfast.enabled"],
     ["replicas=0", "replicas"],
     ["replicas=4", "replicas must be odd"],
     ["resources.memoryMiB=256", "memoryMiB"],
@@ -64,6 +66,38 @@ describe("the chart", () => {
     ["monitoring.alerts=alerts.yaml", "--set-file"],
   ])("rejects %s", (values, message) => {
     expect(() => render(values)).toThrow(message);
+  });
+
+  test("works as a dependency with a condition, and with lists and maps that are null", () => {
+    const parent = mkdtempSync(join(tmpdir(), "holdfast-parent-"));
+    onTestFinished(() => rmSync(parent, { recursive: true }));
+    cpSync(CHART, join(parent, "charts/holdfast"), { recursive: true });
+    const dependencies = [{ name: "holdfast", version: "*", condition: "holdfast.enabled" }];
+    const chart = { apiVersion: "v2", name: "shop", version: "1.0.0", dependencies };
+    writeFileSync(join(parent, "Chart.yaml"), JSON.stringify(chart));
+    const empty = {
+      enabled: true,
+      image: { pullSecrets: null },
+      networkPolicy: { clients: null },
+      service: { annotations: null },
+      monitoring: { labels: null },
+      pod: { annotations: null, labels: null, nodeSelector: null, tolerations: null },
+      allowedHosts: null,
+      settings: null,
+    };
+    writeFileSync(join(parent, "values.yaml"), JSON.stringify({ holdfast: empty }));
+    const expected = manifestsIn(render());
+    expect(manifestsIn(helm("template", "holdfast", parent, "--namespace=jobs"))).toEqual(expected);
+    expect(manifestsIn(helm("template", "x", parent, "--set=holdfast.enabled=false"))).toEqual([]);
+    const file = join(parent, "empty.yaml");
+    writeFileSync(file, JSON.stringify(empty));
+    expect(manifestsIn(render("", `--values=${file}`))).toEqual(expected);
+  });
+
+  test("sets the pause of a rolling update, and needs no values that 0.4.0 lacked", () => {
+    const specOf = (values: string) => manifestOf(manifestsIn(render(values)), "StatefulSet").spec;
+    const reused = specOf("enabled=null,updateStrategy=null,minReadySeconds=null");
+    expect(specOf("minReadySeconds=60")).toEqual({ ...reused, minReadySeconds: 60 });
   });
 
   test("does not restart the running nodes when the size changes", () => {

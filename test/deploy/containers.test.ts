@@ -54,6 +54,10 @@ function expectCluster(nodes: readonly Configuration[], hostOf: (name: string) =
   }
 }
 
+test("the image names its user by number, so that a kubelet can verify runAsNonRoot", () => {
+  expect(read("deploy/Dockerfile").match(/^USER .*/gm)).toEqual(["USER 1000"]);
+});
+
 test("the Compose file runs three nodes that find each other by their services' names", () => {
   interface Service {
     readonly environment: Variables;
@@ -115,7 +119,7 @@ describe("in Kubernetes", () => {
     expect(headless).toBe(serviceName);
     for (const { allowedHosts, name } of nodes()) {
       const callers = new Callers({ hosts: allowedHosts, origins: [] });
-      for (const service of [client, `${name}.${headless}`])
+      for (const service of [client, headless, `${name}.${headless}`])
         for (const end of ["", ".jobs", ".jobs.svc", ".jobs.svc.cluster.local"]) {
           const host = `${service}${end}:2379`;
           expect([host, callers.refusal({ host })]).toEqual([host, null]);

@@ -51,6 +51,22 @@ async function namespaceIn(server: ApiServer, name: string) {
         await server.ask("POST", `${base}/persistentvolumeclaims`, claim);
       }
     },
+    /** Reports which pods are ready, as the kubelets and the controller would. */
+    async report(...ready: boolean[]) {
+      const spec = { containers: [{ name: "holdfast", image: "holdfast" }] };
+      await server.ask("POST", `${base}/serviceaccounts`, { metadata: { name: "default" } });
+      const setStatus = async (path: string, status: object): Promise<void> => {
+        const { body } = await server.ask("GET", path);
+        expect((await server.ask("PUT", `${path}/status`, { ...body, status })).status).toBe(200);
+      };
+      for (const [at, isReady] of ready.entries()) {
+        await server.ask("POST", `${base}/pods`, { metadata: { name: `holdfast-${at}` }, spec });
+        const conditions = [{ type: "Ready", status: isReady ? "True" : "False" }];
+        await setStatus(`${base}/pods/holdfast-${at}`, { conditions });
+      }
+      const status = { replicas: ready.length, readyReplicas: ready.filter(Boolean).length };
+      await setStatus(`/apis/apps/v1/namespaces/${name}/statefulsets/holdfast`, status);
+    },
     async members() {
       const { body } = await server.ask("GET", `${base}/configmaps/holdfast-members`);
       return (body as unknown as Manifest).data;
@@ -80,6 +96,21 @@ export function describeHelmReleases(server: () => ApiServer): void {
       await expect(upgrade(`${added},replicas=4`)).rejects.toThrow("delete pvc data-holdfast-3");
       await upgrade(same);
       expect(await members()).toMatchObject({ replicas: "3", state: "existing" });
+    });
+
+    test("rejects a rolling update that would stop a second pod, but allows repairs", async () => {
+      const { upgrade, report } = await namespaceIn(server(), "rollouts");
+      await upgrade("image.tag=wrong");
+      // Kubernetes replaces the pod with the highest number first, so that pod may be down.
+      await report(true, true, false);
+      await upgrade("image.tag=a");
+      await report(false, true, true);
+      await expect(upgrade("image.tag=b")).rejects.toThrow("while holdfast-0 is not ready");
+      await upgrade("image.tag=a,membershipChange=added-holdfast-0");
+      await upgrade("image.tag=b,updateStrategy=OnDelete");
+      await expect(upgrade("image.tag=b")).rejects.toThrow("lose its quorum");
+      await report(true, true, true);
+      await upgrade("image.tag=b");
     });
 
     test("takes over the manifests of release 0.3.0, and rejects changes that cannot roll out", async () => {

@@ -1,5 +1,8 @@
 # docs/operating/kubernetes.md explains these values. values.schema.json rejects all other keys.
 
+# For `condition: holdfast.enabled` in a chart that depends on this chart.
+enabled: true
+
 image:
   # The location of the image that you built from deploy/Dockerfile. No image is published yet.
   repository: holdfast
@@ -16,6 +19,12 @@ replicas: 3
 membershipChange: ""
 # Starts the pods with their volumes but without the nodes, for `holdfast backup restore`.
 restore: false
+
+# With OnDelete, an upgrade restarts no pods, and you delete them one at a time.
+updateStrategy: RollingUpdate
+# The pause between two pods of a rolling update. Set 60 for thousands of clients. Needs
+# Kubernetes 1.34 or later.
+minReadySeconds: 0
 
 storage:
   size: 10Gi
@@ -68,6 +77,7 @@ disruptionBudget:
 backup:
   enabled: true
   schedule: "17 * * * *"
+  # A week of hourly backups is 168 files. When the volume is full, the oldest files are deleted.
   size: 10Gi
   className: ""
   # With access control: a Secret whose key `token` contains a token of a user with the role root.

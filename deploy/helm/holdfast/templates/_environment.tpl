@@ -15,7 +15,7 @@
   valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
 # The short and fully qualified names of both services.
 - name: HOLDFAST_ALLOWED_HOSTS
-  value: {{ $name }},{{ $name }}.$(POD_NAMESPACE),*.{{ $name }}-nodes,*.{{ $name }}-nodes.$(POD_NAMESPACE),*.svc,*.svc.{{ .Values.clusterDomain }}{{ range .Values.allowedHosts }},{{ . }}{{ end }}
+  value: {{ $name }},{{ $name }}.$(POD_NAMESPACE),{{ $name }}-nodes,{{ $name }}-nodes.$(POD_NAMESPACE),*.{{ $name }}-nodes,*.{{ $name }}-nodes.$(POD_NAMESPACE),*.svc,*.svc.{{ .Values.clusterDomain }}{{ range .Values.allowedHosts }},{{ . }}{{ end }}
 {{- if include "holdfast.insecure" . }}
 # A port accepts connections without TLS, so only the NetworkPolicy restricts access to it.
 - { name: HOLDFAST_INSECURE, value: "true" }

@@ -2,6 +2,9 @@
 {{- define "holdfast.checkValues" -}}
 {{- $v := .Values -}}
 {{- $isPlain := eq (include "holdfast.scheme" .) "http" -}}
+{{- if eq (toString $v.enabled) "false" -}}
+  {{- fail "enabled=false has no effect here; in the parent's Chart.yaml, add `condition: holdfast.enabled` to this dependency" -}}
+{{- end -}}
 {{- if and (eq (mod (int $v.replicas) 2) 0) (not $v.membershipChange) -}}
   {{- fail "replicas must be odd, because an even number of members tolerates no more failures than one member fewer" -}}
 {{- end -}}

@@ -2,8 +2,8 @@
 {{- $name := include "holdfast.name" . -}}
 {{- $backup := .Values.backup -}}
 {{- $tls := .Values.tls.client -}}
-# Saves backups to a separate volume. Files are named by weekday and hour, so one week is kept. Copy
-# them off the cluster as well. To restore one, see docs/operating/backup.md.
+# Saves backups to a separate volume. Files are named by weekday and hour, so one week is kept if
+# it fits. Copy the files off the cluster as well; see "Backups" in docs/operating/kubernetes.md.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -48,9 +48,23 @@ spec:
               command: [sh, -ec]
               args:
                 - |
-                  file="/backups/$(date +%a-%H).backup"
-                  holdfast backup save "$file"
-                  holdfast backup verify "$file"
+                  cd /backups/
+                  rm -f unverified
+                  until output=$(holdfast backup save unverified 2>&1); do
+                    echo "$output"
+                    case $output in *ENOSPC* | *EDQUOT*) ;; *) exit 1 ;; esac
+                    count=$(ls | grep -c '^...-..\.backup$' || true)
+                    if [ "$count" -lt 2 ]; then
+                      echo "the volume is too small for two backups; raise backup.size"
+                      exit 1
+                    fi
+                    echo "the volume is full, so the oldest backups are deleted; raise backup.size to keep more"
+                    ls -tr ???-??.backup | head -n $((1 + count / 10)) | xargs rm -v
+                  done
+                  echo "$output"
+                  holdfast backup verify unverified
+                  mv -v unverified "$(date +%a-%H).backup"
+                  sync .
               env:
                 - { name: HOLDFAST_ENDPOINTS, value: "http{{ if $tls.secret }}s{{ end }}://{{ $name }}:2379" }
                 # Verifying a backup needs as much memory as running a node.

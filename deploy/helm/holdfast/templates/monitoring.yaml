@@ -1,6 +1,6 @@
 {{- $name := include "holdfast.name" . -}}
 {{- $monitoring := .Values.monitoring -}}
-{{- $labels := merge (dict) $monitoring.labels (dict "app.kubernetes.io/name" $name) -}}
+{{- $labels := merge (dict) ($monitoring.labels | default dict) (dict "app.kubernetes.io/name" $name) -}}
 {{- $scheme := include "holdfast.scheme" . -}}
 {{- if $monitoring.podMonitor }}
 ---

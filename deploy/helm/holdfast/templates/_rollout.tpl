@@ -1,0 +1,32 @@
+{{/*
+Rejects an upgrade whose rolling update would cost the cluster its quorum. With the policy Parallel,
+Kubernetes replaces the pods from the highest number down. It waits for the pods that it has
+replaced, but ignores an unready pod with a lower number, and it ignores the disruption budget.
+
+`checksum` identifies the new pod template. An upgrade that leaves the template unchanged restarts
+nothing, and may be the upgrade that repairs the cluster.
+*/}}
+{{- define "holdfast.checkRollout" -}}
+{{- $name := include "holdfast.name" .root -}}
+{{- $namespace := .root.Release.Namespace -}}
+{{- $set := lookup "apps/v1" "StatefulSet" $namespace $name -}}
+{{- $size := int (dig "spec" "replicas" 0 $set) -}}
+{{- $readyPods := int (dig "status" "readyReplicas" 0 $set) -}}
+{{- $restarts := ne .checksum (dig "metadata" "annotations" "holdfast/rollout-checksum" "" $set) -}}
+{{- if and $restarts (not .root.Values.restore) (gt $readyPods 0) (lt $readyPods $size) -}}
+  {{- /* $down lists the pods that are still unready when the first ready pod is replaced. */ -}}
+  {{- $unready := list -}}
+  {{- $down := list -}}
+  {{- range $at := until $size -}}
+    {{- $podName := printf "%s-%d" $name $at -}}
+    {{- $isReady := false -}}
+    {{- range dig "status" "conditions" list (lookup "v1" "Pod" $namespace $podName) -}}
+      {{- if and (eq .type "Ready") (eq .status "True") }}{{ $isReady = true }}{{ end -}}
+    {{- end -}}
+    {{- if $isReady }}{{ $down = $unready }}{{ else }}{{ $unready = append $unready $podName }}{{ end -}}
+  {{- end -}}
+  {{- if and $down (le (sub $size (add1 (len $down))) (div $size 2)) -}}
+    {{- fail (printf "this upgrade would restart another pod while %s is not ready, and the cluster would lose its quorum. Repair the pod first. If the repair needs this upgrade:\n  1. Repeat this command with --set updateStrategy=OnDelete, which restarts no pods.\n  2. kubectl --namespace %s delete pod %s\n  3. When all pods are ready, repeat this command with --set updateStrategy=RollingUpdate." (join " and " $down) $namespace (join " " $down)) -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
