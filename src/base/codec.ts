@@ -269,6 +269,12 @@ export class Reader {
     return this.#bytes.latin1Read(this.#from, start, this.#offset);
   }
 
+  /** Skips a byte string or an array without decoding it. */
+  skip(what: string, maxBytes: number): void {
+    const length = this.#length(what, maxBytes);
+    this.#offset += length;
+  }
+
   /** Reads at most `maxBytes` bytes. The result is a view, so copy it if you need to keep it. */
   array(what: string, maxBytes: number): Uint8Array {
     return this.#take(this.#length(what, maxBytes));

@@ -18,7 +18,7 @@ import { LeaderDuties } from "./leader-duties.js";
 import { LastKeepAlives } from "./leases/last-keepalives.js";
 import { LeaseRpc, type LocalLeases } from "./leases/lease-rpc.js";
 import { LeaseSubscriptions } from "./leases/lease-subscriptions.js";
-import { KEEP_ALIVE, REMAINING } from "./leases/methods.js";
+import { keepAliveMethod, type LeaseMethod, REMAINING } from "./leases/methods.js";
 import { REPLICA_LIMITS } from "./limits.js";
 import { STATUS } from "./members/member-status.js";
 import { MembershipService } from "./members/membership-service.js";
@@ -103,8 +103,8 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
     outbox: new Outbox(scheduler),
     proposals,
     reads: new Reads(log, limits, time, scheduler),
-    keepAlives: new LeaseRpc(KEEP_ALIVE, toLeader),
-    remaining: new LeaseRpc(REMAINING, toLeader),
+    keepAlives: new LeaseRpc((): LeaseMethod => keepAliveMethod(core.machine), toLeader),
+    remaining: new LeaseRpc(() => REMAINING, toLeader),
     lastKeepAlives: new LastKeepAlives({ ...forLeases, leases: leader.leaseClock }),
     subscriptions: new LeaseSubscriptions(),
     members: new MembershipService(log, bytes, self, rpc),

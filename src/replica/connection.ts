@@ -49,6 +49,12 @@ export interface Dispatcher {
   ): void;
 }
 
+/** A reading of the client's clock, and the time on this node's clock at which it arrived. */
+export interface ClientStamp {
+  readonly stamp: number;
+  readonly arrivedMs: number;
+}
+
 /** Returned for a call on a closed connection. Such a call does nothing and gets no response. */
 const IGNORED: Call = { cancel() {} };
 
@@ -85,6 +91,8 @@ export class ClientConnection implements Connection, Listener {
   lastProposal = 0;
   /** When the last keep-alive arrived on this connection, or null if none has arrived. */
   lastKeepAliveMs: number | null = null;
+  /** The newest stamp that the client has sent on this connection. */
+  stamp: ClientStamp | null = null;
 
   constructor(
     core: ReplicaCore,
@@ -111,6 +119,12 @@ export class ClientConnection implements Connection, Listener {
   /** False for a connection that does not belong to a single client. See `Coordinator.connect`. */
   get takesEvents(): boolean {
     return this.#onEvent !== null;
+  }
+
+  /** Records the `stamp` of a request. A shared connection has no single client clock. */
+  stamped(stamp: number | undefined, arrivedMs: number): void {
+    if (stamp === undefined || !this.takesEvents) return;
+    if (this.stamp === null || stamp > this.stamp.stamp) this.stamp = { stamp, arrivedMs };
   }
 
   /** True while the connection accepts no stream events. */

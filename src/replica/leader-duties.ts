@@ -12,10 +12,16 @@ import type { TrustedClock } from "./clock/trusted-clock.js";
 import type { ReplicaCore } from "./core.js";
 import type { FlushScheduler } from "./flush-scheduler.js";
 import { JobScheduler } from "./jobs/scheduler.js";
+import { DeadlineNotices } from "./leases/deadline-notices.js";
 import { proposeExpiry } from "./leases/expiry.js";
 import { KeepAliveService } from "./leases/keepalive-service.js";
 import { LeaseClock } from "./leases/lease-clock.js";
-import { KEEP_ALIVE, REMAINING } from "./leases/methods.js";
+import {
+  CLUSTER_TIME,
+  KEEP_ALIVE,
+  KEEP_ALIVE_WITH_DEADLINES,
+  REMAINING,
+} from "./leases/methods.js";
 import type { ReplicaLimits } from "./limits.js";
 import type { EntryBatcher } from "./proposals/entry-batcher.js";
 import type { EntryFormat } from "./proposals/entry-format.js";
@@ -65,14 +71,22 @@ export class LeaderDuties {
 
   constructor(parts: LeaderDutiesParts) {
     this.#parts = parts;
-    const { core, limits, log, rpc, scheduler, time } = parts;
+    const { batcher, clusterTime, core, limits, log, rpc, scheduler, time } = parts;
     const isPostponed = (lease: string): boolean => core().machine.isExpiryPostponed(lease);
     this.leaseClock = new LeaseClock(time, limits, proposeExpiry(core), isPostponed);
-    const endOf = (lease: string) => leaseEndReason(core().machine.state, lease) ?? "forgotten";
-    const service = new KeepAliveService(log, this.leaseClock, limits, scheduler, endOf);
+    const service = new KeepAliveService(log, this.leaseClock, limits, scheduler, {
+      endOf: lease => leaseEndReason(core().machine.state, lease) ?? "forgotten",
+      notices: () => new DeadlineNotices(core().machine.state, clusterTime.stampMs()),
+      lastBreakIndex: () => batcher.lastBreakIndex,
+      appliedIndex: () => core().machine.appliedIndex,
+    });
     this.keepAlives = service;
     this.jobs = new JobScheduler({ ...parts, schedule: () => scheduler.schedule() });
-    rpc.serve(KEEP_ALIVE, (leases, respond) => service.keepAlive(leases, respond));
+    for (const method of [KEEP_ALIVE, KEEP_ALIVE_WITH_DEADLINES])
+      rpc.serve(method, (leases, respond) => service.keepAlive(leases, respond));
+    rpc.serve(CLUSTER_TIME, (_request, respond) =>
+      respond(this.#servingTerm === null ? null : clusterTime.stampMs()),
+    );
     rpc.serve(REMAINING, (leases, respond) => service.remaining(leases, respond));
   }
 
@@ -91,6 +105,7 @@ export class LeaderDuties {
       clusterTime.end();
       this.leaseClock.end();
       this.keepAlives.end();
+      this.#parts.batcher.forgetBreaks();
       this.jobs.end();
     }
     if (!serving || this.#servingTerm !== null) return false;

@@ -340,6 +340,7 @@ class Running implements Replica, Coordinator, LogHost {
     // Before answering the callers, append any batch that was held back until earlier entries were
     // committed.
     this.#batcher.flushHeld();
+    this.#leader.keepAlives.applied();
     this.#core.watches.flush();
     this.#core.outbox.flush();
   }

@@ -78,6 +78,8 @@ export class ReplicatedState {
   readonly waitGraph = new WaitGraph();
   /** Keys of requests that have a deadline. */
   readonly deadlines = new DeadlineHeap<string>();
+  /** Keys of grants that have a deadline, by lease. */
+  readonly timedGrants = new LeaseKeys();
   /** Maps the original key of each requeued request to its current key. */
   readonly moved = new Map<string, string>();
   /**
@@ -192,6 +194,7 @@ type Table =
   | "lockQueues"
   | "mutes"
   | "slots"
+  | "timedGrants"
   | "workQueues";
 type View<T> = Readonly<Omit<T, Mutator>>;
 

@@ -6,15 +6,12 @@ import { REPLICA_LIMITS } from "../../src/replica/limits.js";
 function follower() {
   const calls: string[] = [];
   let nowMs = 1000;
-  const rpc = new LeaseRpc(
-    {} as never,
-    {
-      rpc: { hasServingLeader: true, callLeader: (_: never, ids: []) => calls.push(ids.join()) },
-      limits: REPLICA_LIMITS,
-      time: { nowMs: () => nowMs },
-      scheduler: { schedule: () => {} },
-    } as unknown as LeaseRpcOptions,
-  );
+  const rpc = new LeaseRpc(() => ({}) as never, {
+    rpc: { hasServingLeader: true, callLeader: (_: never, ids: []) => calls.push(ids.join()) },
+    limits: REPLICA_LIMITS,
+    time: { nowMs: () => nowMs },
+    scheduler: { schedule: () => {} },
+  } as unknown as LeaseRpcOptions);
   const keepAlive = (lease: string, isRoutine: boolean) => {
     rpc.request([lease], { replied: () => {} }, isRoutine);
     rpc.flush();

@@ -133,7 +133,8 @@ describe("waiting for a lock", () => {
     const client = s.client(2);
     const waiting = acquire(client);
     s.loop.advance(10);
-    s.logs.askFate = (_from, _to, question) => (question[1] === RPC.keepAlive ? "lose" : "deliver");
+    s.logs.askFate = (_from, _to, question) =>
+      question[1] === RPC.keepAliveWithDeadlines ? "lose" : "deliver";
     s.loop.advance(TTL - 100);
     s.logs.autoCommit = false;
     s.client(1).call("lock.release", { key });

@@ -170,6 +170,34 @@ export const ListedRecord = record({
 });
 
 /** A client has asked the holder to release the lock. */
+const deadline = {
+  reason: Type.Union([Type.Literal("overdue"), Type.Literal("broken"), Type.Literal("denied")], {
+    description:
+      "`overdue` stands for `maxHoldMs` or `maxRunMs`, `broken` for a break, and `denied` for a revoked permission.",
+  }),
+  by: Type.Optional(text("Who set the deadline.")),
+  why: Type.Optional(remark("Why.")),
+};
+export const Deadline = record(
+  {
+    ...deadline,
+    inMs: count("The approximate time until the deadline. It may be too long."),
+    afterRequestMs: count("The deadline is at least this long after the request was first sent."),
+    stamp: Type.Optional(count("A `stamp` that the client has sent on this connection.")),
+    afterStampMs: Type.Optional(count("The deadline is at least this long after `stamp`.")),
+  },
+  "Present if the cluster will end the grant or claim even if its lease is renewed.",
+);
+export const Deadlines = Type.Array(
+  record({
+    ...deadline,
+    key: Type.Optional(Key),
+    token: Type.Optional(count("The token of a claim on a queue item. A grant has `key` instead.")),
+    inMs: count("The deadline is at least this long after the keep-alive was first sent."),
+  }),
+  { description: "The grants and claims that the cluster will end even if the lease is renewed." },
+);
+
 export const Asked = record(
   {
     by: Type.Optional(text("Who asked for the release.")),

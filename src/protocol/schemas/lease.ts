@@ -4,6 +4,7 @@ import { LIMITS } from "../limits.js";
 import {
   bytes,
   count,
+  Deadlines,
   Ended,
   flag,
   Labels,
@@ -33,6 +34,7 @@ const OneKeptAlive = record({
   lease: Lease,
   ttlMs: LeaseTtlMs,
   remainingMs: RemainingMs,
+  deadlines: Type.Optional(Deadlines),
   stamp: Type.Optional(Stamp),
 });
 /**
@@ -43,6 +45,7 @@ const OneOfMany = record({
   lease: Lease,
   ttlMs: Type.Optional(LeaseTtlMs),
   remainingMs: Type.Optional(RemainingMs),
+  deadlines: Type.Optional(Deadlines),
   ended: Type.Optional(Ended),
 });
 export const LeaseKeepaliveParams = Type.Union([

@@ -8,6 +8,7 @@ import {
   bytes,
   Consistency,
   count,
+  Deadline,
   Ended,
   EndReason,
   flag,
@@ -60,6 +61,7 @@ const granted = {
   ttlMs: LeaseTtlMs,
   remainingMs: RemainingMs,
   waitedMs: count("How long the request was queued."),
+  deadline: Type.Optional(Deadline),
 };
 const HELD = "The lock is now held.";
 
@@ -267,7 +269,7 @@ const end = {
   why: Type.Optional(Why),
   force: Type.Optional(
     flag(
-      "Break the lock immediately. Otherwise the holder is asked to release it first, and is given the remaining TTL of its lease to do so.",
+      "Break the lock immediately. Otherwise the holder is asked to release it first, and is given one TTL of its lease to do so.",
     ),
   ),
 };

@@ -7,6 +7,7 @@ import {
   ClaimToken,
   Consistency,
   count,
+  Deadline,
   flag,
   Key,
   LastKnown,
@@ -100,6 +101,7 @@ export const QueueClaimResult = record({
   lease: Type.Optional(Lease),
   ttlMs: Type.Optional(LeaseTtlMs),
   remainingMs: Type.Optional(RemainingMs),
+  deadline: Type.Optional(Deadline),
   limitedForMs: Type.Optional(
     count("Present if only the rate limit prevented a claim: the time until it allows one.", 1),
   ),
@@ -107,7 +109,11 @@ export const QueueClaimResult = record({
 
 const claim = { name: QueueName, token: ClaimToken };
 export const QueueExtendParams = record(claim);
-export const QueueExtendResult = record({ ttlMs: LeaseTtlMs, remainingMs: RemainingMs });
+export const QueueExtendResult = record({
+  ttlMs: LeaseTtlMs,
+  remainingMs: RemainingMs,
+  deadline: Type.Optional(Deadline),
+});
 export const QueueAckParams = record({
   ...claim,
   put: Type.Optional(

@@ -1,7 +1,7 @@
 /** Serves `job.claim`. `waits/waiting-claim.ts` describes the phases of the call. */
 
 import type { ResultOf } from "holdfast-protocol";
-import { attemptOf, type CommandResult, NEED } from "../../state/index.js";
+import { attemptOf, type CommandResult, grantDeadline, NEED } from "../../state/index.js";
 import type { Failure } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
 import { given } from "../given.js";
@@ -46,6 +46,7 @@ function runOf(
   return {
     lease: grant.lease,
     ttlMs: grant.ttlMs,
+    deadline: grantDeadline(core.machine.state, grant.key),
     response: remainingMs =>
       Object.assign(
         grantedOf(grant, remainingMs) as ResultOf<"slot.claim">,

@@ -9,15 +9,29 @@
  * expired immediately, so that the other leases in the request need not wait for the expiry to
  * commit. That reply is only provisional. The requesting node verifies every reported lease end
  * against its own state (lease-rpc.ts). Nodes that run 0.3.0 also perform this verification.
+ *
+ * A renewal names the holds that will end before the lease does. A break that is in the log but not
+ * applied yet is missing from the state, so keep-alives that arrive after a break also wait until
+ * that break has been applied. See docs/internals/adr/0007-deadline-of-a-break.md.
  */
 import type { ReplicatedLog } from "../../log/port/index.js";
 import type { EndReason } from "../../state/index.js";
 import type { FlushScheduler } from "../flush-scheduler.js";
 import type { ReplicaLimits } from "../limits.js";
+import type { DeadlineNotices } from "./deadline-notices.js";
 import type { Heard, LeaseClock } from "./lease-clock.js";
 import type { LeaseReplies, LeaseReply } from "./methods.js";
 
 type Done = (replies: LeaseReplies) => void;
+
+/** The leader's view of the replicated state. */
+export interface LeaderState {
+  endOf(lease: string): EndReason;
+  notices(): DeadlineNotices;
+  /** The index of the newest entry that this leader has appended with a break in it, or 0. */
+  lastBreakIndex(): number;
+  appliedIndex(): number;
+}
 
 interface Round {
   readonly leases: readonly string[];
@@ -33,6 +47,8 @@ interface Confirmation {
   readonly rounds: readonly Round[];
   /** Measured on the lease clock, which hardly advances while this node is paused. */
   readonly deadlineMs: number;
+  /** The keep-alives are answered only after this entry has been applied. */
+  readonly breakIndex: number;
 }
 
 export class KeepAliveService {
@@ -40,13 +56,15 @@ export class KeepAliveService {
   readonly #clock: LeaseClock;
   readonly #limits: ReplicaLimits;
   readonly #scheduler: FlushScheduler;
-  readonly #endOf: (lease: string) => EndReason;
+  readonly #state: LeaderState;
   /** The keep-alives that arrived in this event-loop iteration. */
   #arrived: Round[] = [];
   /**
    * The confirmations that are still pending in the log, in the order in which they were requested.
    */
   readonly #underWay = new Set<Confirmation>();
+  /** The confirmations that have succeeded, but still wait for a break to be applied. */
+  readonly #behindBreak = new Set<Confirmation>();
   confirmations = 0;
   extended = 0;
 
@@ -55,13 +73,13 @@ export class KeepAliveService {
     clock: LeaseClock,
     limits: ReplicaLimits,
     scheduler: FlushScheduler,
-    endOf: (lease: string) => EndReason,
+    state: LeaderState,
   ) {
     this.#log = log;
     this.#clock = clock;
     this.#limits = limits;
     this.#scheduler = scheduler;
-    this.#endOf = endOf;
+    this.#state = state;
   }
 
   keepAlive(leases: readonly string[], done: Done): void {
@@ -78,12 +96,12 @@ export class KeepAliveService {
       done(null);
       return;
     }
-    done(leases.map(lease => this.#clock.remainingMs(lease) ?? this.#endOf(lease)));
+    done(leases.map(lease => this.#clock.remainingMs(lease) ?? this.#state.endOf(lease)));
   }
 
   /**
    * Runs at the end of an event-loop iteration. Requests one leadership confirmation for all
-   * keep-alives of that iteration.
+   * keep-alives of that iteration. The iteration's breaks must already have been appended.
    */
   flush(): void {
     if (this.#arrived.length === 0) return;
@@ -91,12 +109,24 @@ export class KeepAliveService {
     this.#arrived = [];
     this.confirmations++;
     const deadlineMs = this.#clock.nowMs + this.#limits.keepAliveTimeoutMs;
-    const confirmation = { rounds, deadlineMs };
+    const confirmation = { rounds, deadlineMs, breakIndex: this.#state.lastBreakIndex() };
     this.#underWay.add(confirmation);
     this.#log.confirmLeadership(term => {
       const now = this.#log.leadership();
-      this.#confirmed(confirmation, term !== null && now.serving && now.term === term);
+      const isConfirmed = term !== null && now.serving && now.term === term;
+      if (isConfirmed && this.#isBehindBreak(confirmation)) this.#behindBreak.add(confirmation);
+      else this.#confirmed(confirmation, isConfirmed);
     });
+  }
+
+  /** Called after entries have been applied. */
+  applied(): void {
+    for (const confirmation of this.#behindBreak)
+      if (!this.#isBehindBreak(confirmation)) this.#confirmed(confirmation, true);
+  }
+
+  #isBehindBreak(confirmation: Confirmation): boolean {
+    return confirmation.breakIndex > this.#state.appliedIndex() && this.#underWay.has(confirmation);
   }
 
   get isIdle(): boolean {
@@ -116,6 +146,7 @@ export class KeepAliveService {
 
   #confirmed(confirmation: Confirmation, isConfirmed: boolean): void {
     if (!this.#underWay.delete(confirmation)) return;
+    this.#behindBreak.delete(confirmation);
     for (const round of confirmation.rounds) {
       this.#clock.releaseExpiry(round.heard);
       if (!isConfirmed) round.done(null);
@@ -133,11 +164,15 @@ export class KeepAliveService {
 
   #answer(round: Round): void {
     this.extended += round.leases.length;
-    round.done(round.leases.map(lease => this.#extend(lease)));
+    const notices = this.#state.notices();
+    round.done(round.leases.map(lease => this.#extend(lease, notices)));
   }
 
-  #extend(lease: string): LeaseReply {
+  #extend(lease: string, notices: DeadlineNotices): LeaseReply {
     if (this.#clock.isExpiring(lease)) return "expired";
-    return this.#clock.extend(lease) ?? this.#endOf(lease);
+    const ttlMs = this.#clock.extend(lease);
+    if (ttlMs === undefined) return this.#state.endOf(lease);
+    // The requesting node finds that the lease is alive, and reports it as not renewed.
+    return notices.renewal(lease, ttlMs) ?? "expired";
   }
 }

@@ -14,7 +14,13 @@ import type { FlushScheduler } from "../flush-scheduler.js";
 import type { ReplicaLimits } from "../limits.js";
 import type { PeerRpc } from "../rpc/peer-rpc.js";
 import type { NodeTime } from "../time.js";
-import type { LeaseMethod, LeaseReplies, LeaseReply } from "./methods.js";
+import {
+  type DeadlineNotice,
+  type LeaseMethod,
+  type LeaseOutcome,
+  type LeaseReplies,
+  outcomeOf,
+} from "./methods.js";
 
 /** This node's own view of the leases. */
 export interface LocalLeases {
@@ -39,20 +45,22 @@ export interface LeaseRpcOptions {
  * another lease in the request was renewed. If no lease was renewed, the request waits until the
  * expiry is decided.
  */
-export type LeaseOutcomes = readonly (LeaseReply | undefined)[] | null;
+export type LeaseOutcomes = readonly (LeaseOutcome | undefined)[] | null;
+
+export type LeaseDeadlines = readonly (readonly DeadlineNotice[] | undefined)[];
 
 export interface LeaseWaiter {
-  /** Called once. */
-  replied(replies: LeaseOutcomes): void;
+  /** Called once. `deadlines` has an element at the position of each lease that has deadlines. */
+  replied(replies: LeaseOutcomes, deadlines?: LeaseDeadlines): void;
 }
 
 /** A reply that reports the end of a lease and has not been verified yet. */
 interface Unconfirmed {
   readonly group: Group;
-  readonly replies: readonly LeaseReply[];
+  readonly replies: readonly LeaseOutcome[];
 }
 
-const isTime = (reply: LeaseReply | undefined): boolean => typeof reply === "number";
+const isTime = (reply: LeaseOutcome | undefined): boolean => typeof reply === "number";
 
 class Group implements Timed {
   readonly leases: readonly string[];
@@ -61,6 +69,8 @@ class Group implements Timed {
   waiter: LeaseWaiter | null;
   /** The earliest time at which this group is retried. The delay does not affect other groups. */
   retryAtMs = 0;
+  /** The deadlines in the leader's latest reply. */
+  deadlines: LeaseDeadlines = [];
 
   constructor(leases: readonly string[], waiter: LeaseWaiter, deadlineMs: number) {
     this.leases = leases;
@@ -74,7 +84,7 @@ class Group implements Timed {
 }
 
 export class LeaseRpc {
-  readonly #method: LeaseMethod;
+  readonly #method: () => LeaseMethod;
   readonly #rpc: PeerRpc;
   readonly #limits: ReplicaLimits;
   readonly #time: NodeTime;
@@ -90,7 +100,7 @@ export class LeaseRpc {
   #counts = { sinceMs: 0, current: 0, previous: 0 };
   #stopped = false;
 
-  constructor(method: LeaseMethod, options: LeaseRpcOptions) {
+  constructor(method: () => LeaseMethod, options: LeaseRpcOptions) {
     this.#method = method;
     this.#rpc = options.rpc;
     this.#limits = options.limits;
@@ -189,7 +199,7 @@ export class LeaseRpc {
 
   #send(groups: readonly Group[]): void {
     const leases = groups.flatMap(group => group.leases);
-    this.#rpc.callLeader(this.#method, leases, replies =>
+    this.#rpc.callLeader(this.#method(), leases, replies =>
       this.#answered(groups, leases.length, replies),
     );
   }
@@ -203,7 +213,9 @@ export class LeaseRpc {
     const unconfirmed: Unconfirmed[] = [];
     let from = 0;
     for (const group of groups) {
-      const own = replies.slice(from, from + group.leases.length);
+      const full = replies.slice(from, from + group.leases.length);
+      const own = full.map(outcomeOf);
+      group.deadlines = full.map(one => (typeof one === "object" ? one.deadlines : undefined));
       from += group.leases.length;
       const outcomes = own.every(isTime) ? own : this.#besideUndecided(group, own);
       if (outcomes !== null) this.#reply(group, outcomes);
@@ -217,13 +229,13 @@ export class LeaseRpc {
    * undecided. A lease is undecided if, as far as this node knows, its expiry is still pending in
    * the log. Returns null if the group does not meet this condition.
    */
-  #besideUndecided(group: Group, replies: readonly LeaseReply[]): LeaseOutcomes {
+  #besideUndecided(group: Group, replies: readonly LeaseOutcome[]): LeaseOutcomes {
     const outcomes = this.#withUndecided(group, replies);
     const hasEnd = outcomes.some(outcome => typeof outcome === "string");
     return !hasEnd && outcomes.some(isTime) ? outcomes : null;
   }
 
-  #withUndecided(group: Group, replies: readonly LeaseReply[]): (LeaseReply | undefined)[] {
+  #withUndecided(group: Group, replies: readonly LeaseOutcome[]): (LeaseOutcome | undefined)[] {
     return group.leases.map((lease, at) =>
       replies[at] === "expired" && this.#local.lives(lease) ? undefined : replies[at],
     );
@@ -259,6 +271,6 @@ export class LeaseRpc {
     if (waiter === null) return;
     group.waiter = null;
     this.#leases -= group.leases.length;
-    waiter.replied(replies);
+    waiter.replied(replies, group.deadlines);
   }
 }

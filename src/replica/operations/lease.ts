@@ -18,10 +18,10 @@ import type { ReplicaCore } from "../core.js";
 import { overloaded, unavailable } from "../failure.js";
 import { given } from "../given.js";
 import { identityOf } from "../identity.js";
-import type { LeaseOutcomes, LeaseWaiter } from "../leases/lease-rpc.js";
-import type { LeaseReply } from "../leases/methods.js";
+import type { LeaseDeadlines, LeaseOutcomes, LeaseWaiter } from "../leases/lease-rpc.js";
+import type { DeadlineNotice, LeaseOutcome } from "../leases/methods.js";
 import type { Proposer } from "../proposals/proposal.js";
-import { endReason } from "../views.js";
+import { endReason, saidBy } from "../views.js";
 import {
   type Handler,
   isLongList,
@@ -51,6 +51,7 @@ class LeaseGrant implements Proposer {
   start(): void {
     const { ttlMs, lease, owner, labels } = this.#params;
     const { core, context, connection } = this.#call;
+    connection.stamped(this.#params.stamp, this.#arrivedMs);
     const full = connection.leaseLimitFailure(lease);
     if (full !== null) {
       this.#call.fail(full);
@@ -125,12 +126,13 @@ class KeepAlive implements LeaseWaiter {
         ? keepAlives.isCrowded
         : this.#arrivedMs - connection.lastKeepAliveMs >= limits.routineKeepAliveMs;
     connection.lastKeepAliveMs = this.#arrivedMs;
+    connection.stamped(this.#params.stamp, this.#arrivedMs);
     if (!keepAlives.request(this.#leases, this, isRoutine)) {
       this.#call.fail(overloaded("keep-alives", limits.maxPendingKeepAlives));
     }
   }
 
-  replied(replies: LeaseOutcomes): void {
+  replied(replies: LeaseOutcomes, deadlines: LeaseDeadlines = []): void {
     if (replies === null) {
       this.#call.fail(unavailable("the keep-alive was not confirmed", null));
       return;
@@ -145,7 +147,8 @@ class KeepAlive implements LeaseWaiter {
     }
     const echoed = stamp === undefined ? {} : { stamp };
     if ("leases" in this.#params) {
-      this.#call.succeed({ leases: replies.map((reply, i) => this.#one(i, reply)), ...echoed });
+      const leases = replies.map((reply, i) => this.#one(i, reply, deadlines[i]));
+      this.#call.succeed({ leases, ...echoed });
       return;
     }
     const [reply = "forgotten"] = replies;
@@ -155,16 +158,29 @@ class KeepAlive implements LeaseWaiter {
         lease: this.#params.lease,
         ttlMs: reply,
         remainingMs: reply,
+        ...(deadlines[0] === undefined ? {} : { deadlines: deadlines[0].map(shownNotice) }),
         ...echoed,
       });
   }
 
-  #one(place: number, reply: LeaseReply | undefined): OneOfMany {
+  #one(
+    place: number,
+    reply: LeaseOutcome | undefined,
+    deadlines: LeaseDeadlines[number],
+  ): OneOfMany {
     const lease = this.#leases[place] ?? "";
     if (reply === undefined) return { lease };
-    if (typeof reply === "number") return { lease, ttlMs: reply, remainingMs: reply };
-    return { lease, ended: { reason: endReason(reply) } };
+    if (typeof reply !== "number") return { lease, ended: { reason: endReason(reply) } };
+    const renewed = { lease, ttlMs: reply, remainingMs: reply };
+    return deadlines === undefined
+      ? renewed
+      : { ...renewed, deadlines: deadlines.map(shownNotice) };
   }
+}
+
+function shownNotice({ hold, reason, inMs, ...blame }: DeadlineNotice) {
+  const named = typeof hold === "string" ? { key: hold } : { token: hold };
+  return { ...named, reason, inMs, ...saidBy(blame) };
 }
 
 type OneOfMany = Extract<
@@ -175,7 +191,7 @@ type OneOfMany = Extract<
 export const keepAlive: Handler<"lease.keepalive"> = (call, params) =>
   new KeepAlive(call, params).start();
 
-export function leaseEnded(lease: string, reason: Exclude<LeaseReply, number>): Failure {
+export function leaseEnded(lease: string, reason: Exclude<LeaseOutcome, number>): Failure {
   if (reason === "forgotten") {
     const message = `there is no lease ${lease}, or it ended long ago; create a lease with lease.grant`;
     return { code: "NO_SUCH_LEASE", message, details: { lease } };

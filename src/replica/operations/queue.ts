@@ -3,7 +3,9 @@
 import type { ParamsOf, ResultOf } from "holdfast-protocol";
 import {
   type CommandResult,
+  claimDeadline,
   expectationOf,
+  type HoldDeadline,
   type ItemNumbers,
   listQueueItems,
   listWorkQueues,
@@ -29,6 +31,7 @@ import type { LeaseOutcomes, LeaseWaiter } from "../leases/lease-rpc.js";
 import type { Proposer } from "../proposals/proposal.js";
 import { saidBy } from "../views.js";
 import { claimItems } from "../waits/claim.js";
+import { DeadlineTiming } from "../waits/deadline-timing.js";
 import {
   type Handler,
   isLongList,
@@ -80,11 +83,14 @@ export const ack = writing<"queue.ack">(
 class Extension implements Proposer, LeaseWaiter {
   readonly #call: PendingCall<"queue.extend">;
   readonly #arrivedMs: number;
+  readonly #timing: DeadlineTiming;
   #lease = "";
+  #deadline: HoldDeadline | null = null;
 
   constructor(call: PendingCall<"queue.extend">) {
     this.#call = call;
     this.#arrivedMs = call.core.time.nowMs();
+    this.#timing = new DeadlineTiming(call, this.#arrivedMs);
   }
 
   get caller(): Caller {
@@ -101,9 +107,13 @@ class Extension implements Proposer, LeaseWaiter {
       return;
     }
     this.#lease = result.lease;
-    const { keepAlives, limits } = this.#call.core;
-    if (!keepAlives.request([result.lease], this))
-      this.#call.fail(overloaded("keep-alives", limits.maxPendingKeepAlives));
+    const { keepAlives, limits, machine } = this.#call.core;
+    this.#deadline = claimDeadline(machine.state, this.#call.params.token);
+    this.#timing.applied();
+    this.#timing.whenFresh(this.#deadline, () => {
+      if (!keepAlives.request([result.lease], this))
+        this.#call.fail(overloaded("keep-alives", limits.maxPendingKeepAlives));
+    });
   }
 
   failed(failure: Failure): void {
@@ -118,7 +128,7 @@ class Extension implements Proposer, LeaseWaiter {
       this.#call.fail(leaseEnded(this.#lease, ttlMs));
     } else {
       this.#call.core.subscriptions.extended(this.#lease, this.#arrivedMs);
-      this.#call.succeed({ ttlMs, remainingMs: ttlMs });
+      this.#call.succeed({ ttlMs, remainingMs: ttlMs, ...this.#timing.field(this.#deadline) });
     }
   }
 }

@@ -7,6 +7,7 @@ import type { ParamsOf, ResultOf } from "holdfast-protocol";
 import {
   type CommandResult,
   type Grant,
+  grantDeadline,
   listJobs,
   listSlotRuns,
   NEED,
@@ -20,6 +21,7 @@ import { identityOf } from "../identity.js";
 import type { Proposer } from "../proposals/proposal.js";
 import { restoredText } from "../refusals.js";
 import { endReason, grantedOf } from "../views.js";
+import { DeadlineTiming } from "../waits/deadline-timing.js";
 import {
   type Handler,
   isLongList,
@@ -36,11 +38,13 @@ class Claim implements Proposer {
   readonly #call: PendingCall<"slot.claim">;
   readonly #params: ParamsOf<"slot.claim">;
   readonly #arrivedMs: number;
+  readonly #timing: DeadlineTiming;
 
   constructor(call: PendingCall<"slot.claim">, params: ParamsOf<"slot.claim">) {
     this.#call = call;
     this.#params = params;
     this.#arrivedMs = call.core.time.nowMs();
+    this.#timing = new DeadlineTiming(call, this.#arrivedMs);
   }
 
   get connection(): ClientConnection {
@@ -99,9 +103,13 @@ class Claim implements Proposer {
     const { core, connection } = this.#call;
     connection.attach(grant.lease);
     const sinceMs = this.#params.lease === undefined ? this.#arrivedMs : null;
-    withTimeLeft(core, grant, sinceMs, remainingMs =>
-      this.#call.succeed(grantedOf(grant, remainingMs) as ResultOf<"slot.claim">),
-    );
+    const deadline = grantDeadline(core.machine.state, grant.key);
+    const answer = (remainingMs: number): void => {
+      const granted = grantedOf(grant, remainingMs) as ResultOf<"slot.claim">;
+      this.#call.succeed(Object.assign(granted, this.#timing.field(deadline)));
+    };
+    this.#timing.applied();
+    this.#timing.whenFresh(deadline, () => withTimeLeft(core, grant, sinceMs, answer));
   }
 
   #over(reason: string): Failure {

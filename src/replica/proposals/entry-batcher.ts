@@ -69,6 +69,11 @@ export class EntryBatcher {
   #held = false;
   readonly #underWay = new Ring<UnderWay>();
   #commandsUnderWay = 0;
+  /** The cluster time in the header of the current entry. */
+  #stampMs = 0;
+  #hasBreak = false;
+  /** The index of this leader's newest entry that contains a `lock.break`, or 0. */
+  lastBreakIndex = 0;
   entriesAppended = 0;
   commandsAppended = 0;
 
@@ -91,9 +96,14 @@ export class EntryBatcher {
    * this event-loop iteration. The caller must schedule that flush.
    */
   add(term: Term, command: Uint8Array, contributor: BatchSource): boolean {
+    // The deadline of a break counts from the time in its entry's header. That time must not
+    // precede a keep-alive that was answered without knowledge of the break.
+    const isBreak = this.#builder.isKind(command, "lock.break");
     if (this.#term !== term) this.#open(term);
-    else if (this.#full(command)) this.#reopen(term);
+    else if (this.#full(command) || (isBreak && this.#clock.clusterTimeMs() > this.#stampMs))
+      this.#reopen(term);
     if (this.#refusal !== null) return false;
+    this.#hasBreak ||= isBreak;
     this.#builder.add(command);
     this.#commands++;
     const last = this.#contributors.length - 1;
@@ -150,6 +160,11 @@ export class EntryBatcher {
     this.#commandsUnderWay = 0;
   }
 
+  /** Called when this node stops serving, because its uncommitted entries may be replaced. */
+  forgetBreaks(): void {
+    this.lastBreakIndex = 0;
+  }
+
   /**
    * Appends an entry that contains only the time, so that deadlines in cluster time can pass. Does
    * nothing if other entries are in flight, because those entries also contain the time.
@@ -162,7 +177,7 @@ export class EntryBatcher {
   }
 
   #waitsForCompany(): boolean {
-    return this.#commands > 0 && this.#commands < this.#commandsUnderWay;
+    return this.#commands > 0 && this.#commands < this.#commandsUnderWay && !this.#hasBreak;
   }
 
   /** Appends the current entry immediately, without waiting for the end of the iteration. */
@@ -174,11 +189,8 @@ export class EntryBatcher {
     if (this.#term !== null) this.#append();
     if (this.#refusal !== null) return;
     this.#term = term;
-    this.#builder.begin(
-      this.#clock.clusterTimeMs(),
-      this.#clock.wallMs(),
-      this.#clock.format(term),
-    );
+    this.#stampMs = this.#clock.clusterTimeMs();
+    this.#builder.begin(this.#stampMs, this.#clock.wallMs(), this.#clock.format(term));
   }
 
   #reopen(term: Term): void {
@@ -208,11 +220,13 @@ export class EntryBatcher {
       const commands = isSmall ? this.#commands : 0;
       this.#underWay.push({ index: outcome.index, commands });
       this.#commandsUnderWay += commands;
+      if (this.#hasBreak) this.lastBreakIndex = outcome.index;
     } else {
       this.#refusal = refusal;
     }
     this.#term = null;
     this.#commands = 0;
+    this.#hasBreak = false;
     this.#notify(refusal);
   }
 

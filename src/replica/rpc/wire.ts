@@ -25,6 +25,9 @@ export const RPC = {
   skipReport: 20,
   wallClock: 30,
   pastFindings: 40,
+  /** Nodes that run 0.4.0 or earlier do not answer the following requests. */
+  keepAliveWithDeadlines: 50,
+  clusterTime: 51,
 } as const;
 
 const VERSION = 1;

@@ -23,7 +23,7 @@
  * - If the lock is granted first, the phase becomes `granted`.
  * - If the caller disconnects, the call finishes.
  *
- * `granted`: the call determines the remaining time of the lease.
+ * `granted`: the call determines the remaining time of the lease, and the grant's deadline.
  * - If enough time remains, the call responds and the phase becomes `answered`.
  * - If less than `minRemainingMs` remains, the call releases the lock and then fails.
  * - If the caller disconnects, the call releases the lock and finishes.
@@ -40,12 +40,13 @@
  * as soon as it responds.
  */
 
-import type { OperationName, ResultOf } from "holdfast-protocol";
+import type { OperationName } from "holdfast-protocol";
 import {
   type CommandResult,
   checkPermission,
   type EndReason,
   type Grant,
+  grantDeadline,
   holderBefore,
   type LockRequestView,
   type Refusal,
@@ -68,6 +69,7 @@ import {
   waitCancelled,
   waitTimedOut,
 } from "./acquire-failures.js";
+import { DeadlineTiming } from "./deadline-timing.js";
 import type { Waiter } from "./pending-waits.js";
 import { waitFailure } from "./wait-failure.js";
 
@@ -103,6 +105,7 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
   readonly #params: AcquireParams;
   readonly #startedMs: number;
   readonly #pollAtMs: number;
+  readonly #timing: DeadlineTiming;
   #waitUntilMs: number;
   #phase: Phase = { at: "proposed", cancel: null };
   #reportedPosition = 0;
@@ -112,6 +115,7 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
     this.#params = params;
     this.waiterId = call.core.waits.nextWaiterId();
     this.#startedMs = call.core.time.nowMs();
+    this.#timing = new DeadlineTiming(call, this.#startedMs);
     const { waitMs = 0, pollMs } = params;
     this.#waitUntilMs = waitMs < 0 ? FOREVER : this.#startedMs + waitMs;
     this.#pollAtMs = pollMs === undefined ? FOREVER : this.#startedMs + pollMs;
@@ -139,6 +143,8 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
   }
 
   applied(result: CommandResult): void {
+    // The result of `lock.wait` comes from a read rather than from an entry.
+    if (this.#call.operation !== "lock.wait") this.#timing.applied();
     switch (result.kind) {
       case "granted":
         this.granted(result.grant);
@@ -173,6 +179,10 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
     this.#phase = { at: "granted", grant };
     this.#call.onCancel = null;
     connection.attach(grant.lease);
+    if (this.#timing.isStale(grantDeadline(core.machine.state, grant.key))) {
+      this.#timing.refresh(() => this.#askRemaining(grant));
+      return;
+    }
     const nowMs = core.time.nowMs();
     const known = this.#hasOwnLease
       ? this.#fullTimeLeft(grant, nowMs, before)
@@ -390,7 +400,8 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
   #answer(grant: Grant, remainingMs: number): void {
     if (this.#call.connection.takesEvents) this.#finish();
     else this.#phase = { at: "answered", grant };
-    this.#call.succeed(grantedOf(grant, remainingMs) as ResultOf<"lock.acquire">);
+    const field = this.#timing.field(grantDeadline(this.#call.core.machine.state, grant.key));
+    this.#call.succeed(Object.assign(grantedOf(grant, remainingMs), field));
   }
 
   /**

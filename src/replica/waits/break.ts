@@ -1,6 +1,6 @@
 /**
  * Implements `lock.break`, which is either immediate or graceful. A graceful break first asks the
- * holder to release the lock. The holder's deadline is the remaining TTL of its lease, and renewals
+ * holder to release the lock. The holder's deadline is one TTL of its lease away, and renewals
  * do not extend the deadline. At the deadline, the grant is ended through the log. The call waits
  * until the grant has ended for any reason. See docs/internals/adr/0007-deadline-of-a-break.md.
  */
@@ -8,8 +8,8 @@
 import { LIMITS, type ParamsOf } from "holdfast-protocol";
 import {
   type CommandResult,
-  checkGrant,
   type EndReason,
+  findRequest,
   type GrantRef,
 } from "../../state/index.js";
 import type { Rechecked } from "../access/rechecks.js";
@@ -24,13 +24,12 @@ import {
   type PendingCall,
   unexpectedResult,
 } from "../operations/call.js";
-import { withRemaining } from "../operations/lease.js";
 import type { Proposer } from "../proposals/proposal.js";
 import { endReason } from "../views.js";
 import type { GrantEndWaiter } from "./grant-end-waiters.js";
 
 /**
- * The time until the deadline if this node's state does not show the grant as held. The value
+ * The time until the deadline if this node's state does not contain the request. The value
  * equals the usual TTL of a session.
  */
 const UNSEEN_MS = 15_000;
@@ -74,15 +73,12 @@ class Break implements Proposer, GrantEndWaiter, ConnectionResource, Rechecked {
    * held, because the request may be a retry that must receive its stored response.
    */
   #measure(grant: GrantRef): void {
-    const standing = checkGrant(this.#call.core.machine.state, grant);
-    if (!standing.held) {
-      this.#propose(UNSEEN_MS);
-      return;
-    }
-    // A lease may have years left, but a break must take effect within the limit on grace periods.
-    withRemaining(this.#call, [standing.request.lease], ([remainingMs = 0]) =>
-      this.#propose(Math.min(LIMITS.graceMaxMs, Math.max(1, remainingMs))),
-    );
+    const { state } = this.#call.core.machine;
+    // A waiting request may be granted before the break is applied.
+    const ttlMs = state.leases.get(findRequest(state, grant)?.lease ?? "")?.ttlMs ?? UNSEEN_MS;
+    // Any keep-alive that precedes the break promises the holder a full TTL. A TTL may be years
+    // long, but a break must take effect within the limit on grace periods.
+    this.#propose(Math.min(LIMITS.graceMaxMs, ttlMs));
   }
 
   #propose(afterMs: number): void {

@@ -3,7 +3,9 @@
 import type { ResultOf } from "holdfast-protocol";
 import {
   type ClaimedResult,
+  claimDeadline,
   claimedItems,
+  type HoldDeadline,
   NEED,
   type QueueItem,
   viewRate,
@@ -51,6 +53,7 @@ function itemsOf(
   return {
     lease,
     ttlMs,
+    deadline: earliestDeadline(core, items),
     response: remainingMs => {
       const shown = items.map(item => shownItem(item, core.machine.clusterTimeMs));
       return { items: shown, lease, ttlMs, remainingMs };
@@ -58,6 +61,14 @@ function itemsOf(
     givingBack: () =>
       items.map(({ token }) => ({ kind: "queue.nack", name, token, outcome: "return" })),
   };
+}
+
+/** The items of one claim have the same deadline, unless some were extended before a retry. */
+function earliestDeadline(core: ReplicaCore, items: readonly QueueItem[]): HoldDeadline | null {
+  let first: QueueItem | null = null;
+  for (const item of items)
+    if (item.dueMs > 0 && (first === null || item.dueMs < first.dueMs)) first = item;
+  return first === null ? null : claimDeadline(core.machine.state, first.token);
 }
 
 function shownItem(item: QueueItem, nowMs: number): ResultOf<"queue.claim">["items"][number] {

@@ -28,6 +28,7 @@ import type { ParamsOf, ResultOf } from "holdfast-protocol";
 import {
   type Command,
   type CommandResult,
+  type HoldDeadline,
   type Need,
   type PrivateLease,
   permissionsOf,
@@ -41,6 +42,7 @@ import { identityOf } from "../identity.js";
 import type { PendingCall } from "../operations/call.js";
 import { withTimeLeft } from "../operations/lease.js";
 import type { Proposer } from "../proposals/proposal.js";
+import { DeadlineTiming } from "./deadline-timing.js";
 import type { ItemWaiter, ItemWaits } from "./item-waits.js";
 import { waitFailure } from "./wait-failure.js";
 
@@ -64,6 +66,8 @@ export interface ClaimAttempt {
 export interface ClaimedWork<Name extends ClaimOperation> {
   readonly lease: string;
   readonly ttlMs: number;
+  /** The earliest deadline of the work, if it has any. */
+  readonly deadline: HoldDeadline | null;
   response(remainingMs: number): ResultOf<Name>;
   /** The commands that make the work available again. If they fail, the lease's end does that. */
   readonly givingBack: () => readonly Command[];
@@ -95,6 +99,7 @@ export class WaitingClaim<Name extends ClaimOperation>
   readonly #params: ParamsOf<ClaimOperation>;
   readonly #source: WorkSource<Name>;
   readonly #waitUntilMs: number;
+  readonly #timing: DeadlineTiming;
   #phase: Phase = "claiming";
   #proposedMs = 0;
   /** True if `ItemWaits` has woken this call and is waiting for the outcome of the claim. */
@@ -113,7 +118,9 @@ export class WaitingClaim<Name extends ClaimOperation>
     this.waiterId = call.core.waits.nextWaiterId();
     const { waitMs = 0 } = this.#params;
     this.#isLast = waitMs === 0;
-    this.#waitUntilMs = waitMs < 0 ? FOREVER : call.core.time.nowMs() + waitMs;
+    const nowMs = call.core.time.nowMs();
+    this.#waitUntilMs = waitMs < 0 ? FOREVER : nowMs + waitMs;
+    this.#timing = new DeadlineTiming(call, nowMs);
   }
 
   get connection(): ClientConnection {
@@ -136,6 +143,7 @@ export class WaitingClaim<Name extends ClaimOperation>
   }
 
   applied(result: CommandResult): void {
+    this.#timing.applied();
     this.#settled();
     if (result.kind === "refused") {
       this.#refuse(result);
@@ -215,6 +223,7 @@ export class WaitingClaim<Name extends ClaimOperation>
     const { lease, ttlMs = 0 } = this.#params;
     this.#phase = "claiming";
     this.#proposedMs = core.time.nowMs();
+    this.#timing.proposing(this.#proposedMs);
     const refused = core.propose(
       this.#source.command({
         lease: lease ?? { id: core.drawLease(), ttlMs },
@@ -277,7 +286,9 @@ export class WaitingClaim<Name extends ClaimOperation>
     this.#call.onCancel = null;
     connection.attach(work.lease);
     const sinceMs = this.#params.lease === undefined ? this.#proposedMs : null;
-    withTimeLeft(core, work, sinceMs, remainingMs => this.#answer(work, remainingMs));
+    this.#timing.whenFresh(work.deadline, () =>
+      withTimeLeft(core, work, sinceMs, remainingMs => this.#answer(work, remainingMs)),
+    );
   }
 
   #answer(work: ClaimedWork<Name>, remainingMs: number): void {
@@ -288,7 +299,9 @@ export class WaitingClaim<Name extends ClaimOperation>
     }
     if (connection.takesEvents) this.#finish();
     else this.#phase = "answered";
-    this.#call.succeed(work.response(remainingMs));
+    this.#call.succeed(
+      Object.assign(work.response(remainingMs), this.#timing.field(work.deadline)),
+    );
   }
 
   #giveBackIfAbandoned(): void {

@@ -34,7 +34,7 @@ const MAX_WORK = 20_000;
  * The name that is reported as the requester when a revocation asks a holder to release a lock, or
  * breaks the lock.
  */
-const BY = "the cluster";
+export const REVOKED_BY = "the cluster";
 
 const FROM_START = { from: "", afterKey: "" } as const;
 
@@ -114,15 +114,15 @@ function checkLocks(
     const why = missingPermission(state, lease, NEED.lock, names);
     const { granted } = record.request;
     if (why === null) {
-      if (granted && !isAsking) forgetNotice(state, record, BY);
+      if (granted && !isAsking) forgetNotice(state, record, REVOKED_BY);
     } else if (granted && isAsking) {
       state.applying.spend(WORK.endedKey);
-      giveNotice(state, record, { by: BY, why }, endMs);
+      giveNotice(state, record, { by: REVOKED_BY, why }, endMs);
     } else {
       // Removing the request usually ends a lease as well.
       state.applying.spend(2 * WORK.endedKey);
       state.beginWrite();
-      const broken = { cause: "broken", blame: { by: BY, why }, isDenied: true } as const;
+      const broken = { cause: "broken", blame: { by: REVOKED_BY, why }, isDenied: true } as const;
       removeRecord(state, record, granted ? broken : { cause: "cancelled" });
     }
   }

@@ -1,5 +1,5 @@
 /** Checks whether a user may keep the locks, waits and queue items that belong to a lease. */
-import type { ReplicatedState } from "../replicated-state.js";
+import type { ReadonlyState } from "../replicated-state.js";
 import { FIRST_ID } from "./access.js";
 import type { Need } from "./verbs.js";
 
@@ -12,7 +12,7 @@ import type { Need } from "./verbs.js";
  * state, which must be equal on nodes of different versions.
  */
 export function missingPermission(
-  { access, leases }: ReplicatedState,
+  { access, leases }: ReadonlyState,
   lease: string,
   need: Need,
   names: readonly string[],

@@ -34,6 +34,14 @@ export class Revocations {
   readonly #byUser = new Map<number, Revocation>();
   readonly #due = new DeadlineHeap<number>();
 
+  get size(): number {
+    return this.#byUser.size;
+  }
+
+  of(user: number): Revocation | undefined {
+    return this.#byUser.get(user);
+  }
+
   /** Returns all revocations in order of user id. */
   all(): readonly Revocation[] {
     return [...this.#byUser.values()].sort((a, b) => a.user - b.user);

@@ -91,11 +91,47 @@ export class EntryBuilder {
     }
   }
 
+  /** Returns whether an encoded command is of this kind, without decoding the command. */
+  isKind(encoded: Uint8Array, kind: Command["kind"]): boolean {
+    const head = this.#head;
+    head.reset(encoded);
+    try {
+      skipToCommand(head);
+      return head.count("command") === COMMANDS[kind].number;
+    } catch (error) {
+      return notReadable(error);
+    }
+  }
+
   /** Returns the payload as a separate byte array. */
   finish(): Uint8Array {
     this.#commands = 0;
     return this.#into.finish();
   }
+}
+
+/** Skips the origin and the request identity that precede a command. See `writeCommand`. */
+function skipToCommand(from: Reader): void {
+  from.u32("origin");
+  from.u16("origin");
+  from.count("origin");
+  let tag = from.u8("request");
+  if (tag === REQUEST_TAG.work) {
+    from.count("work");
+    tag = from.u8("request");
+  }
+  if (tag === REQUEST_TAG.caller) {
+    from.count("user");
+    from.count("credential");
+    tag = from.u8("request");
+  }
+  if (tag === REQUEST_TAG.none) return;
+  from.skip("identity", from.remaining);
+  if (tag === REQUEST_TAG.client) {
+    from.count("request number");
+    from.count("low");
+  }
+  from.skip("identity", from.remaining);
 }
 
 /**

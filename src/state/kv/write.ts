@@ -73,6 +73,7 @@ export function startLockDelay(state: ReplicatedState, record: KvRecord, delayMs
   state.kv.set(key, staying);
   state.bytes += recordBytes(staying) - recordBytes(record);
   state.leaseKeys.delete(lease, key);
+  state.timedGrants.delete(lease, key);
   state.deadlines.set(key, deadlineMs);
   reportChange(state, "put", key, staying, record);
   reportEnd(state, record, request, { cause: "expired" });
@@ -135,9 +136,14 @@ export function indexRequest(
   const queue = state.lockQueues.enter(record, request.name);
   const { deadlineMs, was } = request.extra;
   if (record.lease !== "") state.waitGraph.enter(record, queue);
-  if (deadlineMs > 0) state.deadlines.set(record.key, deadlineMs);
+  if (deadlineMs > 0) indexDeadline(state, record, deadlineMs);
   if (was !== "") state.moved.set(was, record.key);
   return queue;
+}
+
+export function indexDeadline(state: ReplicatedState, record: KvRecord, deadlineMs: number): void {
+  state.deadlines.set(record.key, deadlineMs);
+  if (record.lease !== "") state.timedGrants.add(record.lease, record.key);
 }
 
 function leaveQueue(
@@ -149,7 +155,10 @@ function leaveQueue(
   const queue = state.lockQueues.get(request.name);
   assert(queue !== undefined, "a lock request is in a queue");
   state.lockQueues.leave(record, queue);
-  if (request.extra.deadlineMs > 0) state.deadlines.delete(record.key);
+  if (request.extra.deadlineMs > 0) {
+    state.deadlines.delete(record.key);
+    state.timedGrants.delete(record.lease, record.key);
+  }
   forgetMoves(state, record, request);
   state.touch(queue);
   // A request without a lease was in its lock delay. The end of the grant was already reported when

@@ -18,6 +18,7 @@ import {
   recordBytes,
 } from "../kv/record.js";
 import { removeRecord } from "../kv/remove.js";
+import { indexDeadline } from "../kv/write.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import type { LockQueue } from "./lock-queue.js";
 import { permitsOf } from "./settings.js";
@@ -149,7 +150,7 @@ function hold(
   queue.granted++;
   state.waitGraph.hold(holding);
   if (request.ownsLease) renew(state, record.lease);
-  if (extra.deadlineMs > 0) state.deadlines.set(record.key, extra.deadlineMs);
+  if (extra.deadlineMs > 0) indexDeadline(state, record, extra.deadlineMs);
   return holding as EntryRecord;
 }
 

@@ -9,6 +9,7 @@ import { type CommandResult, type Refusal, refuse } from "../command/result.js";
 import { invalid } from "../kv/check.js";
 import { type ActiveRequest, compactExtra, isActiveRequest } from "../kv/record.js";
 import { removeRecord } from "../kv/remove.js";
+import { indexDeadline } from "../kv/write.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { FREE_WORK, WORK } from "../work.js";
 import type { Blame } from "./ended.js";
@@ -189,7 +190,7 @@ function scheduleBreak(
     return { ...extra, deadlineMs: endsMs, asked: { ...asked, to } };
   });
   if (full !== null) return full;
-  for (const part of requestsOf(state, record)) state.deadlines.set(part.key, endsMs);
+  for (const part of requestsOf(state, record)) indexDeadline(state, part, endsMs);
   reportYield(state, record, by, why, endsMs);
   return { kind: "broken", broken: false, pending: { key, endsMs } };
 }
