@@ -1,7 +1,7 @@
 /** `yield` asks the holder to release a lock, and `break` takes the lock away from the holder. */
 import { type Command, Option } from "commander";
 import { type Holder, HoldfastError, type LockInfo, type Transition } from "holdfast-client";
-import { formatDuration } from "holdfast-protocol";
+import { formatDuration, LIMITS } from "holdfast-protocol";
 import { type CommonOptions, type Context, withContext } from "../context.js";
 import { defaultAsker } from "../held/owner.js";
 import { EXIT } from "../output/exit-codes.js";
@@ -180,18 +180,19 @@ function meant({ name, holders }: LockInfo, { token, key }: Which): Holder | nul
 /** Prints what the command is waiting for, and the maximum duration of the wait. */
 async function announceWait({ client, say }: Context, holder: Holder): Promise<void> {
   const { lease } = holder;
-  const { remainingMs } = lease === undefined ? {} : await client.leases.get(lease);
+  const { ttlMs } = lease === undefined ? {} : await client.leases.get(lease);
   const mostMs = Math.min(
-    remainingMs ?? Number.POSITIVE_INFINITY,
+    Math.min(ttlMs ?? Number.POSITIVE_INFINITY, LIMITS.graceMaxMs),
     holder.endsInMs ?? Number.POSITIVE_INFINITY,
   );
-  const atMost = Number.isFinite(mostMs) ? `, in at most ${formatDuration(mostMs)}` : "";
   const held = formatDuration(holder.sinceMs);
   if (holder.cannotBeNotified !== true)
     say(
       `asked ${holderName(holder)} (token ${holder.token}, held for ${held}) to release the lock`,
     );
-  say(`the lock will be broken when the holder's remaining lease time runs out${atMost}`);
+  say(
+    `the lock will be broken in at most ${formatDuration(mostMs)}, unless its lease expires first`,
+  );
   say("(Ctrl-C stops waiting; it does not cancel the break)");
 }
 
@@ -257,7 +258,7 @@ export function breakCommand(): Command {
     .option("--force", "break the lock immediately, without asking the holder")
     .addHelpText(
       "after",
-      "\nThe holder may keep the lock for the remaining time of its lease. Renewing the\n" +
+      "\nThe holder may keep the lock for one TTL of its lease. Renewing the\n" +
         "lease does not extend that time.\nHere --key selects a grant, so set HOLDFAST_KEY for " +
         "the private key of --cert.\nExit codes: 0 the grant has ended; 1 it had already " +
         "ended; 4 there are several\nholders and you must choose one.",

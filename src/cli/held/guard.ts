@@ -62,6 +62,8 @@ export interface GuardEvents {
   onLeft(members: readonly Member[]): void;
 }
 
+export type Proven = Pick<Held, "remainingMs" | "marginMs">;
+
 export class Guard {
   readonly #marginMs: number;
   readonly #events: GuardEvents;
@@ -118,7 +120,7 @@ export class Guard {
    * be renewed just before the deadline, and a late update would let the watchdog stop CMD
    * needlessly.
    */
-  keepProving(held: Pick<Held, "remainingMs">, ttlMs: number): () => void {
+  keepProving(held: Proven, ttlMs: number): () => void {
     this.prove(held);
     let looks = 0;
     const look = (): void => {
@@ -138,12 +140,13 @@ export class Guard {
    * The deadlines are computed from the clock plus the remaining time. The clock is read first, so
    * that a pause between the two readings can only make the deadlines earlier, never later.
    */
-  prove(held: Pick<Held, "remainingMs">): void {
+  prove(held: Proven): void {
     const slept = { sleepClockMs: sleepClockMs() };
     const nowNs = process.hrtime.bigint();
-    const { remainingMs } = held;
-    if (remainingMs > 0)
-      this.#send({ ...slept, ...provenDeadlines(nowNs, remainingMs, this.#marginMs) });
+    const { remainingMs, marginMs } = held;
+    // A short `maxHoldMs` or `maxRunMs` leaves less than the usual margin.
+    const withinMs = Math.min(this.#marginMs, marginMs);
+    if (remainingMs > 0) this.#send({ ...slept, ...provenDeadlines(nowNs, remainingMs, withinMs) });
   }
 
   /**

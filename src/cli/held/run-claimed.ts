@@ -3,7 +3,7 @@ import type { ChildProcess, SpawnOptions } from "node:child_process";
 import { constants } from "node:os";
 import type { Held } from "holdfast-client";
 import { cannotStart, type End, spawnCommand } from "./child.js";
-import type { Guards } from "./guard.js";
+import type { Guards, Proven } from "./guard.js";
 
 /**
  * How long CMD has to exit after SIGTERM if it is stopped while its claim is still held. This must
@@ -15,7 +15,7 @@ const STOP_WITHIN_MS = 4_000;
 export interface ClaimedRun {
   readonly command: readonly string[];
   /** CMD is stopped when the claim's signal is aborted. */
-  readonly claim: Pick<Held, "signal" | "remainingMs">;
+  readonly claim: Pick<Held, "signal"> & Proven;
   /** The bytes for CMD's standard input. */
   readonly input: Uint8Array | string;
   readonly options: Pick<SpawnOptions, "env" | "cwd" | "uid" | "gid">;

@@ -55,6 +55,7 @@ export async function runCommand(
     get remainingMs(): number {
       return run.remainingMs;
     },
+    marginMs: run.marginMs,
   };
   const options = { ...launch.options, env: { ...launch.options.env, ...environmentOf(run) } };
   const end = await runClaimed({ ...launch, options, claim, readOutput }, guards);

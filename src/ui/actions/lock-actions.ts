@@ -13,7 +13,6 @@ export interface Grant {
   readonly key: Text;
   readonly owner: string;
   readonly ttlMs?: number | undefined;
-  readonly remainingMs?: number | undefined;
   /** The owner of the first waiting request, if any. */
   readonly next?: string | undefined;
   readonly cannotBeNotified?: boolean | undefined;
@@ -36,7 +35,6 @@ export const grantOf = (
   owner: ownerText(holder.owner),
   ttlMs: holder.ttlMs,
   cannotBeNotified: holder.cannotBeNotified,
-  remainingMs: holder.remainingMs,
   next: next === undefined ? undefined : ownerText(next.owner),
 });
 
@@ -64,16 +62,15 @@ const named = (by: string, why: string) => ({
 });
 
 export function breakLock(grant: Grant): Action {
-  const { name, owner, next, ttlMs, remainingMs } = grant;
-  const restMs = remainingMs ?? ttlMs;
-  const within = restMs === undefined ? "" : ` (${durationText(restMs)})`;
+  const { name, owner, next, ttlMs } = grant;
+  const within = ttlMs === undefined ? "" : ` (${durationText(ttlMs)})`;
   return {
     title: "Break the lock",
     name,
     effects: [
       grant.cannotBeNotified === true
         ? `${owner} is an etcd client, which cannot be notified and keeps working after the break. Stop its process first.`
-        : `${owner} is asked to release the lock and loses it after its remaining lease time${within}, unless you break the lock immediately.`,
+        : `${owner} is asked to release the lock and loses it after its lease's TTL${within}, unless you break the lock immediately.`,
       next === undefined ? "The lock is then free." : `The lock then passes to ${next}.`,
       "A frozen holder may still believe that it holds the lock when it resumes. Resources that check fencing tokens reject its writes.",
     ],

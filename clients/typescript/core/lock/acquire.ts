@@ -120,6 +120,7 @@ export class AcquireFlow<H extends HeldGrant> {
 
   #attach(call: Call, lease: Lease): void {
     call.lease = lease.id;
+    call.firstSending = lease.sendingNow();
     lease.waits += 1;
     call.onDone = () => this.#detach(lease);
     if (this.#op !== "job.claim") return;
@@ -147,7 +148,11 @@ export class AcquireFlow<H extends HeldGrant> {
     if (lease === undefined) throw leaseGone(call.lease);
     const { isProven } = lease;
     const held = new this.#make(this.#context, lease, ok, actorOf(call.params));
-    return isProven ? held : this.#onceProven(held, lease, call);
+    if (call.firstSending !== null) lease.deadlines.granted(held, ok.deadline, call.firstSending);
+    lease.deadlines.arrived(held);
+    // A grant whose deadline has already come is not worth having either.
+    const isUsable = isProven && lease.deadlines.check(held) > 0;
+    return isUsable ? held : this.#onceProven(held, lease, call);
   };
 
   /**
@@ -178,6 +183,7 @@ export class AcquireFlow<H extends HeldGrant> {
       const cancelTimer = this.#atDeadline(call, () => settle(false, notProven(call)));
       if (signal?.aborted === true) onSignal();
       lease.whenProven(ended => {
+        lease.deadlines.check(held);
         const error = ended ?? held.loss;
         settle(error === null, error);
       });

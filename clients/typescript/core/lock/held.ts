@@ -6,7 +6,13 @@ import { LIMITS, type OperationName } from "holdfast-protocol";
 import { checkText } from "../arguments.js";
 import { notify } from "../base/callbacks.js";
 import { asIs, type ClientContext } from "../context.js";
-import { HoldfastError, LockLostError, lossReason, YieldAsked } from "../errors.js";
+import {
+  HoldfastError,
+  LockLostError,
+  type LossReason,
+  lossReason,
+  YieldAsked,
+} from "../errors.js";
 import type { Claim } from "../job/job-types.js";
 import { blameOf, isFields } from "../protocol/parse.js";
 import { textOf, textsOf, textWithin, type Value } from "../protocol/text.js";
@@ -129,7 +135,7 @@ export class HeldGrant implements Held, LeasedGrant {
   }
 
   get signal(): AbortSignal {
-    this.#lease.check();
+    this.#check();
     if (this.#controller === null) {
       this.#controller = new AbortController();
       if (this.#lost !== null) this.#controller.abort(this.#lost);
@@ -138,12 +144,22 @@ export class HeldGrant implements Held, LeasedGrant {
   }
 
   get remainingMs(): number {
-    const remainingMs = this.#lease.remainingMs;
+    const remainingMs = Math.min(this.#lease.remainingMs, this.#lease.deadlines.check(this));
     return this.#lost === null && this.#release === null ? remainingMs : 0;
   }
 
-  assertHeld(): void {
+  get marginMs(): number {
+    return this.#lease.deadlines.marginMsOf(this);
+  }
+
+  /** Reads the clocks, and marks the grant as lost if it is no longer guaranteed to be held. */
+  #check(): void {
     this.#lease.check();
+    this.#lease.deadlines.check(this);
+  }
+
+  assertHeld(): void {
+    this.#check();
     if (this.#lost !== null) throw this.#lost;
     if (this.#release === null) return;
     const message = `${this.name} was released by its holder (token ${this.token})`;
@@ -223,6 +239,20 @@ export class HeldGrant implements Held, LeasedGrant {
     this.#controller?.abort(error);
   }
 
+  reachDeadline(notice: Fields): void {
+    const cause =
+      notice.reason === "overdue"
+        ? "its maxHoldMs is about to expire"
+        : `it is about to be broken${blameOf(notice)}`;
+    this.lose(this.#lossBecause(notice.reason === "overdue" ? "expired" : "broken", cause));
+  }
+
+  /** The cluster keeps the grant if its user gets the permission back, so it needs a release. */
+  discard({ reason }: Fields): void {
+    if (reason === "denied") this.abandon();
+    else this.#gone();
+  }
+
   abandon(): void {
     this.release().catch(nothing);
   }
@@ -257,6 +287,7 @@ export class HeldGrant implements Held, LeasedGrant {
 
   readonly #gone = (): void => {
     this.#lease.grants.remove(this);
+    this.#lease.deadlines.forget(this);
     if (this.#lease.isOrphan) this.context.keepAlive.tidy(this.#lease);
   };
 
@@ -308,7 +339,11 @@ export class HeldGrant implements Held, LeasedGrant {
   #lossOf(ended: Fields): LockLostError {
     const { reason } = ended;
     const cause = `the cluster says: ${String(reason)}${blameOf(ended)}`;
-    return new LockLostError(lossReason(reason), {
+    return this.#lossBecause(lossReason(reason), cause);
+  }
+
+  #lossBecause(reason: LossReason, cause: string): LockLostError {
+    return new LockLostError(reason, {
       message:
         `${this.name} is no longer held: ${cause}; stop the work and acquire again ` +
         `(token ${this.token})`,

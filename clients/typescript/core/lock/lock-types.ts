@@ -114,8 +114,8 @@ export interface Lock {
    */
   askToYield(options?: YieldOptions): Promise<void>;
   /**
-   * Takes the lock away from one holder. The holder is first asked to release the lock, with the
-   * remaining TTL of its lease as a deadline. Resolves when the holder no longer has the lock, for
+   * Takes the lock away from one holder. The holder is first asked to release the lock, with one
+   * TTL of its lease as a deadline. Resolves when the holder no longer has the lock, for
    * any reason. The holder is notified of who broke the lock and why.
    *
    * With `force`, the lock is broken immediately and the usual timeout applies. Without `force`,
@@ -207,9 +207,14 @@ export interface Held extends AsyncDisposable {
   onYieldAsked(listener: (asked: YieldAsked) => void): () => void;
   /**
    * How much longer the lock is guaranteed to be held, measured by this process's clock. The value
-   * is 0 after the lock is lost or released.
+   * accounts for `maxHoldMs` and for a pending break. It is 0 after the lock is lost or released.
    */
   readonly remainingMs: number;
+  /**
+   * How long the holder has to stop its work once `remainingMs` has run out. This is the session's
+   * margin, but at most a fifth of the lock's `maxHoldMs`.
+   */
+  readonly marginMs: number;
   /**
    * Throws `LockLostError` unless the lock is guaranteed to be held now. Reads only local clocks
    * and sends no request.

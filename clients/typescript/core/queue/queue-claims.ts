@@ -80,7 +80,12 @@ export class QueueClaims<T> {
       waitMs: isBounded ? Math.ceil(waitMs) : FOR_EVER,
     };
     const lost = session.signal;
-    const decode = (ok: Fields): Claimed<T> => this.#itemsOf(ok, lease, lost);
+    const sent = lease.sendingNow();
+    const decode = (ok: Fields): Claimed<T> => {
+      const claimed = this.#itemsOf(ok, lease, lost);
+      for (const item of claimed.items) lease.deadlines.granted(item, ok.deadline, sent);
+      return claimed;
+    };
     const call = new Call("queue.claim", params, decode, waitMs === 0 ? ORDINARY : QUEUED);
     call.lease = lease.id;
     call.bringsItems = true;

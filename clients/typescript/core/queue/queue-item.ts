@@ -6,7 +6,7 @@ import { LIMITS, type OperationName } from "holdfast-protocol";
 import { callOptions, checkOptions, checkText } from "../arguments.js";
 import { onAbort } from "../base/callbacks.js";
 import type { ClientContext } from "../context.js";
-import { HoldfastError, type LockLostError } from "../errors.js";
+import { HoldfastError, LockLostError } from "../errors.js";
 import { encodeFrame, packable } from "../protocol/codec.js";
 import { textOf, textWithin } from "../protocol/text.js";
 import { Call, type Fields, SETTLE } from "../request/call.js";
@@ -17,6 +17,7 @@ import type { AckOptions, Item, NackOptions } from "./queue-types.js";
 
 const ACK_OPTIONS = callOptions("put", "also");
 const NACK_OPTIONS = callOptions("outcome", "delayMs", "error");
+const OVERDUE = { outcome: "retry", error: "the attempt did not finish within maxRunMs" } as const;
 
 /** The session on which an item is claimed. `lost` fires when the lease is lost. */
 export interface ClaimedOn {
@@ -44,6 +45,10 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
   readonly #lost: AbortSignal;
   /** The `ack` or `nack` request for this item. */
   #call: Call | null = null;
+  /** Why the holder was told to stop, if the reason was a deadline. */
+  #missed: LockLostError | null = null;
+  /** True if that deadline was the queue's `maxRunMs`. */
+  #isOverdue = false;
   #stopListening: () => void = () => {};
 
   constructor(context: ClientContext, { queue, lease, lost }: ClaimedOn, item: Fields, value: T) {
@@ -71,12 +76,18 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
   }
 
   get signal(): AbortSignal {
+    this.#lease.deadlines.check(this);
     return this.#controller.signal;
   }
 
   get remainingMs(): number {
+    const leftMs = this.#lease.deadlines.check(this);
     const isOver = this.isSettled || this.isLost || this.#lost.aborted;
-    return isOver ? 0 : this.#lease.remainingMs;
+    return isOver ? 0 : Math.min(this.#lease.remainingMs, leftMs);
+  }
+
+  get marginMs(): number {
+    return this.#lease.deadlines.marginMsOf(this);
   }
 
   /** Aborts the item's signal. */
@@ -85,6 +96,29 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
   }
 
   lose(error: LockLostError): void {
+    this.#lease.deadlines.forget(this);
+    this.#markLost(error);
+  }
+
+  reachDeadline({ reason }: Fields): void {
+    const { queue, token } = this;
+    const cause =
+      reason === "denied"
+        ? "the user's permission for the queue was revoked"
+        : "maxRunMs is about to expire";
+    const message = `the claim on an item in ${queue} is lost: ${cause}; stop the work (claim ${token})`;
+    this.#isOverdue = reason === "overdue";
+    if (this.#isOverdue) this.#lease.deadlines.forget(this);
+    this.#missed = new LockLostError("expired", { message, details: { queue, token, cause } });
+    this.#markLost(this.#missed);
+  }
+
+  /** The cluster keeps the claim if its user gets the permission back. */
+  discard(): void {
+    if (!this.isSettled) this.nack({ outcome: "return" }).catch(nothing);
+  }
+
+  #markLost(error: LockLostError): void {
     this.isLost = true;
     this.#stopListening();
     this.#lease.items.delete(this.token);
@@ -104,7 +138,10 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
 
   async nack(options: NackOptions = {}): Promise<void> {
     checkOptions(options, NACK_OPTIONS);
-    const { outcome, delayMs, error } = options;
+    this.#lease.deadlines.check(this);
+    // An item that always takes too long would be retried forever if the attempt did not count.
+    const mustCount = options.outcome === "return" && this.#isOverdue;
+    const { outcome, delayMs, error }: NackOptions = mustCount ? OVERDUE : options;
     if (error !== undefined) checkText("error", error);
     const said = error === undefined ? {} : { error: textWithin(error, LIMITS.remarkBytes) };
     const { queue: name, token } = this;
@@ -113,7 +150,21 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
 
   async extend(options?: CallOptions): Promise<void> {
     const { queue: name, token } = this;
-    await this.#context.request("queue.extend", { name, token }, options, () => undefined);
+    const sent = this.#lease.sendingNow();
+    this.#assertInTime();
+    await this.#context.request("queue.extend", { name, token }, options, ok => {
+      this.#lease.deadlines.check(this);
+      if (!this.isSettled && !this.isLost) this.#lease.deadlines.granted(this, ok.deadline, sent);
+    });
+    this.#assertInTime();
+  }
+
+  /** A loss is final, although the cluster would extend the claim until its own deadline. */
+  #assertInTime(): void {
+    this.#lease.deadlines.check(this);
+    if (this.#missed === null) return;
+    const { message, details } = this.#missed;
+    throw new HoldfastError({ code: "NOT_CLAIMED", message, details });
   }
 
   /**
@@ -131,6 +182,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
     this.#lease.items.delete(this.token);
     try {
       await this.#sent(op, params, options);
+      this.#lease.deadlines.forget(this);
     } catch (error) {
       // After a rejection other than `NOT_CLAIMED`, for example because the result is too large,
       // the item is still claimed.
@@ -139,7 +191,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem {
         this.isSettled = false;
         this.#call = null;
         this.#listen();
-      }
+      } else this.#lease.deadlines.forget(this);
       throw error;
     }
   }

@@ -112,9 +112,14 @@ export interface Item<T> {
   readonly signal: AbortSignal;
   /**
    * How much longer the claim is guaranteed to be valid, measured by this process's clock. The
-   * value is 0 after the item is lost or settled.
+   * value accounts for `maxRunMs`. It is 0 after the item is lost or settled.
    */
   readonly remainingMs: number;
+  /**
+   * How long the handler has to stop once `remainingMs` has run out. This is the session's margin,
+   * but at most a fifth of the queue's `maxRunMs`.
+   */
+  readonly marginMs: number;
   /**
    * Marks the item as done and deletes it. Rejects with `NOT_CLAIMED` if the claim has been lost.
    * The keys in `put`, such as the result of the work, are written atomically with the
@@ -124,10 +129,14 @@ export interface Item<T> {
   /**
    * Reports a failed attempt. By default, the item is retried after a delay. With the outcome
    * `dead`, the item is not retried. With the outcome `return`, the attempt does not count, and the
-   * item becomes claimable immediately or after `delayMs`.
+   * item becomes claimable immediately or after `delayMs`. An attempt that has reached the queue's
+   * `maxRunMs` always counts.
    */
   nack(options?: NackOptions): Promise<void>;
-  /** Restarts the claim's `maxRunMs` timer. Needed only if the queue sets `maxRunMs`. */
+  /**
+   * Restarts the claim's `maxRunMs` timer. Needed only if the queue sets `maxRunMs`. Rejects with
+   * `NOT_CLAIMED` once the timer has fired `signal`, which happens `marginMs` before the limit.
+   */
   extend(options?: CallOptions): Promise<void>;
 }
 

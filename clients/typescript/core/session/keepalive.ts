@@ -15,7 +15,8 @@ import { blameOf, fieldsOf, isTtlMs, listOf } from "../protocol/parse.js";
 import { textOf } from "../protocol/text.js";
 import { Call, type Fields, GRANT_CHECK, KEEPALIVE, RELEASE } from "../request/call.js";
 import type { Requests } from "../request/requests.js";
-import { type Lease, type LeasedItem, type Sending, sendingNow } from "./lease.js";
+import { type Sending, sendingNow } from "./clock.js";
+import type { Lease, LeasedItem } from "./lease.js";
 
 /** The errors returned when the login has expired or the lease belongs to another user. */
 const DENIED: ReadonlySet<string> = new Set(["NOT_AUTHENTICATED", "PERMISSION_DENIED"]);
@@ -66,6 +67,9 @@ export class LeaseKeepAlive {
 
   add(lease: Lease): void {
     this.#leases.set(lease.id, lease);
+    lease.deadlines.onDue = atMs => {
+      if (!lease.hasEnded) this.#deadlines.add(atMs, this.#platform.monotonicMs());
+    };
     this.#plan(lease, this.#platform.monotonicMs());
   }
 
@@ -171,6 +175,7 @@ export class LeaseKeepAlive {
     // Remove the grant now, because its holder may never call `release` and the lease may live for
     // years.
     lease.grants.remove(grant);
+    lease.deadlines.forget(grant);
   }
 
   /**
@@ -207,6 +212,7 @@ export class LeaseKeepAlive {
     const due: Lease[] = [];
     for (const lease of [...this.#leases.values()]) {
       lease.check();
+      lease.deadlines.look(nowMs);
       if (nowMs >= passesOnAtMs(lease)) this.#pastItsTime(lease);
       if (!this.#leases.has(lease.id) || !isKept(lease)) continue;
       // When one lease is due, the same keep-alive also renews every lease that has used a sixth of
@@ -291,7 +297,8 @@ export class LeaseKeepAlive {
       return;
     }
     lease.keptAliveAtMs = Math.max(lease.keptAliveAtMs, sending.stamp);
-    lease.prove(sending, isTtlMs(ttlMs) ? ttlMs : lease.ttlMs);
+    const notices = listOf(status.deadlines ?? [], "a lease's deadlines");
+    lease.prove(sending, isTtlMs(ttlMs) ? ttlMs : lease.ttlMs, notices);
     this.#plan(lease, this.#platform.monotonicMs());
   }
 

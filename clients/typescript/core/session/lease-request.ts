@@ -11,8 +11,9 @@ import { HoldfastError } from "../errors.js";
 import { isTtlMs } from "../protocol/parse.js";
 import { Call, type Fields, LEASE_GRANT } from "../request/call.js";
 import { noLease } from "../request/failures.js";
+import { type Sending, sendingNow } from "./clock.js";
 import { within } from "./close-leases.js";
-import { Lease, type LeaseTimes, type Sending, sendingNow } from "./lease.js";
+import { Lease, type LeaseTimes } from "./lease.js";
 
 interface Waiter {
   readonly limitMs: number;

@@ -11,11 +11,11 @@
 import type { Linked } from "../base/lists.js";
 import { type HoldfastError, LockLostError, type LossReason } from "../errors.js";
 import type { Platform } from "../platform.js";
+import { textOf } from "../protocol/text.js";
 import type { Fields } from "../request/call.js";
+import { CLOCK_RATE, type Sending, SLEPT_GRAIN_MS } from "./clock.js";
 import { Grants } from "./grants.js";
-
-/** Allows the clock rates of two processes to differ by 1 %. */
-const CLOCK_RATE = 0.99;
+import { HoldDeadlines, type TimedHold } from "./hold-deadlines.js";
 
 /**
  * The smallest difference between the wall clock and the monotonic clock that counts as a
@@ -25,11 +25,8 @@ const CLOCK_RATE = 0.99;
  */
 const SLEEP_GRAIN = (1 - CLOCK_RATE) / 2;
 
-/** The maximum measurement error of a platform's `sleptMs`. */
-const SLEPT_GRAIN_MS = 20;
-
 /** A grant that is attached to a lease and is lost when the lease ends. */
-export interface LeasedGrant extends Linked<LeasedGrant> {
+export interface LeasedGrant extends Linked<LeasedGrant>, TimedHold {
   readonly keyId: string;
   readonly isLost: boolean;
   /** The actor that holds the grant, or "" if none was given. */
@@ -49,7 +46,7 @@ export interface LeasedGrant extends Linked<LeasedGrant> {
 }
 
 /** An item of a work queue that is claimed on a lease. */
-export interface LeasedItem {
+export interface LeasedItem extends TimedHold {
   readonly queue: string;
   readonly token: number;
   lose(error: LockLostError): void;
@@ -60,25 +57,6 @@ export interface LeaseTimes {
   readonly marginMs: number;
 }
 
-/**
- * The clock readings taken when a request is first sent: the stamp in the request, the offset of
- * the wall clock, and the total suspended time.
- */
-export interface Sending {
-  readonly stamp: number;
-  readonly wallAheadMs: number;
-  readonly sleptMs: number;
-}
-
-export function sendingNow(platform: Platform): Sending {
-  const nowMs = platform.monotonicMs();
-  return {
-    stamp: Math.floor(nowMs),
-    wallAheadMs: platform.wallMs() - nowMs,
-    sleptMs: platform.sleptMs?.() ?? 0,
-  };
-}
-
 export class Lease {
   readonly id: string;
   readonly marginMs: number;
@@ -86,6 +64,8 @@ export class Lease {
   readonly grants = new Grants();
   /** The unsettled items that this process has claimed on the lease, by claim token. */
   readonly items = new Map<number, LeasedItem>();
+  /** The deadlines that end grants and items although the lease is renewed. */
+  readonly deadlines: HoldDeadlines;
   /** The requests for queue items that have no response yet. */
   readonly claims = new Set<object>();
   /** Set when the lease starts closing, and resolves when it is closed. */
@@ -124,6 +104,21 @@ export class Lease {
     this.#wallAheadMs = sending.wallAheadMs;
     this.#sleptMs = sending.sleptMs;
     this.keptAliveAtMs = sending.stamp;
+    this.deadlines = new HoldDeadlines(platform, this);
+  }
+
+  /** The clock readings of the newest keep-alive that was answered. */
+  get proof(): Sending {
+    return { stamp: this.#stamp, wallAheadMs: this.#wallAheadMs, sleptMs: this.#sleptMs };
+  }
+
+  /**
+   * Returns the readings for a request that is about to be sent. Measuring the suspended time is
+   * expensive, so suspensions are counted from the newest keep-alive.
+   */
+  sendingNow(): Sending {
+    const stamp = Math.floor(this.#platform.monotonicMs());
+    return { stamp, wallAheadMs: this.#wallAheadMs, sleptMs: this.#sleptMs };
   }
 
   get ttlMs(): number {
@@ -194,11 +189,12 @@ export class Lease {
   }
 
   /** Extends the deadline after a response to the keep-alive that was first sent at `sending`. */
-  prove(sending: Sending, ttlMs: number): void {
+  prove(sending: Sending, ttlMs: number, notices: readonly Fields[] = []): void {
     if (this.#state === "ended") return;
     this.refusal = "";
     if (this.#state === "proven" && this.#hasSlept()) this.check();
     if (sending.stamp > this.#stamp) {
+      this.deadlines.renewed(notices, sending, this.#holdOf, this.waits > 0);
       this.#stamp = sending.stamp;
       this.#wallAheadMs = sending.wallAheadMs;
       this.#sleptMs = sending.sleptMs;
@@ -235,6 +231,12 @@ export class Lease {
     else if (this.isProven) callback(null);
     else this.#whenProven.push(callback);
   }
+
+  /** Returns the hold that a notice names, or the key of a grant that this client does not have. */
+  readonly #holdOf = ({ key, token }: Fields): TimedHold | string | undefined =>
+    key === undefined
+      ? this.items.get(Number(token))
+      : (this.grants.find(textOf(key)) ?? textOf(key));
 
   #settleWaiters(error: HoldfastError | null): void {
     const waiting = this.#whenProven;

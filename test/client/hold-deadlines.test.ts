@@ -1,0 +1,77 @@
+/** The real client and a real cluster agree on the deadlines that keep-alives do not postpone. */
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { startTestCluster, type TestCluster } from "../../src/testing/index.js";
+
+const TTL_MS = 15_000;
+const MARGIN_MS = TTL_MS / 5;
+const LIMIT_MS = 100_000;
+
+let cluster: TestCluster;
+beforeEach(async () => {
+  cluster = await startTestCluster();
+  await cluster.advance(1_000);
+});
+afterEach(() => cluster.close());
+
+/** Resolves with the virtual time at which the signal fires. */
+const toldAt = ({ signal }: { readonly signal: AbortSignal }): Promise<number> =>
+  new Promise(resolve => signal.addEventListener("abort", () => resolve(cluster.nowMs)));
+
+test("A holder gets nearly all of a long maxHoldMs, and its margin before the next grant.", async () => {
+  const [a, b] = [cluster.connect(), cluster.connect()];
+  await a.call("lock.configure", { name: "l", maxHoldMs: LIMIT_MS });
+  const held = await a.lock("l").acquire();
+  const told = toldAt(held);
+  await cluster.until(b.lock("l").acquire(), 2 * LIMIT_MS);
+  expect(cluster.nowMs - (await told)).toBeGreaterThanOrEqual(MARGIN_MS);
+  expect(cluster.nowMs - (await told)).toBeLessThan(MARGIN_MS + 200);
+  expect(held.signal.reason).toMatchObject({ reason: "expired" });
+});
+
+test("A short maxHoldMs is usable after a long wait and a leader change.", async () => {
+  const [a, b] = [cluster.connect(), cluster.connect()];
+  const first = await a.lock("l").acquire();
+  await a.call("lock.configure", { name: "l", maxHoldMs: 1_000 });
+  const waiting = b.lock("l").acquire();
+  await cluster.advance(20_000);
+  await cluster.dropLeader();
+  await cluster.advance(20_000);
+  await first.release();
+  const held = await cluster.until(waiting);
+  expect(held.marginMs).toBe(200);
+  expect(held.remainingMs).toBeGreaterThan(700);
+  expect(held.remainingMs).toBeLessThanOrEqual(800);
+});
+
+test("A holder that keeps renewing is told a margin before a break, and by whom.", async () => {
+  const [a, b] = [cluster.connect(), cluster.connect({ owner: "ops" })];
+  const held = await a.lock("l").acquire();
+  const told = toldAt(held);
+  await cluster.advance(4_000);
+  await cluster.until(b.lock("l").break({ token: held.token, reason: "stuck" }));
+  expect(cluster.nowMs - (await told)).toBeGreaterThanOrEqual(MARGIN_MS);
+  expect(cluster.nowMs - (await told)).toBeLessThan(MARGIN_MS + 200);
+  expect(held.signal.reason).toMatchObject({ reason: "broken" });
+  expect(held.signal.reason.message).toContain("by ops (stuck)");
+});
+
+test("An item whose handler always exceeds maxRunMs ends up dead.", async () => {
+  const queue = cluster.connect().queue("q");
+  await queue.configure({ maxRunMs: 1_000, maxAttempts: 2, retryMs: 1 });
+  await queue.push(1);
+  const stop = new AbortController();
+  const attempts: number[] = [];
+  const working = queue.work(
+    async item => {
+      attempts.push(item.attempt);
+      await toldAt(item);
+      throw item.signal.reason;
+    },
+    { signal: stop.signal, onError() {} },
+  );
+  await cluster.advance(5_000);
+  stop.abort();
+  await cluster.until(working);
+  expect(attempts).toEqual([1, 2]);
+  expect(await queue.inspect()).toMatchObject({ dead: 1 });
+});
