@@ -74,7 +74,7 @@ type call struct {
 	bytes       int // the share of the outbox's bytes in flight
 
 	answerWithin time.Duration
-	sentAt       instant // the stamp of a keep-alive
+	sentAt       instant // the stamp of a keep-alive, or a time before the first attempt of a claim
 	deadline     instant // when the caller gives up
 	answerBy     instant // when the response is overdue
 	retryAt      instant

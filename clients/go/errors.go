@@ -164,14 +164,20 @@ func (e ending) loss() LostError {
 	case "":
 		e.Reason = "ended"
 	}
-	loss.explanation = "the cluster reports: " + e.Reason
+	loss.explanation = "the cluster reports: " + e.Reason + e.blame()
+	return loss
+}
+
+// blame returns text such as " by ops (stuck)", or "" if nobody is known to have caused the end.
+func (e ending) blame() string {
+	text := ""
 	if e.By != "" {
-		loss.explanation += " by " + e.By
+		text += " by " + e.By
 	}
 	if e.Why != "" {
-		loss.explanation += " (" + e.Why + ")"
+		text += " (" + e.Why + ")"
 	}
-	return loss
+	return text
 }
 
 // isTransient reports whether code means that a node cannot serve a request at the moment. The

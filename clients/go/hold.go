@@ -39,12 +39,16 @@ type hold struct {
 	loss   atomic.Pointer[LostError]
 	lost   chan struct{} // closed when loss is set
 	ended  atomic.Bool   // the holder has given the hold up
+	// deadline is the element of deadlines for which the holder must stop first, or nil.
+	deadline atomic.Pointer[holdDeadline]
 
 	// The client's lock guards these fields.
 	ending *call  // the release, acknowledgement or outcome that has been sent
 	onLost func() // called when the client finds that the hold is lost
 	yields chan YieldRequest
 	asked  *YieldRequest
+	// deadlines has at most one element for each reason.
+	deadlines []*holdDeadline
 }
 
 // attach completes h and adds it to l. The context of h is a child of parent.
@@ -60,6 +64,7 @@ func (h *hold) attach(parent context.Context, l *lease) {
 func (h *hold) detach() {
 	h.ended.Store(true)
 	h.cancel(nil)
+	delete(h.lease.timed, h)
 	for _, id := range h.ids {
 		delete(h.lease.holds, id)
 	}
@@ -89,8 +94,13 @@ func (h *hold) checkDeadline() {
 	}
 	if loss := h.loss.Load(); loss != nil {
 		h.cancel(loss) // The goroutine that recorded the loss may not have come this far.
-	} else if h.c.clock.now() >= instant(h.lease.deadline.Load()) {
+		return
+	}
+	now := h.c.clock.now()
+	if now >= instant(h.lease.deadline.Load()) {
 		h.markLost(h.lease.unproven())
+	} else if d := h.deadline.Load(); d != nil && now >= d.stopAt() {
+		h.markLost(d.loss())
 	}
 }
 
@@ -137,12 +147,17 @@ func (h *hold) Err() error {
 }
 
 // Remaining returns the time for which the caller stays the holder even if no further keep-alive
-// succeeds, unless another client breaks the lock by force.
+// succeeds. The time accounts for maxHoldMs, maxRunMs and a pending break. It cannot foresee a
+// forced break, a revoked lease or a deletion.
 func (h *hold) Remaining() time.Duration {
 	if h.Err() != nil {
 		return 0
 	}
-	return max(instant(h.lease.deadline.Load())-h.c.clock.now(), 0)
+	until := instant(h.lease.deadline.Load())
+	if d := h.deadline.Load(); d != nil {
+		until = min(until, d.stopAt())
+	}
+	return max(until-h.c.clock.now(), 0)
 }
 
 // guard returns the value of a heldBy parameter.
@@ -197,7 +212,7 @@ func (h *hold) loseIfEnded(err *Error) bool {
 func (h *hold) giveBack() {
 	switch h.kind {
 	case itemHold:
-		h.release("queue.nack", fields{"name": h.name, "token": h.token, "outcome": "return"})
+		h.release("queue.nack", h.nack("return"))
 	case leadershipHold:
 		h.release("election.resign", h.guard())
 	default:

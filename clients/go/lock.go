@@ -116,6 +116,7 @@ type grant struct {
 	Keys       []string
 	KeysBase64 [][]byte
 	Token      int64
+	Deadline   *wireDeadline
 
 	Slot, MaxRunMs int64
 	Attempt        int
@@ -124,7 +125,8 @@ type grant struct {
 // grantClaim returns a claim that waits indefinitely and decodes its response into g. The context
 // of the resulting hold is a child of parent.
 func grantClaim(parent context.Context, op string, params fields, kind holdKind, g *grant) claim {
-	accept := func(l *lease, result json.RawMessage) ([]*hold, *Error) {
+	accept := func(l *lease, result json.RawMessage, sentAt instant) ([]*hold, *Error) {
+		g.Deadline = nil
 		if err := decode(op, result, g); err != nil {
 			return nil, err
 		}
@@ -139,6 +141,7 @@ func grantClaim(parent context.Context, op string, params fields, kind holdKind,
 			h.ids = []holdID{{name: g.key()}}
 		}
 		h.attach(parent, l)
+		h.granted(g.Deadline, sentAt)
 		return []*hold{h}, nil
 	}
 	return claim{op: op, params: params, wait: never, accept: accept}

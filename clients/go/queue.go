@@ -144,10 +144,11 @@ func (q *Queue[T]) claim(
 	var response struct {
 		Items        []wireItem
 		LimitedForMs int64
+		Deadline     *wireDeadline
 	}
 	cl := claim{op: "queue.claim", params: fields{"name": q.name, "limit": limit}, wait: never}
-	cl.accept = func(l *lease, result json.RawMessage) ([]*hold, *Error) {
-		response.Items = nil
+	cl.accept = func(l *lease, result json.RawMessage, sentAt instant) ([]*hold, *Error) {
+		response.Items, response.Deadline = nil, nil
 		if err := decode(cl.op, result, &response); err != nil {
 			return nil, err
 		}
@@ -156,6 +157,7 @@ func (q *Queue[T]) claim(
 			ids := []holdID{{q.name, w.Token}}
 			holds[i] = &hold{kind: itemHold, ids: ids, name: q.name, token: w.Token}
 			holds[i].attach(parent, l)
+			holds[i].granted(response.Deadline, sentAt)
 		}
 		return holds, nil
 	}
@@ -253,6 +255,7 @@ func (it *Item[T]) Fail(ctx context.Context, cause error) error {
 }
 
 // Return gives the item back without counting an attempt. Workers can claim it again after delay.
+// An attempt that has reached the queue's maxRunMs always counts.
 func (it *Item[T]) Return(ctx context.Context, delay time.Duration) error {
 	params := it.nack("return")
 	params["delayMs"] = millis(max(delay, 0))
@@ -260,14 +263,41 @@ func (it *Item[T]) Return(ctx context.Context, delay time.Duration) error {
 }
 
 // Extend restarts the time limit of the claim. It is needed only if the queue has a maxRunMs.
+// The item's context is cancelled a margin before that limit, and the item then cannot be extended.
 func (it *Item[T]) Extend(ctx context.Context) error {
-	return it.c.Call(ctx, "queue.extend", it.reference(), nil)
+	if err := it.overdue(); err != nil {
+		return err
+	}
+	var response struct{ Deadline *wireDeadline }
+	sentAt := it.c.clock.now()
+	if err := it.c.Call(ctx, "queue.extend", it.reference(), &response); err != nil {
+		return err
+	}
+	it.c.mu.Lock()
+	it.granted(response.Deadline, sentAt)
+	it.c.mu.Unlock()
+	return it.overdue()
+}
+
+// overdue rejects the extension of an item whose deadline has come, because a loss is final.
+func (it *Item[T]) overdue() error {
+	if d := it.missedDeadline(); d != nil {
+		message := "the claim is lost: " + d.loss().explanation + "; stop the work"
+		return &Error{Op: "queue.extend", Code: "NOT_CLAIMED", Message: message}
+	}
+	return nil
 }
 
 func (it *Item[T]) reference() fields { return fields{"name": it.name, "token": it.token} }
 
-func (it *Item[T]) nack(outcome string) fields {
-	return fields{"name": it.name, "token": it.token, "outcome": outcome}
+// nack returns the parameters of a queue.nack for the item h.
+func (h *hold) nack(outcome string) fields {
+	params := fields{"name": h.name, "token": h.token, "outcome": outcome}
+	if d := h.missedDeadline(); outcome == "return" && d != nil && d.Reason == "overdue" {
+		// Otherwise an item that always takes too long would be retried forever.
+		params["outcome"], params["error"] = "retry", "the attempt did not finish within maxRunMs"
+	}
+	return params
 }
 
 func (it *Item[T]) failure(cause error) fields {

@@ -50,6 +50,7 @@ type leaseStatus struct {
 	Lease       string
 	RemainingMs *int64
 	Ended       *ending
+	Deadlines   []wireDeadline
 }
 
 type wireError struct {
