@@ -30,8 +30,9 @@ const RARE: Readonly<Record<string, number>> = { clockRace: 4, crashLoop: 2, cra
 /** Not the number of kinds, so that a new kind changes no draw of the others. */
 const SPREAD = 38;
 
-/** Faults that are left out although they were drawn. */
+/** Changes to the drawn faults; see `Overrides`. */
 export interface FaultLimits {
+  readonly faults?: readonly string[];
   readonly without?: readonly string[];
   readonly blind?: boolean;
   /** Strikes by their number, from 1. */
@@ -59,11 +60,12 @@ export class Faults {
     const all = Object.keys(FAULT_KINDS);
     const many = 1 + this.#random.below(SPREAD);
     this.#everyMs = [150, 500, 1_500, 4_000][this.#random.below(4)] ?? 500;
-    const kinds = all.flatMap((kind): [string, number][] => {
+    const drawn = all.flatMap((kind): [string, number][] => {
       const random = randomStream(cluster.seed, `kind/${kind}`);
       const isOn = random.below(SPREAD) < many && random.below(RARE[kind] ?? 1) === 0;
       return isOn ? [[kind, random.below(3)]] : [];
     });
+    const kinds = limits.faults?.map((kind): [string, number] => [kind, 2]) ?? drawn;
     this.#hardness = new Map(kinds);
     const told = kinds.map(([kind, hardness]) => `${kind}/${hardness}`).join(" ");
     cluster.note(`faults every ${this.#everyMs} ms: ${told}`);

@@ -8,6 +8,8 @@ import type { Drawn, Plan, SlowPart } from "./defaults.js";
 export interface Overrides {
   /** Kinds of faults that do not strike. */
   readonly without?: readonly string[];
+  /** Replaces the drawn kinds of faults. These kinds strike with the highest severity. */
+  readonly faults?: readonly string[];
   /** False: no random faults, so that only the scenario's faults strike. */
   readonly blind?: boolean;
   /** Replaces the drawn plan of the adversary; "none": no faults at all of that kind. */
@@ -45,7 +47,7 @@ export interface Script {
 
 const KNOWN = [
   ...["without", "blind", "plan", "calm", "skip", "workloads", "clients", "operator", "turns"],
-  ...["single", "slow", "workMs", "faultsAfterMs", "settings", "comparesStates"],
+  ...["single", "slow", "workMs", "faultsAfterMs", "settings", "comparesStates", "faults"],
 ];
 
 /** Parses a script; throws on anything unknown. */
