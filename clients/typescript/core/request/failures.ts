@@ -130,6 +130,20 @@ export function outcomeUnknown(call: Call, why: string): OutcomeUnknownError {
   });
 }
 
+/** Corrects the outcome of a rejection that says nothing about an earlier attempt of the write. */
+export function rejectedInDoubt(cause: HoldfastError): OutcomeUnknownError {
+  const { code, details } = cause;
+  const message = `${cause.message}; an earlier attempt may have taken effect, so check before retrying`;
+  return new OutcomeUnknownError({
+    code,
+    message,
+    details,
+    cause,
+    retryable: false,
+    outcome: "unknown",
+  });
+}
+
 /** Creates the error for a request whose `waitMs` expired before it could be queued or requeued. */
 export function waitOver(call: Call): WaitTimeoutError {
   const message = `${call.op}: not granted within waitMs; the request is no longer queued`;

@@ -6,7 +6,7 @@ import type { Platform } from "../platform.js";
 import { fieldsOf, unreadable } from "../protocol/parse.js";
 import type { Call, Fields } from "./call.js";
 import type { Dispatcher } from "./dispatcher.js";
-import { errorFor, outcomeUnknown } from "./failures.js";
+import { errorFor, outcomeUnknown, rejectedInDoubt } from "./failures.js";
 import { pauseMs } from "./outage.js";
 
 /**
@@ -14,6 +14,18 @@ import { pauseMs } from "./outage.js";
  * later request could be resent before an earlier request.
  */
 const DENIED_PAUSE_MS = 500;
+
+/**
+ * A node sends these errors before it looks for a stored response, so they say nothing about an
+ * earlier attempt. During an upgrade, an older node may not understand what a newer node applied.
+ */
+const BEFORE_DEDUPLICATION: ReadonlySet<string> = new Set([
+  "NOT_AUTHENTICATED",
+  "TOO_MANY_LOGINS",
+  "UNKNOWN_OPERATION",
+  "UNKNOWN_FIELD",
+  "INVALID_PARAMETER",
+]);
 
 export interface RequestsWatcher {
   /** Called when a response shows whether the node can serve requests. */
@@ -27,12 +39,12 @@ export interface RequestsWatcher {
  * How the client reacts to an error response.
  *
  * - `retry`: Resend with the same id after a delay.
- * - `retryAnew`: Resend with a new id after a delay.
+ * - `retryDenied`: Resend after a delay, with a new id if that is safe.
  * - `renumber`: Resend with a new id immediately.
- * - `renewToken`: Resend with a new id and a new token.
+ * - `renewToken`: Resend with a new token, and with a new id if that is safe.
  * - `fail`: Report the error to the caller.
  */
-type Reaction = "retry" | "retryAnew" | "renumber" | "renewToken" | "fail";
+type Reaction = "retry" | "retryDenied" | "renumber" | "renewToken" | "fail";
 
 function reactionTo(call: Call, code: ErrorCode, hasNewTokens: boolean): Reaction {
   if (isTransient(code)) return "retry";
@@ -42,11 +54,10 @@ function reactionTo(call: Call, code: ErrorCode, hasNewTokens: boolean): Reactio
   // release is harmless.
   if (code === "REQUEST_EXPIRED" && (!call.isOutcomeUnknown || call.policy.untilAnswered === true))
     return "renumber";
-  // A new id is needed, because the node has stored the rejection under the old id.
   if (code === "NOT_AUTHENTICATED" && hasNewTokens && !call.isIdentifiedAgain) return "renewToken";
   // Keep retrying a release. The lease survives if the client authenticates again, so a dropped
   // release would leave the lock held and block other clients.
-  if (code === "NOT_AUTHENTICATED" && call.policy.outlivesDenial === true) return "retryAnew";
+  if (code === "NOT_AUTHENTICATED" && call.policy.outlivesDenial === true) return "retryDenied";
   return "fail";
 }
 
@@ -147,7 +158,7 @@ export class Responses {
       this.#react(reaction, call, error);
       return;
     }
-    this.#retryAnew(call, error);
+    this.#retryDenied(call, error);
     link.renewToken(error.message);
   }
 
@@ -156,37 +167,33 @@ export class Responses {
       case "retry":
         this.#park(call, error);
         return;
-      case "retryAnew":
-        this.#retryAnew(call, error);
+      case "retryDenied":
+        this.#retryDenied(call, error);
         return;
       case "renumber":
         call.isPossibleDuplicate ||= call.isOutcomeUnknown;
-        this.#sendAnew(call);
+        this.#resend(call, true);
         return;
       case "renewToken":
         call.isIdentifiedAgain = true;
-        this.#sendAnew(call);
+        this.#resend(call, mayRenumber(call));
         this.#dispatcher.link.renewToken(error.message);
         return;
       case "fail":
         this.#dispatcher.drop(call);
         if (call.settled || call.recover?.(error, call) === true) return;
-        call.settleFailed(
-          call.isPossibleDuplicate
-            ? outcomeUnknown(call, `the request was resent and then failed with ${error.message}`)
-            : error,
-        );
+        call.settleFailed(finalError(call, error));
     }
   }
 
-  #retryAnew(call: Call, error: HoldfastError): void {
-    this.#dispatcher.renumber(call);
+  #retryDenied(call: Call, error: HoldfastError): void {
+    if (mayRenumber(call)) this.#dispatcher.renumber(call);
     this.#park(call, error);
   }
 
-  #sendAnew(call: Call): void {
+  #resend(call: Call, hasNewId: boolean): void {
     this.#dispatcher.outbox.settled(call);
-    this.#dispatcher.renumber(call);
+    if (hasNewId) this.#dispatcher.renumber(call);
     this.#dispatcher.enqueue(call);
   }
 
@@ -218,6 +225,22 @@ export class Responses {
  */
 const endsDoubt = (call: Call): boolean =>
   call.op === "lease.keepalive" || (call.isOverdue && call.needsQuorum);
+
+/** Whether an attempt before the one that was just rejected may have taken effect. */
+const isInDoubt = (call: Call): boolean => call.isWrite && call.isOutcomeUnknown;
+
+/**
+ * Whether a call gets a new id after its token was rejected. The node may have stored the rejection
+ * under the old id, but a new id could apply a write twice. That is harmless only for a release.
+ */
+const mayRenumber = (call: Call): boolean =>
+  !isInDoubt(call) || call.policy.outlivesDenial === true;
+
+function finalError(call: Call, error: HoldfastError): HoldfastError {
+  if (call.isPossibleDuplicate)
+    return outcomeUnknown(call, `the request was resent and then failed with ${error.message}`);
+  return isInDoubt(call) && BEFORE_DEDUPLICATION.has(error.code) ? rejectedInDoubt(error) : error;
+}
 
 /** Undoes the result of a call whose caller has given up. An invalid result cannot be undone. */
 function undo(call: Call, ok: Fields): void {

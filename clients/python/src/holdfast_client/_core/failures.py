@@ -40,6 +40,17 @@ def outcome_unknown(call: Call, why: str) -> OutcomeUnknown:
     )
 
 
+def rejected_in_doubt(error: HoldfastError) -> OutcomeUnknown:
+    """Corrects the outcome of a rejection that says nothing about an earlier attempt."""
+    return OutcomeUnknown(
+        f"{error}; an earlier attempt may have taken effect, so check the state before retrying",
+        code=error.code,
+        outcome="unknown",
+        details=error.details,
+        request_id=error.request_id,
+    )
+
+
 def wait_over(call: Call) -> HoldfastError:
     message = f"{call.op}: not granted in time; the request is no longer queued"
     return WaitTimeout(message, code="WAIT_TIMEOUT", retryable=True)

@@ -9,7 +9,7 @@ from typing import Callable
 
 from ..errors import TRANSIENT, HoldfastError, Unavailable, error_from
 from .call import RELEASE, Call, State
-from .failures import out_of_time, outcome_unknown, wait_over
+from .failures import out_of_time, outcome_unknown, rejected_in_doubt, wait_over
 from .link import Link
 from .open_calls import OpenCalls
 from .outbox import Outbox
@@ -27,7 +27,27 @@ EXCHANGE_MS = 30_000
 DENIED_RETRY_MS = 500
 #: These codes mean that no node can currently serve any write.
 _CLUSTER_WIDE = frozenset({"UNAVAILABLE", "NO_QUORUM", "SHUTTING_DOWN"})
+#: A node sends these errors before it looks for a stored response, so they say nothing about an
+#: earlier attempt. During an upgrade, an older node may not understand what a newer node applied.
+_BEFORE_DEDUPLICATION = frozenset(
+    {
+        "NOT_AUTHENTICATED",
+        "TOO_MANY_LOGINS",
+        "UNKNOWN_OPERATION",
+        "UNKNOWN_FIELD",
+        "INVALID_PARAMETER",
+    }
+)
 _EVENTS = frozenset({"lost", "leaseEnded", "yield", "itemLost"})
+
+
+def _final_error(call: Call, error: HoldfastError) -> HoldfastError:
+    """Reports an unknown outcome if an attempt before the rejected one may have taken effect."""
+    if not (call.is_write and call.doubt) or error.outcome == "unknown":
+        return error
+    if call.was_renumbered and call.policy is not RELEASE:
+        return outcome_unknown(call, error.message)
+    return rejected_in_doubt(error) if error.code in _BEFORE_DEDUPLICATION else error
 
 
 class Requests:
@@ -283,14 +303,11 @@ class Requests:
         elif code == "NOT_AUTHENTICATED" and self._waits_for_token(call):
             self._park(call, error, DENIED_RETRY_MS if call.attempts else 0)
             self._link.renew_token(error.message)
-        elif code == "NOT_CLAIMED" and call.was_renumbered and call.doubt:
-            # An earlier attempt of this `ack` or `nack` may have taken effect.
-            self.fail(call, outcome_unknown(call, error.message))
         else:
             self._remove(call)
             if call.needs_quorum and call.is_write:
                 self._served()
-            call.settle(None, error)
+            call.settle(None, _final_error(call, error))
 
     def _waits_for_token(self, call: Call) -> bool:
         """Decides whether to retry with a new token.
@@ -314,7 +331,7 @@ class Requests:
     def _renumber(self, call: Call) -> None:
         self._outbox.settled(call)
         self._calls.renumber(call)
-        call.was_renumbered = True
+        call.was_renumbered = call.doubt
 
     def _park(self, call: Call, error: HoldfastError, pause_ms: float | None = None) -> None:
         self._outbox.settled(call)
