@@ -2,9 +2,11 @@ package holdfast
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"encoding/pem"
 	"errors"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -79,6 +81,7 @@ func writeFile(t *testing.T, content string) string {
 }
 
 func TestEndpoints(t *testing.T) {
+	clearEnvironment(t)
 	t.Setenv("HOLDFAST_ENDPOINTS", " a , HTTPS://B:1/,wss://[::1],,a:2379")
 	want := []string{"http://a:2379", "https://b:1", "https://[::1]:2379"}
 	if got := must(newSettings(Options{})).Endpoints; !slices.Equal(got, want) {
@@ -138,6 +141,20 @@ func TestTLS(t *testing.T) {
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw})
 	t.Setenv("HOLDFAST_CACERT", writeFile(t, "\uFEFF"+string(ca)))
 	check(secure.client().Ready(testContext(t)))
+	withoutScheme := Options{Endpoints: []string{strings.TrimPrefix(secure.URL, "https://")}}
+	check(newClient(t, withoutScheme).Ready(testContext(t)))
+}
+
+func TestCredentialsInPlainTextDespiteTLSAreReported(t *testing.T) {
+	clearEnvironment(t)
+	var log strings.Builder
+	must(newSettings(Options{
+		Endpoints: []string{"a", "http://b"}, TLS: new(tls.Config), Token: "t1",
+		Logger: slog.New(slog.NewTextHandler(&log, nil)),
+	}))
+	if want := "unencrypted to http://b:2379;"; !strings.Contains(log.String(), want) {
+		t.Errorf("the log is %q, want it to contain %q", log.String(), want)
+	}
 }
 
 func TestWriteWithoutConnectionHadNoEffect(t *testing.T) {

@@ -8,9 +8,12 @@ import (
 	"crypto/x509"
 	"encoding/base64"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
+	"sync"
 	"unicode/utf16"
 )
 
@@ -33,7 +36,17 @@ func (s *settings) resolveCredentials() error {
 		return invalid("the user name %q must not contain a colon", s.User)
 	}
 	if path := s.TokenFile; path != "" {
-		s.TokenFunc = func(context.Context) (string, error) { return readToken(path) }
+		warn := sync.OnceFunc(func() {
+			s.Logger.Warn("holdfast: the token file is empty, so the client sends no token", "path", path)
+		})
+		s.TokenFunc = func(context.Context) (string, error) {
+			token, err := readToken(path)
+			if errors.Is(err, errEmpty) { // A cluster without access control needs no token.
+				warn()
+				return "", nil
+			}
+			return token, err
+		}
 	}
 	return nil
 }
@@ -63,6 +76,21 @@ func (s *settings) authorization(ctx context.Context) (string, error) {
 		return strings.TrimSpace(token), nil
 	}
 	return strings.TrimSpace(s.Token), nil
+}
+
+func (s *settings) hasTLSOptions() bool {
+	return s.TLS != nil || os.Getenv("HOLDFAST_CACERT") != "" || os.Getenv("HOLDFAST_CERT") != ""
+}
+
+// warnOfPlainText does not fail, because clients list both kinds of endpoints while a cluster is
+// being moved to TLS.
+func (s *settings) warnOfPlainText() {
+	plain := slices.DeleteFunc(slices.Clone(s.Endpoints), isSecure)
+	hasSecret := s.Token != "" || s.TokenFunc != nil || s.User != ""
+	if len(plain) > 0 && hasSecret && s.hasTLSOptions() && !s.guessed {
+		s.Logger.Warn("holdfast: TLS is configured, but the credentials are sent unencrypted to " +
+			strings.Join(plain, ", ") + "; use https:// instead")
+	}
 }
 
 // tlsConfig returns the configuration for one connection.
@@ -125,6 +153,8 @@ func readToken(path string) (string, error) {
 	return token, nil
 }
 
+var errEmpty = errors.New("empty")
+
 // readText returns the trimmed text of a file. It accepts the byte order marks and the UTF-16 that
 // Windows programs write.
 func readText(what, path string) (string, error) {
@@ -140,7 +170,7 @@ func readText(what, path string) (string, error) {
 		text = decodeUTF16(raw, binary.BigEndian)
 	}
 	if text = strings.TrimSpace(strings.TrimPrefix(text, "\uFEFF")); text == "" {
-		return "", fmt.Errorf("the %s %s is empty", what, path)
+		return "", fmt.Errorf("the %s %s is %w", what, path, errEmpty)
 	}
 	return text, nil
 }

@@ -50,7 +50,8 @@ type Options struct {
 	User, Password string
 
 	// TLS configures the connections to https endpoints. If it is nil, the client reads the files
-	// that HOLDFAST_CACERT, HOLDFAST_CERT and HOLDFAST_KEY name, again for each connection.
+	// that HOLDFAST_CACERT, HOLDFAST_CERT and HOLDFAST_KEY name, again for each connection. With
+	// either kind of configuration, "host:port" means "https://host:port".
 	TLS *tls.Config
 
 	// Dial opens the connections to the endpoints, for example through a tunnel. The client adds
@@ -68,7 +69,9 @@ type Options struct {
 
 const maxTTL = 24 * time.Hour
 
-var localEndpoints = []string{"127.0.0.1:2379", "127.0.0.1:22379", "127.0.0.1:32379"}
+var localEndpoints = []string{
+	"http://127.0.0.1:2379", "http://127.0.0.1:22379", "http://127.0.0.1:32379",
+}
 
 // settings are options that have been validated and completed with their defaults.
 type settings struct {
@@ -101,6 +104,7 @@ func newSettings(o Options) (settings, error) {
 	if err := s.resolveCredentials(); err != nil {
 		return s, err
 	}
+	s.warnOfPlainText()
 	switch strings.ToLower(strings.TrimSpace(os.Getenv("HOLDFAST_DISCOVER"))) {
 	case "", "false", "0", "no", "off":
 	default:
@@ -129,7 +133,11 @@ func (s *settings) resolveEndpoints() error {
 		if text = strings.TrimSpace(text); text == "" {
 			continue
 		}
-		endpoint, ok := parseEndpoint(text)
+		url := text
+		if s.hasTLSOptions() && !strings.Contains(text, "://") {
+			url = "https://" + text
+		}
+		endpoint, ok := parseEndpoint(url)
 		if !ok {
 			return invalid("endpoints must be URLs like http://127.0.0.1:2379, not %q", text)
 		}

@@ -329,11 +329,19 @@ func (s *search) noteFailure(endpoint int, err error) {
 func (s *search) refusedByAll() *Error {
 	var r *refusal
 	for _, err := range s.failed {
-		if !errors.As(err, &r) || r.code == "NOT_AUTHENTICATED" && s.c.settings.TokenFunc != nil {
+		if !errors.As(err, &r) || !s.c.isFinal(r) {
 			return nil
 		}
 	}
 	return &Error{Code: r.code, Message: "no endpoint can be used: " + s.c.dialFailures()}
+}
+
+func (c *Client) isFinal(r *refusal) bool {
+	if r.code == "NOT_AUTHENTICATED" {
+		return c.settings.TokenFunc == nil
+	}
+	// Endpoints that have worked are not wrong. A proxy may answer 404 while it has no route.
+	return c.link.cluster == ""
 }
 
 // outage explains why requests are not being answered.

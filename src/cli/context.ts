@@ -113,6 +113,8 @@ async function quorum(client: Client, manner: Manner): Promise<void> {
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
     const { code, details } = error;
+    // The command's own request reports wrong credentials, unless it needs none.
+    if (code === "NOT_AUTHENTICATED") return;
     // Remove the name of the probe operation from the message.
     const message = error.message.replace(/^[a-z]+\.[a-z]+: /, "");
     throw new HoldfastError({ code, message, details, retryable: true, cause: error });

@@ -7,6 +7,7 @@
 import { type Client, type ClusterStatus, connect, HoldfastError } from "holdfast-client";
 import { DEFAULT_ENDPOINTS, parseEndpoint } from "holdfast-protocol";
 import type { ClusterMember } from "./commands/member.js";
+import { hasTlsOptions } from "./password.js";
 
 export interface AskedMember {
   /** The endpoints as the user specified them. */
@@ -17,8 +18,8 @@ export interface AskedMember {
 type Variables = Readonly<Record<string, string | undefined>>;
 
 /** Normalizes an endpoint, so that different spellings compare as equal. */
-function placeOf(endpoint: string): string | null {
-  const parsed = parseEndpoint(endpoint.trim());
+function placeOf(endpoint: string, variables: Variables): string | null {
+  const parsed = parseEndpoint(endpoint.trim(), hasTlsOptions(variables));
   return parsed && `${parsed.isSecure ? "https" : "http"}://${parsed.authority}`;
 }
 
@@ -31,8 +32,8 @@ export function mayConnect(url: string, endpoints = "", variables: Variables = p
   const { HOLDFAST_AUTH_TOKEN: token, HOLDFAST_AUTH_TOKEN_FILE: file } = variables;
   if (!user && !password && !token && !file) return true;
   const named = endpoints === "" ? DEFAULT_ENDPOINTS : endpoints.split(",");
-  const place = placeOf(url);
-  return place !== null && named.some(endpoint => placeOf(endpoint) === place);
+  const place = placeOf(url, variables);
+  return place !== null && named.some(endpoint => placeOf(endpoint, variables) === place);
 }
 
 async function throughNode(client: Client, member: string, timeoutMs: number) {

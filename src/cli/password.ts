@@ -143,3 +143,7 @@ export function authorizationIn(variables: Variables): string | undefined {
   if (token) return `Bearer ${token}`;
   return user ? `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}` : undefined;
 }
+
+/** Whether `--cacert` or `--cert` is set. Endpoints without a scheme then use TLS. */
+export const hasTlsOptions = (variables: Variables): boolean =>
+  Boolean(variables.HOLDFAST_CACERT || variables.HOLDFAST_CERT);

@@ -113,7 +113,7 @@ const PROOFS = [
   ["user", "name", "HOLDFAST_USER", "user name, or NAME:PASSWORD"],
   ["password", "text", "HOLDFAST_PASSWORD", "password (default: prompt for it)"],
   ["auth-token", "token", "HOLDFAST_AUTH_TOKEN", "API token to use instead of --user"],
-  ["cacert", "file", "HOLDFAST_CACERT", "CA certificates for verifying https:// endpoints"],
+  ["cacert", "file", "HOLDFAST_CACERT", "CA certificates for verifying the nodes"],
   ["cert", "file", "HOLDFAST_CERT", "client certificate to present to the nodes"],
   ["key", "file", "HOLDFAST_KEY", "private key for --cert (default: read from the --cert file)"],
 ] as const;

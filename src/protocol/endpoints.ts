@@ -16,9 +16,13 @@ export interface Endpoint {
   readonly authority: string;
 }
 
-/** Parses `http://host:port`, `https://…`, `host:port` or `host`. Returns null for other text. */
-export function parseEndpoint(text: string): Endpoint | null {
-  const [, scheme = "http", host, port = String(CLIENT_PORT)] = FORM.exec(text) ?? [];
+/**
+ * Parses `http://host:port`, `https://…`, `host:port` or `host`. Returns null for other text. An
+ * endpoint without a scheme uses TLS if the caller has TLS options, as in etcd's clients.
+ */
+export function parseEndpoint(text: string, hasTlsOptions = false): Endpoint | null {
+  const usual = hasTlsOptions ? "https" : "http";
+  const [, scheme = usual, host, port = String(CLIENT_PORT)] = FORM.exec(text) ?? [];
   if (host === undefined || Number(port) > 65_535) return null;
   return { isSecure: scheme === "https" || scheme === "wss", authority: `${host}:${port}` };
 }

@@ -18,6 +18,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { rootCertificates } from "node:tls";
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from "vitest";
 import { saveBackup } from "../../src/cli/backup/save.js";
 
@@ -59,6 +60,15 @@ beforeEach(() => {
 
 const save = (file: string) =>
   saveBackup(file, { endpoints: `http://127.0.0.1:${(server.address() as AddressInfo).port}` });
+
+test("with a CA, an endpoint without a scheme gets no request in plain text", async () => {
+  writeFileSync(at("ca.crt"), rootCertificates[0] ?? "");
+  vi.stubEnv("HOLDFAST_CACERT", at("ca.crt"));
+  const endpoints = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const outcome = await saveBackup(at("secret"), { endpoints }).finally(vi.unstubAllEnvs);
+  expect(outcome).toMatchObject({ failure: { message: expect.stringContaining("https://") } });
+  expect(requests).toBe(0);
+});
 
 test("what a killed backup left is removed by a later one into the same file", async () => {
   const [old, recent, other] = ["same.0123abcd.part", "same.0123abce.part", "same.notes.part"];

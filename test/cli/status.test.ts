@@ -33,6 +33,12 @@ test.each([
   expect(mayConnect(url, named, { HOLDFAST_PASSWORD: "" })).toBe(true);
 });
 
+test("with a CA, an endpoint without a scheme does not stand for a member's http:// URL", () => {
+  const variables = { HOLDFAST_AUTH_TOKEN: "x", HOLDFAST_CACERT: "ca.crt" };
+  expect(mayConnect("http://a:2379", "a:2379", variables)).toBe(false);
+  expect(mayConnect("https://a:2379", "a:2379", variables)).toBe(true);
+});
+
 test("a node of 0.2.0 cannot ask the others: the message says what to name", async () => {
   const refusal = new HoldfastError({ code: "INVALID_PARAMETER", message: "member: unknown" });
   const client = { call: () => Promise.reject(refusal) } as unknown as Client;

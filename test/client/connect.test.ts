@@ -28,6 +28,15 @@ describe("connect", () => {
     expect(() => connect({ owner: "web1" })).toThrow(/no endpoint/);
   });
 
+  test("warns of credentials that are sent in plain text although TLS is configured", () => {
+    cluster = new Cluster();
+    const warn = vi.fn();
+    const platform = { ...cluster.platform, hasTlsOptions: true, warn };
+    connectOver(platform, "a,http://b");
+    connectOver(platform, "a,http://b", { token: "t1" });
+    expect(warn.mock.calls).toEqual([[expect.stringContaining("unencrypted to http://b:2379;")]]);
+  });
+
   test("takes a token from the variables where the given one is undefined", () => {
     const variables = { HOLDFAST_AUTH_TOKEN: "t" };
     const options = { token: undefined, user: undefined, owner: "a" } as never;

@@ -110,6 +110,29 @@ test("a wrong token is reported at once, and a call reports it at its time limit
   expect(fate.error).toMatchObject({ code: "NOT_AUTHENTICATED" });
 });
 
+test("a write that may have been applied keeps its id when the token is exchanged", async () => {
+  const { client, tokens } = exchanging();
+  await cluster.outcome(client.kv.get("a"));
+  cluster.scripts["kv.put"] = () => {};
+  const fate = watchFate(client.kv.put("a", "1"));
+  await cluster.advance(100);
+  cluster.node.connection.cut();
+  await cluster.advance(1000);
+  tokens.file = "new";
+  cluster.scripts["kv.put"] = request => request.ok({ revision: 11 });
+  cluster.node.last("kv.put").fail("NOT_AUTHENTICATED");
+  await cluster.advance(1000);
+  expect(fate.value).toMatchObject({ revision: 11 });
+  const ids = cluster.node.of("kv.put").map(({ id }) => id);
+  expect(ids).toEqual([ids[0], ids[0], ids[0]]);
+});
+
+test("a client without credentials is ready, so that it can log in", async () => {
+  cluster = new Cluster();
+  cluster.scripts["election.leader"] = request => request.fail("NOT_AUTHENTICATED");
+  await expect(cluster.outcome(cluster.connect().ready())).resolves.toBeUndefined();
+});
+
 test("a stream that is started under a new number gets its events", async () => {
   const { client } = exchanging();
   await cluster.outcome(client.kv.get("a"));

@@ -47,11 +47,19 @@ def test_a_token_file_saved_on_windows_is_read(encoding, tmp_path, monkeypatch):
     assert _credentials(None)[0]() == "abc"
 
 
+@pytest.mark.parametrize("content", [b"", codecs.BOM_UTF8 + b"\r\n"])
+def test_an_empty_token_file_is_no_token_and_is_named_once(content, tmp_path, monkeypatch, caplog):
+    (tmp_path / "secret").write_bytes(content)
+    monkeypatch.delenv("HOLDFAST_AUTH_TOKEN", raising=False)
+    monkeypatch.setenv("HOLDFAST_AUTH_TOKEN_FILE", str(tmp_path / "secret"))
+    read = _credentials(None)[0]
+    assert read() == read() == ""
+    assert caplog.text.count("secret is empty") == 1
+
+
 @pytest.mark.parametrize(
     ("content", "cause"),
     [
-        (b"", "is empty"),
-        (codecs.BOM_UTF8 + b"\r\n", "is empty"),
         ("abc".encode("utf-16-le"), "unknown encoding"),
         (b"abc\ndef\n", "several lines"),
     ],

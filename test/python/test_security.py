@@ -92,6 +92,28 @@ def test_a_client_without_rights_learns_it_at_once(node):
         assert refused.value.code in ("NOT_AUTHENTICATED", "PERMISSION_DENIED"), refused.value
 
 
+def test_a_client_without_credentials_is_ready_to_log_in(node):
+    url, tls = node
+    with connect(url, tls=tls) as hf:
+        hf.ready()
+
+
+def test_an_endpoint_without_a_scheme_uses_the_tls_of_the_environment(node, monkeypatch):
+    url, tls = node
+    monkeypatch.setenv("HOLDFAST_CACERT", tls.ca_file)
+    monkeypatch.delenv("HOLDFAST_ENDPOINTS", raising=False)
+    with connect() as late, connect(url.removeprefix("https://")) as hf:
+        monkeypatch.setenv("HOLDFAST_ENDPOINTS", url.removeprefix("https://"))
+        late.ready()
+        hf.ready()
+
+
+def test_credentials_in_plain_text_despite_tls_are_reported(holdfast_cluster, caplog):
+    with connect(holdfast_cluster.endpoints, tls=Tls(), token="t1") as hf:
+        hf.ready()
+    assert "sent unencrypted to http://" in caplog.text
+
+
 def test_what_is_wrong_with_the_certificates_is_said_at_once(node):
     url, _ = node
     with connect(url) as hf, pytest.raises(Unavailable, match="not signed by a trusted CA"):

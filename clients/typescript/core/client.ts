@@ -14,6 +14,7 @@ import {
   connectArguments,
   type Endpoints,
   shownToken,
+  warnOfPlainText,
   webSocketUrls,
 } from "./connection/connect-arguments.js";
 import { Discovery } from "./connection/discovery.js";
@@ -70,7 +71,7 @@ export function connectOver(
   second?: ConnectOptions,
 ): Client {
   const { endpoints, options = {} } = connectArguments(first, second);
-  const urls = webSocketUrls(endpoints ?? DEFAULT_ENDPOINTS);
+  const urls = webSocketUrls(endpoints ?? DEFAULT_ENDPOINTS, platform.hasTlsOptions);
   return new ClientImpl(platform, urls, options, endpoints === undefined);
 }
 
@@ -90,6 +91,7 @@ class ClientImpl implements Client {
   readonly #ttlMs: number;
   readonly #marginMs: number | undefined;
   readonly #isGuess: boolean;
+  readonly #hasCredentials: boolean;
   #clusterId: string | null = null;
   #closing: Promise<void> | null = null;
 
@@ -105,7 +107,9 @@ class ClientImpl implements Client {
     const token = shownToken(options);
     if (!isTimeLimit(timeoutMs)) throw invalid("timeoutMs", "a number greater than 0");
     checkShown(options);
+    if (token !== undefined && !isGuess) warnOfPlainText(platform, urls);
     this.#isGuess = isGuess;
+    this.#hasCredentials = token !== undefined;
     const times = leaseTimes(ttlMs, marginMs);
     this.#ttlMs = ttlMs;
     this.#marginMs = marginMs;
@@ -231,11 +235,12 @@ class ClientImpl implements Client {
   }
 
   async ready(options?: CallOptions): Promise<void> {
-    while (this.state !== "ready") {
+    // A node welcomes a client even if its credentials are wrong, so only a request can check them.
+    for (let mustAsk = this.#hasCredentials; mustAsk || this.state !== "ready"; mustAsk = false) {
       // `election.leader` is the smallest request that needs a quorum.
       const params = { name: "holdfast/ready" };
       const response = this.#context.request("election.leader", params, options, () => undefined);
-      // An authentication or permission error also shows that the node has a quorum.
+      const isRefusal = (error: unknown): boolean => showsQuorum(error, this.#hasCredentials);
       if (await response.then(() => false, isRefusal)) return;
     }
   }
@@ -333,7 +338,8 @@ class ClientImpl implements Client {
     const { lastFailure } = this.#link;
     const wasConnected = this.#clusterId !== null;
     if (refusal !== null && this.#requests.mayGetToken(refusal)) return;
-    if (refusal !== null) {
+    // Endpoints that have worked are not wrong. A proxy may answer 404 while it has no route.
+    if (refusal !== null && (!wasConnected || refusal.code === "NOT_AUTHENTICATED")) {
       const error = refusedByAll(refusal, lastFailure);
       this.#requests.unreachable(error, Number.POSITIVE_INFINITY);
       if (!wasConnected) this.#requests.endStreams(error);
@@ -350,10 +356,14 @@ class ClientImpl implements Client {
   }
 }
 
-/** Returns true for an authentication or permission error, and rethrows any other error. */
-function isRefusal(error: unknown): boolean {
+/**
+ * Returns true for an error that shows a quorum and reveals no mistake, and rethrows any other
+ * error. A client needs no permission to be ready, and one without credentials may log in later.
+ */
+function showsQuorum(error: unknown, hasCredentials: boolean): boolean {
   const { code } = error as HoldfastError;
-  if (code === "PERMISSION_DENIED" || code === "NOT_AUTHENTICATED") return true;
+  if (code === "PERMISSION_DENIED" || (code === "NOT_AUTHENTICATED" && !hasCredentials))
+    return true;
   throw error;
 }
 

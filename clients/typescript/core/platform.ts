@@ -83,6 +83,8 @@ export interface Platform {
   below(bound: number): number;
   /** Connects to `url` (`ws://host:port/v1/ws`). */
   dial(url: string, events: WireEvents): Wire;
+  /** True if the user has configured TLS. Endpoints without a scheme then use TLS. */
+  readonly hasTlsOptions?: boolean;
   /** If this method is absent, both facts are assumed to be false. */
   tlsFacts?(): TlsFacts;
   /**

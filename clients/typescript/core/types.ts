@@ -141,7 +141,7 @@ export interface Client extends Session {
   onState(listener: (state: ClientState) => void): () => void;
   /**
    * Connects, and resolves when a node can serve requests. Rejects with `UnavailableError` on
-   * timeout.
+   * timeout, and with `NOT_AUTHENTICATED` if the cluster rejects the client's token or password.
    */
   ready(options?: CallOptions): Promise<void>;
   /**

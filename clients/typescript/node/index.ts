@@ -13,8 +13,9 @@ export type { TlsOptions };
 
 export interface ConnectOptions extends PlainOptions {
   /**
-   * TLS settings for `https://` endpoints. Default: the files named by `HOLDFAST_CACERT`,
-   * `HOLDFAST_CERT` and `HOLDFAST_KEY`, if these variables are set.
+   * TLS settings for `https://` endpoints. With these settings, endpoints without a scheme use TLS
+   * too. Default: the files named by `HOLDFAST_CACERT`, `HOLDFAST_CERT` and `HOLDFAST_KEY`, if
+   * these variables are set.
    */
   readonly tls?: TlsOptions;
   /**

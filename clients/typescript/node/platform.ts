@@ -144,7 +144,12 @@ function after(delayMs: number, callback: () => void): Cancel {
 export function platformWith(options: TlsOptions): Platform {
   const tls = { options, haveWorked: false };
   const tlsFacts = () => tlsFactsOf(options, process.env);
-  return { ...nodePlatform, dial: (url, events) => dial(url, events, tls), tlsFacts };
+  return {
+    ...nodePlatform,
+    dial: (url, events) => dial(url, events, tls),
+    hasTlsOptions: true,
+    tlsFacts,
+  };
 }
 
 export const nodePlatform: Platform = {

@@ -15,7 +15,7 @@ import { DEFAULT_ENDPOINTS, parseEndpoint } from "holdfast-protocol";
 import { FileError, writeDurably } from "../durable-file.js";
 import { EXIT } from "../output/exit-codes.js";
 import { wantsWholeOutput } from "../output/reader.js";
-import { authorizationIn, completeLogin, readPem } from "../password.js";
+import { authorizationIn, completeLogin, hasTlsOptions, readPem } from "../password.js";
 
 export interface SaveOptions {
   readonly endpoints?: string;
@@ -108,7 +108,7 @@ export async function saveBackup(file: string, options: SaveOptions): Promise<Sa
   let last = unreachable("no endpoint was given");
   for (const endpoint of endpoints.split(",").map(one => one.trim())) {
     if (endpoint === "") continue;
-    const parsed = parseEndpoint(endpoint);
+    const parsed = parseEndpoint(endpoint, hasTlsOptions(process.env));
     if (parsed === null) {
       const message = `"${endpoint}" is not a valid endpoint; use a URL such as http://127.0.0.1:2379`;
       return { failure: { code: "INVALID_PARAMETER", message, exitCode: EXIT.usage } };

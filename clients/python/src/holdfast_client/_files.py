@@ -25,8 +25,6 @@ def _read(what: str, path: str) -> tuple[bytes, str]:
     # Windows PowerShell writes UTF-16 with a byte order mark when output is redirected.
     is_wide = raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
     text = raw.decode("utf-16" if is_wide else "utf-8-sig", "replace")
-    if not text.strip():
-        raise UnusableFile(f"the {what} {path} is empty")
     return raw, text
 
 
@@ -43,6 +41,8 @@ def read_token(path: str) -> str:
 def _pem(what: str, path: str) -> Iterator[str]:
     """Yields a path that OpenSSL can read: the file itself, or a private copy in ASCII."""
     raw, text = _read(what, path)
+    if not text.strip():
+        raise UnusableFile(f"the {what} {path} is empty")
     if "-----BEGIN " not in text:
         raise UnusableFile(
             f'the {what} {path} is not in PEM format: it has no "-----BEGIN" line; '

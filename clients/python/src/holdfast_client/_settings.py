@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import getpass
+import logging
 import os
 import socket
 from collections.abc import Awaitable, Mapping, Sequence
@@ -13,10 +14,12 @@ from typing import Callable, Union
 
 from ._core.address_rules import AddressRules, HostPattern, patterns_of
 from ._core.discovery import Memory
-from ._core.endpoints import LOCAL, urls_of
+from ._core.endpoints import LOCAL, shown, urls_of
 from ._durations import Duration, ms_of
 from ._files import is_private_ca, read_token
 from .errors import invalid
+
+log = logging.getLogger("holdfast")
 
 #: A token, or a function that is called to get a token for each connection.
 Secret = Union[str, Callable[[], Union[str, Awaitable[str]]]]
@@ -24,7 +27,10 @@ Secret = Union[str, Callable[[], Union[str, Awaitable[str]]]]
 
 @dataclass(frozen=True)
 class Tls:
-    """Certificates for ``https://`` endpoints. The files are reread for each connection."""
+    """Certificates for ``https://`` endpoints and for endpoints without a scheme.
+
+    The files are reread for each connection.
+    """
 
     #: The CAs to trust instead of the system's CAs.
     ca_file: str | None = None
@@ -60,8 +66,18 @@ class Settings:
         """Picks up ``HOLDFAST_ENDPOINTS`` if it was set after `connect`, as test fixtures do."""
         endpoints = os.environ.get("HOLDFAST_ENDPOINTS")
         if self.is_guess and endpoints:
-            return replace(self, urls=urls_of(endpoints), is_guess=False)
+            return replace(self, urls=urls_of(endpoints, self.tls is not None), is_guess=False)
         return self
+
+    def warn_of_plain_text(self) -> None:
+        """This is no error, because clients list both kinds of endpoints during a move to TLS."""
+        plain = [shown(url) for url in self.urls if url.startswith("ws:")]
+        if plain and self.tls is not None and self.secret is not None and not self.is_guess:
+            log.warning(
+                "TLS is configured, but the credentials are sent unencrypted to %s; "
+                "use https:// instead",
+                ", ".join(plain),
+            )
 
     def address_rules(self) -> AddressRules | None:
         if self.discover is None:
@@ -109,15 +125,17 @@ def settings_from(
         raise invalid("user", "a name without a colon, given with a password")
     if discover is None:
         discover = os.environ.get("HOLDFAST_DISCOVER", "")
+    if tls is None:
+        tls = _tls()
     return Settings(
-        urls=urls_of(told or LOCAL),
+        urls=urls_of(told or LOCAL, tls is not None),
         is_guess=not told,
         ttl=ms_of("ttl", ttl, 1000),
         margin=None if margin is None else ms_of("margin", margin),
         timeout=ms_of("timeout", timeout, 1),
         secret=password if user is not None else token,
         user=user,
-        tls=_tls() if tls is None else tls,
+        tls=tls,
         owner=owner,
         labels=labels or {},
         discover=patterns_of(discover),
@@ -135,11 +153,28 @@ def _credentials(
     if token:
         return token, None, None
     if path:
-        # The file is reread for each connection, because tokens expire and are rotated.
-        return (lambda: read_token(path)), None, None
+        return _token_reader(path), None, None
     if user:
         return None, user, os.environ.get("HOLDFAST_PASSWORD", "").rstrip("\r\n")
     return None, None, None
+
+
+def _token_reader(path: str) -> Callable[[], str]:
+    """The file is reread for each connection, because tokens expire and are rotated.
+
+    An empty file is not an error, because a cluster without access control needs no token.
+    """
+    has_warned = False
+
+    def read() -> str:
+        nonlocal has_warned
+        token = read_token(path)
+        if not token and not has_warned:
+            has_warned = True
+            log.warning("the token file %s is empty, so the client sends no token", path)
+        return token
+
+    return read
 
 
 def _tls() -> Tls | None:

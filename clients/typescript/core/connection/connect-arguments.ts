@@ -2,6 +2,7 @@
 
 import { parseEndpoint } from "holdfast-protocol";
 import { checkText, invalid, listFrom } from "../arguments.js";
+import type { Platform } from "../platform.js";
 import type { ConnectOptions } from "../types.js";
 
 export type Endpoints = string | readonly string[];
@@ -33,7 +34,7 @@ export function connectArguments<Options extends { readonly endpoints?: Endpoint
  * Accepts `http://host:port`, `https://host:port` or `host:port`. Several endpoints can be given as
  * an array or a comma-separated string. Throws `INVALID_PARAMETER`, naming the invalid endpoint.
  */
-export function webSocketUrls(endpoints: string | readonly string[]): readonly string[] {
+export function webSocketUrls(endpoints: Endpoints, hasTlsOptions = false): readonly string[] {
   const expected = "a URL such as http://127.0.0.1:2379, or an array of URLs";
   const list = listFrom("endpoints", endpoints, expected)
     .flatMap(text => text.split(","))
@@ -41,14 +42,27 @@ export function webSocketUrls(endpoints: string | readonly string[]): readonly s
     .filter(text => text !== "");
   if (list.length === 0)
     throw invalid("endpoints", "at least one URL, such as http://127.0.0.1:2379");
-  return list.map(webSocketUrl);
+  return list.map(endpoint => webSocketUrl(endpoint, hasTlsOptions));
 }
 
-function webSocketUrl(endpoint: string): string {
-  const parsed = parseEndpoint(endpoint);
+function webSocketUrl(endpoint: string, hasTlsOptions: boolean): string {
+  const parsed = parseEndpoint(endpoint, hasTlsOptions);
   if (parsed === null)
     throw invalid("endpoints", `URLs such as http://127.0.0.1:2379; "${endpoint}" is not valid`);
   return `${parsed.isSecure ? "wss" : "ws"}://${parsed.authority}/v1/ws`;
+}
+
+/**
+ * Warns a user who has configured TLS that credentials will be sent without it. This is not an
+ * error, because clients list both kinds of endpoints while a cluster is being moved to TLS.
+ */
+export function warnOfPlainText(platform: Platform, urls: readonly string[]): void {
+  const plain = urls.filter(url => url.startsWith("ws:"));
+  if (platform.hasTlsOptions !== true || plain.length === 0) return;
+  const shown = plain.map(url => url.replace(/^ws/, "http").replace(/\/v1\/ws$/, "")).join(", ");
+  platform.warn?.(
+    `TLS is configured, but the credentials are sent unencrypted to ${shown}; use https:// instead`,
+  );
 }
 
 /**

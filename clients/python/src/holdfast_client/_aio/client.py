@@ -333,12 +333,18 @@ class Client:
         return self._made[0].engine.service.state
 
     async def ready(self, timeout: Duration | None = None) -> None:
-        """Waits until the cluster can serve requests. Raises :class:`Unavailable` on timeout."""
+        """Waits until the cluster can serve requests.
+
+        Raises :class:`Unavailable` on timeout, and ``NOT_AUTHENTICATED`` if the cluster rejects the
+        client's token or password.
+        """
         try:
             await self.call("election.leader", {"name": "holdfast/ready"}, timeout)
         except HoldfastError as error:
-            # An authentication or permission error also shows that the node has a quorum.
-            if error.code not in ("PERMISSION_DENIED", "NOT_AUTHENTICATED"):
+            # These errors also show a quorum. A client needs no permission to be ready, and one
+            # without credentials may log in later.
+            is_anonymous = error.code == "NOT_AUTHENTICATED" and self._settings.secret is None
+            if error.code != "PERMISSION_DENIED" and not is_anonymous:
                 raise
 
     async def close(self) -> None:

@@ -66,6 +66,7 @@ class Context:
     @cached_property
     def engine(self) -> Engine:
         settings = self.settings.at_first_use()
+        settings.warn_of_plain_text()
         engine = Engine(
             self.platform,
             settings.urls,

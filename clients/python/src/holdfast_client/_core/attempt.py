@@ -88,7 +88,7 @@ class Attempt:
         if problem is not None:
             self._failed(f"could not get a token: {problem}", None)
             return
-        if token is not None:
+        if token:
             self._hello["token"] = token
         self.wire = self._platform.dial(self.url, self)
 

@@ -15,20 +15,24 @@ _PORT = 2379
 _FORM = re.compile(r"(?:(https?|wss?)://)?(\[[0-9a-fA-F:.]+\]|[^/:\s?#@]+)(?::(\d{1,5}))?/?")
 
 
-def urls_of(endpoints: Union[str, Sequence[str]]) -> list[str]:
-    """Accepts ``http://host:port``, ``https://…``, ``host:port`` and comma-separated lists."""
+def urls_of(endpoints: Union[str, Sequence[str]], has_tls_options: bool = False) -> list[str]:
+    """Accepts ``http://host:port``, ``https://…``, ``host:port`` and comma-separated lists.
+
+    An endpoint without a scheme uses TLS if the client has TLS options, as in etcd's clients.
+    """
+    usual = "https" if has_tls_options else "http"
     texts = [endpoints] if isinstance(endpoints, str) else list(endpoints)
-    urls = [_url(one.strip()) for text in texts for one in text.split(",") if one.strip()]
+    urls = [_url(one.strip(), usual) for text in texts for one in text.split(",") if one.strip()]
     if not urls:
         raise invalid("endpoints", "at least one URL, such as http://127.0.0.1:2379")
     return urls
 
 
-def _url(endpoint: str) -> str:
+def _url(endpoint: str, usual_scheme: str) -> str:
     found = _FORM.fullmatch(endpoint)
     if found is None or int(found[3] or _PORT) > 65_535:
         raise invalid("endpoints", f'URLs like http://127.0.0.1:2379, not "{endpoint}"')
-    scheme = "wss" if found[1] in ("https", "wss") else "ws"
+    scheme = "wss" if (found[1] or usual_scheme) in ("https", "wss") else "ws"
     return f"{scheme}://{found[2]}:{found[3] or _PORT}/v1/ws"
 
 

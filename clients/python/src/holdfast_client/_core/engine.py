@@ -152,7 +152,7 @@ class Engine:
                 log.warning("%s", nobody_here(failure))
             else:
                 log.warning("no node can be reached: %s", failure)
-        if refusal is not None and not self._may_be_exchanged(refusal):
+        if refusal is not None and self._is_final(refusal):
             error = refused_by_all(refusal, failure)
             self.requests.unreachable(error, FOREVER)
             if self._cluster is None:
@@ -160,5 +160,8 @@ class Engine:
         elif self._is_guess and self._cluster is None and for_ms >= STARTING_MS:
             self.requests.unreachable(nobody_here(failure), USUAL_TIMEOUT_MS)
 
-    def _may_be_exchanged(self, refusal: HoldfastError) -> bool:
-        return refusal.code == "NOT_AUTHENTICATED" and self.link.has_new_tokens
+    def _is_final(self, refusal: HoldfastError) -> bool:
+        if refusal.code == "NOT_AUTHENTICATED":
+            return not self.link.has_new_tokens
+        # Endpoints that have worked are not wrong. A proxy may answer 404 while it has no route.
+        return self._cluster is None
