@@ -74,20 +74,14 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
   const batcher = new EntryBatcher(log, new EntryBuilder(bytes), stamp, limits);
   const boot = random.below(2 ** 48);
   const shared = { batcher, bytes, limits, scheduler, self };
-  const proposals = new Proposals({ ...shared, log, boot });
+  const awaitsJump = (): boolean => core.machine.awaitsJump;
+  const proposals = new Proposals({ ...shared, log, boot, awaitsJump });
   const forwardingServer = new ForwardingServer({ ...shared, log, life });
   for (const code of [RPC.propose, RPC.openStream])
     rpc.serveRaw(code, (from, respond) => forwardingServer.received(code, from, respond));
   const forLeases = { log, clock, rpc, core: (): ReplicaCore => core };
-  const leader = new LeaderDuties({
-    ...forLeases,
-    time,
-    ...shared,
-    clusterTime,
-    entryFormat,
-    wall,
-    warn,
-  });
+  const clocks = { time, clusterTime, wall };
+  const leader = new LeaderDuties({ ...forLeases, ...shared, ...clocks, entryFormat, warn });
   const toLeader = { rpc, limits, time, scheduler, local: localLeases(log, forLeases.core) };
   const parts = {
     boot,
@@ -97,12 +91,10 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
     random,
     bytes,
     scratch: new Writer(bytes, 1024),
-    time,
-    clusterTime,
-    wall,
+    ...clocks,
     outbox: new Outbox(scheduler),
     proposals,
-    reads: new Reads(log, limits, time, scheduler),
+    reads: new Reads(log, limits, time, scheduler, awaitsJump),
     keepAlives: new LeaseRpc((): LeaseMethod => keepAliveMethod(core.machine), toLeader),
     remaining: new LeaseRpc(() => REMAINING, toLeader),
     lastKeepAlives: new LastKeepAlives({ ...forLeases, leases: leader.leaseClock }),

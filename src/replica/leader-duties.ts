@@ -10,6 +10,7 @@ import type { Leadership, ReplicatedLog } from "../log/port/index.js";
 import { leaseEndReason, nextDeadlineMs, type ReadonlyState } from "../state/index.js";
 import type { TrustedClock } from "./clock/trusted-clock.js";
 import type { ReplicaCore } from "./core.js";
+import { FirstEntry } from "./first-entry.js";
 import type { FlushScheduler } from "./flush-scheduler.js";
 import { JobScheduler } from "./jobs/scheduler.js";
 import { DeadlineNotices } from "./leases/deadline-notices.js";
@@ -63,6 +64,7 @@ export class LeaderDuties {
   readonly keepAlives: KeepAliveService;
   readonly jobs: JobScheduler;
   readonly #parts: LeaderDutiesParts;
+  readonly #firstEntry: FirstEntry;
   #servingTerm: Term | null = null;
   #leaseDue = false;
   /** The batcher's count of commands, and the cluster time at which the count last changed. */
@@ -71,6 +73,7 @@ export class LeaderDuties {
 
   constructor(parts: LeaderDutiesParts) {
     this.#parts = parts;
+    this.#firstEntry = new FirstEntry(parts.wall, parts.time, parts.warn);
     const { batcher, clusterTime, core, limits, log, rpc, scheduler, time } = parts;
     const isPostponed = (lease: string): boolean => core().machine.isExpiryPostponed(lease);
     this.leaseClock = new LeaseClock(time, limits, proposeExpiry(core), isPostponed);
@@ -123,6 +126,7 @@ export class LeaderDuties {
     const { clusterTime, core, entryFormat, time, wall } = this.#parts;
     if (!this.keepAlives.isIdle || !entryFormat.isNewest) return 0;
     const { machine } = core();
+    if (machine.awaitsJump) return 0;
     const wallMs = wall.nowMs();
     const deadlineMs = nextDeadlineMs(machine.state, wallMs);
     // A deadline by the wall clock is not part of `deadlineMs` until it has passed.
@@ -141,6 +145,13 @@ export class LeaderDuties {
   /** Runs last in a tick. */
   tick(): void {
     this.#parts.wall.tick();
+    const { batcher, core } = this.#parts;
+    const { awaitsJump, revision } = core().machine;
+    if (awaitsJump) {
+      const term = this.#servingTerm;
+      if (term !== null && this.#firstEntry.mayAppend(revision)) batcher.appendTime(term);
+      return;
+    }
     this.#bringTime();
     this.#parts.entryFormat.tick(this.#servingTerm);
   }

@@ -81,6 +81,7 @@ export class Reads {
   readonly #limits: ReplicaLimits;
   readonly #time: NodeTime;
   readonly #scheduler: FlushScheduler;
+  readonly #awaitsJump: () => boolean;
   readonly #deadlines = new Deadlines<PendingRead>();
   /** The reads that no leader has confirmed yet. */
   #waiting: PendingRead[] = [];
@@ -107,11 +108,13 @@ export class Reads {
     limits: ReplicaLimits,
     time: NodeTime,
     scheduler: FlushScheduler,
+    awaitsJump: () => boolean,
   ) {
     this.#log = log;
     this.#limits = limits;
     this.#time = time;
     this.#scheduler = scheduler;
+    this.#awaitsJump = awaitsJump;
   }
 
   /** Queues a linearizable read. A rejected task fails later, never inside this call. */
@@ -141,7 +144,8 @@ export class Reads {
     this.#waiting = [];
     this.barriers++;
     this.#log.barrier(confirmed => {
-      if (confirmed) this.#confirm(waiting);
+      // Before the jump, a watch from a revision of the lost cluster would look like a future one.
+      if (confirmed && !this.#awaitsJump()) this.#confirm(waiting);
       else this.#again(waiting);
     });
   }

@@ -51,6 +51,7 @@ export * from "./slot/read.js";
 export { SnapshotLoader } from "./snapshot/loader.js";
 export type { StateView } from "./snapshot/stream.js";
 export { type Imported, type ImportProblem, StateImport } from "./system/import.js";
+export { isPlausibleTime, jumpTarget } from "./system/jump.js";
 export { type Cause, Change } from "./watch/change.js";
 export * from "./watch/cursor.js";
 export { ENTRY_WORK } from "./work.js";

@@ -38,6 +38,7 @@ import { Skipping, skip } from "./skipping.js";
 import { StateDigest } from "./snapshot/digest.js";
 import type { StateView } from "./snapshot/stream.js";
 import { SnapshotStream } from "./snapshot/stream.js";
+import { performJump } from "./system/jump.js";
 import type { ClaimedResult } from "./work-queue/declarations.js";
 import { claimedItems } from "./work-queue/read.js";
 
@@ -121,6 +122,7 @@ export class StateMachine {
     state.applying.begin(entry.format, out);
     if (entry.format > state.entryFormat) state.upgrade(entry.format);
     this.#moveTime(entry.clusterTimeMs, entry.wallTimeMs);
+    if (state.pendingJump !== null) performJump(state, state.pendingJump);
     this.#applyAll(index);
     state.applying.end();
     return null;
@@ -311,6 +313,11 @@ export class StateMachine {
   get quietForMs(): number {
     const { quietTime, clusterTimeMs } = this.#state;
     return Math.max(0, quietTime.untilMs - clusterTimeMs);
+  }
+
+  /** Whether the state was restored, and its revision will jump with the next entry. */
+  get awaitsJump(): boolean {
+    return this.#state.pendingJump !== null;
   }
 
   /**

@@ -29,6 +29,7 @@ import { WaitGraph } from "./lock/wait-graph.js";
 import { NOTHING_POSTPONED } from "./skipping.js";
 import { Slots } from "./slot/slots.js";
 import { SnapshotQueue } from "./snapshot-queue.js";
+import type { PendingJump } from "./system/jump.js";
 import { QuietTime } from "./system/quiet-time.js";
 import { NEVER, Timestamp } from "./timestamp.js";
 import { History } from "./watch/history.js";
@@ -56,6 +57,8 @@ export class ReplicatedState {
   readonly slots = new Slots();
   readonly jobs = new Jobs();
   readonly quietTime = new QuietTime();
+  /** Set from a restore until the next entry. */
+  pendingJump: PendingJump | null = null;
   readonly workQueues = new WorkQueues();
   readonly access = new Access();
   /** The data of the diagnosis. These tables have their own limits and are not part of `bytes`. */

@@ -15,6 +15,7 @@ function refusedAfterSnapshot(code: string): Failure[] {
   const batcher = { add: () => true };
   const scheduler = { schedule() {} };
   const proposals = new Proposals({
+    awaitsJump: () => false,
     log: log as never,
     batcher: batcher as never,
     boot: 1,

@@ -25,7 +25,7 @@ function desk() {
   log.barrier = done => {
     confirm = done;
   };
-  const reads = new Reads(log, REPLICA_LIMITS, new NodeTime(clock), turn);
+  const reads = new Reads(log, REPLICA_LIMITS, new NodeTime(clock), turn, () => false);
   turn.define([() => reads.flush(), () => reads.flushLong()]);
   const ran: number[] = [];
   const failed: Failure[] = [];

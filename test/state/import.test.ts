@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { nodeBytes } from "../../src/server/ports/index.js";
 import { SnapshotLoader, StateImport, type StateMachine } from "../../src/state/index.js";
 import type { Imported, ImportedKey } from "../../src/state/system/import.js";
-import { REVISIONS_SKIPPED } from "../../src/state/system/restore.js";
+import { REVISIONS_SKIPPED } from "../../src/state/system/jump.js";
 
 type Given = Partial<ImportedKey> & { readonly key: string };
 
@@ -66,9 +66,13 @@ test("the oldest request whose lease still exists holds each lock", () => {
 });
 
 test("after a restore, no key is named after a revision that an append could still get", () => {
-  const [past, time, unreachable] = [numbered(7), numbered(1_766e9), numbered(10n ** 19n)];
+  const [past, time, unreachable] = [numbered(7), numbered(1_766e12), numbered(10n ** 19n)];
   const result = imported([{ key: past }, { key: time }, { key: unreachable }]);
   expect(result).toMatchObject({ keys: 3, reservedNames: [time, unreachable] });
-  expect(loaded(result).revision + REVISIONS_SKIPPED).toBe(1_766e9);
+  expect(loaded(result).revision + REVISIONS_SKIPPED).toBe(1_766e12);
   expect(loaded(imported([{ key: past }, { key: unreachable }])).revision).toBe(100);
+});
+
+test("a key that is named after a time in milliseconds is below every restored revision", () => {
+  expect(imported([{ key: numbered(1_766e9) }]).reservedNames).toEqual([]);
 });

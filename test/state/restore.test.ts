@@ -10,7 +10,7 @@ import {
   readHistory,
   readKey,
 } from "../../src/state/index.js";
-import { REVISIONS_SKIPPED } from "../../src/state/system/restore.js";
+import { REVISIONS_SKIPPED } from "../../src/state/system/jump.js";
 import { Driver, restored } from "./driver.js";
 
 const restore = (quietMs = 0, keepsSequences = false): Command => ({
@@ -46,14 +46,43 @@ describe("after a restore", () => {
     const claimed = driver.do(claim);
     expect(claimed.kind === "claimed" && claimed.token).toBeGreaterThan(REVISIONS_SKIPPED);
     const next = driver.do({ kind: "sequence.next", name: "s", count: 1 });
-    expect(next).toMatchObject({ first: 4 + REVISIONS_SKIPPED });
+    expect(next).toMatchObject({ first: driver.wallAheadMs * 1_000 });
     expect(restored(driver.machine, 100).hash()).toBe(driver.machine.hash());
+  });
+
+  test("an entry of a released format jumps by a constant, whatever the clock shows", () => {
+    const driver = new Driver();
+    driver.format = 5;
+    driver.do({ kind: "sequence.next", name: "s", count: 3 });
+    driver.do(restore());
+    const next = driver.do({ kind: "sequence.next", name: "s", count: 1 });
+    expect(next).toMatchObject({ first: 4 + REVISIONS_SKIPPED });
+    const { revision, workQueues } = driver.machine.state;
+    expect([revision, workQueues.counter]).toEqual([1 + REVISIONS_SKIPPED, REVISIONS_SKIPPED]);
+  });
+
+  test("an entry with an absurd time does not use up the numbers", () => {
+    const driver = new Driver();
+    driver.do(restore());
+    driver.wallAheadMs = Number.MAX_SAFE_INTEGER;
+    driver.apply();
+    expect(driver.machine.revision).toBe(Date.UTC(2020, 0, 1) * 1_000);
+  });
+
+  test("a sequence that has no room to jump is exhausted, and issues no number again", () => {
+    const driver = new Driver();
+    driver.do({ kind: "sequence.set", name: "s", next: Number.MAX_SAFE_INTEGER - 10 });
+    driver.do(restore());
+    expect(code(driver.do({ kind: "sequence.next", name: "s", count: 1 }))).toBe(
+      "INVALID_PARAMETER",
+    );
   });
 
   test("sequences go on as they were if that is wanted", () => {
     const driver = new Driver();
     driver.do({ kind: "sequence.next", name: "s", count: 3 });
     driver.do(restore(0, true));
+    driver.machine = restored(driver.machine, 100);
     expect(driver.do({ kind: "sequence.next", name: "s", count: 1 })).toMatchObject({ first: 4 });
   });
 
@@ -63,6 +92,7 @@ describe("after a restore", () => {
     driver.do({ kind: "kv.put", key: "k", value: "2" });
     const { revision } = driver.machine;
     driver.do(restore());
+    driver.apply();
     expect(readKey(driver.machine.state, "k")).toMatchObject({
       record: { value: "2", modRevision: revision },
     });
@@ -88,6 +118,7 @@ describe("after a restore", () => {
     const lost = { name: "a", token: driver.machine.revision + 10 };
     expect(checkGrant(driver.machine.state, lost)).toMatchObject({ held: false, reason: "never" });
     driver.do(restore());
+    driver.apply();
     expect(checkGrant(driver.machine.state, lost)).toMatchObject({
       held: false,
       reason: "forgotten",

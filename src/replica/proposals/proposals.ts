@@ -42,6 +42,8 @@ export interface ProposalsOptions {
   readonly limits: ReplicaLimits;
   readonly scheduler: FlushScheduler;
   readonly self: () => NodeId;
+  /** Commands wait until the leader has appended a restored cluster's first entry. */
+  readonly awaitsJump: () => boolean;
 }
 
 export class Proposals implements BatchSource, ForwardingOutcome {
@@ -50,6 +52,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   readonly #limits: ReplicaLimits;
   readonly #scheduler: FlushScheduler;
   readonly #self: () => NodeId;
+  readonly #awaitsJump: () => boolean;
   readonly #forwardingClient: ForwardingClient;
   readonly #table = new ProposalTable();
   /** All commands that are waiting to be submitted have this number or a higher number. */
@@ -73,6 +76,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
     this.#limits = options.limits;
     this.#scheduler = options.scheduler;
     this.#self = options.self;
+    this.#awaitsJump = options.awaitsJump;
     this.#forwardingClient = new ForwardingClient(options, this);
   }
 
@@ -137,7 +141,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
    * whose deadline has not passed.
    */
   flush(nowMs: number): void {
-    if (this.#waiting === 0) return;
+    if (this.#waiting === 0 || this.#awaitsJump()) return;
     const now = this.#log.leadership();
     if (this.#handed > 0 && this.#term !== now.term) return;
     if (now.leader === null) return;

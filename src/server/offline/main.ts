@@ -99,6 +99,7 @@ function restoreCommand(): Command {
           quietMs: quietTime ?? null,
           keepsSequences: keepSequences === true,
           isAlone: alone === true,
+          warn: (message: string) => say(`warning: ${message}`),
         };
         const restored = await restore(file, flags, options);
         if (json === true) return JSON.stringify(restored);

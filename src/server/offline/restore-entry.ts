@@ -19,7 +19,7 @@ export interface RestoreEntryOptions {
    */
   readonly quietMs: number | null;
   readonly keepsSequences?: boolean;
-  /** The time to record in the entry. All members must use the same value. */
+  /** The time at which the state was copied. All members must use the same value. */
   readonly wallMs?: number;
 }
 

@@ -3,7 +3,7 @@
  * operator restores every member from the same file and member list, and then starts them all.
  */
 import { restoreDirectory } from "../../log/index.js";
-import { SILENT } from "../../state/index.js";
+import { ENTRY_FORMAT, SILENT } from "../../state/index.js";
 import { type Configuration, ConfigurationError, configurationFrom } from "../configuration.js";
 import { refuse } from "../configuration-error.js";
 import { membersInDns } from "../discovery/index.js";
@@ -12,6 +12,7 @@ import type { SrvResolver } from "../discovery/srv.js";
 import { nodeDisk } from "../disk/index.js";
 import { rejectEtcdData } from "../etcd-data.js";
 import { type Flags, fieldOf } from "../flags.js";
+import { memberNearby } from "../misplaced-member.js";
 import { nodeBytes, nodeChecksum, nodeClock, nodeRandom } from "../ports/index.js";
 import { readSources } from "../sources.js";
 import { type Backup, readBackup } from "./read-backup.js";
@@ -49,12 +50,15 @@ export interface RestoreOptions {
   readonly isAlone?: boolean;
   /** The resolver for `--discovery-srv`. Defaults to the system's resolver. */
   readonly resolver?: SrvResolver;
+  /** Receives problems that the operator should resolve before the members start. */
+  readonly warn?: (message: string) => void;
 }
 
 export interface Restored {
   readonly name: string;
   readonly dataDir: string;
   readonly clusterId: string;
+  /** The revision of the restored data. The revision jumps forward when the cluster starts. */
   readonly revision: number;
   readonly quietMs: number;
   readonly members: readonly string[];
@@ -62,6 +66,7 @@ export interface Restored {
 
 const FIELDS: readonly string[] = MEMBER_FLAGS.map(fieldOf);
 const SLICE_BYTES = 256 * 1024;
+const CLOCK_TOLERANCE_MS = 60_000;
 
 /**
  * Rejects with ConfigurationError, BackupError, or an Error if the restore entry cannot be applied.
@@ -79,11 +84,21 @@ export async function restore(
   const backup = await readBackup(file);
   if (given.initialCluster === undefined && options.isAlone !== true) checkAlone(backup);
   const { machine, header } = backup;
+  const nearby = memberNearby(given);
+  if (nearby !== null)
+    options.warn?.(
+      `${nearby} also contains data of ${name}. Make sure that the node starts with ` +
+        `--data-dir ${dataDirectory}`,
+    );
+  if (header.wallMs > nodeClock.wallMs() + CLOCK_TOLERANCE_MS)
+    options.warn?.(
+      "this machine's clock is earlier than the time at which the backup was taken. New fencing " +
+        "tokens are derived from the clock, so check it on every member before you start them",
+    );
   const entry = restoreEntry({ quietMs, keepsSequences, wallMs: header.wallMs });
-  const revisionBefore = machine.revision;
   const stop = machine.apply(machine.appliedIndex + 1, entry, SILENT);
   if (stop !== null) throw new Error(stop.message);
-  if (machine.revision === revisionBefore)
+  if (!machine.awaitsJump)
     throw new ConfigurationError(
       `${file} has been restored too many times; no revision numbers are left`,
     );
@@ -119,10 +134,11 @@ export async function restore(
 /**
  * Adds everything that determines the restored state to the cluster token, from which the cluster
  * ID is derived. Members that were restored to different states thus get different cluster IDs and
- * cannot form a cluster.
+ * cannot form a cluster. That includes members that were restored by different releases.
  */
 function tokenWith(token: string, { crc32, sizeBytes }: Backup, options: RestoreOptions): string {
-  return JSON.stringify([token, crc32, sizeBytes, options.quietMs, options.keepsSequences]);
+  const { quietMs, keepsSequences } = options;
+  return JSON.stringify([token, crc32, sizeBytes, quietMs, keepsSequences, ENTRY_FORMAT]);
 }
 
 /**

@@ -61,6 +61,10 @@ export function isSequencedForm(key: string): boolean {
   return true;
 }
 
+/** Returns the number in the 20 digits at the end of the key, or 0 if the key has another form. */
+export const sequenceNumberOf = (key: string): number =>
+  isSequencedForm(key) ? Number(key.slice(-DIGITS)) : 0;
+
 /**
  * Whether the key's suffix has the form of a lock request on this lease. A key without such a
  * suffix cannot be a lock request.

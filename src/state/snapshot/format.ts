@@ -52,6 +52,8 @@ export const ITEM = {
   jobDefinition: 40,
   jobGap: 41,
   jobAttempt: 42,
+  /** Since format 6. */
+  pendingJump: 70,
 } as const;
 
 const MAX_STRING_BYTES = 16 * 1024 * 1024;

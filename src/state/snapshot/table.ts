@@ -8,7 +8,7 @@ import { CLEARINGS, KEYS } from "../kv/snapshot.js";
 import { ENDED_LEASES, LEASES } from "../lease/snapshot.js";
 import { ENDED_REQUESTS, LOCK_SETTINGS } from "../lock/snapshot.js";
 import { SLOTS } from "../slot/snapshot.js";
-import { QUIET_TIME, SKIPPED } from "../system/snapshot.js";
+import { PENDING_JUMP, QUIET_TIME, SKIPPED } from "../system/snapshot.js";
 import { HISTORY } from "../watch/snapshot.js";
 import { WORK_QUEUES } from "../work-queue/snapshot.js";
 import type { Section } from "./section.js";
@@ -20,6 +20,7 @@ export const SECTIONS: readonly Section[] = [
   SLOTS,
   JOBS,
   QUIET_TIME,
+  PENDING_JUMP,
   WORK_QUEUES,
   ACCESS_CONTROL,
   SKIPPED,

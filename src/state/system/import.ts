@@ -7,14 +7,14 @@ import { isLeaseId } from "../../base/ids.js";
 import type { Bytes } from "../../base/ports.js";
 import { BASE_ENTRY_FORMAT } from "../command/number.js";
 import { KvRecord, LockRequest, PLAIN_KEY, recordBytes } from "../kv/record.js";
-import { DIGITS, isSequencedForm, lockNameOfNewKey } from "../kv/sequence.js";
+import { lockNameOfNewKey, sequenceNumberOf } from "../kv/sequence.js";
 import { leaseBytes } from "../kv/write.js";
 import { Lease } from "../lease/lease.js";
 import { STATE_LIMITS, type StateLimits } from "../limits.js";
 import { ReplicatedState } from "../replicated-state.js";
 import { SnapshotStream, type StateView } from "../snapshot/stream.js";
 import { NEVER } from "../timestamp.js";
-import { REVISIONS_SKIPPED } from "./restore.js";
+import { FIRST_JUMP_TARGET, REVISIONS_SKIPPED } from "./jump.js";
 
 export type ImportedKey = Pick<
   KvRecord,
@@ -39,11 +39,11 @@ export interface Imported {
   readonly unstorable: readonly { readonly key: string; readonly problem: ImportProblem }[];
   /** Keys that are not in the snapshot, because their lease was never added. */
   readonly withoutLease: readonly string[];
-  /** Keys that are in the snapshot, although a put could not create them in a restored cluster. */
+  /** Keys that are in the snapshot, although a restored cluster may reject new keys like them. */
   readonly reservedNames: readonly string[];
 }
 
-/** The highest revision that a key's name can force. It leaves room for 2,048 restores. */
+/** The highest revision that a key's name can force. */
 const MAX_FORCED_REVISION = 2 ** 51;
 
 export class StateImport {
@@ -175,9 +175,11 @@ export class StateImport {
     const state = this.#state;
     state.kv.set(record.key, record);
     const number = sequenceNumberOf(record.key);
-    if (number > this.#sourceRevision + REVISIONS_SKIPPED) this.#reservedNames.push(record.key);
-    // Appends and lock requests assume that no key is named after a future revision. A number
-    // that is too high to be a revision is harmless.
+    if (number > Math.max(this.#sourceRevision, FIRST_JUMP_TARGET))
+      this.#reservedNames.push(record.key);
+    // Appends and lock requests assume that no key is named after a future revision. A restore
+    // moves the revision past every name within `REVISIONS_SKIPPED`. A number that is too high to
+    // be a revision is harmless.
     const isReachable = Number.isSafeInteger(number) && number > state.revision + REVISIONS_SKIPPED;
     if (isReachable) state.revision = number - REVISIONS_SKIPPED;
   }
@@ -189,9 +191,6 @@ export class StateImport {
     if (request !== undefined) this.#state.kv.set(record.key, record.with({ request }));
   }
 }
-
-const sequenceNumberOf = (key: string): number =>
-  isSequencedForm(key) ? Number(key.slice(-DIGITS)) : 0;
 
 /** Uses the order of a lock queue, in which all imported requests have the same `sub`. */
 const isAhead = (record: KvRecord, other: KvRecord | undefined): boolean =>

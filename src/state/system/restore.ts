@@ -8,39 +8,37 @@
  * has seen token 107 would reject token 101, and would accept the old holder's writes until the new
  * tokens passed 107.
  *
- * A restore therefore advances revisions, tokens and sequences further than the original cluster
- * could have advanced them. The history before this jump is dropped, so a client that was watching
- * the old cluster must read the keys again.
+ * A restore therefore makes revisions, tokens and sequences jump (`jump.ts`), and begins a quiet
+ * time (`quiet-time.ts`).
  */
 import type { CommandOf } from "../command/command.js";
 import type { CommandResult } from "../command/result.js";
 import { restoreJobs } from "../job/due.js";
 import { invalid } from "../kv/check.js";
+import { sequenceNumberOf } from "../kv/sequence.js";
 import type { ReplicatedState } from "../replicated-state.js";
+import { continueAt, LAST_JUMP_TARGET, moveSequences, REVISIONS_SKIPPED } from "./jump.js";
 import { longestHoldMs } from "./quiet-time.js";
 
-/**
- * The number of revisions that a restore skips. At a million writes per second, a cluster needs 12
- * days to advance this far. The jump leaves room for 4,096 restores.
- */
-export const REVISIONS_SKIPPED = 2 ** 40;
+/** The limit of the constant jump. */
 const MAX_REVISION = 2 ** 52;
 
 export function applyRestore(
   state: ReplicatedState,
   command: CommandOf<"system.restore">,
 ): CommandResult {
-  const { clusterTimeMs, endedRequests, history, quietTime, workQueues } = state;
+  const { clusterTimeMs, quietTime, wallTimeMs, workQueues } = state;
+  const { keepsSequences } = command;
+  const usesClock = state.applying.format >= 6;
   const greatest = Math.max(state.revision, workQueues.counter);
-  if (greatest + REVISIONS_SKIPPED > MAX_REVISION) return invalid("revision");
-  state.revision += REVISIONS_SKIPPED;
-  state.compactRevision = state.revision;
-  history.restartAt(state.revision + 1);
-  // The original cluster may have granted any of the skipped tokens, so these tokens must be
-  // reported as `forgotten` and not as `never`.
-  endedRequests.forgottenToken = state.revision;
-  workQueues.counter += REVISIONS_SKIPPED;
-  if (!command.keepsSequences) skipNumbers(state);
+  if (greatest + REVISIONS_SKIPPED > (usesClock ? LAST_JUMP_TARGET : MAX_REVISION))
+    return invalid("revision");
+  if (usesClock) {
+    continueAt(state, highestNamedRevision(state));
+    state.pendingJump = { keepsSequences, copiedWallMs: wallTimeMs };
+  } else {
+    jumpByConstant(state, keepsSequences);
+  }
   const untilMs = Math.min(clusterTimeMs + command.quietMs, Number.MAX_SAFE_INTEGER);
   quietTime.untilMs =
     command.coversLeases === true
@@ -51,11 +49,25 @@ export function applyRestore(
   return { kind: "configured" };
 }
 
-function skipNumbers({ workQueues }: ReplicatedState): void {
-  const names: string[] = [];
-  workQueues.sequences.scan("", null, name => names.push(name) > 0);
-  for (const name of names) {
-    const next = (workQueues.sequences.get(name)?.next ?? 1) + REVISIONS_SKIPPED;
-    if (Number.isSafeInteger(next)) workQueues.setSequence({ name, next });
-  }
+/**
+ * Appends assume that no key is named after a future revision. An import (`import.ts`) may contain
+ * keys that are named after any revision that the constant jump would skip.
+ */
+function highestNamedRevision({ kv, revision }: ReplicatedState): number {
+  let highest = revision;
+  kv.scan("", null, key => {
+    const number = sequenceNumberOf(key);
+    if (number > highest && number <= revision + REVISIONS_SKIPPED) highest = number;
+    return true;
+  });
+  return highest;
+}
+
+function jumpByConstant(state: ReplicatedState, keepsSequences: boolean): void {
+  continueAt(state, state.revision + REVISIONS_SKIPPED);
+  state.workQueues.counter += REVISIONS_SKIPPED;
+  if (keepsSequences) return;
+  moveSequences(state, next =>
+    Number.isSafeInteger(next + REVISIONS_SKIPPED) ? next + REVISIONS_SKIPPED : next,
+  );
 }

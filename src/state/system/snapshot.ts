@@ -1,4 +1,4 @@
-/** Stores the quiet time, the skipped commands and the postponed work in a snapshot. */
+/** Stores the effects of a restore, the skipped commands and the postponed work in a snapshot. */
 
 import type { Reader, Writer } from "../../base/codec.js";
 import { MAX_SKIPPED, type Postponed } from "../skipping.js";
@@ -51,6 +51,24 @@ export const QUIET_TIME: Section = {
     [ITEM.quietTime]: from => {
       quietTime.untilMs = from.count("quietUntilMs");
       quietTime.settledTo = readText(from, "settledTo");
+    },
+  }),
+};
+
+export const PENDING_JUMP: Section = {
+  parts: ({ pendingJump: jump }, out) =>
+    jump === null
+      ? []
+      : [
+          out.one(true, ITEM.pendingJump, into => {
+            into.boolean(jump.keepsSequences);
+            into.count(jump.copiedWallMs);
+          }),
+        ],
+  load: state => ({
+    [ITEM.pendingJump]: from => {
+      const keepsSequences = from.boolean("keepsSequences");
+      state.pendingJump = { keepsSequences, copiedWallMs: from.count("copiedWallMs") };
     },
   }),
 };

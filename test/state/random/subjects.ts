@@ -102,7 +102,8 @@ export class Subjects {
         token > 0 ? [{ queue, token }] : [],
       ),
     );
-    const other = { queue: this.name(), token: this.dice.below(this.#machine().revision + 3) };
+    const bound = Math.min(this.#machine().revision + 3, 2 ** 48);
+    const other = { queue: this.name(), token: this.dice.below(bound) };
     return this.dice.one(...claimed, ...claimed, other);
   };
 
