@@ -160,7 +160,8 @@ export interface JobRun extends Claim {
   readonly attempt: number;
   /**
    * Fires when the work must stop: the claim is lost (the reason is a `LockLostError`), `maxRun`
-   * has passed (a `TimeoutError`), or the worker's `drain` time is over (an `AbortError`).
+   * has passed (a `TimeoutError`), or the worker's `drain` time is over (an `AbortError`). After that,
+   * a return no longer marks the run as done, so work that did finish must call `done`.
    */
   readonly signal: AbortSignal;
 }

@@ -73,7 +73,8 @@ export interface WorkOptions<T = unknown> {
   readonly untilEmpty?: boolean;
   /**
    * How long running handlers may continue after the worker is stopped. The items' signals then
-   * fire, and items that do not finish soon afterwards are returned to the queue. Default: 30,000.
+   * fire, and items that their handlers do not acknowledge are returned to the queue.
+   * Default: 30,000.
    */
   readonly drainMs?: number;
   /**
@@ -82,8 +83,8 @@ export interface WorkOptions<T = unknown> {
    */
   readonly ttlMs?: number;
   /**
-   * Called when a handler throws or an acknowledgement fails. By default, the client prints a
-   * warning at most every 10 s.
+   * Called when a handler throws, when it returns without `ack` after its signal has fired, or when
+   * an acknowledgement fails. By default, the client prints a warning at most every 10 s.
    */
   onError?(error: unknown, item: Item<T>): void;
 }
@@ -191,6 +192,9 @@ export interface Queue<T = unknown> {
    * Processes items until `signal` fires or, with `untilEmpty`, until no item is left. Calls `fn`
    * for up to `concurrency` items at a time. If `fn` returns, the item is acknowledged. If `fn`
    * throws, any worker may retry the item later. `fn` may also call `ack` or `nack` itself.
+   *
+   * After the item's signal has fired, the item is given back even if `fn` returns. If `fn` did
+   * finish the work, it must call `ack`.
    *
    * Rejects only with errors that a retry cannot fix. Closing the client also resolves the call,
    * but the claims in progress are then lost. Use `signal` instead to let the running handlers

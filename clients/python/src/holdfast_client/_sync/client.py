@@ -235,7 +235,11 @@ class Client(Connection):
         return "connecting" if self._made is None else self._made[1].state
 
     def ready(self, timeout: Duration | None = None) -> None:
-        """Waits until the cluster can serve requests. Raises :class:`Unavailable` on timeout."""
+        """Waits until the cluster can serve requests.
+
+        Raises :class:`Unavailable` on timeout, and ``NOT_AUTHENTICATED`` if the cluster rejects the
+        client's token or password.
+        """
         self.run(lambda hf: hf.ready(timeout))
 
     def run_forever(self, stop: Event | None = None, *, drain: Duration | None = None) -> None:

@@ -115,7 +115,8 @@ class Queue(Bridge[AioQueue[V]]):
         acknowledged, unless `handle` has already called `ack` or `nack`. If `handle` raises, the
         item is retried, possibly by another worker. A thread cannot be cancelled, so long-running
         handlers should check ``item.lost``. After `stop` is set, running handlers may continue for
-        up to `drain`.
+        up to `drain`. Once ``item.lost`` is true, the item is given back even if `handle` returns,
+        so a handler that did finish must call `ack`.
 
         If `on_error` is given, it receives the failures of handlers and acknowledgements, which are
         otherwise logged. Calling ``sys.exit()`` in `handle` fails the attempt and stops the worker,
