@@ -60,6 +60,7 @@ class Held(Tenancy):
         if not lease.has_ended:
             for key in self._keys:
                 lease.grants[key] = self
+            lease.deadlines.arrived(self, self._keys)
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name} token={self.token}>"
@@ -216,6 +217,7 @@ class Held(Tenancy):
     def _gone(self) -> None:
         for key in self._keys:
             self._lease.grants.pop(key, None)
+        self._lease.deadlines.forget(self)
         self._context.engine.keepalive.tidy(self._lease)
 
     def _ended_well(self) -> None:

@@ -18,9 +18,13 @@ from .tenancy import Tenancy
 #: Keys are text or bytes. The key type is `Any` because `Mapping` is invariant in its key type, so
 #: type checkers would reject an ordinary dict if the key type were a union.
 Results = Mapping[Any, Text]
+OVERDUE = "the attempt did not finish within maxRunMs"
 
 
 class Item(Tenancy, Generic[V]):
+    _what = "the item"
+    _lost_code = "NOT_CLAIMED"
+
     def __init__(self, context: Context, lease: Lease, queue: str, wire: Fields, value: V) -> None:
         super().__init__(context, lease)
         self.queue = queue
@@ -90,8 +94,12 @@ class Item(Tenancy, Generic[V]):
         """Reports that the attempt failed. By default the item is retried after a delay.
 
         With ``outcome="dead"``, the item is not retried. With ``outcome="return"``, the attempt is
-        not counted and other workers can claim the item immediately.
+        not counted and other workers can claim the item immediately. An attempt that has reached
+        the queue's ``maxRunMs`` always counts.
         """
+        if outcome == "return" and self._is_overdue:
+            # Otherwise an item that always takes too long would be retried forever.
+            outcome, delay, error = "retry", None, error or OVERDUE
         params = {
             "name": self.queue,
             "token": self.token,
@@ -102,9 +110,31 @@ class Item(Tenancy, Generic[V]):
         await self._settle("queue.nack", params, timeout)
 
     async def extend(self, timeout: Duration | None = None) -> None:
-        """Restarts the claim's ``maxRunMs`` timer. Applies only to queues with that setting."""
+        """Restarts the claim's ``maxRunMs`` timer. Applies only to queues with that setting.
+
+        The item is lost a margin before that limit. From then on, this call raises
+        :class:`LockLost`.
+        """
         params = {"name": self.queue, "token": self.token}
-        await self._context.request("queue.extend", params, timeout, nothing)
+        sent_at = self._context.now()
+
+        def extended(ok: Fields) -> None:
+            if not self._is_given_back:
+                self._lease.deadlines.granted(self, ok.get("deadline"), sent_at)
+
+        self._check_deadline()
+        await self._context.request("queue.extend", params, timeout, extended)
+        self._check_deadline()
+
+    @property
+    def _is_overdue(self) -> bool:
+        deadline = self.deadline
+        is_limit = deadline is not None and deadline.notice["reason"] == "overdue"
+        return is_limit and self._until_deadline_ms() == 0
+
+    def _check_deadline(self) -> None:
+        if self._until_deadline_ms() == 0:
+            self.check()
 
     def abandon(self) -> None:
         """Returns the item to the queue, so that other workers can claim it immediately."""
@@ -145,6 +175,7 @@ class Item(Tenancy, Generic[V]):
         call.on_removed = self._leave_soon
         try:
             await self._context.run(call, self._context.timeout_ms(timeout), nothing)
+            self._lease.deadlines.forget(self)
         except HoldfastError as error:
             # Unless the rejection is NOT_CLAIMED, the item is still claimed.
             if error.outcome == "not-applied" and error.code != "NOT_CLAIMED" and not self.loss:

@@ -190,7 +190,7 @@ class Lock:
     ) -> bool:
         """Takes the lock from a holder.
 
-        Without `force`, the holder gets the remaining TTL of its lease to stop working.
+        Without `force`, the holder gets one TTL of its lease to stop working.
 
         Identify the grant by `token` or by `key`. Readers share a token, so use `key` for a reader.
         """

@@ -170,9 +170,7 @@ class Queue(Generic[V]):
 
         return Worker(self, new_session, handle, concurrency, stop, ms_of("drain", drain) / 1000)
 
-    async def take(
-        self, session: Session, limit: int, wait_ms: float, timeout_ms: float
-    ) -> _Items:
+    async def take(self, session: Session, limit: int, wait_ms: float, timeout_ms: float) -> _Items:
         """Claims items. If the lease expires during the wait, the wait continues on a new lease."""
         end = self._context.now() + wait_ms
         while True:
@@ -190,9 +188,13 @@ class Queue(Generic[V]):
                 call.wait_end = self._context.now() + left
             call.undo = self._give_back
             session.attach(call, lease)
+            sent_at = self._context.now()
 
-            def decode(ok: Fields, lease: Lease = lease) -> _Items:
-                return self._items(lease, ok)
+            def decode(ok: Fields, lease: Lease = lease, sent_at: float = sent_at) -> _Items:
+                items = self._items(lease, ok)
+                for item in items if "deadline" in ok else ():
+                    lease.deadlines.granted(item, ok["deadline"], sent_at)
+                return items
 
             try:
                 items = await self._context.run(call, left + timeout_ms, decode)

@@ -216,9 +216,13 @@ class Session:
                 call.on_position = on_waiting
             call.undo = lambda ok: self._give_back(op, ok)
             self.attach(call, lease)
+            sent_at = self.context.now()
 
-            def decode(ok: Fields, lease: Lease = lease) -> H:
-                return make(self.context, lease, ok)
+            def decode(ok: Fields, lease: Lease = lease, sent_at: float = sent_at) -> H:
+                held = make(self.context, lease, ok)
+                if "deadline" in ok:
+                    lease.deadlines.granted(held, ok["deadline"], sent_at)
+                return held
 
             try:
                 held = await self.context.run(call, left + timeout_ms, decode)

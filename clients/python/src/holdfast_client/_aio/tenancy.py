@@ -5,8 +5,10 @@ from __future__ import annotations
 import logging
 from typing import Callable, Literal
 
+from .._core.hold_deadlines import Deadline
 from .._core.lease import Lease
-from ..errors import LockLost
+from .._core.platform import FOREVER
+from ..errors import LockLost, blame
 from .context import Context, log
 
 #: Why work was told to stop. An interruption comes from a stopping worker or from a loss.
@@ -16,6 +18,9 @@ StopCause = Literal["interruption", "max_run"]
 class Tenancy:
     """A lock or item that this process holds for as long as its lease is known to be valid."""
 
+    _what = "the lock"
+    _lost_code = "NOT_HELD"
+
     def __init__(self, context: Context, lease: Lease) -> None:
         self._context = context
         self._lease = lease
@@ -23,6 +28,8 @@ class Tenancy:
         #: Why the holder was first told to stop. A missed deadline counts only once the holder can
         #: notice it. A function that blocks the event loop past the deadline finishes its work.
         self.stop_cause: StopCause | None = None if self.loss is None else "interruption"
+        #: The nearest time at which the cluster ends the hold although the lease is renewed.
+        self.deadline: Deadline | None = None
         self._is_given_back = False
         self._listeners: list[Callable[[LockLost], None]] = []
 
@@ -44,15 +51,24 @@ class Tenancy:
         return self._notices_loss()
 
     def _notices_loss(self) -> bool:
-        if self.loss is None and (self._is_given_back or self._lease.is_proven):
+        if self.loss is None and (self._is_given_back or self._left_ms() > 0):
             return False
         self.stop_cause = self.stop_cause or "interruption"
         return True
 
+    def _left_ms(self) -> float:
+        """Returns the time until the holder must stop. Safe to call from any thread."""
+        # The lease is read first, because a keep-alive sets deadlines before it extends the lease.
+        return min(self._lease.remaining, self._until_deadline_ms())
+
+    def _until_deadline_ms(self) -> float:
+        deadline = self.deadline
+        return FOREVER if deadline is None else max(deadline.stop_at - self._context.now(), 0)
+
     @property
     def remaining(self) -> float:
         """The number of seconds for which ownership is guaranteed without another keep-alive."""
-        return 0 if self.is_over or self._notices_loss() else self._lease.remaining / 1000
+        return 0 if self.is_over or self._notices_loss() else self._left_ms() / 1000
 
     def check(self) -> None:
         """Raises :class:`LockLost` if the lock or item is lost."""
@@ -78,5 +94,21 @@ class Tenancy:
         for callback in listeners:
             self._context.notify(callback, error)
 
+    def reach_deadline(self) -> None:
+        self.lose(self.unproven())
+
     def unproven(self) -> LockLost:
+        """Describes a loss that the clock shows, but that has not been reported yet."""
+        if (deadline := self.deadline) is not None and self._until_deadline_ms() == 0:
+            return self._deadline_loss(deadline)
         return LockLost(f"{self._lease.why_unproven()}; stop the work", reason="unproven")
+
+    def _deadline_loss(self, deadline: Deadline) -> LockLost:
+        notice = deadline.notice
+        if notice["reason"] == "overdue":
+            reason, cause = "expired", "its time limit is about to be reached"
+        else:
+            reason, cause = "broken", f"it is about to be broken{blame(notice)}"
+        details = {name: notice[name] for name in ("reason", "by", "why") if name in notice}
+        message = f"{self._what} is lost: {cause}; stop the work"
+        return LockLost(message, reason=reason, code=self._lost_code, details=details)

@@ -48,6 +48,7 @@ class KeepAlive:
 
     def add(self, lease: Lease) -> None:
         self._leases[lease.id] = lease
+        lease.deadlines.on_due = lambda at: None if lease.has_ended else self._timer.add(at)
         self._timer.add(self._platform.now() + READ_CLOCK_MS)
         self._timer.add(self._due(lease))
 
@@ -154,6 +155,7 @@ class KeepAlive:
         due = []
         for lease in self.leases():
             lease.check()
+            lease.deadlines.look(now)
             if now >= lease.passes_on_at:
                 lease.passes_on_at = FOREVER
                 self._past_its_time(lease)
@@ -229,7 +231,7 @@ class KeepAlive:
             self._retry_soon(lease, stamp)
             return
         lease.kept_alive_at = max(lease.kept_alive_at, stamp)
-        lease.prove(stamp, float(status.get("ttlMs") or lease.ttl))
+        lease.prove(stamp, float(status.get("ttlMs") or lease.ttl), status.get("deadlines") or ())
         self._timer.add(self._due(lease))
 
     def _ended_if(self, status: Fields) -> bool:

@@ -9,19 +9,19 @@ passes.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any, Callable, Protocol
 
 from ..errors import HoldfastError, LockLost
-from .platform import FOREVER, Fields, Platform
+from .hold_deadlines import HoldDeadlines, TimedHold
+from .platform import CLOCK_RATE, FOREVER, Fields, Platform
 
-#: The clocks of two machines may differ in rate by 1 %.
-CLOCK_RATE = 0.99
 #: A keep-alive is due every third of the TTL. If the gap between keep-alives exceeds this fraction
 #: of the TTL, the process's timers have not been running.
 STALLED = 0.45
 
 
-class Tenant(Protocol):
+class Tenant(TimedHold, Protocol):
     """A grant or a claimed item, which is lost with its lease."""
 
     @property
@@ -30,8 +30,6 @@ class Tenant(Protocol):
 
     def lose(self, error: LockLost) -> None: ...
     def on_yield(self, request: Fields) -> None: ...
-    def abandon(self) -> None:
-        """Releases the grant or item on behalf of its holder."""
 
 
 class Lease:
@@ -50,6 +48,8 @@ class Lease:
         self.grants: dict[str, Tenant] = {}
         #: Claimed items and their queue names, by claim token.
         self.items: dict[int, tuple[str, Any]] = {}
+        #: The deadlines that end grants and items although the lease is renewed.
+        self.deadlines = HoldDeadlines(platform, ttl, margin)
         #: The number of pending requests that need the lease: waiting requests, and `ack` or `nack`
         #: requests.
         self.waits = 0
@@ -126,7 +126,7 @@ class Lease:
         silence = self.ttl * CLOCK_RATE - self.margin
         return f"no keep-alive was answered for {silence:.0f} ms, so it may have expired"
 
-    def prove(self, stamp: float, ttl: float) -> None:
+    def prove(self, stamp: float, ttl: float, notices: Iterable[Fields] = ()) -> None:
         """Records the response to a keep-alive that was first sent at `stamp`."""
         if self.has_ended:
             return
@@ -135,11 +135,18 @@ class Lease:
         self.check()
         self.refusal = ""
         if stamp > self.stamp:
+            self.deadlines.renewed(notices, stamp, self._hold_of, self.waits > 0)
             self.stamp = stamp
             self.ttl = ttl
         if not self._is_proven and self._platform.now() < self.deadline:
             self._is_proven = True
             self._tell(None)
+
+    def _hold_of(self, notice: Fields) -> Tenant | None:
+        if "key" in notice:
+            return self.grants.get(str(notice["key"]))
+        item: Tenant | None = self.items.get(int(notice.get("token") or 0), ("", None))[1]
+        return item
 
     def end(self, reason: str, cause: str, for_waiting: HoldfastError | None = None) -> None:
         """Marks the lease as ended, because the cluster reported so or the client abandoned it."""

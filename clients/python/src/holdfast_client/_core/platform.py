@@ -8,6 +8,8 @@ from typing import Any, Callable, Protocol
 
 Fields = Mapping[str, Any]
 Cancel = Callable[[], None]
+#: The clocks of two machines may differ in rate by 1 %.
+CLOCK_RATE = 0.99
 FOREVER = math.inf
 
 
