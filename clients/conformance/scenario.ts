@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
+import { deadlineFields } from "./deadline-fields.js";
 import type { Driver, Told } from "./driver.js";
 import { connectClients, connectProcesses, type Stage, writeUntilAtLeader } from "./fleet-steps.js";
 import type { Fields } from "./healthy-answer.js";
@@ -243,13 +244,14 @@ export class Player {
    * Sends the response of a healthy cluster, with the fields in `adding`, unless the step specifies
    * `ok` or `error`.
    */
-  #answer({ answer, ok, error, details, adding, token, items }: Fields): void {
+  #answer(step: Fields): void {
+    const { answer, ok, error, details, token, items } = step;
     const request = this.#named(answer);
+    const adding = { ...(step.adding as Fields), ...deadlineFields(step, request, this.#cluster) };
     const { id, connection } = request;
     if (items !== undefined)
       this.#cluster.answer(request, { items: (items as Fields[]).map(itemOf) });
-    else if (error === undefined && ok === undefined)
-      this.#cluster.answer(request, adding as Fields, token);
+    else if (error === undefined && ok === undefined) this.#cluster.answer(request, adding, token);
     else if (error === undefined) connection.send({ id, ok });
     else connection.send({ id, error: wireError(String(error), details as Fields) });
   }

@@ -50,6 +50,13 @@ export const FAULTS: readonly Fault[] = [
     step: { told: "lock" },
   },
   {
+    name: "a grant's deadline counts from its response",
+    find: /ends_at = sent_at \+/,
+    replace: "ends_at = self._platform.now() +",
+    scenario: "the deadline of a grant that arrives late counts from the request",
+    step: { result: "lock" },
+  },
+  {
     name: "leaseEnded is ignored",
     find: /kind == "leaseEnded"/,
     replace: "False",

@@ -95,13 +95,18 @@ class Driver:
 
     async def do_claim(self, command: dict[str, Any]) -> Any:
         wait = command.get("waitMs")
-        items = await self.clients[command["client"]].queue(command["queue"]).claim(
-            wait=None if wait is None else wait / 1000
+        items = (
+            await self.clients[command["client"]]
+            .queue(command["queue"])
+            .claim(wait=None if wait is None else wait / 1000)
         )
         return items[0] if items else None
 
     async def do_ack(self, command: dict[str, Any]) -> None:
         await self.results[command["of"]].ack(timeout=self.timeout(command))
+
+    async def do_extend(self, command: dict[str, Any]) -> None:
+        await self.results[command["of"]].extend()
 
     async def do_watch(self, command: dict[str, Any]) -> None:
         changes = self.clients[command["client"]].kv.watch(prefix=command["prefix"])

@@ -91,6 +91,7 @@ const ACTIONS = {
     )[0];
   },
   ack: ({ of, ...how }) => results.get(of).ack(limits(how)),
+  extend: ({ of }) => results.get(of).extend(),
   async watch({ as, client, prefix }) {
     for await (const { key } of clients.get(client).kv.watch({ prefix }))
       tell(as, { event: "change", key });

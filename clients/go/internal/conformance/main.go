@@ -196,6 +196,9 @@ func (t *task) execute(
 			return nil, err
 		}
 		return items[0], nil
+	case "extend":
+		<-of.done
+		return nil, of.result.(*holdfast.Item[any]).Extend(ctx)
 	case "ack":
 		<-of.done
 		return nil, of.result.(*holdfast.Item[any]).Ack(ctx)
