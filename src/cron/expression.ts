@@ -101,6 +101,8 @@ export function parseCron(text: string, options: { readonly seconds?: boolean } 
 
 function sixFields(text: string, allowsSeconds: boolean, reject: Reject): string[] {
   if (text === "@reboot") reject("@reboot is an event on one host, not a time");
+  if (/^@every\b/.test(text))
+    reject('an interval is not a cron expression; use the "every" setting instead');
   if (text.startsWith("@") && !SHORTHANDS.has(text))
     reject(`the shorthands are ${[...SHORTHANDS.keys()].join(", ")}`);
   const fields = text === "" ? [] : (SHORTHANDS.get(text) ?? text).split(" ");
@@ -132,7 +134,8 @@ function parseItem(item: string, field: Field, reject: Reject): number[] {
   const first = from === undefined ? field.min : parseValue(from, field, reject);
   if (from !== undefined && to === undefined) {
     if (stepText === undefined) return [first];
-    reject(`a step needs a range; write ${quoted(`${first}-${field.max}/${stepText}`)}`);
+    const range = prefersStar(field, first) ? "*" : `${first}-${field.max}`;
+    reject(`a step needs a range; write ${quoted(`${range}/${stepText}`)}`);
   }
   const last = to === undefined ? field.max : parseValue(to, field, reject);
   if (last < first) {
@@ -146,6 +149,14 @@ function parseItem(item: string, field: Field, reject: Reject): number[] {
   for (let value = first; value <= last; value += step) values.push(value);
   return values;
 }
+
+/**
+ * Whether `*` is the better advice for a range from `first`. A minute or hour that begins with `*`
+ * keeps its interval across clock changes. In the fields for days, `*` would instead change how the
+ * two fields are combined.
+ */
+const prefersStar = (field: Field, first: number): boolean =>
+  first === field.min && field !== DAY && field !== WEEKDAY;
 
 function parseValue(text: string, { min, max, names }: Field, reject: Reject): number {
   const index = names?.findIndex(name => text === name || text === name.slice(0, 3)) ?? -1;

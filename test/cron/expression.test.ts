@@ -15,6 +15,8 @@ test("spelling does not matter", () => {
 });
 
 test.each([
+  ["0 0 0/1 * * *", 'hour field, a step needs a range; write "*/1"'],
+  ["0 0 1/2 * 1", 'write "1-31/2"'],
   ["5/15 * * * *", 'minute field, a step needs a range; write "5-59/15"'],
   ["0 0 L * *", '"L" (last)'],
   ["0 0 15W * *", '"W" (nearest weekday)'],
@@ -30,7 +32,8 @@ test.each([
   ["* * * *", "but found 4"],
   ["", "but found 0"],
   ["@reboot", "not a time"],
-  ["@every 5m", "the shorthands are @hourly"],
+  ["@every 5m", 'use the "every" setting'],
+  ["@often", "the shorthands are @hourly"],
 ])("%j is rejected with the reason", (text, reason) => {
   expect(() => parseCron(text)).toThrow(CronError);
   expect(() => parseCron(text)).toThrow(`invalid cron expression "${text}": `);
