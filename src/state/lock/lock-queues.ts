@@ -4,12 +4,15 @@
  */
 import { KeyMap } from "../kv/key-map.js";
 import type { KvRecord } from "../kv/record.js";
+import { runKey } from "../slot/slots.js";
 import type { EndedRequest } from "./ended.js";
 import { LockQueue } from "./lock-queue.js";
 
 export class LockQueues {
   readonly #byName = new Map<string, LockQueue>();
   readonly #inOrder = new KeyMap<LockQueue>();
+  /** The queues that contain a claim on a run, by job and slot. */
+  readonly #claimed = new KeyMap<LockQueue>();
   /** Caches the result of the last lookup, because a command looks up its queue several times. */
   #last: LockQueue | null = null;
   #requests = 0;
@@ -49,12 +52,16 @@ export class LockQueues {
     if (queue.size === 0) this.#occupied++;
     queue.enter(record);
     this.#requests++;
+    const claim = record.request?.extra.claim ?? null;
+    if (claim !== null) this.#claimed.set(runKey(claim.job, claim.slot), queue);
     return queue;
   }
 
   leave(record: KvRecord, queue: LockQueue): void {
     queue.leave(record);
     this.#requests--;
+    const claim = record.request?.extra.claim ?? null;
+    if (claim !== null) this.#claimed.delete(runKey(claim.job, claim.slot));
     if (queue.size === 0) this.#occupied--;
   }
 
@@ -78,6 +85,11 @@ export class LockQueues {
     if (this.#last === queue) this.#last = null;
     this.#byName.delete(queue.name);
     this.#inOrder.delete(queue.name);
+  }
+
+  /** Visits the queues of the job's claimed runs below `before`, highest slot first. */
+  eachClaimed(job: string, before: number, visit: (queue: LockQueue) => boolean): void {
+    this.#claimed.scanBackward(runKey(job, 0), runKey(job, before), (_key, queue) => visit(queue));
   }
 
   scan(from: string, to: string | null, visit: (queue: LockQueue) => boolean): void {

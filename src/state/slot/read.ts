@@ -44,8 +44,6 @@ export interface SlotRunList {
   readonly floor: number;
 }
 
-/** The maximum number of lock queues that are examined for current claims. */
-const MAX_EXAMINED = 10_000;
 const RUN_BYTES = 128;
 
 /**
@@ -68,7 +66,7 @@ export function listSlotRuns(
     if (!more) runs.push(run);
     return !more;
   };
-  const claimed = claimedRuns(state, job, before ?? Number.MAX_SAFE_INTEGER, nowMs);
+  const claimed = claimedRuns(state, job, before ?? Number.MAX_SAFE_INTEGER, limit + 1, nowMs);
   const showClaimedAbove = (slot: number): boolean => {
     while ((claimed.at(-1)?.slot ?? -1) > slot) if (!show(claimed.pop() as SlotRun)) return false;
     return true;
@@ -105,11 +103,16 @@ function heldBefore(state: ReadonlyState, { job, slot, token }: ClosedSlot): { h
   return ended === undefined ? {} : { heldMs: Math.max(0, ended.endedMs - ended.sinceMs) };
 }
 
-/** Returns the currently claimed runs in order of slot. */
-function claimedRuns(state: ReadonlyState, job: string, before: number, nowMs: number): SlotRun[] {
+/** Returns the last `limit` claimed runs below `before`, in order of slot. */
+function claimedRuns(
+  state: ReadonlyState,
+  job: string,
+  before: number,
+  limit: number,
+  nowMs: number,
+): SlotRun[] {
   const runs: SlotRun[] = [];
-  let looked = 0;
-  state.lockQueues.scan(Slots.queueOf(job, 0), Slots.queueOf(job, before), queue => {
+  state.lockQueues.eachClaimed(job, before, queue => {
     const [key = ""] = queue.size === 0 ? [] : queue.keys(0, 1);
     const record = state.kv.get(key);
     const request = record?.request ?? null;
@@ -124,7 +127,7 @@ function claimedRuns(state: ReadonlyState, job: string, before: number, nowMs: n
         owner: request.owner,
         heldMs: Math.max(0, nowMs - request.grantedAt.ms),
       });
-    return ++looked < MAX_EXAMINED;
+    return runs.length < limit;
   });
-  return runs;
+  return runs.reverse();
 }
