@@ -7,7 +7,7 @@ import {
   liveWorkers,
   type ReadonlyState,
 } from "../../state/index.js";
-import { timetableOf } from "../jobs/timetable.js";
+import { calendarOf, timetableOf } from "../jobs/timetable.js";
 import type { Finding, Moment } from "./finding.js";
 import { jobFindings, lastAttempts } from "./job-findings.js";
 import { isTime, timeText } from "./runs.js";
@@ -39,9 +39,10 @@ export function findingsOfJob(
   name: string,
   workerless: Workerless,
 ): Finding[] {
-  const runs = (limit: number, before?: number): JobRun[] =>
-    listJobRuns(state, name, { limit, before }, moment.nowMs).runs;
   const job = state.jobs.get(name);
+  const calendar = calendarOf(job, moment.wallMs);
+  const runs = (limit: number, before?: number): JobRun[] =>
+    listJobRuns(state, name, { limit, before, calendar }, moment.nowMs).runs;
   if (job === undefined) return jobFindings(moment, name, limit => lastAttempts(runs(limit)));
   const sinceMs = workerlessSinceMs(state, moment, name, workerless);
   const workerlessMs = sinceMs === null ? null : moment.nowMs - sinceMs;
@@ -50,7 +51,8 @@ export function findingsOfJob(
 
 export function jobUse(state: ReadonlyState, moment: Moment, name: string): Use | null {
   const job = state.jobs.get(name);
-  const { runs } = listJobRuns(state, name, { limit: 3 }, moment.nowMs);
+  const calendar = calendarOf(job, moment.wallMs);
+  const { runs } = listJobRuns(state, name, { limit: 3, calendar }, moment.nowMs);
   const [last] = runs;
   // A run in progress explains why the later runs are waiting or were skipped.
   const running = runs.slice(1).find(run => run.state === "running");

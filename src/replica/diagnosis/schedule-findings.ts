@@ -44,7 +44,7 @@ export function scheduleFindings(moment: Moment, defined: DefinedJob): Finding[]
   const runs = sinceLastSuccess(defined);
   return [
     long,
-    unknownSchedule(moment, job),
+    postponed(moment, job) ?? unknownSchedule(moment, job),
     noWorker(moment, defined),
     notStarted(moment, job) ?? missed(moment, job, runs),
     failed(moment, job, runs),
@@ -81,6 +81,16 @@ function oldestClaim(moment: Moment, { job, runs }: DefinedJob): Finding | null 
   const run = claimedRun(job);
   if (run === undefined) return null;
   return longRun(moment, job.name, lastAttempts(runs(RECENT_RUNS, run.slot + 1)));
+}
+
+function postponed(moment: Moment, job: Job): Finding | null {
+  if (job.postponedWallMs <= moment.wallMs) return null;
+  return warning(moment, job, {
+    code: "run-missed",
+    cause: `No run becomes due before ${timeText(job.postponedWallMs)}, because a command for this job crashed the members and was skipped.`,
+    advice:
+      "Upgrade Holdfast before then, or run holdfast job forget with --force. The workers then declare the job again, without its records or pause.",
+  });
 }
 
 /** Differences between the members' clocks up to this size are not worth a finding. */

@@ -6,10 +6,17 @@
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import type { Term } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
-import { type Job, nextRunDeadlineMs, type PassedTimes } from "../../state/index.js";
+import {
+  blockingLeases,
+  isDormant,
+  type Job,
+  MAX_PERIODS,
+  nextRunDeadlineMs,
+  type PassedTimes,
+} from "../../state/index.js";
 import { OF_CLUSTER } from "../access/caller.js";
 import type { ReplicaCore } from "../core.js";
-import { nextDueMs, passedTimes } from "./timetable.js";
+import { nextDueMs, passedTimes, timetableOf } from "./timetable.js";
 
 const JOBS_PER_COMMAND = 250;
 /** Limits the deadlines that one event-loop iteration computes to about 10 ms of work. */
@@ -22,7 +29,17 @@ const DUE_PER_TURN = 5_000;
 /** The scheduler wakes at least this often, because its timer does not follow the wall clock. */
 const MAX_SLEEP_MS = 1_000;
 const RETRY_MS = 50;
+/** How often a job that waits for a keep-alive is checked again. */
+const LEASE_LOOK_MS = 500;
 const TRANSFER_EVERY_MS = 1_000;
+
+interface DueJob {
+  readonly job: Job;
+  readonly passed: PassedTimes;
+}
+
+const timeAfter = ({ job, passed }: DueJob): number =>
+  timetableOf(job.definition).next(Math.max(job.throughMs, passed.throughMs)) ?? 0;
 
 export interface SchedulerPorts {
   readonly clock: Clock;
@@ -95,7 +112,8 @@ export class JobScheduler {
     let isRefused = false;
     for (let count = 0; count < DUE_PER_TURN && !isRefused; count += JOBS_PER_COMMAND) {
       if (this.#deadlines.nextDeadline() > nowMs) break;
-      isRefused = !this.#propose(this.#takeDue(nowMs), nowMs, term);
+      const due = this.#takeDue(nowMs);
+      isRefused = due.length > 0 && !this.#propose(due, nowMs, term);
     }
     const untilNextMs = this.#changed.size > 0 ? 0 : this.#deadlines.nextDeadline() - nowMs;
     this.#sleep(isRefused ? RETRY_MS : Math.min(Math.max(0, untilNextMs), MAX_SLEEP_MS));
@@ -121,30 +139,51 @@ export class JobScheduler {
       this.#changed.delete(name);
       const job = state.jobs.get(name);
       if (job === undefined) this.#deadlines.delete(name);
-      else this.#deadlines.set(name, this.#deadlineOf(job));
+      else this.#deadlines.set(name, Math.max(this.#deadlineOf(job), job.postponedWallMs));
     }
   }
 
   #deadlineOf(job: Job): number {
     if (job.periods.length > 0) return 0;
     const { state } = this.#ports.core().machine;
-    return Math.min(nextDueMs(job) ?? Number.MAX_SAFE_INTEGER, nextRunDeadlineMs(state, job));
+    const dueMs = (isDormant(state, job) ? null : nextDueMs(job)) ?? Number.MAX_SAFE_INTEGER;
+    return Math.min(dueMs, nextRunDeadlineMs(state, job));
   }
 
-  #takeDue(nowMs: number): PassedTimes[] {
+  #takeDue(nowMs: number): DueJob[] {
     const { jobs } = this.#ports.core().machine.state;
-    const due: PassedTimes[] = [];
-    while (due.length < JOBS_PER_COMMAND) {
+    const due: DueJob[] = [];
+    for (let count = 0; count < JOBS_PER_COMMAND; count++) {
       const name = this.#deadlines.popDue(nowMs);
       if (name === undefined) break;
       const job = jobs.get(name);
-      if (job !== undefined) due.push(passedTimes(job, nowMs));
+      if (job === undefined) continue;
+      const passed = passedTimes(job, nowMs);
+      if (this.#awaitsKeepAlive(job, passed)) this.#deadlines.set(name, nowMs + LEASE_LOOK_MS);
+      else due.push({ job, passed });
     }
     return due;
   }
 
+  /**
+   * Whether a run would be skipped for a claim whose holder may be dead. A new leader restarts the
+   * TTL of every lease, so a worker that died in an outage appears to hold its run. The decision
+   * therefore waits until the lease is renewed or ends.
+   */
+  #awaitsKeepAlive(job: Job, { firstMs }: PassedTimes): boolean {
+    const [period] = job.periods;
+    if (job.isPaused || (period !== undefined && (period.times !== "due" || firstMs === 0)))
+      return false;
+    // Periods accumulate during the wait, and the job can store only a limited number.
+    if (job.periods.length >= MAX_PERIODS / 2) return false;
+    const { lastKeepAlives, machine } = this.#ports.core();
+    return blockingLeases(machine.state, job).some(lease => lastKeepAlives.isUnproven(lease));
+  }
+
   /** Returns false if the command was rejected at once. */
-  #propose(jobs: readonly PassedTimes[], nowMs: number, term: Term): boolean {
+  #propose(due: readonly DueJob[], nowMs: number, term: Term): boolean {
+    const core = this.#ports.core();
+    const jobs = due.map(({ passed }) => passed);
     // A command that takes effect reports its jobs as changed. The others need a new deadline too,
     // but not at once, so that a command that keeps failing does not fill the log.
     const settled = (): void => {
@@ -154,8 +193,9 @@ export class JobScheduler {
       });
     };
     const proposer = { caller: OF_CLUSTER, applied: settled, failed: settled };
-    const command = { kind: "job.due", nowMs, jobs } as const;
-    const refused = this.#ports.core().propose(command, null, proposer, true, term);
+    const next = core.machine.entryFormat < 6 ? {} : { nextMs: due.map(timeAfter) };
+    const command = { kind: "job.due", nowMs, jobs, ...next } as const;
+    const refused = core.propose(command, null, proposer, true, term);
     if (refused !== null) settled();
     return refused === null;
   }

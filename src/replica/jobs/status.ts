@@ -10,7 +10,7 @@ import {
 } from "../../state/index.js";
 import type { TrustedClock } from "../clock/trusted-clock.js";
 import { given } from "../given.js";
-import { timetableOf } from "./timetable.js";
+import { calendarOf, timetableOf } from "./timetable.js";
 
 export type JobStatus = ResultOf<"job.list">["jobs"][number];
 type ShownRun = JobStatus["lastRuns"][number];
@@ -32,10 +32,8 @@ export function jobRuns(
   limit: number,
 ): { runs: ShownRun[]; more: boolean } {
   const { state } = core.machine;
-  const definition = state.jobs.get(name)?.definition;
-  const timeAfter = (slot: number): number | null =>
-    definition === undefined ? null : timetableOf(definition).next(slot);
-  const found = listJobRuns(state, name, { before, limit, timeAfter }, core.clusterNowMs());
+  const calendar = calendarOf(state.jobs.get(name), core.wall.nowMs());
+  const found = listJobRuns(state, name, { before, limit, calendar }, core.clusterNowMs());
   return { runs: found.runs.map(shownRun), more: found.more };
 }
 

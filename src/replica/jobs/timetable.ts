@@ -1,6 +1,6 @@
 /** Evaluates the schedules of jobs. */
 import { CronError, cronTimetable, everyTimetable, type Timetable } from "../../cron/index.js";
-import type { Job, PassedTimes, Schedule } from "../../state/index.js";
+import type { Calendar, Job, PassedTimes, Schedule } from "../../state/index.js";
 
 const NEVER: Timetable = { next: () => null, latest: () => null };
 
@@ -15,6 +15,17 @@ export function timetableOf({ cron, everyMs, tz }: Schedule): Timetable {
     if (error instanceof CronError) return NEVER;
     throw error;
   }
+}
+
+/** Evaluates a job's schedule for the list of its runs. The evaluation happens only on demand. */
+export function calendarOf(job: Job | undefined, nowMs: number): Calendar | undefined {
+  if (job === undefined) return undefined;
+  const isPaused = (job.periods[0]?.times ?? (job.isPaused ? "paused" : "due")) === "paused";
+  return {
+    next: afterMs => timetableOf(job.definition).next(afterMs),
+    latest: atMs => timetableOf(job.definition).latest(atMs),
+    pausedThroughMs: isPaused ? passedTimes(job, nowMs).lastMs : 0,
+  };
 }
 
 /** Returns the first scheduled time that has no record, or null if there is none. */

@@ -139,6 +139,11 @@ export class LastKeepAlives {
     return this.#parts.core().machine.entryFormat >= ASKS_SINCE_FORMAT;
   }
 
+  /** Whether this leader has yet to hear from the lease's client. Only the leader may ask. */
+  isUnproven(lease: string): boolean {
+    return this.#parts.leases.lastKeepAlive(lease)?.isKnown === false;
+  }
+
   /**
    * Passes the known last keep-alive of each lease to `done`. Calls `done` once, possibly
    * synchronously.

@@ -163,6 +163,21 @@ export const flaggedSince = <T>(
   newer: (value, format, name) => (value !== undefined && format < first ? name : null),
 });
 
+/**
+ * An optional field for a command that has no `flags` byte. The field must come last, because it is
+ * present if any bytes remain. Entries before the format `first` do not support it.
+ */
+export const trailingSince = <T>(first: number, field: Field<T>): Field<T | undefined> => ({
+  write: (into, value) => {
+    if (value !== undefined) field.write(into, value);
+  },
+  read: (from, name, decoding) =>
+    decoding.format < first || from.remaining === 0
+      ? undefined
+      : field.read(from, name, decoding, 0),
+  newer: (value, format, name) => (value !== undefined && format < first ? name : null),
+});
+
 /** A flag bit that decodes to true or undefined. `first` is the first format that allows it. */
 export const option = (bit: number, first = 0): Field<boolean | undefined> => ({
   write: () => {},

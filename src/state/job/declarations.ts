@@ -12,6 +12,7 @@ import {
   lease,
   list,
   struct,
+  trailingSince,
   volatile,
   yesOrNo,
 } from "../command/field.js";
@@ -72,7 +73,7 @@ export const JOB = {
     72,
     5,
     struct({
-      /** The wall time that the leader trusts, which the entry's header may not contain. */
+      /** The wall time at which the leader evaluated the jobs. The header's may differ slightly. */
       nowMs: count,
       jobs: list(
         struct({
@@ -88,6 +89,8 @@ export const JOB = {
         }),
         6,
       ),
+      /** For each of the jobs, its first scheduled time after `throughMs`, or 0 if there is none. */
+      nextMs: trailingSince(6, list(count, 1)),
     }),
     { dedupReserve: true, permission: onlyNodes, work: ({ jobs }) => jobs.length * DUE_WORK },
   ),

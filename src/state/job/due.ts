@@ -21,20 +21,34 @@ export const RESTORED = "the cluster was restored from a backup";
 
 export function applyJobDue(
   state: ReplicatedState,
-  { nowMs, jobs }: CommandOf<"job.due">,
+  { nowMs, jobs, nextMs: nextTimes = [] }: CommandOf<"job.due">,
 ): CommandResult {
   state.applying.spend(jobs.length * DUE_WORK);
-  for (const passed of jobs) {
+  for (const [at, passed] of jobs.entries()) {
     const job = state.jobs.get(passed.job);
     if (job?.version !== passed.version || !isPlausible(job, passed)) continue;
     const [period, ...periods] = job.periods;
     const times = period?.times ?? (job.isPaused ? "paused" : "due");
     const recorded = passed.firstMs === 0 ? job : recordTimes(state, job, passed, times);
     const throughMs = Math.max(job.throughMs, passed.throughMs);
-    const moved = advanced(recorded, { periods, throughMs, version: state.appliedIndex });
+    const nextMs = nextTimes[at] ?? 0;
+    const moved = advanced(recorded, { periods, throughMs, nextMs, version: state.appliedIndex });
     save(state, advanceWaiting(state, moved, nowMs));
   }
   return { kind: "configured" };
+}
+
+/** Called instead of `applyJobDue` if an operator has the command skipped. */
+export function postponeJobs(
+  state: ReplicatedState,
+  { jobs }: CommandOf<"job.due">,
+  forMs: number,
+): void {
+  const postponedWallMs = Math.min(state.wallTimeMs + forMs, Number.MAX_SAFE_INTEGER);
+  for (const passed of jobs) {
+    const job = state.jobs.get(passed.job);
+    if (job !== undefined) save(state, { ...job, postponedWallMs });
+  }
 }
 
 /** A leader never proposes other times. The check keeps `apply` safe for any bytes. */

@@ -8,12 +8,21 @@ import { Slots } from "../slot/slots.js";
 import { WORK } from "../work.js";
 import { liveWorkers } from "./claims.js";
 import { isHeldByPause, scheduleOf } from "./due.js";
-import { isManual, isWaiting, type Job, type JobDefinition, type Period } from "./job.js";
+import {
+  BEFORE_FORMAT_6,
+  isManual,
+  isWaiting,
+  type Job,
+  type JobDefinition,
+  type Period,
+} from "./job.js";
 import { jobBytes, MAX_JOBS } from "./jobs.js";
 import { giveUpWaiting, hasRecord, makeDue, save } from "./runs.js";
 
 /** The leader removes a period within milliseconds, so periods accumulate only if it is stuck. */
-const MAX_PERIODS = 16;
+export const MAX_PERIODS = 16;
+/** If a period is still unreported after this time, the waiting runs may have been overtaken. */
+const PERIOD_REPORTED_MS = 1_000;
 
 const changed = (isChanged: boolean): CommandResult => ({ kind: "jobChanged", changed: isChanged });
 const noSuchJob = (job: string): Refusal => refuse("NO_SUCH_JOB", { job });
@@ -63,8 +72,9 @@ function newJob(state: ReplicatedState, name: string, definition: JobDefinition)
     plainClaim: { slot: 0, owner: "", wallMs: 0 },
     lastSuccessWallMs: 0,
     totals: { done: 0, failed: 0, abandoned: 0, missed: 0, skipped: 0, paused: 0 },
+    ...BEFORE_FORMAT_6,
   };
-  return endPeriod(state, job, "none");
+  return rescheduled(state, job, "none");
 }
 
 function redefined(state: ReplicatedState, job: Job, definition: JobDefinition): Job {
@@ -75,7 +85,12 @@ function redefined(state: ReplicatedState, job: Job, definition: JobDefinition):
   };
   const next = { ...job, ...former, definition };
   if (isSame(scheduleOf(job), scheduleOf(next))) return next;
-  return { ...endPeriod(state, job, job.isPaused ? "paused" : "due"), ...former, definition };
+  return { ...rescheduled(state, job, job.isPaused ? "paused" : "due"), ...former, definition };
+}
+
+function rescheduled(state: ReplicatedState, job: Job, times: Period["times"]): Job {
+  const scheduleWallMs = state.applying.format < 6 ? 0 : Math.max(state.wallTimeMs, job.throughMs);
+  return { ...endPeriod(state, job, times), scheduleWallMs };
 }
 
 /** Ends the period in which the job's current schedule and pause have applied. */
@@ -86,7 +101,8 @@ function endPeriod(state: ReplicatedState, job: Job, times: Period["times"]): Jo
     isEmpty || job.periods.length >= MAX_PERIODS
       ? job.periods
       : [...job.periods, { schedule: scheduleOf(job), untilMs, times }];
-  return { ...job, periods, version: state.appliedIndex };
+  const nextMs = Math.min(job.nextMs, untilMs + PERIOD_REPORTED_MS);
+  return { ...job, periods, nextMs, version: state.appliedIndex };
 }
 
 export function applyJobPause(

@@ -1,7 +1,7 @@
 /**
  * The stored form of a job. Each type is declared as a field codec, so one declaration gives the
  * TypeScript type and the encoding in commands and snapshots. All values are immutable, and all
- * times are on the leader's wall clock.
+ * times are on the cluster's wall clock.
  */
 import { byteString, count, list, type Of, oneOf, struct, yesOrNo } from "../command/field.js";
 
@@ -60,7 +60,7 @@ export type OpenRun = Of<typeof openRun>;
 const worker = struct({ lease: byteString, owner: byteString });
 export type JobWorker = Of<typeof worker>;
 
-export const job = struct({
+const fieldsOfFormat5 = {
   name: byteString,
   definition,
   changedBy: byteString,
@@ -97,12 +97,33 @@ export const job = struct({
     skipped: count,
     paused: count,
   }),
+};
+export const jobOfFormat5 = struct(fieldsOfFormat5);
+
+export const job = struct({
+  ...fieldsOfFormat5,
+  /** From this time on, a later run may be due that the leader has not reported. 0 if unknown. */
+  nextMs: count,
+  /** The current schedule applies to the times after this time. 0 if unknown. */
+  scheduleWallMs: count,
+  /** The leader reports no times before this time, because a `job.due` for the job was skipped. */
+  postponedWallMs: count,
 });
 export type Job = Of<typeof job>;
 
+/** The values that the fields of format 6 have in earlier formats. */
+export const BEFORE_FORMAT_6 = { nextMs: 0, scheduleWallMs: 0, postponedWallMs: 0 };
+
 type Progress = Pick<
   Job,
-  "version" | "throughMs" | "periods" | "open" | "workers" | "lastSuccessWallMs" | "totals"
+  | "version"
+  | "throughMs"
+  | "nextMs"
+  | "periods"
+  | "open"
+  | "workers"
+  | "lastSuccessWallMs"
+  | "totals"
 >;
 
 /**
@@ -129,6 +150,9 @@ export function advanced(job: Job, progress: Partial<Progress>): Job {
     plainClaim: job.plainClaim,
     lastSuccessWallMs: progress.lastSuccessWallMs ?? job.lastSuccessWallMs,
     totals: progress.totals ?? job.totals,
+    nextMs: progress.nextMs ?? job.nextMs,
+    scheduleWallMs: job.scheduleWallMs,
+    postponedWallMs: job.postponedWallMs,
   };
 }
 

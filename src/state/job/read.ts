@@ -2,12 +2,16 @@
 import { ByteBudget, type Page, pageByName } from "../byte-budget.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import { listSlotRuns, type SlotRun } from "../slot/read.js";
-import { type Attempt, isWaiting, type Job } from "./job.js";
-import { claimableRuns, startsByMs } from "./runs.js";
+import { Slots } from "../slot/slots.js";
+import { type Calendar, NO_CALENDAR, shownGaps } from "./gaps.js";
+import { isWaiting, type Job } from "./job.js";
+import { claimableRuns, room, startsByMs } from "./runs.js";
 
 export { liveWorkers } from "./claims.js";
 export type { PassedTimes } from "./due.js";
+export { type Calendar, isDormant } from "./gaps.js";
 export type { Gap, Job, JobDefinition, JobWorker, OpenRun, Schedule } from "./job.js";
+export { MAX_PERIODS } from "./job-commands.js";
 
 /** One attempt of a run. */
 export type JobAttempt = Omit<SlotRun, "slot">;
@@ -28,8 +32,7 @@ export interface JobRun {
 export interface RunQuery {
   readonly before?: number | undefined;
   readonly limit: number;
-  /** Returns the next scheduled time, which the state cannot compute. */
-  readonly timeAfter?: (slot: number) => number | null;
+  readonly calendar?: Calendar | undefined;
 }
 
 const RUN_BYTES = 128;
@@ -42,7 +45,7 @@ const LAST_SLOT = Number.MAX_SAFE_INTEGER;
 export function listJobRuns(
   state: ReadonlyState,
   name: string,
-  { before = LAST_SLOT, limit, timeAfter = () => null }: RunQuery,
+  { before = LAST_SLOT, limit, calendar = NO_CALENDAR }: RunQuery,
   nowMs: number,
 ): { runs: JobRun[]; more: boolean } {
   const claims = listSlotRuns(state, name, before, limit, nowMs);
@@ -58,27 +61,15 @@ export function listJobRuns(
     add({ ...attempted(state, name, run.slot, null), state: waiting, retryAtMs: run.retryAtMs });
   }
   // Below the floor, the closed runs are forgotten. The records that remain there would mislead.
-  const limited = <T extends { readonly slot: number }>(make: (one: T) => JobRun) => {
-    const slots = new Set<number>();
-    return (one: T): boolean => {
-      if (one.slot < claims.floor) return false;
-      add(make(one));
-      return slots.add(one.slot).size <= limit + 1;
-    };
-  };
-  const lost = ({ slot }: Attempt): JobRun => attempted(state, name, slot, null);
-  state.jobs.attempts.eachBackward(name, before, limited(lost));
-  state.jobs.gaps.eachBackward(
-    name,
-    before,
-    limited(({ slot: first, lastSlot, reason, note }) => {
-      // A claim on the first time of a gap must not hide the gap's other times.
-      let slot = first;
-      while (slot < lastSlot && found.has(slot))
-        slot = Math.min(timeAfter(slot) ?? lastSlot, lastSlot);
-      return { slot, lastSlot, note, state: reason, retryAtMs: 0, attempts: [] };
-    }),
-  );
+  const lost = new Set<number>();
+  state.jobs.attempts.eachBackward(name, before, ({ slot }) => {
+    if (slot < claims.floor) return false;
+    add(attempted(state, name, slot, null));
+    return lost.add(slot).size <= limit + 1;
+  });
+  const page = { before, floor: claims.floor, limit: limit + 1, taken: [...found.keys()] };
+  for (const { slot, lastSlot, reason, note } of shownGaps(state, name, page, calendar))
+    add({ slot, lastSlot, note, state: reason, retryAtMs: 0, attempts: [] });
   const oldest = claims.more ? (claims.runs.at(-1)?.slot ?? 0) : 0;
   const all = [...found.values()].sort((a, b) => b.slot - a.slot);
   const budget = new ByteBudget(state.limits.maxRangeBytes);
@@ -148,6 +139,19 @@ export function nextRunDeadlineMs(state: ReadonlyState, job: Job): number {
   for (const run of job.open.filter(isWaiting))
     nextMs = Math.min(nextMs, run.retryAtMs || startsByMs(state, job, run) + 1);
   return nextMs;
+}
+
+/** Returns the leases of the claims that keep another run of the job from starting, if any do. */
+export function blockingLeases(state: ReadonlyState, job: Job): string[] {
+  const leases: string[] = [];
+  if (room(job) > 0) return leases;
+  for (const { slot } of job.open) {
+    const queue = state.lockQueues.get(Slots.queueOf(job.name, slot));
+    const [key = ""] = queue === undefined || queue.size === 0 ? [] : queue.keys(0, 1);
+    const lease = state.kv.get(key)?.lease ?? "";
+    if (lease !== "") leases.push(lease);
+  }
+  return leases;
 }
 
 /** Describes the attempt that a grant of `job.claim` stands for, or returns null if it has ended. */

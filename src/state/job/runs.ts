@@ -32,8 +32,17 @@ export function room({ definition, open }: Job): number {
 /** Returns the runs that workers may claim now, oldest first. */
 export function claimableRuns(state: ReadonlyState, job: Job): OpenRun[] {
   if (state.isQuiet || job.open.length === 0) return [];
-  return job.open.filter(run => isWaiting(run) && run.retryAtMs === 0).slice(0, room(job));
+  return job.open
+    .filter(run => isWaiting(run) && run.retryAtMs === 0 && !isOvertaken(state, job, run))
+    .slice(0, room(job));
 }
+
+/**
+ * Whether a later time has passed that the leader has not reported yet. After an outage, a worker's
+ * claim can enter the log before that report, which gives up this run and makes the later run due.
+ */
+const isOvertaken = (state: ReadonlyState, job: Job, run: OpenRun): boolean =>
+  !job.isPaused && run.slot < job.nextMs && job.nextMs <= state.wallTimeMs;
 
 /** Returns the time after which the run may no longer start. Only a first attempt can be late. */
 export function startsByMs(state: ReadonlyState, job: Job, run: OpenRun): number {

@@ -4,11 +4,11 @@ import type { Reader } from "../../base/codec.js";
 import type { Field } from "../command/field.js";
 import { ITEM } from "../snapshot/format.js";
 import type { Section } from "../snapshot/section.js";
-import { attempt, gap, job } from "./job.js";
+import { attempt, BEFORE_FORMAT_6, gap, job, jobOfFormat5 } from "./job.js";
 
 export const JOBS: Section = {
-  parts: ({ jobs }, out) => [
-    out.all(jobs.defined, ITEM.jobDefinition, job.write),
+  parts: ({ entryFormat, jobs }, out) => [
+    out.all(jobs.defined, ITEM.jobDefinition, (entryFormat < 6 ? jobOfFormat5 : job).write),
     out.all(jobs.gaps.all, ITEM.jobGap, gap.write),
     out.all(jobs.attempts.all, ITEM.jobAttempt, attempt.write),
   ],
@@ -16,7 +16,12 @@ export const JOBS: Section = {
     const read = <T>(field: Field<T>, from: Reader): T =>
       field.read(from, "job", { format: state.entryFormat, end: -1 }, 0);
     return {
-      [ITEM.jobDefinition]: from => state.jobs.set(read(job, from)),
+      [ITEM.jobDefinition]: from =>
+        state.jobs.set(
+          state.entryFormat < 6
+            ? { ...read(jobOfFormat5, from), ...BEFORE_FORMAT_6 }
+            : read(job, from),
+        ),
       [ITEM.jobGap]: from => state.jobs.gaps.set(read(gap, from)),
       [ITEM.jobAttempt]: from => state.jobs.attempts.set(read(attempt, from)),
     };

@@ -58,7 +58,12 @@ export function jobCommands(of: Subjects): Recipes<Kind> {
     ],
     "job.due": [
       3,
-      () => ({ kind: "job.due", nowMs: dice.one(0, 2 ** 50), jobs: [passed(of.name())] }),
+      () => ({
+        kind: "job.due",
+        nowMs: dice.one(0, 2 ** 50),
+        jobs: [passed(of.name())],
+        ...(dice.in(2) ? { nextMs: [dice.one(0, 5_000, 2 ** 50)] } : {}),
+      }),
     ],
     "job.pause": [
       1,
