@@ -1,23 +1,30 @@
 /**
  * An independent model of jobs with a definition, fed with the log's commands and the creation and
  * deletion of claims. A run has one claim at a time and none after it has finished. Runs overlap
- * only if the definition allows it, and no run starts early, too late, or during a pause.
+ * only if the definition allows it, and no run starts early, too late, or during a pause. No run
+ * starts after a later time has passed, and no time is skipped for a holder that may be dead.
  */
 import type {
   Change,
   Command,
   CommandResult,
   JobDefinition,
+  PassedTimes,
   StateMachine,
 } from "../../src/state/index.js";
 import { sometimes } from "./coverage.js";
 import { wrongRecord } from "./job-records.js";
 import { JOB_PREFIX, type Timing, timingOf } from "./job-schedules.js";
+import { renewedLeases } from "./renewals.js";
 
 /** The documented number of lost attempts after which a run is not taken over again. */
 const MAX_ABANDONED = 3;
 /** The wall times of a `job.due` and of its entry differ by less unless a clock has jumped. */
 const SAME_CLOCK_MS = 500;
+/** For this long after a change of schedule, a run may start although a new time has passed. */
+const RESCHEDULED_MS = 1_000;
+/** Every schedule in job-schedules.ts has a time within this many seconds. */
+const LONGEST_PERIOD_S = 3;
 
 interface Run {
   failed: number;
@@ -41,6 +48,10 @@ interface ModelJob {
   readonly runs: Map<number, Run>;
   /** The slot of each claim, by key. */
   readonly claims: Map<string, number>;
+  /** The lease of each claim from an earlier term, by key. A new definition clears the map. */
+  readonly inherited: Map<string, string>;
+  /** The wall time at which the job was last defined, paused or resumed. */
+  controlledMs: number;
   /** The wall time of the last event that started a run or may have prevented a start. */
   changedMs: number;
 }
@@ -68,6 +79,13 @@ export class JobModel {
     return [...this.#jobs.keys()];
   }
 
+  termBegan(): void {
+    renewedLeases.clear();
+    for (const { claims, inherited } of this.#jobs.values())
+      for (const key of claims.keys())
+        inherited.set(key, this.#machine.state.kv.get(key)?.lease ?? "");
+  }
+
   wrote({ key, record, prev }: Change): void {
     const claim = (record ?? prev)?.request?.extra.claim ?? null;
     if (claim === null || !claim.job.startsWith(JOB_PREFIX)) return;
@@ -75,11 +93,12 @@ export class JobModel {
     if (job === undefined) return;
     if (record === null) {
       job.claims.delete(key);
+      job.inherited.delete(key);
       if (job.definition.overlap !== "allow") job.changedMs = this.#machine.wallTimeMs;
       this.#ended.push({ ...claim, isReclaimed: claim.onAbandon === "reclaim" });
     } else if (prev === null) {
       this.#settle(null);
-      const problem = this.#obstacleTo(job, claim.slot);
+      const problem = this.#obstacleTo(job, claim.slot) ?? this.#overtaker(claim, job);
       if (problem !== null) this.#fail(`${key} claims a run ${problem}`);
       if (job.claims.size > 0) sometimes("runs of a job overlapped");
       const run = job.runs.get(claim.slot);
@@ -107,6 +126,30 @@ export class JobModel {
     }
     const isLate = run === undefined && lateMs > 0 && this.#machine.wallTimeMs > slot + lateMs;
     return isLate ? "that is too late to start" : null;
+  }
+
+  /** Describes a time after the claimed run that has passed, but has no record yet. */
+  #overtaker({ job: name, slot }: Pick<Claim, "job" | "slot">, job: ModelJob): string | null {
+    const { state, wallTimeMs } = this.#machine;
+    // A manual run can have a later time than the one that passed, and then overtakes that time.
+    if (job.isPaused || slot % 1_000 !== 0 || !this.#isTimeOrdered) return null;
+    const throughMs = state.jobs.get(name)?.throughMs ?? 0;
+    const first = Math.floor(Math.max(throughMs, job.controlledMs + RESCHEDULED_MS) / 1_000) + 1;
+    const last = Math.min(first + LONGEST_PERIOD_S, wallTimeMs / 1_000);
+    for (let second = first; second <= last; second++)
+      if (timingOf(job.definition).includes(second))
+        return `that was overtaken at ${second * 1_000}`;
+    return null;
+  }
+
+  #expectLiveHolders({ job: name, lastMs }: PassedTimes): void {
+    if (this.#machine.state.jobs.gapAt(name, lastMs)?.reason !== "skipped") return;
+    if (this.#machine.state.jobs.get(name)?.version !== this.#machine.appliedIndex) return;
+    for (const [key, lease] of this.#jobs.get(name)?.inherited ?? [])
+      if (!renewedLeases.has(lease))
+        this.#fail(
+          `${name} ${lastMs} is skipped for ${key}, whose lease this leader has not renewed`,
+        );
   }
 
   /** Counts the attempts that have ended. A claim that ended without an outcome is abandoned. */
@@ -140,6 +183,7 @@ export class JobModel {
     if (command.kind === "job.due") {
       this.#reportedMs = Math.max(this.#reportedMs, command.nowMs);
       if (Math.abs(command.nowMs - nowMs) > SAME_CLOCK_MS) this.#isTimeOrdered = false;
+      for (const passed of command.jobs) this.#expectLiveHolders(passed);
     } else if (command.kind === "job.forget") {
       this.#jobs.delete(command.job);
     } else if (command.kind === "job.run" && result.kind === "jobStarted") {
@@ -153,18 +197,22 @@ export class JobModel {
     if (command.kind === "job.define") {
       const { job: name, definition } = command;
       const job: ModelJob = this.#jobs.get(name) ?? {
-        ...{ definition, isPaused: false, schedules: [], changedMs: 0 },
-        ...{ manualSlots: new Set(), runs: new Map(), claims: new Map() },
+        ...{ definition, isPaused: false, schedules: [], changedMs: 0, controlledMs: 0 },
+        ...{ manualSlots: new Set(), runs: new Map(), claims: new Map(), inherited: new Map() },
       };
       this.#jobs.set(name, job);
       // An entry's time can be slightly older than that of a `job.due` before it in the entry.
       const fromMs = Math.max(nowMs, this.#machine.state.jobs.get(name)?.throughMs ?? 0);
       job.schedules.push({ fromMs, timing: timingOf(definition) });
       job.definition = definition;
+      // The leader may have evaluated the job while it allowed overlaps.
+      job.inherited.clear();
+      job.controlledMs = nowMs;
       job.changedMs = nowMs;
     } else if (command.kind === "job.pause" || command.kind === "job.resume") {
       const job = this.#jobs.get(command.job) ?? this.#fail(`${command.job} is not defined`);
       job.isPaused = command.kind === "job.pause";
+      job.controlledMs = nowMs;
       job.changedMs = nowMs;
     }
   }

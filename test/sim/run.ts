@@ -22,6 +22,7 @@ import type { Overrides } from "./script.js";
 import { SLOW_TTL_MS, slowPartsOf, slowSettings } from "./slow.js";
 import { Violation } from "./truth.js";
 import { type Broken, brokenBy, type Verdict } from "./verdict.js";
+import { WallClocks } from "./wall-clocks.js";
 import type { Work, Workload } from "./work.js";
 import { clientsOf, hasUsers } from "./workloads.js";
 
@@ -108,6 +109,7 @@ class Run {
   readonly #work: Work;
   readonly #faults: Faults;
   readonly #adversary: Adversary;
+  readonly #wallClocks = new WallClocks();
   readonly #operator: Operator;
   readonly #overrides: Overrides;
   readonly #slow: readonly SlowPart[];
@@ -235,6 +237,7 @@ class Run {
   #watchBeliefs(look = 1): void {
     this.cluster.loop.after(BELIEFS_EVERY_MS, () => {
       this.cluster.truth.checkBeliefs();
+      this.#wallClocks.check(this.cluster);
       if (look % BELIEFS_FOR_MEMBERS === 0)
         for (const node of this.cluster.nodes) this.cluster.membership.compare(node);
       if (!this.#over) this.#watchBeliefs(look + 1);

@@ -160,7 +160,10 @@ export class Truth implements MachineOutput, Conditions {
       this.fail(`${node} applies ${index} before anyone applied ${this.#entries.length + 1}`);
     const last = this.#entries.at(-1);
     if (last !== undefined && last.term > term) this.fail(`term ${term} after ${last.term}`);
-    if (last?.term !== term) this.leases.termBegan(term);
+    if (last?.term !== term) {
+      this.leases.termBegan(term);
+      this.jobs.termBegan();
+    }
     const entry = { term, committedIn, payload: payload.slice(), work: 0 };
     this.#entries.push(entry);
     this.#audit.entry(index, payload);

@@ -4,6 +4,7 @@ import type { Bug } from "./bug.js";
 const JOBS = { workloads: ["job", "job", "job", "jobAdmin"], workMs: 12_000 } as const;
 /** These bugs need no faults, and a run without faults is cheaper. */
 const CALM = { ...JOBS, calm: true, operator: false } as const;
+const FAULTY = { ...JOBS, calm: false, operator: false, single: false } as const;
 const STATE = "dist/state/job";
 
 export const JOB_BUGS: readonly Bug[] = [
@@ -68,5 +69,36 @@ export const JOB_BUGS: readonly Bug[] = [
     why: "runs are missed while workers wait",
     by: /has not started/,
     overrides: CALM,
+  },
+  {
+    name: "log entries carry the leader's own wall clock",
+    file: "dist/replica/clock/trusted-clock.js",
+    find: "return Math.max(0, ms);",
+    replace: "return time.wallMs();",
+    withinSeeds: 15,
+    why: "one fast clock starts runs and releases items early",
+    by: /ahead of the true time/,
+    // Early in a run, a node may not have compared its clock yet.
+    overrides: { ...FAULTY, plan: "none", faults: ["wallJump"], faultsAfterMs: 3_500 },
+  },
+  {
+    name: "a run is handed out although a later time has passed",
+    file: `${STATE}/runs.js`,
+    find: " && !isOvertaken(state, job, run)",
+    replace: "",
+    withinSeeds: 30,
+    why: "after an outage, an old run starts and the latest time is skipped",
+    by: /was overtaken/,
+    overrides: { ...FAULTY, plan: "leaderHunt", blind: false },
+  },
+  {
+    name: "a new leader skips a run for a lease that it has not renewed",
+    file: "dist/replica/jobs/scheduler.js",
+    find: "this.#awaitsKeepAlive(job, passed)",
+    replace: "false",
+    withinSeeds: 15,
+    why: "a worker that died in an outage prevents the latest run",
+    by: /has not renewed/,
+    overrides: { ...FAULTY, plan: "leaderHunt", blind: false },
   },
 ];
