@@ -275,6 +275,10 @@ func (h *hold) releaseAndWait(timeout time.Duration) error {
 	select {
 	case <-k.done:
 	case <-h.lost:
+		// The cluster still counts a closing client as the holder, and the program may exit next.
+		if h.loss.Load().cause == ErrClosed {
+			<-k.done
+		}
 	}
 	if loss := h.loss.Load(); loss != nil {
 		return loss
