@@ -1,6 +1,6 @@
 /**
- * How vitest runs test files. `npm test` decides which files run (scripts/test/suites.js). The files
- * of the project `e2e` start the bundles in `dist` as real processes, and run last.
+ * How vitest runs test files. `npm test` decides which files run (scripts/test/suites.js). The
+ * files of the project `e2e` start the bundles in `dist` as real processes, and run last.
  */
 import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
@@ -17,7 +17,7 @@ const ROOT = fileURLToPath(new URL(".", import.meta.url));
  */
 const isCompiled = process.env.TEST_COMPILED === "1";
 
-/** Only vitest can reload or mock a module. Tests do that with the client and the server's entry. */
+/** Only vitest can reload or mock a module. Tests do so with the client and main.ts. */
 const ALWAYS_FROM_SOURCE = /^src\/(cli\/|testing\/|ui\/|server\/main\.ts)/;
 
 const PACKAGES: Readonly<Record<string, string>> = {
@@ -65,8 +65,8 @@ const shared = {
   // CommonJS packages are read as Node reads them.
   deps: { interopDefault: false },
   server: { deps: { external: [/\/dist\//] } },
-  // Files share a worker, because loading the modules again would take most of a file's time. A test
-  // must therefore leave no global state behind.
+  // Files share a worker, because loading the modules again would take most of a file's time. A
+  // test must therefore leave no global state behind.
   isolate: false,
   // The default is a second, which a busy machine may need for one request.
   expect: { poll: { timeout: 15_000 } },

@@ -30,7 +30,7 @@ function inTurn() {
   };
 }
 
-// Both package managers lock their databases, and parallel Go builds would repeat each other's work.
+// Both package managers lock their databases, and parallel Go builds would repeat work.
 const [withApt, withConda, withGo] = [inTurn(), inTurn(), inTurn()];
 
 /**

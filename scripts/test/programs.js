@@ -1,5 +1,5 @@
-// The programs other than Node that tests need: where each is found, and how it is installed. A test
-// calls `pathOf(name)`, and its suite lists that name under `needs` (see `suites.js`).
+// The programs other than Node that tests need: where each is found, and how it is installed. A
+// test calls `pathOf(name)`, and its suite lists that name under `needs` (see `suites.js`).
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync } from "node:fs";
 import { delimiter, join } from "node:path";

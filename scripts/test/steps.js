@@ -33,7 +33,10 @@ async function timed(
   return result;
 }
 
-/** @type {(tally: Tally, title: string, words: readonly string[], options?: RunOptions) => Promise<boolean>} */
+/**
+ * @type {(tally: Tally, title: string, words: readonly string[], options?: RunOptions) =>
+ *   Promise<boolean>}
+ */
 async function check(tally, title, words, options) {
   const result = await timed(title, words, options);
   tally.step(title, result);

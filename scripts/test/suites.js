@@ -1,12 +1,12 @@
-// The table of test suites. `npm test` runs the fast ones, `npm test -- NAME…` the named ones, and
-// `npm test -- --changed` adds those that cover a changed path.
+// The table of test suites. `npm test` runs the fast suites, `npm test -- NAME…` runs the named
+// suites, and `npm test -- --changed` adds the suites that cover a changed path.
 
 /**
  * Files and paths are prefixes of paths in the repository.
  * @typedef {object} Suite
  * @property {string} name
  * @property {string} about
- * @property {boolean} [isFast] Whether a plain `npm test` runs the suite. It may then need only Node.
+ * @property {boolean} [isFast] Whether a plain `npm test` runs it. It may then need only Node.
  * @property {readonly string[]} [files] Its vitest files. A file belongs to the longest prefix.
  * @property {"lint" | "node24" | "pytest" | "go" | "simulator"} [step] What it runs besides those.
  * @property {readonly import("./programs.js").ProgramName[]} [needs]

@@ -8,7 +8,7 @@ import { ROOT } from "../tidy/repository.js";
 
 const run = promisify(execFile);
 
-/** Returns the path of the program that uses etcd's Go client. Go links it only if it has changed. */
+/** Returns the path of the program that uses etcd's Go client. Go links it only once. */
 export async function buildGoProgram(): Promise<string> {
   const path = join(ROOT, "node_modules/.cache/holdfast-go/etcd-program");
   const options = { cwd: join(ROOT, "test/etcd"), env: { ...process.env, ...GO_BUILD } };

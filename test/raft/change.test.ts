@@ -58,7 +58,7 @@ test("after a change and its completion, the members are those that it names", (
     }),
     { numRuns: cases(4_000) },
   );
-  expect(joint).toBeGreaterThan(50);
+  expect(joint).toBeGreaterThan(cases(50));
 });
 
 /**

@@ -66,30 +66,32 @@ function shapeOf(value: unknown, name = ""): string {
   return `{${Object.entries(value).map(([field, inner]) => `${field}:${shapeOf(inner, field)}`)}}`;
 }
 
-test.runIf(process.env.REWRITE === "1")("records commands", () => {
-  const known = new Map<string, Set<string>>();
-  const made: Command[] = [];
-  for (const line of lines()) {
-    const { kind } = JSON.parse(line.slice(line.indexOf("{"))) as Command;
-    known.set(kind, new Set());
-  }
-  const recorded = new Set(known.keys());
-  const driver = new Driver();
-  const next = commandsOf(new Subjects(new Dice(1), () => driver.machine), true);
-  for (let i = 0; i < 6_000; i++) {
-    const command = next();
-    driver.nowMs += 10;
-    driver.do(command);
-    if (recorded.has(command.kind)) continue;
-    const shapes = known.get(command.kind) ?? new Set();
-    known.set(command.kind, shapes);
-    const shape = shapeOf(command);
-    if (shapes.has(shape) || shapes.size >= 24 || JSON.stringify(command).length > 1_500) continue;
-    shapes.add(shape);
-    made.push(command);
-  }
-  for (const command of made) appendFileSync(FILE, `${lineOf(command)}\n`);
-});
+if (process.env.REWRITE === "1")
+  test("records commands", () => {
+    const known = new Map<string, Set<string>>();
+    const made: Command[] = [];
+    for (const line of lines()) {
+      const { kind } = JSON.parse(line.slice(line.indexOf("{"))) as Command;
+      known.set(kind, new Set());
+    }
+    const recorded = new Set(known.keys());
+    const driver = new Driver();
+    const next = commandsOf(new Subjects(new Dice(1), () => driver.machine), true);
+    for (let i = 0; i < 6_000; i++) {
+      const command = next();
+      driver.nowMs += 10;
+      driver.do(command);
+      if (recorded.has(command.kind)) continue;
+      const shapes = known.get(command.kind) ?? new Set();
+      known.set(command.kind, shapes);
+      const shape = shapeOf(command);
+      if (shapes.has(shape) || shapes.size >= 24 || JSON.stringify(command).length > 1_500)
+        continue;
+      shapes.add(shape);
+      made.push(command);
+    }
+    for (const command of made) appendFileSync(FILE, `${lineOf(command)}\n`);
+  });
 
 test("commands have the bytes, fingerprints and formats that were released", () => {
   const kinds = new Set<string>();

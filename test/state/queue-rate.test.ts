@@ -1,6 +1,7 @@
 /** Rate limits of work queues under random traffic, and the entry format of limits and times. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { COMMAND_CODEC } from "../../src/state/command/table.js";
 import { type Command, newerOption } from "../../src/state/index.js";
 import { MAX_BATCHES } from "../../src/state/work-queue/rate.js";
 import { cases } from "../effort.js";
@@ -71,7 +72,7 @@ test.each<[string, string, Command]>([
   ["a nested push", "atMs", { kind: "kv.txn", compare: [], success: [nested], failure: [] }],
   ["a rate limit", "rateLimit", { kind: "queue.configure", name, settings: { rateLimit: 5 } }],
 ])("%s needs format 5", (_what, parameter, command) => {
-  expect(newerOption(command, 4)).toBe(parameter);
+  expect(COMMAND_CODEC.newer(command, 4)).toBe(parameter);
   expect(newerOption(command, 5)).toBeNull();
   const driver = new Driver();
   driver.format = 4;
