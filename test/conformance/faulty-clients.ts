@@ -112,4 +112,32 @@ export const FAULTS: readonly Fault[] = [
     scenario: "a client whose lease has time left dials one node at a time, but not forever",
     step: { dials: 1 },
   },
+  {
+    name: "a new lease counts from its response",
+    find: /self\.margin, stamp\)/,
+    replace: "self.margin, context.now())",
+    scenario: "a new lease counts from when it was requested",
+    step: { result: "release" },
+  },
+  {
+    name: "a queue worker has no margin",
+    find: /ttl \/ 5 if margin is None/,
+    replace: "0 if margin is None",
+    scenario: "a queue worker does not rely on its lease during the last fifth of the TTL",
+    step: { untold: "worker" },
+  },
+  {
+    name: "a write gets a new id with each new token",
+    find: /if not call\.doubt or is_release:/,
+    replace: "if True:",
+    scenario: "a write that may have taken effect keeps its id while the token is rotated",
+    step: { request: "second" },
+  },
+  {
+    name: "a connection is used although its hello lacks a lease",
+    find: /if not self\._attempt\.covers_all_leases:/,
+    replace: "if False:",
+    scenario: "a client does not switch to a connection whose hello lacks one of its leases",
+    step: { hello: "current" },
+  },
 ];

@@ -35,6 +35,21 @@
     - { answer: first }
     - { untold: worker, event: run, forMs: 700 }
 
+- name: a write that may have taken effect keeps its id while the token is rotated
+  why: the cluster would apply the write a second time under a new id
+  client: { token: t1 }
+  hold: [kv.put]
+  steps:
+    - { call: write, do: put, key: a, value: "1" }
+    - { request: first, op: kv.put }
+    - { refuse: t1 }
+    - { cut: true }
+    - { hello: 2, token: t1 }
+    - { token: t2 }
+    - { request: second, op: kv.put, again: first }
+    - { answer: second }
+    - { result: write }
+
 - name: a guarded delete names its grant
   why: a former holder could otherwise delete the state of its successor
   hold: [lock.acquire, kv.delete]
