@@ -39,7 +39,7 @@ spec:
   replicas: 3
   # By default the second pod waits until the first is ready, but readiness needs a quorum.
   podManagementPolicy: Parallel
-  updateStrategy: { type: RollingUpdate }
+  updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: 0 } }
   selector:
     matchLabels: { app.kubernetes.io/name: holdfast }
   template:

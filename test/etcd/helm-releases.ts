@@ -99,7 +99,7 @@ export function describeHelmReleases(server: () => ApiServer): void {
     });
 
     test("rejects a rolling update that would stop a second pod, but allows repairs", async () => {
-      const { upgrade, report } = await namespaceIn(server(), "rollouts");
+      const { upgrade, report, kubectl } = await namespaceIn(server(), "rollouts");
       await upgrade("image.tag=wrong");
       // Kubernetes replaces the pod with the highest number first, so that pod may be down.
       await report(true, true, false);
@@ -111,6 +111,9 @@ export function describeHelmReleases(server: () => ApiServer): void {
       await expect(upgrade("image.tag=b")).rejects.toThrow("lose its quorum");
       await report(true, true, true);
       await upgrade("image.tag=b");
+      // A StatefulSet from release 0.4.0 has no checksum, and Helm does not own its partition.
+      await kubectl("annotate", "statefulset/holdfast", "holdfast/rollout-checksum-");
+      await expect(upgrade("updateStrategy=OnDelete")).rejects.toThrow('"rollingUpdate":null');
     });
 
     test("takes over the manifests of release 0.3.0, and rejects changes that cannot roll out", async () => {

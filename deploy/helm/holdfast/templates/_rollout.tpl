@@ -30,3 +30,17 @@ nothing, and may be the upgrade that repairs the cluster.
   {{- end -}}
 {{- end -}}
 {{- end -}}
+
+{{/*
+OnDelete forbids the field `rollingUpdate`, and server-side apply removes only fields that the chart
+has set. Under the chart of release 0.4.0, the API server set that field.
+*/}}
+{{- define "holdfast.checkOnDelete" -}}
+{{- $name := include "holdfast.name" . -}}
+{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
+{{- $isOld := not (dig "metadata" "annotations" "holdfast/rollout-checksum" "" $set) -}}
+{{- if and $isOld (dig "spec" "updateStrategy" "rollingUpdate" dict $set) -}}
+  {{- $patch := `{"spec":{"updateStrategy":{"rollingUpdate":null}}}` -}}
+  {{- fail (printf "the StatefulSet has a default setting that conflicts with OnDelete. The following command removes the setting and restarts no pods. Then repeat this command.\n  kubectl --namespace %s patch statefulset %s --patch '%s'" .Release.Namespace $name $patch) -}}
+{{- end -}}
+{{- end -}}

@@ -37,10 +37,11 @@ spec:
   # By default the second pod waits until the first is ready, but readiness needs a quorum.
   podManagementPolicy: Parallel
   {{- if eq $strategy "OnDelete" }}
-  updateStrategy: { type: OnDelete, rollingUpdate: null }
+  {{- include "holdfast.checkOnDelete" . }}
+  updateStrategy: { type: OnDelete }
   {{- else }}
   {{- include "holdfast.checkRollout" (dict "root" . "checksum" $checksum) }}
-  updateStrategy: { type: RollingUpdate }
+  updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: 0 } }
   {{- end }}
   {{- with .Values.minReadySeconds }}
   minReadySeconds: {{ int . }}
