@@ -227,6 +227,13 @@ describe("yield", () => {
   });
 });
 
+test("A CMD that ignores SIGTERM is killed within a maxHoldMs that is shorter than the margin.", async () => {
+  await post("/v1/lock/configure", { name: "limited", maxHoldMs: 3_000 });
+  const lock = start("lock", "limited", "--ttl", "1h", "--", "sh", "-c", "trap '' TERM; sleep 300");
+  expect((await lock.ended).code).toBe(121);
+  expect(lock.err).toContain("its maxHoldMs is about to expire");
+});
+
 describe("break", () => {
   test("asks first, prints what it waits for, and ends when the holder releases", async () => {
     const told = ["--yield-signal", "USR1", "--owner", "cron@web1"];
@@ -239,21 +246,23 @@ describe("break", () => {
       out: expect.stringMatching(/^cron@web1: released.*, after \d+ m?s\n$/),
     });
     expect(err).toMatch(/^holdfast: asked cron@web1 \(token \d+, held for \d+ m?s\) to release/);
-    expect(err).toMatch(/\nholdfast: the lock will be broken when .* in at most \d+ s\n/);
+    expect(err).toMatch(/\nholdfast: the lock will be broken in at most \d+ s, unless its lease/);
     expect((await lock.ended).code).toBe(0);
   });
 
-  test("ends the grant of a holder that does not release, although it renews its lease: CMD is killed with 121", async () => {
+  test("stops a CMD that does not yield before the lock passes on, and its holder exits with 121", async () => {
     const held = ["break/waits", "--ttl", "4s", "--owner", "cron@web1"];
     const lock = start("lock", ...held, "--", "sh", "-c", "echo runs; sleep 100");
     await lock.printed(/(runs)/);
     const { code, out } = await run("break", "break/waits", ...BY_OPS);
     expect({ code, out }).toEqual({
       code: 0,
-      out: expect.stringMatching(/^cron@web1: broken by ops \(deploy\), after \d+ m?s\n$/),
+      // On a slow machine, the release can arrive after the deadline.
+      out: expect.stringMatching(/^cron@web1: (released|broken by ops).*, after \d+ m?s\n$/),
     });
     expect((await lock.ended).code).toBe(121);
     expect(lock.err).toContain("ops asks you to release the lock within");
+    expect(lock.err).toContain("it is about to be broken by ops (deploy)");
   });
 
   test("ends it at once if forced, and prints the result as JSON", async () => {

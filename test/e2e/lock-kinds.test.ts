@@ -150,7 +150,7 @@ describe("taking a lock from its holder", () => {
     await next.release();
   });
 
-  test("broken after asking, after the remaining TTL of its lease, although it is kept alive", async () => {
+  test("broken after asking, after one TTL of its lease, although it is kept alive", async () => {
     const session = a.session({ ttlMs: 1_500 });
     const held = await session.lock("turns/steps").acquire();
     const begunMs = Date.now();

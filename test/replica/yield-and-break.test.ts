@@ -63,7 +63,7 @@ describe("a break", () => {
     expect(yields(holder)).toEqual([]);
   });
 
-  it("that asks first: after the remaining TTL, although the lease is kept alive", () => {
+  it("that asks first: after one TTL, although the lease is kept alive", () => {
     const s = new Cluster(3);
     const holder = s.client(2);
     const { key, lease } = hold(s, holder);

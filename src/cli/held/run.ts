@@ -2,6 +2,7 @@
  * Runs CMD while a grant is held. This module sends the grant's deadlines to the watchdog and
  * computes the exit code.
  */
+import { setTimeout as pause } from "node:timers/promises";
 import type { CallOptions, Held } from "holdfast-client";
 import { HELD_EXIT } from "../output/exit-codes.js";
 import { describeAsk } from "../output/holders.js";
@@ -11,6 +12,9 @@ import { Guard, type GuardEvents, listed } from "./guard.js";
 import { type Announce, warnOfScript } from "./messages.js";
 import { trySignal } from "./process-tree.js";
 import { marginMsOf } from "./watchdog-protocol.js";
+
+/** A keep-alive may have corrected a deadline by this much since the watchdog was last told. */
+const WATCHDOG_LEAD_MS = 100;
 
 const messageOf = (error: unknown): string =>
   error instanceof Error ? error.message : String(error);
@@ -116,6 +120,11 @@ async function runGuarded(run: HeldRun, guard: Guard): Promise<Outcome> {
     stopForwarding();
     signal.removeEventListener("abort", onLost);
   });
+  if (!lost && guard.isOverdue) {
+    // The watchdog can act just before the client, which knows the reason for the deadline.
+    await pause(Math.min(Math.ceil(held.remainingMs), WATCHDOG_LEAD_MS));
+    if (held.signal.aborted) onLost();
+  }
   if (!lost) {
     if (!end.killed || !guard.isOverdue) return { code: end.code, end };
     announce("lost", "CMD was stopped because the lease renewal was not confirmed in time");
@@ -194,5 +203,7 @@ export async function runHeld(run: HeldRun): Promise<number> {
   const { code, end } = outcome;
   if (code !== HELD_EXIT.lost || !held.signal.aborted)
     await giveBack(run.giveBack ?? released(held), end, run);
+  // CMD has stopped ahead of a break. Without a release, the lock's history would say "revoked".
+  else if (held.signal.reason?.reason === "broken") held.release().catch(() => {});
   return code;
 }
