@@ -72,3 +72,11 @@ export function requestEnded(name: string, ended: EndReason, wasGranted: boolean
 export const tooLittleLeft = ({ name, lease }: Grant, remainingMs: number): string =>
   `${name} was granted, but lease ${lease} has only ${remainingMs} ms left, ` +
   "less than minRemainingMs";
+
+/** The failure for a grant whose lease had too little time left and could not be renewed. */
+export const notRenewed = ({ name, lease }: Grant): Failure => ({
+  code: "OUTCOME_UNKNOWN",
+  message:
+    `${name} was granted, but lease ${lease} could not be renewed to satisfy minRemainingMs; ` +
+    "send the request again with the same ID",
+});

@@ -25,7 +25,8 @@
  *
  * `granted`: the call determines the remaining time of the lease, and the grant's deadline.
  * - If enough time remains, the call responds and the phase becomes `answered`.
- * - If less than `minRemainingMs` remains, the call releases the lock and then fails.
+ * - If less than `minRemainingMs` remains, the call releases the lock and then fails. A request with
+ *   an identity renews the lease instead, because another copy may have delivered the grant.
  * - If the caller disconnects, the call releases the lock and finishes.
  *
  * `answered`: the response may still be on its way to the caller.
@@ -49,6 +50,7 @@ import {
   grantDeadline,
   holderBefore,
   type LockRequestView,
+  permissionsOf,
   type Refusal,
   requestPosition,
   requestStatus,
@@ -57,12 +59,14 @@ import {
 import type { ConnectionResource } from "../connection-resources.js";
 import type { Caller, Failure } from "../coordinator/index.js";
 import { outcomeUnknown } from "../failure.js";
+import type { LeaseOutcomes } from "../leases/lease-rpc.js";
 import { type PendingCall, unexpectedResult } from "../operations/call.js";
 import { askTimeLeft } from "../operations/lease.js";
 import type { Proposer } from "../proposals/proposal.js";
 import { grantedOf, holderOf } from "../views.js";
 import { type AcquireParams, acquireCommand, firstName } from "./acquire-command.js";
 import {
+  notRenewed,
   queuedLeaseEnded,
   requestEnded,
   tooLittleLeft,
@@ -375,9 +379,38 @@ export class Acquire implements Proposer, Waiter, ConnectionResource {
       const status = requestStatus(this.#call.core.machine.state, grant.key);
       if (status.kind === "entryEnded") this.ended(status.reason, true);
       else if (remainingMs >= this.#enoughMs) this.#answer(grant, remainingMs);
+      else if (this.#mustRenew(grant)) this.#renew(grant);
       else this.#releaseUnused(grant, remainingMs);
     };
     askTimeLeft(this.#call.core, grant.lease, onRemaining);
+  }
+
+  /**
+   * Whether a lease with too little time left is renewed. If the whole TTL is too short, no copy of
+   * the request can have delivered the grant. `lock.wait` may name another user's request, whose
+   * lease the caller must not renew.
+   */
+  #mustRenew({ lease, ttlMs }: Grant): boolean {
+    const { core, context } = this.#call;
+    const hasIdentity = context.request !== undefined || context.idempotencyKey !== undefined;
+    if (!hasIdentity || ttlMs < this.#enoughMs) return false;
+    if (core.machine.access.mode !== "on") return true;
+    const permissions = permissionsOf(core.machine.state, this.caller);
+    return !("kind" in permissions) && permissions.lease(lease) === null;
+  }
+
+  #renew(grant: Grant): void {
+    const { core } = this.#call;
+    const askedMs = core.time.nowMs();
+    const replied = (replies: LeaseOutcomes): void => {
+      if (this.#phase.at !== "granted") return;
+      const ttlMs = replies?.[0];
+      const status = requestStatus(core.machine.state, grant.key);
+      if (status.kind === "entryEnded") this.ended(status.reason, true);
+      else if (typeof ttlMs !== "number") this.#fail(notRenewed(grant));
+      else this.#answer(grant, Math.max(0, Math.floor(ttlMs - (core.time.nowMs() - askedMs))));
+    };
+    if (!core.keepAlives.request([grant.lease], { replied })) replied(null);
   }
 
   /**
