@@ -9,6 +9,7 @@ import type {
   ClaimEnd,
   CommandResult,
   EndReason,
+  ExecutedClaim,
   Grant,
   ItemOutcome,
   LeaseView,
@@ -109,6 +110,11 @@ export class Applier implements MachineOutput {
   jobChanged(job: string): void {
     this.#core.runWaits.changed(job);
     this.#jobs.changed(job);
+  }
+
+  claimExecuted(claim: ExecutedClaim): void {
+    if (claim.kind === "job.claim") this.#core.runWaits.executed(claim);
+    else this.#core.itemWaits.executed(claim);
   }
 
   claimEnded(end: ClaimEnd): void {

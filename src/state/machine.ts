@@ -31,7 +31,7 @@ import { isActiveRequest } from "./kv/record.js";
 import { readTxn } from "./kv/txn.js";
 import { STATE_LIMITS, type StateLimits } from "./limits.js";
 import { requestStatus } from "./lock/grant-status.js";
-import type { MachineOutput, StateStop } from "./output.js";
+import { type MachineOutput, requestIdOf, type StateStop } from "./output.js";
 import { type ReadonlyState, ReplicatedState } from "./replicated-state.js";
 import { settle } from "./settle.js";
 import { Skipping, skip } from "./skipping.js";
@@ -39,7 +39,6 @@ import { StateDigest } from "./snapshot/digest.js";
 import type { StateView } from "./snapshot/stream.js";
 import { SnapshotStream } from "./snapshot/stream.js";
 import { performJump } from "./system/jump.js";
-import type { ClaimedResult } from "./work-queue/declarations.js";
 import { claimedItems } from "./work-queue/read.js";
 
 const MAX_CLUSTER_TIME_MS = 2 ** 52;
@@ -213,9 +212,9 @@ export class StateMachine {
     const { dedup } = state;
     const found = dedup.find(request, lease, clusterTimeMs, limits);
     if (found !== null) return this.#presentResult(found);
-    const result = this.#execute(command);
-    const kept = asksAgain(command, result) ? openClaim(command) : result;
-    dedup.keep(request, kept, limits, this.#isLive);
+    const result = markOpen(command, this.#execute(command));
+    dedup.keep(request, result, limits, this.#isLive);
+    if (isWaitingClaim(command)) this.#reportClaim(command, result, requestIdOf(request));
     return result;
   }
 
@@ -227,9 +226,16 @@ export class StateMachine {
     this.#entry.idempotencyKey = key;
     const found = dedup.findKey(this.#entry, clusterTimeMs, limits);
     if (found !== null) return this.#presentResult(found);
-    const result = this.#execute(command);
-    if (!asksAgain(command, result)) dedup.keepKey(key, fingerprint, result, clusterTimeMs, limits);
+    const result = markOpen(command, this.#execute(command));
+    if (!isOpenClaim(result)) dedup.keepKey(key, fingerprint, result, clusterTimeMs, limits);
+    if (isWaitingClaim(command)) this.#reportClaim(command, result, requestIdOf({ key: given }));
     return result;
+  }
+
+  #reportClaim(command: WaitingClaim, result: CommandResult, request: string): void {
+    const isOpen = isOpenClaim(result);
+    const user = this.#entry.callerUser;
+    this.#state.applying.out.claimExecuted({ kind: command.kind, request, user, isOpen });
   }
 
   /** Refreshes a stored result. A retried acquire receives the current status of its request. */
@@ -352,25 +358,21 @@ export class StateMachine {
 
 type WaitingClaim = CommandOf<"queue.claim" | "job.claim">;
 
-/**
- * Whether a claim found no work, and the node that proposed the claim will retry it under the same
- * request identity.
- */
-function asksAgain(command: Command, result: CommandResult): command is WaitingClaim {
-  if (command.kind !== "queue.claim" && command.kind !== "job.claim") return false;
-  return command.asksAgain && result.kind === "claimed" && result.count === 0;
-}
+const isWaitingClaim = (command: Command): command is WaitingClaim =>
+  command.kind === "queue.claim" || command.kind === "job.claim";
+
+const isOpenClaim = (result: CommandResult): boolean =>
+  result.kind === "claimed" && result.isOpen === true;
 
 /**
- * Builds a placeholder response for a claim that is waiting for work. The placeholder reserves
- * room in the client's window for the real response, no matter how many other requests the client
- * makes in the meantime.
+ * Replaces the result of a claim that found no work, if its node will retry the claim under the
+ * same request identity. The node keeps waiting only after such a placeholder, because any other
+ * empty result is final and every retry would receive it again. The placeholder also reserves room
+ * in the client's window, no matter how many other requests the client makes in the meantime.
  */
-const openClaim = ({ lease }: WaitingClaim): ClaimedResult => ({
-  kind: "claimed",
-  token: 0,
-  count: 0,
-  lease: typeof lease === "string" ? lease : "",
-  ttlMs: 0,
-  isOpen: true,
-});
+function markOpen(command: Command, result: CommandResult): CommandResult {
+  if (!isWaitingClaim(command) || !command.asksAgain) return result;
+  if (result.kind !== "claimed" || result.count > 0) return result;
+  const lease = typeof command.lease === "string" ? command.lease : "";
+  return { kind: "claimed", token: 0, count: 0, lease, ttlMs: 0, isOpen: true };
+}

@@ -70,6 +70,24 @@ export interface ClaimEnd {
   readonly reason: "overdue" | "deleted" | "denied";
 }
 
+/**
+ * A claim with a request identity was executed. A client that has resent the request may have other
+ * copies of it waiting, on any node.
+ */
+export interface ExecutedClaim {
+  readonly kind: "queue.claim" | "job.claim";
+  /** The request's identity, as returned by `requestIdOf`. */
+  readonly request: string;
+  readonly user: number;
+  /** True if the claim found no work and keeps waiting. Otherwise its result is final and stored. */
+  readonly isOpen: boolean;
+}
+
+/** Converts a request's identity to a string. A client ID is never empty, so the forms differ. */
+export const requestIdOf = (
+  identity: { readonly client: string; readonly number: number } | { readonly key: string },
+): string => ("key" in identity ? `/${identity.key}` : `${identity.client}/${identity.number}`);
+
 /** How an attempt to process an item ended, or null if the change did not end an attempt. */
 export type ItemOutcome = "done" | "failed" | null;
 
@@ -96,6 +114,7 @@ export interface MachineOutput {
   moved(move: Move): void;
   /** Items of this work queue can be claimed now. */
   itemsClaimable(queue: string): void;
+  claimExecuted(claim: ExecutedClaim): void;
   claimEnded(end: ClaimEnd): void;
   /** An item was added, removed or requeued, or it failed. The backlog excludes dead items. */
   backlogChanged(queue: string, before: number, after: number, outcome: ItemOutcome): void;
@@ -121,6 +140,7 @@ export const SILENT: MachineOutput = {
   yieldAsked() {},
   moved() {},
   itemsClaimable() {},
+  claimExecuted() {},
   claimEnded() {},
   backlogChanged() {},
   jobChanged() {},

@@ -20,6 +20,14 @@ export interface AuditEvents {
   presentKey(key: string): string;
 }
 
+interface Answered {
+  readonly command: Command | null;
+  readonly again: boolean;
+  /** The request's ID. `client` is "" if the request has no number. */
+  readonly client: string;
+  readonly number: number;
+}
+
 export class Audit {
   readonly #events: AuditEvents;
   readonly #reader = new EntryReader(nodeBytes);
@@ -64,7 +72,7 @@ export class Audit {
    * Called once per command, in order. `again`: a request with that id has had this result before,
    * so that this may be the stored response, without a new effect.
    */
-  answered(result: CommandResult): { readonly command: Command | null; readonly again: boolean } {
+  answered(result: CommandResult): Answered {
     if (!this.#hasCommand) this.#events.fail("an answer without a command");
     const { client, number, idempotencyKey, command } = this.#reader;
     if (command !== null) mark(command, result);
@@ -74,7 +82,7 @@ export class Audit {
     const again = same.has(id);
     if (id !== "/0") same.add(id);
     this.#hasCommand = this.#reader.next();
-    return { command, again };
+    return { command, again, client, number };
   }
 
   #once(id: string, result: CommandResult): void {

@@ -14,6 +14,7 @@ import { randomStream, type SeededRandom } from "../../src/base/random.js";
 import type { Outcome } from "../../src/replica/coordinator/index.js";
 import { ADMIN_TOKEN, CALL_PORT, type PlainCall, WEBSOCKET_PORT } from "./client-endpoints.js";
 import type { SimCluster } from "./cluster.js";
+import type { Recipient } from "./deliveries.js";
 import { FrameWire, networkOf } from "./framing.js";
 import { drawDrift, type Process } from "./process.js";
 import { type Believer, Violation } from "./truth.js";
@@ -53,6 +54,8 @@ export class SimClient {
   readonly #believers = new Set<Believer>();
   /** Grants whose release has begun. */
   readonly #givenBack = new WeakSet<Held>();
+  /** The open connections, each with a function that tells its user that it has broken. */
+  readonly #wires = new Map<FrameWire, () => void>();
 
   constructor(cluster: SimCluster, name: string, life: number, options: ConnectOptions) {
     this.cluster = cluster;
@@ -72,7 +75,7 @@ export class SimClient {
   }
 
   #platform(): Platform {
-    const { process, random } = this;
+    const { cluster, process, random } = this;
     return {
       monotonicMs: () => process.monotonicMs(),
       wallMs: () => process.wallMs(),
@@ -82,7 +85,11 @@ export class SimClient {
       dial: (url, events) => {
         const { hostname } = new URL(url);
         let wire: FrameWire | null = null;
+        let recipient: Recipient | null = null;
         let closed = false;
+        const forget = (): void => {
+          if (wire !== null) this.#wires.delete(wire);
+        };
         const to = { host: hostname, port: WEBSOCKET_PORT };
         const cancel = this.#network.connect(to, 20_000, (error, connection) => {
           if (connection === null) {
@@ -92,13 +99,20 @@ export class SimClient {
           wire = new FrameWire(connection, {
             frame: bytes => {
               if (closed) return;
+              recipient?.received(bytes, cluster.nowMs, cluster.health.isServing(hostname));
               this.onFrame?.(bytes, true);
               events.onFrame(bytes);
             },
             drained: () => {},
             closed: reason => {
+              forget();
               if (!closed) events.onClose(reason);
             },
+          });
+          this.#wires.set(wire, () => {
+            wire = null;
+            closed = true;
+            events.onClose("reset");
           });
           this.connections += 1;
           events.onOpen();
@@ -106,12 +120,14 @@ export class SimClient {
         return {
           send: frame => {
             this.framesSent += 1;
+            recipient ??= cluster.truth.deliveries.greeted(this.name, frame);
             this.onFrame?.(frame, false);
             wire?.send(frame);
           },
           close: () => {
             closed = true;
             cancel();
+            forget();
             wire?.close();
           },
         };
@@ -221,6 +237,7 @@ export class SimClient {
         over = true;
         cancelTimer();
         cancelDial();
+        if (wire !== null) this.#wires.delete(wire);
         wire?.destroy();
         resolve(outcome);
       };
@@ -233,9 +250,29 @@ export class SimClient {
           drained: () => {},
           closed: () => finish(null),
         });
+        this.#wires.set(wire, () => {
+          wire = null;
+          finish(null);
+        });
         wire.send(Buffer.from(JSON.stringify(call)));
       });
     });
+  }
+
+  /**
+   * Breaks all connections on the client's side only. The nodes consider them open until the
+   * returned function is called. Returns null if the client has no connection.
+   */
+  dropConnections(): (() => void) | null {
+    const dropped = [...this.#wires];
+    if (dropped.length === 0) return null;
+    this.#wires.clear();
+    this.process.enter(() => {
+      for (const [, broken] of dropped) broken();
+    });
+    return () => {
+      for (const [wire] of dropped) wire.destroy();
+    };
   }
 
   /** The client considers at least one grant held. */

@@ -66,6 +66,8 @@ export class Health {
   /** The last committed entry, and when it was committed. */
   #lastIndex = 0;
   #advancedMs = 0;
+  /** The nodes that had to answer writes at the last look. */
+  #serving: readonly Patient[] = [];
   #probe = 0;
   #over = false;
 
@@ -106,6 +108,12 @@ export class Health {
   /** Ends the checks. */
   end(): void {
     this.#over = true;
+    this.#serving = [];
+  }
+
+  /** Whether the node must currently answer a write in time. */
+  isServing(name: string): boolean {
+    return this.#serving.some(({ node, harms }) => node.name === name && harms === 0);
   }
 
   /**
@@ -142,6 +150,7 @@ export class Health {
     if (!isMajority) this.#answeredMs = nowMs;
     for (const patient of this.#patients)
       if (!hasLeader || !settled.includes(patient)) patient.answeredMs = nowMs;
+    this.#serving = hasLeader ? settled : [];
     if (isMajority) this.#expectAnswers(settled);
     loop.after(LOOK_MS, () => this.#look());
   }
@@ -172,6 +181,7 @@ export class Health {
   #expectAnswers(settled: readonly Patient[]): void {
     const { nowMs } = this.#cluster;
     if (this.#isBackedUp()) {
+      this.#serving = [];
       this.#answeredMs = nowMs;
       for (const patient of settled) patient.answeredMs = nowMs;
     }

@@ -21,6 +21,7 @@ import {
 } from "../../src/state/index.js";
 import { Audit } from "./audit.js";
 import { sometimes } from "./coverage.js";
+import { Deliveries } from "./deliveries.js";
 import { DiagnosisModel } from "./diagnosis-model.js";
 import { Items } from "./items.js";
 import { JobModel } from "./job-model.js";
@@ -56,6 +57,7 @@ export interface Believer {
 export class Truth implements MachineOutput, Conditions {
   readonly machine: StateMachine;
   readonly believers = new Set<Believer>();
+  readonly deliveries: Deliveries = new Deliveries(this);
   readonly #entries: Committed[] = [];
   readonly #hashes = new Map<number, string>();
   readonly keys: KeyHistory;
@@ -203,7 +205,8 @@ export class Truth implements MachineOutput, Conditions {
   // Events of the machine.
 
   answer(_boot: number, _number: number, result: CommandResult): void {
-    const { command, again } = this.#audit.answered(result);
+    const { command, again, client, number } = this.#audit.answered(result);
+    this.deliveries.answered(client, number, result);
     this.locks.answered(command, result, again);
     this.#runs.answered(command, result, again);
     this.jobs.answered(command, result, again);
@@ -305,6 +308,7 @@ export class Truth implements MachineOutput, Conditions {
   yieldAsked(): void {}
 
   itemsClaimable(): void {}
+  claimExecuted(): void {}
   claimEnded(): void {}
   backlogChanged(): void {}
   waitersChanged(): void {}

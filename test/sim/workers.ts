@@ -25,7 +25,12 @@ export const WORKING: readonly ErrorCode[] = [
   "LEASE_FULL",
 ];
 
-export const workers: Workload = async (me, work) => {
+export const workers: Workload = (me, work) => pushAndWork(me, work, false);
+
+/** Pushes only into an empty queue, so that no later item wakes a worker that has missed one. */
+export const idleWorkers: Workload = (me, work) => pushAndWork(me, work, true);
+
+async function pushAndWork(me: SimClient, work: Work, isIdle: boolean): Promise<void> {
   const { truth } = me.cluster;
   const queue = me.client.queue<string>(NAME);
   if (!(await isConfigured(me, work, NAME))) return;
@@ -92,7 +97,8 @@ export const workers: Workload = async (me, work) => {
     } catch (error) {
       tolerateLockErrors(error, me, work, WORKING);
     }
-    await me.sleep(me.random.below(150));
+    do await me.sleep(me.random.below(isIdle ? 1_000 : 150));
+    while (isIdle && truth.items.left > 0 && !work.isOver());
   }
   await untilNoItemIsLeft(me, end);
   try {
@@ -100,7 +106,7 @@ export const workers: Workload = async (me, work) => {
   } finally {
     stop();
   }
-};
+}
 
 /** If the state remains full, no client gets a lease to claim with, so this gives up by `end`. */
 export async function untilNoItemIsLeft(

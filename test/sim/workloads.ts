@@ -28,7 +28,7 @@ import { slots } from "./slots.js";
 import { users } from "./users.js";
 import { watches } from "./watchers.js";
 import type { Workload } from "./work.js";
-import { workers } from "./workers.js";
+import { idleWorkers, workers } from "./workers.js";
 import { bulks, crowds, elsewhere } from "./writers.js";
 import { yieldAndBreak } from "./yield-and-break.js";
 
@@ -68,6 +68,7 @@ const RARE = {
   /** Beside native requests for the same locks. */
   etcd: { oneIn: 4, parts: times(2, "etcd", etcdLocks) },
   workers: { oneIn: 8, parts: times(3, "worker", workers) },
+  idleWorkers: { oneIn: 16, parts: times(2, "idle", idleWorkers) },
   paced: { oneIn: 16, parts: times(2, "paced", pacedWorkers) },
   oneLease: { oneIn: 8, parts: times(2, "one", oneLease) },
   /** The other clients may do everything there. */

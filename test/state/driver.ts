@@ -71,6 +71,7 @@ class Recorder implements MachineOutput {
   }
 
   itemsClaimable(): void {}
+  claimExecuted(): void {}
   claimEnded(): void {}
   backlogChanged(): void {}
   waitersChanged(): void {}

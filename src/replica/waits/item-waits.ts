@@ -7,14 +7,23 @@
  *
  * When items become claimable, one call per item is woken and makes a claim through the log. If
  * workers on several nodes compete for the same items, some workers get nothing and keep waiting.
+ *
+ * A request that was resent can have several copies, and a node cannot tell which copy has a live
+ * connection. Two rules keep a dead copy from taking work that no client receives:
+ *
+ * - Only the copy that is last in the log keeps waiting. The other copies fail with an error that
+ *   makes a client resend the request, so a live copy returns and a dead copy does not.
+ * - When one copy gets the final result, the other copies are woken and receive the stored result.
  */
 import { DeadlineHeap } from "../../base/deadline-heap.js";
-import type { ReadonlyState, StateMachine } from "../../state/index.js";
+import type { ExecutedClaim, ReadonlyState, StateMachine } from "../../state/index.js";
 import type { Rechecked, Rechecks } from "../access/rechecks.js";
 
 export interface ItemWaiter extends Rechecked {
   readonly waiterId: number;
   readonly queue: string;
+  /** The request's identity (see `requestIdOf`), or "" if it has none. */
+  readonly request: string;
   /** The lease and owner from the request, for display. Empty if not given. */
   readonly lease: string;
   readonly owner: string;
@@ -25,6 +34,8 @@ export interface ItemWaiter extends Rechecked {
   wake(share: number): void;
   /** Called when the deadline given to `enter` has passed. */
   due(): void;
+  /** Called when another copy of the request waits in place of this call. */
+  superseded(): void;
 }
 
 interface ItemWaitsCore {
@@ -42,6 +53,35 @@ class Waiting {
   claiming = 0;
 }
 
+/** Groups waiters by a field. Waiters whose field is empty are left out. */
+class WaitersBy {
+  readonly #field: "lease" | "request";
+  readonly #groups = new Map<string, Set<ItemWaiter>>();
+
+  constructor(field: "lease" | "request") {
+    this.#field = field;
+  }
+
+  keys(): Iterable<string> {
+    return this.#groups.keys();
+  }
+
+  get(key: string): Iterable<ItemWaiter> {
+    return this.#groups.get(key) ?? [];
+  }
+
+  add(waiter: ItemWaiter): void {
+    const key = waiter[this.#field];
+    if (key !== "") this.#groups.set(key, (this.#groups.get(key) ?? new Set()).add(waiter));
+  }
+
+  delete(waiter: ItemWaiter): void {
+    const key = waiter[this.#field];
+    const group = this.#groups.get(key);
+    if (group?.delete(waiter) === true && group.size === 0) this.#groups.delete(key);
+  }
+}
+
 export class ItemWaits {
   readonly #core: ItemWaitsCore;
   readonly #claimable: Claimable;
@@ -50,8 +90,10 @@ export class ItemWaits {
   readonly #waiters = new Map<number, ItemWaiter>();
   readonly #due = new DeadlineHeap<number>();
   readonly #changed = new Set<string>();
-  readonly #byLease = new Map<string, Set<ItemWaiter>>();
-  readonly #endedLeases = new Set<string>();
+  readonly #byLease = new WaitersBy("lease");
+  readonly #byRequest = new WaitersBy("request");
+  /** The calls that must claim again even if nothing is claimable. */
+  readonly #outdated = new Set<ItemWaiter>();
 
   constructor(core: ItemWaitsCore, claimable: Claimable, schedule: () => void) {
     this.#core = core;
@@ -78,8 +120,8 @@ export class ItemWaits {
     const { waiterId, queue } = waiter;
     this.#waiters.set(waiterId, waiter);
     this.#core.rechecks.add(waiter);
-    const { lease } = waiter;
-    if (lease !== "") this.#byLease.set(lease, (this.#byLease.get(lease) ?? new Set()).add(waiter));
+    this.#byLease.add(waiter);
+    this.#byRequest.add(waiter);
     this.#waitingFor(queue).waiters.set(waiterId, waiterId);
     if (dueMs === Number.POSITIVE_INFINITY) return;
     this.#due.set(waiterId, dueMs);
@@ -91,8 +133,9 @@ export class ItemWaits {
     const { waiterId, queue } = waiter;
     if (!this.#waiters.delete(waiterId)) return;
     this.#core.rechecks.delete(waiter);
-    const ofLease = this.#byLease.get(waiter.lease);
-    if (ofLease?.delete(waiter) === true && ofLease.size === 0) this.#byLease.delete(waiter.lease);
+    this.#byLease.delete(waiter);
+    this.#byRequest.delete(waiter);
+    this.#outdated.delete(waiter);
     this.#due.delete(waiterId);
     this.#queues.get(queue)?.waiters.delete(waiterId);
     this.#forgetIfEmpty(queue);
@@ -114,9 +157,23 @@ export class ItemWaits {
 
   /** Makes the lease's calls claim, so that they learn that their lease has ended. */
   leaseEnded(lease: string): void {
-    if (!this.#byLease.has(lease)) return;
-    this.#endedLeases.add(lease);
-    this.#schedule();
+    for (const waiter of this.#byLease.get(lease)) this.#wakeSoon(waiter);
+  }
+
+  /**
+   * Called for the claims of all nodes. The call that proposed the claim is not waiting at that
+   * moment, so any waiting call with the same identity is another copy.
+   */
+  executed({ request, user, isOpen }: ExecutedClaim): void {
+    for (const waiter of this.#byRequest.get(request)) {
+      if (!isOpen) {
+        this.#wakeSoon(waiter);
+      } else if (waiter.caller.user === user) {
+        // The users are compared because each user has its own idempotency keys.
+        this.leave(waiter);
+        waiter.superseded();
+      }
+    }
   }
 
   /** Calls `leaseEnded` for the leases whose end was skipped by a snapshot. */
@@ -125,8 +182,9 @@ export class ItemWaits {
     for (const lease of this.#byLease.keys()) if (!leases.has(lease)) this.leaseEnded(lease);
   }
 
-  /** Called after a snapshot has replaced the state. */
+  /** Called after a snapshot has replaced the state. It may have skipped the claims of copies. */
   restored(): void {
+    for (const waiter of this.#waiters.values()) if (waiter.request !== "") this.#wakeSoon(waiter);
     for (const queue of this.#queues.keys()) this.changed(queue);
   }
 
@@ -145,10 +203,7 @@ export class ItemWaits {
 
   /** Called at the end of an event-loop iteration. */
   flush(): void {
-    for (const lease of this.#endedLeases) {
-      this.#endedLeases.delete(lease);
-      for (const waiter of this.#byLease.get(lease) ?? []) this.#wakeOne(waiter, 1);
-    }
+    for (const waiter of this.#outdated) this.#wakeOne(waiter, 1);
     for (const queue of this.#changed) {
       this.#changed.delete(queue);
       const waiting = this.#queues.get(queue);
@@ -164,6 +219,11 @@ export class ItemWaits {
       if (waiter === undefined) return;
       this.#wakeOne(waiter, share);
     }
+  }
+
+  #wakeSoon(waiter: ItemWaiter): void {
+    this.#outdated.add(waiter);
+    this.#schedule();
   }
 
   #wakeOne(waiter: ItemWaiter, share: number): void {

@@ -10,6 +10,9 @@
  *
  * `waiting`: the call is waiting for work.
  * - If work may be available, the call proposes a claim and the phase becomes `claiming`.
+ * - If another copy of the request has obtained the result, the call proposes a claim to receive
+ *   that result, and the phase becomes `claiming`.
+ * - If another copy of the request has begun to wait, the call fails with `OUTCOME_UNKNOWN`.
  * - If the caller's permission is revoked, the call fails.
  * - If `waitMs` passes or the caller cancels, a request with an identity makes one last claim and
  *   the phase becomes `claiming`. The result of that claim is stored, so that a late copy of the
@@ -33,6 +36,7 @@ import {
   type PrivateLease,
   permissionsOf,
   type Refusal,
+  requestIdOf,
 } from "../../state/index.js";
 import { OF_CLUSTER } from "../access/caller.js";
 import type { ClientConnection } from "../connection.js";
@@ -49,6 +53,14 @@ import { waitFailure } from "./wait-failure.js";
 const FOREVER = Number.POSITIVE_INFINITY;
 /** The proposer for the commands that give work back. */
 const GIVING_BACK: Proposer = { caller: OF_CLUSTER, applied() {}, failed() {} };
+
+/** Clients resend a request after this code. The other copy may still obtain work. */
+const SUPERSEDED: Failure = {
+  code: "OUTCOME_UNKNOWN",
+  message:
+    "another copy of this request is now waiting, and may claim work; " +
+    "send the request again with the same ID to receive its result",
+};
 
 type Phase = "claiming" | "waiting" | "answered" | "done";
 type ClaimOperation = "queue.claim" | "job.claim";
@@ -93,6 +105,7 @@ export class WaitingClaim<Name extends ClaimOperation>
 {
   readonly waiterId: number;
   readonly queue: string;
+  readonly request: string;
   before: ConnectionResource | null = null;
   after: ConnectionResource | null = null;
   readonly #call: PendingCall<Name>;
@@ -115,6 +128,9 @@ export class WaitingClaim<Name extends ClaimOperation>
     this.#params = call.params;
     this.#source = source;
     this.queue = source.name;
+    const { request, idempotencyKey: key } = call.context;
+    const identity = request ?? (key === undefined ? null : { key });
+    this.request = identity === null ? "" : requestIdOf(identity);
     this.waiterId = call.core.waits.nextWaiterId();
     const { waitMs = 0 } = this.#params;
     this.#isLast = waitMs === 0;
@@ -150,6 +166,8 @@ export class WaitingClaim<Name extends ClaimOperation>
       return;
     }
     if (result.kind === "claimed" && result.count === 0) {
+      // Another copy of the request may have ended the wait. The stored result is then final.
+      if (this.#hasIdentity && result.isOpen !== true) this.#isLast = true;
       this.#foundNone();
       return;
     }
@@ -181,6 +199,10 @@ export class WaitingClaim<Name extends ClaimOperation>
     else this.#answerNone();
   }
 
+  superseded(): void {
+    this.failed(SUPERSEDED);
+  }
+
   connectionClosed(abandon: boolean): void {
     const phase = this.#phase;
     this.#isAbandoned = abandon && !this.#hasIdentity;
@@ -198,8 +220,7 @@ export class WaitingClaim<Name extends ClaimOperation>
   }
 
   get #hasIdentity(): boolean {
-    const { request, idempotencyKey } = this.#call.context;
-    return request !== undefined || idempotencyKey !== undefined;
+    return this.request !== "";
   }
 
   recheck(): void {

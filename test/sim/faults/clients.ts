@@ -1,6 +1,6 @@
 /**
- * Faults of clients: they stall, are suspended, crash, also while they hold locks, and lose their
- * connection for longer than a lease.
+ * Faults of clients: they stall, are suspended, crash, also while they hold locks, lose their
+ * connection for longer than a lease, and see a connection break that its node considers open.
  */
 import { waysBetween } from "../network.js";
 import type { Fault, FaultContext } from "./context.js";
@@ -44,10 +44,25 @@ const loseClient: Fault = context => {
   return true;
 };
 
+/**
+ * Only the client sees its connections break, as when a gateway loses its table. The client resends
+ * its requests while the nodes still serve the first copies.
+ */
+const halfOpen: Fault = context => {
+  const client = context.client();
+  const closeAtNodes = client?.dropConnections() ?? null;
+  if (client === null || closeAtNodes === null) return false;
+  const ms = 1 + context.random.below(context.byHardness(500, 4_000, 12_000));
+  context.note(`${client.name} drops its connections, which stay open for ${ms}`);
+  context.standFor(ms, closeAtNodes);
+  return true;
+};
+
 export const CLIENT_FAULTS = {
   pauseClient: (context: FaultContext) => stall(context, false),
   suspendClient: (context: FaultContext) => stall(context, true),
   killClient,
   killHolder,
   loseClient,
+  halfOpen,
 } as const;

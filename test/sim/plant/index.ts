@@ -5,6 +5,7 @@
 import { ACCESS } from "./access.js";
 import type { Bug } from "./bug.js";
 import { CLIENT } from "./client.js";
+import { COPIES } from "./copies.js";
 import { DIAGNOSIS_BUGS } from "./diagnosis.js";
 import { JOB_BUGS } from "./jobs.js";
 import { LOCKS } from "./locks.js";
@@ -25,6 +26,7 @@ export const BUGS: readonly Bug[] = [
   ...LOCKS,
   ...QUEUES,
   ...JOB_BUGS,
+  ...COPIES,
   ...DIAGNOSIS_BUGS,
   ...ACCESS,
   ...CLIENT,
