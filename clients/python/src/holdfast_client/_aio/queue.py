@@ -143,7 +143,8 @@ class Queue(Generic[V]):
         When `handle` returns, the item is acknowledged, unless `handle` has already called `ack` or
         `nack`. If `handle` raises, the item is retried, possibly by another worker. If the item is
         lost, the handler's task is cancelled. After `stop` is set, running handlers may continue
-        for up to `drain`.
+        for up to `drain`, and are then cancelled too. The item of a cancelled handler is given back
+        even if the handler returns, so a handler that did finish must call `ack`.
 
         If `on_error` is given, it receives the failures of handlers and acknowledgements, which are
         otherwise logged.
