@@ -28,8 +28,8 @@ export interface TlsHandshakes {
 
 /**
  * Intercepts the connections of `server` and diverts HTTP/2 and TLS. `server` receives all other
- * connections. It also receives, and rejects, connections that send nothing for `withinMs`. Returns
- * a function that passes a connection straight to `server`.
+ * connections. A connection that does not identify its protocol within `withinMs` is closed.
+ * Returns a function that passes a connection straight to `server`.
  */
 export function sharePort(
   server: Server,
@@ -43,11 +43,9 @@ export function sharePort(
     for (const listener of listeners) listener.call(server, socket);
   };
   const overHttp2 = (socket: Socket): void => http2(socket, http1);
-  const watched = (socket: Socket): Cancel =>
-    clock.after(withinMs, () => {
-      socket.removeAllListeners("readable");
-      server.emit("clientError", SILENT, socket);
-    });
+  // No response is sent, because there is no request. HTTP clients open spare connections, and
+  // would report an unsolicited response or take it for the response to their next request.
+  const watched = (socket: Socket): Cancel => clock.after(withinMs, () => socket.destroy());
   // Decrypted data is always HTTP.
   tls?.onDecrypted(socket =>
     look(socket, watched(socket), { http1, http2: overHttp2, tls: http1 }),
@@ -59,10 +57,6 @@ export function sharePort(
   });
   return http1;
 }
-
-const SILENT = Object.assign(new Error("no request arrived in time"), {
-  code: "ERR_HTTP_REQUEST_TIMEOUT",
-});
 
 interface Choice {
   readonly http1: Serve;

@@ -179,12 +179,11 @@ describe("on the client port", () => {
     expect((await node.ask("GET", "/health")).status).toBe(200);
   });
 
-  test("a connection that sends nothing is refused after its time limit", async () => {
+  test("a connection that sends nothing is closed without a response after its time limit", async () => {
     const impatient = await startNode({ times: { headersTimeoutMs: 50 } });
     const socket = connect(impatient.port, "127.0.0.1");
-    const [answer] = (await once(socket, "data")) as [Buffer];
-    expect(answer.toString()).toContain("REQUEST_TIMEOUT");
-    socket.destroy();
+    await once(socket.resume(), "close");
+    expect(socket.bytesRead).toBe(0);
     await impatient.stop();
   });
 
