@@ -70,7 +70,8 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
     `${shown(d, "key")} is a lock request: a put can change its value but not its lease`,
   NO_SUCH_KEY: d => `there is no key ${shown(d, "key")} at revision ${shown(d, "revision")}`,
   RESERVED_NAME: d =>
-    `${shown(d, "key")} ends in a 20-digit number above the current revision; such keys are reserved for kv.append`,
+    `${shown(d, "key")} ends in a 20-digit number above the current revision, and such keys ` +
+    "are reserved for kv.append; add a suffix such as .data to the key",
   HISTORY_GONE: d =>
     `the requested revision is no longer in the history, which begins at revision ` +
     `${shown(d, "oldestRevision")}; read the current state (revision ${shown(d, "revision")}) and continue from there`,

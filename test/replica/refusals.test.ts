@@ -121,3 +121,16 @@ it("a transaction with too many steps in all branches is refused without a log e
   expect(s.code(refused)).toBe("INVALID_PARAMETER");
   expect(s.replicas[0]!.coordinator.status().appliedIndex).toBe(appliedIndex);
 });
+
+it("a key that ends in the name of a run is rejected with advice that works", () => {
+  const s = new Cluster();
+  const client = s.client();
+  const run = { job: "report", slot: 1_700_000_000_000, ttlMs: 10_000 };
+  const { name } = s.result(client.call("slot.claim", run));
+  const put = client.call("kv.put", { key: `results/${name}`, value: "" });
+  expect(s.code(put)).toBe("RESERVED_NAME");
+  expect(put.outcome).toMatchObject({
+    failure: { message: expect.stringContaining("add a suffix such as .data") },
+  });
+  expect(s.code(client.call("kv.put", { key: `results/${name}.data`, value: "" }))).toBe("ok");
+});
