@@ -83,3 +83,16 @@ test("members of the previous release get no newer entries, and need none for it
   expect(s.commandsCommitted().flat()).toHaveLength(commands + 1);
   expect(new Set(formats(s))).toEqual(new Set([BASE_ENTRY_FORMAT]));
 });
+
+test("a member that is still catching up accepts the previous release's operations in full", () => {
+  const s = new Cluster(3);
+  s.log(3).lagging = true;
+  s.loop.runUntil(() => formats(s).at(-1) === ENTRY_FORMAT, 10_000);
+  const client = s.client(3);
+  const define = client.call("job.define", { job: "report", everyMs: 60_000 });
+  const pause = client.call("queue.configure", { name: "mails", paused: true, why: "a move" });
+  s.log(3).lagging = false;
+  expect([s.code(define), s.code(pause)]).toEqual(["ok", "ok"]);
+  const queue = s.result(client.call("queue.inspect", { name: "mails" }));
+  expect(queue.pause).toMatchObject({ why: "a move" });
+});

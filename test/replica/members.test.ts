@@ -83,21 +83,17 @@ describe.each([LEADER, FOLLOWER])(
       expect(asked).toHaveLength(3);
     });
 
-    it("may change a member's URLs, once all members support that", () => {
+    it("may change a member's URLs, even before the node has applied the cluster's entries", () => {
       const { s, asked } = setting();
       const update = { member: "n3", peerUrls: ["http://n3:2480"] };
-      expect(s.code(s.client(node).call("cluster.update", update))).toBe("INVALID_PARAMETER");
-      s.loop.advance(1_000);
       s.result(s.client(node).call("cluster.update", update));
       expect(asked).toEqual([{ kind: "update", ...update, member: 3 }]);
     });
 
-    it("may add a member without a name that is to vote, once all members support that", () => {
+    it("may add a member without a name that is to vote, even before the node has applied the cluster's entries", () => {
       const { s, asked } = setting();
       const { peerUrls } = ADD;
       const add = { peerUrls, promote: true };
-      expect(s.code(s.client(node).call("cluster.add", add))).toBe("UNAVAILABLE");
-      s.loop.advance(1_000);
       s.result(s.client(node).call("cluster.add", add));
       expect(asked).toEqual([{ kind: "add", name: "", peerUrls, becomesVoter: true }]);
     });

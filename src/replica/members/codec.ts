@@ -57,7 +57,7 @@ function readRequest(from: Reader): MemberRequest {
 }
 
 /** True if members that run 0.2.0 can read neither the request nor the resulting configuration. */
-export const needsNewestMembers = ({ name, becomesVoter }: Addition): boolean =>
+const needsNewestMembers = ({ name, becomesVoter }: Addition): boolean =>
   name === "" || becomesVoter === true;
 
 function readParts(from: Reader): MemberRequest {

@@ -3,12 +3,12 @@
  * the leader's log.
  */
 
+import type { ParamsOf } from "holdfast-protocol";
 import { formatNodeId } from "../../base/ids.js";
 import { admin, anyUser } from "../access/operation-permissions.js";
 import type { CoordinatorStatus, Failure } from "../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
-import { invalid, notUpgraded, notUpgradedFor, shuttingDown } from "../failure.js";
-import { needsNewestMembers } from "../members/codec.js";
+import { invalid, shuttingDown } from "../failure.js";
 import { askMember, type StatusView } from "../members/member-status.js";
 import { noSuchMember } from "../members/refusals.js";
 import { type Addition, type MemberReply, type MemberRequest, viewOf } from "../members/request.js";
@@ -101,20 +101,14 @@ const changing =
   (call, params) =>
     request(call, wanted(params), ({ member, members }) => call.succeed({ member, members }));
 
-const additionOf = ({ name = "", peerUrls, promote }: Parameters<typeof add>[1]): Addition => ({
+const additionOf = ({ name = "", peerUrls, promote }: ParamsOf<"cluster.add">): Addition => ({
   kind: "add",
   name,
   peerUrls,
   ...(promote === true ? { becomesVoter: true as const } : {}),
 });
 
-const addMember = changing<"cluster.add">(additionOf);
-
-export const add: Handler<"cluster.add"> = (call, params) => {
-  const isReadByAll = call.core.machine.entryFormat >= 4 || !needsNewestMembers(additionOf(params));
-  if (isReadByAll) addMember(call, params);
-  else call.fail(notUpgradedFor("adding a member without a name, or with automatic promotion,"));
-};
+export const add: Handler<"cluster.add"> = changing<"cluster.add">(additionOf);
 
 export const promote: Handler<"cluster.promote"> = changing(({ member, replacing = null }) => ({
   kind: "promote",
@@ -127,20 +121,11 @@ export const remove: Handler<"cluster.remove"> = changing(({ member }) => ({
   member,
 }));
 
-const changeUrls = changing<"cluster.update">(({ member, peerUrls }) => ({
+export const update: Handler<"cluster.update"> = changing(({ member, peerUrls }) => ({
   kind: "update",
   member,
   peerUrls,
 }));
-
-/**
- * Requires entry format 3, because a leader that runs the first release does not know this request
- * and would never answer.
- */
-export const update: Handler<"cluster.update"> = (call, params) => {
-  if (call.core.machine.entryFormat < 3) call.fail(notUpgraded("cluster.update"));
-  else changeUrls(call, params);
-};
 
 export const transfer: Handler<"cluster.transfer"> = (call, { to = null }) =>
   request(call, { kind: "transfer", to }, ({ member }) => call.succeed({ leader: member }));

@@ -151,9 +151,8 @@ export const nack = writing<"queue.nack">(
 );
 
 export const configure = writing<"queue.configure">(
-  ({ name, by, why, ...settings }, { core }) => {
-    // Entry formats before 4 cannot store who paused the queue, or why.
-    const said = core.machine.entryFormat < 4 || settings.paused !== true ? {} : { by, why };
+  ({ name, by, why, ...settings }) => {
+    const said = settings.paused === true ? { by, why } : {};
     return { kind: "queue.configure", name, settings, ...given(said) };
   },
   result => (result.kind === "queueConfigured" ? { settings: result.settings } : null),
