@@ -76,7 +76,9 @@ export const ADMIN_OPERATIONS = {
     errors: ["TOO_MANY_LOGINS", "STATE_FULL", "OUTCOME_UNKNOWN"],
   },
   "auth.logout": {
-    description: "Revokes the caller's session token. An API token is not revoked.",
+    description:
+      "Revokes the caller's session token, which other logins of the user may share unless the " +
+      "login was exclusive. An API token is not revoked.",
     params: access.AuthLogoutParams,
     result: access.AuthLogoutResult,
     errors: ["OUTCOME_UNKNOWN"],
