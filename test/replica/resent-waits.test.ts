@@ -5,6 +5,7 @@
 import type { OperationName } from "holdfast-protocol";
 import { describe, expect, it } from "vitest";
 import type { CallContext } from "../../src/replica/coordinator/index.js";
+import { RPC } from "../../src/replica/rpc/wire.js";
 import { ADMIN_TOKEN, type Asked, type Client, Cluster } from "./cluster.js";
 
 const NAME = "report";
@@ -187,6 +188,38 @@ it("claims of two users with the same Idempotency-Key both keep waiting", () => 
   const items = [{ value: "a" }, { value: "b" }];
   s.result(s.known({ token: ADMIN_TOKEN }).call("queue.push", { name: NAME, items }));
   expect(s.results(...claims)).toMatchObject(items.map(item => ({ items: [item] })));
+});
+
+it("lock.wait with minRemainingMs does not renew another user's lease", () => {
+  const s = new World("HTTP");
+  s.do("role.add", { role: "locker" });
+  s.do("role.grant", { role: "locker", prefix: NAME, verbs: ["lock"] });
+  const [, holder = "", other = ""] = ["root", "ana", "bob"].map(user => {
+    s.do("user.add", { user });
+    s.do("user.grant", { user, role: user === "root" ? "root" : "locker" });
+    return String(s.do("token.create", { user }).token);
+  });
+  s.do("auth.configure", { mode: "on" });
+  const ana = s.known({ token: holder });
+  const { lease } = s.result(ana.call("lease.grant", { ttlMs: TTL_MS }));
+  const { key } = s.result(ana.call("lock.acquire", { name: NAME, lease })) as { key: string };
+  s.loop.advance(10_000);
+  const params = { key, minRemainingMs: TTL_MS - 2_000 };
+  expect(s.code(s.known({ token: other }).call("lock.wait", params, IDENTITIES.HTTP))).not.toBe(
+    "ok",
+  );
+  expect(s.result(ana.call("lease.get", { lease })).remainingMs).toBeLessThan(TTL_MS - 2_000);
+});
+
+it("a lock whose lease cannot be renewed for minRemainingMs stays held, and a retry receives it", () => {
+  const s = new World("HTTP");
+  s.loop.advance(10_000);
+  const params = { name: NAME, lease: s.lease, minRemainingMs: TTL_MS - 2_000 };
+  const renewals: unknown[] = [RPC.keepAlive, RPC.keepAliveWithDeadlines];
+  s.logs.askFate = (_from, _to, question) => (renewals.includes(question[1]) ? "lose" : "deliver");
+  expect(s.code(s.send(2, "lock.acquire", params).asked)).toBe("OUTCOME_UNKNOWN");
+  s.logs.askFate = () => "deliver";
+  expect(s.code(s.send(2, "lock.acquire", params).asked)).toBe("ok");
 });
 
 describe.each(TRANSPORTS)("locks over %s", transport => {

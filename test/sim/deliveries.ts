@@ -1,6 +1,6 @@
 /**
- * Checks that whatever is granted to a live lease reaches its holder or is given back. A lock, a run
- * or an item that no client knows about would stay taken for as long as its lease is renewed.
+ * Checks that whatever is granted to a live lease reaches its holder or is given back. A lock, a
+ * run or an item that no client knows about would stay taken for as long as its lease is renewed.
  *
  * The log tells which request a grant belongs to, and the client's frames tell whether that request
  * was answered. Faults can delay a response for any length of time, so the check counts only the

@@ -25,8 +25,8 @@
  *
  * `granted`: the call determines the remaining time of the lease, and the grant's deadline.
  * - If enough time remains, the call responds and the phase becomes `answered`.
- * - If less than `minRemainingMs` remains, the call releases the lock and then fails. A request with
- *   an identity renews the lease instead, because another copy may have delivered the grant.
+ * - If less than `minRemainingMs` remains, the call releases the lock and then fails. A request
+ *   with an identity renews the lease instead, because another copy may have delivered the grant.
  * - If the caller disconnects, the call releases the lock and finishes.
  *
  * `answered`: the response may still be on its way to the caller.
