@@ -52,6 +52,8 @@ interface ModelJob {
   readonly inherited: Map<string, string>;
   /** The wall time at which the job was last defined, paused or resumed. */
   controlledMs: number;
+  /** Whether the job's times were last reported in format 6, which holds back overtaken runs. */
+  knowsNextTime: boolean;
   /** The wall time of the last event that started a run or may have prevented a start. */
   changedMs: number;
 }
@@ -131,6 +133,7 @@ export class JobModel {
   /** Describes a time after the claimed run that has passed, but has no record yet. */
   #overtaker({ job: name, slot }: Pick<Claim, "job" | "slot">, job: ModelJob): string | null {
     const { state, wallTimeMs } = this.#machine;
+    if (!job.knowsNextTime) return null;
     // A manual run can have a later time than the one that passed, and then overtakes that time.
     if (job.isPaused || slot % 1_000 !== 0 || !this.#isTimeOrdered) return null;
     const throughMs = state.jobs.get(name)?.throughMs ?? 0;
@@ -142,10 +145,15 @@ export class JobModel {
     return null;
   }
 
-  #expectLiveHolders({ job: name, lastMs }: PassedTimes): void {
-    if (this.#machine.state.jobs.gapAt(name, lastMs)?.reason !== "skipped") return;
-    if (this.#machine.state.jobs.get(name)?.version !== this.#machine.appliedIndex) return;
-    for (const [key, lease] of this.#jobs.get(name)?.inherited ?? [])
+  #reported({ job: name, lastMs }: PassedTimes, hasNextTime: boolean): void {
+    const { appliedIndex, state } = this.#machine;
+    const job = this.#jobs.get(name);
+    const stored = state.jobs.get(name);
+    if (job === undefined || stored?.version !== appliedIndex) return;
+    // A change of schedule in the same entry also sets the version, but leaves a period.
+    if (stored.periods.length === 0 || !hasNextTime) job.knowsNextTime = hasNextTime;
+    if (state.jobs.gapAt(name, lastMs)?.reason !== "skipped") return;
+    for (const [key, lease] of job.inherited)
       if (!renewedLeases.has(lease))
         this.#fail(
           `${name} ${lastMs} is skipped for ${key}, whose lease this leader has not renewed`,
@@ -183,7 +191,7 @@ export class JobModel {
     if (command.kind === "job.due") {
       this.#reportedMs = Math.max(this.#reportedMs, command.nowMs);
       if (Math.abs(command.nowMs - nowMs) > SAME_CLOCK_MS) this.#isTimeOrdered = false;
-      for (const passed of command.jobs) this.#expectLiveHolders(passed);
+      for (const passed of command.jobs) this.#reported(passed, command.nextMs !== undefined);
     } else if (command.kind === "job.forget") {
       this.#jobs.delete(command.job);
     } else if (command.kind === "job.run" && result.kind === "jobStarted") {
@@ -199,6 +207,7 @@ export class JobModel {
       const job: ModelJob = this.#jobs.get(name) ?? {
         ...{ definition, isPaused: false, schedules: [], changedMs: 0, controlledMs: 0 },
         ...{ manualSlots: new Set(), runs: new Map(), claims: new Map(), inherited: new Map() },
+        knowsNextTime: false,
       };
       this.#jobs.set(name, job);
       // An entry's time can be slightly older than that of a `job.due` before it in the entry.
