@@ -32,7 +32,7 @@ function settled(state: ReplicatedState, change: (state: ReplicatedState) => voi
 
 /**
  * Returns the next deadline in cluster time, or Infinity. The leader appends an entry at that time.
- * `wallMs` is the leader's wall clock. A wall-clock deadline counts only once it has passed,
+ * `wallMs` is the cluster's wall clock. A wall-clock deadline counts only once it has passed,
  * because it does not depend on the cluster time that a leader change could lose.
  */
 export function nextDeadlineMs(state: ReadonlyState, wallMs = state.wallTimeMs): number {

@@ -6,7 +6,7 @@
 export class Timestamp {
   /** Cluster time. */
   readonly ms: number;
-  /** The leader's wall clock. */
+  /** The cluster's wall clock. */
   readonly wallMs: number;
 
   constructor(ms: number, wallMs: number) {

@@ -99,6 +99,17 @@ test("a new leader with a fast clock releases no item before it has compared clo
   expect(claim.outcome).toBeNull();
 });
 
+test("two fast clocks out of five release no item early, even if one is the leader's", () => {
+  const s = started(5);
+  pushAt(s, s.loop.wallMs() + 3_000);
+  s.wallAheadMs.push(4_000, 4_000);
+  const claim = claimItem(s);
+  s.loop.advance(2_900);
+  expect(claim.outcome).toBeNull();
+  s.loop.advance(200);
+  expect(claim.outcome).toMatchObject({ ok: true });
+});
+
 test("a leader that cannot transfer leadership starts runs by the majority's time", () => {
   const s = new JobWorld();
   s.wallAheadMs[0] = -DAY_MS;

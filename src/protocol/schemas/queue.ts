@@ -48,7 +48,7 @@ const pushed = {
   ),
   atMs: Type.Optional(
     count(
-      "The item cannot be claimed until the leader's wall clock reaches this time, in milliseconds since 1970, and joins its group only then. At most 366 days ahead. Cannot be combined with `delayMs`.",
+      "The item cannot be claimed until the cluster's wall clock reaches this time, in milliseconds since 1970, and joins its group only then. At most 366 days ahead. Cannot be combined with `delayMs`.",
     ),
   ),
   dedupeKey: Type.Optional(

@@ -1,7 +1,7 @@
 /**
  * The cluster's wall clock. The leader writes this time into the header of each log entry and makes
- * runs due by it, and every node judges mutes and schedules by it. A node's own clock is not enough:
- * a leader that is a year ahead would release all timed items and silence every job for a year.
+ * runs due by it, and every node judges mutes and schedules by it. One clock is not enough: a
+ * leader that is a year ahead would release all timed items and silence every job for a year.
  *
  * A node therefore reads the other members' clocks, and `vote.ts` chooses the time. If the node's
  * own clock jumps, the time continues from before the jump until the next comparison has a result.

@@ -38,8 +38,13 @@ interface DueJob {
   readonly passed: PassedTimes;
 }
 
-const timeAfter = ({ job, passed }: DueJob): number =>
-  timetableOf(job.definition).next(Math.max(job.throughMs, passed.throughMs)) ?? 0;
+function timeAfter({ job, passed }: DueJob): number {
+  const throughMs = Math.max(job.throughMs, passed.throughMs);
+  // A further period may contain any time. The next command reports that period.
+  return job.periods.length > 1
+    ? throughMs + 1
+    : (timetableOf(job.definition).next(throughMs) ?? 0);
+}
 
 export interface SchedulerPorts {
   readonly clock: Clock;

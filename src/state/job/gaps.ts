@@ -3,8 +3,8 @@
  *
  * - A host with its own timer can claim a time inside a gap. The gap is shown in parts around such
  *   a run, so that each time has one record.
- * - The leader writes only the first time of a pause to the log, and the others when the pause ends.
- *   In the meantime, the gap is shown as extending to the latest scheduled time.
+ * - The leader writes only the first time of a pause to the log, and the others when the pause
+ *   ends. In the meantime, the gap is shown as extending to the latest scheduled time.
  */
 import type { ReadonlyState } from "../replicated-state.js";
 import { type Gap, isManual, type Job } from "./job.js";

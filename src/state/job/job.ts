@@ -48,8 +48,9 @@ export type Period = Of<typeof period>;
 const openRun = struct({
   slot: count,
   /**
-   * `worker` means `job.claim`, and `other` means `slot.claim`. `restored` is a claim of either kind
-   * from before a restore. The lost cluster may have finished that run, so it gets no further attempt.
+   * `worker` means `job.claim`, and `other` means `slot.claim`. `restored` is a claim of either
+   * kind from before a restore. The lost cluster may have finished that run, so it gets no further
+   * attempt.
    */
   claimedBy: oneOf(["nobody", "worker", "other", "restored"], { restored: 6 }),
   /** When a failed run may be claimed again, or 0 if it may be claimed now. */

@@ -57,7 +57,7 @@ export const lockRequestView = shape.record({
    * queued.
    */
   sinceMs: shape.count,
-  /** The same moment as `sinceMs` on the leader's wall clock, in milliseconds since 1970. */
+  /** The same moment as `sinceMs` on the cluster's wall clock, in milliseconds since 1970. */
   sinceWallMs: shape.count,
   /** Whether the lease belongs to this request and ends with it. */
   privateLease: shape.flag,

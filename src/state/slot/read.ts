@@ -19,7 +19,7 @@ export interface SlotRun {
    * unknown.
    */
   readonly heldMs?: number;
-  /** When the run ended, on the leader's wall clock. */
+  /** When the run ended, on the cluster's wall clock. */
   readonly endedWallMs?: number;
 }
 

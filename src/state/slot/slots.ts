@@ -23,7 +23,7 @@ export interface ClosedSlot {
   /** The fencing token of the run's claim. */
   readonly token: number;
   readonly owner: string;
-  /** When the run ended, on the leader's wall clock. */
+  /** When the run ended, on the cluster's wall clock. */
   readonly endedWallMs: number;
   /** How long the run was claimed, in cluster time, or null if it ended before format 3. */
   readonly heldMs: number | null;
