@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import asyncio
 
-from holdfast_client import aio
+import pytest
+
+from holdfast_client import Unavailable, aio
 from holdfast_client._aio.session import Session
 
 
@@ -23,5 +25,28 @@ def test_a_task_that_is_cancelled_as_its_session_opens_takes_no_lock(holdfast, m
             await asyncio.wait([task])
             assert task.cancelled()
             assert not await hf.lock("x").locked()
+
+    asyncio.run(main())
+
+
+def test_a_cancelled_task_stays_cancelled_if_its_session_closes_meanwhile(holdfast, monkeypatch):
+    async def main():
+        opening = asyncio.Event()
+
+        async def grant(_session):
+            opening.set()
+            await asyncio.Event().wait()
+
+        monkeypatch.setattr(Session, "_grant", grant)
+        async with aio.connect() as hf:
+            session = hf.session()
+            cancelled, other = (asyncio.ensure_future(session.lock(n).acquire()) for n in "xy")
+            await opening.wait()
+            await session.close()
+            cancelled.cancel()
+            await asyncio.wait([cancelled, other])
+            assert cancelled.cancelled()
+            with pytest.raises(Unavailable):
+                other.result()
 
     asyncio.run(main())

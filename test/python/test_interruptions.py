@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import gc
 import threading
+from contextlib import suppress
 
 import pytest
 from until import until
@@ -162,7 +163,9 @@ def test_a_job_worker_that_is_cancelled_as_a_request_fails_logs_nothing(holdfast
 
         async def declare(_worker):
             task.cancel()
-            raise HoldfastError("rejected", code="STATE_FULL")
+            with suppress(asyncio.CancelledError):
+                await asyncio.Event().wait()
+            raise HoldfastError("the request failed", code="UNAVAILABLE")
 
         monkeypatch.setattr(JobWorker, "declare", declare)
         async with aio.connect() as hf:
@@ -170,6 +173,7 @@ def test_a_job_worker_that_is_cancelled_as_a_request_fails_logs_nothing(holdfast
             await asyncio.wait([task])
 
     asyncio.run(main())
+    monkeypatch.undo()  # The patch refers to the tasks, which are logged when they are collected.
     gc.collect()
     assert problems == []
 

@@ -67,20 +67,17 @@ class Session:
             self._granting.add_done_callback(self._granted)
         granting = self._granting
         timeout = None if within_ms == FOREVER else within_ms / 1000
-        try:
-            return await result_within(asyncio.shield(granting), timeout)
-        except asyncio.CancelledError:
-            # `close` cancelled the request; the caller's task was not cancelled.
-            if granting.cancelled():
-                raise closed("session") from None
-            raise
-        except asyncio.TimeoutError:
+        await asyncio.wait([granting], timeout=timeout)  # Cancelling the caller spares the request.
+        if granting.cancelled():
+            raise closed("session")
+        if not granting.done():
             engine = self.context.engine
             if engine.has_found_no_cluster:
-                raise nobody_here(engine.link.last_failure) from None
+                raise nobody_here(engine.link.last_failure)
             why = engine.link.last_failure or "no node answered in time"
             message = f"no session could be opened: {why}; nothing was applied, try again later"
-            raise Unavailable(message, code="UNAVAILABLE", retryable=True) from None
+            raise Unavailable(message, code="UNAVAILABLE", retryable=True)
+        return granting.result()
 
     def _wait_longer(self, within_ms: float) -> None:
         """Extends the shared lease request so that it outlasts all its callers.
