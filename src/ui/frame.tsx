@@ -64,11 +64,10 @@ const Trouble = () =>
     <p class="card warning" role="alert">
       {trouble.value}
       {others.value.length > 0 && " You can open the web UI of another member:"}
-      {others.value.map((url, at) => (
-        <span key={url}>
-          {at === 0 ? " " : ", "}
-          <a href={`${url}/ui${location.search}`}>{url}</a>
-        </span>
+      {others.value.map(url => (
+        <a key={url} href={`${url}/ui${location.search}`}>
+          {url}
+        </a>
       ))}
     </p>
   );
