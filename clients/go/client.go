@@ -140,9 +140,9 @@ func (c *Client) timeout(ctx context.Context) time.Duration {
 //
 // Close first cancels the contexts of all holders and handlers. It then waits for the functions
 // passed to Run, Lead and Work to return, and keeps their locks meanwhile. That wait lasts at most
-// for the functions' margin (see [Options.Margin] and [WorkerTTL]), or for two seconds if the margin
-// is shorter. Close cannot wait for work under a holder from Acquire, Campaign or Claim, so stop
-// such work first.
+// for the functions' margin (see [Options.Margin] and [WorkerTTL]), or for two seconds if the
+// margin is shorter. Close cannot wait for work under a holder from Acquire, Campaign or Claim, so
+// stop such work first.
 //
 // Close finally revokes the client's leases. It returns an error if a function was still running
 // at that point. It also returns an error if the cluster does not confirm the revocation within two
@@ -186,7 +186,8 @@ func (c *Client) stopWork() (overrun error) {
 	}
 	if !c.waitUntil(c.closed, margin, func() bool { return len(c.functions) == 0 }) {
 		overrun = fmt.Errorf("holdfast: a function was still running %v after Close cancelled its "+
-			"context, so another client may overlap with it; return sooner, or raise the margin", margin)
+			"context, so another client may overlap with it; return sooner, or raise the margin",
+			margin)
 	}
 	// A cancelled claim may still receive items. They must be returned before the lease is
 	// revoked, because the revocation would count as a failed attempt.

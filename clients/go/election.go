@@ -60,8 +60,8 @@ func (e *Election) campaign(
 // length, including an outage that is in progress when it is called.
 //
 // When lead returns while the caller is still the leader, Lead resigns and returns the error of
-// lead, so nil always means that lead has finished. If ctx is done or the client is closed while the
-// caller is only a candidate, the error matches ctx.Err() or [ErrClosed].
+// lead, so nil always means that lead has finished. If ctx is done or the client is closed while
+// the caller is only a candidate, the error matches ctx.Err() or [ErrClosed].
 func (e *Election) Lead(
 	ctx context.Context, value string, lead func(context.Context, *Leadership) error,
 ) error {

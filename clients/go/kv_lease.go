@@ -7,8 +7,8 @@ import "context"
 // therefore show which processes are alive, for example the instances of a service.
 //
 // A lease can end while its process lives, for example in an outage that is longer than
-// [Options.TTL]. The client does not restore the keys. Wait for [Lease.Context] to be done, get a new
-// lease, and put the keys again.
+// [Options.TTL]. The client does not restore the keys. Wait for [Lease.Context] to be done, get a
+// new lease, and put the keys again.
 type Lease struct {
 	// hold provides the context. It is not among the lease's holds, so it does not keep the client
 	// from revoking a lease that has to be replaced.
@@ -42,8 +42,8 @@ func (l *Lease) ID() string { return l.hold.lease.id }
 // the lease can expire if keep-alives fail. Its [context.Cause] is then a [*LostError].
 func (l *Lease) Context() context.Context { return l.hold.Context() }
 
-// WithLease binds the key to lease, so that the cluster deletes the key when the lease ends. A later
-// put replaces this setting. The option cannot be combined with [TTL]. The error of the write
+// WithLease binds the key to lease, so that the cluster deletes the key when the lease ends. A
+// later put replaces this setting. The option cannot be combined with [TTL]. The error of the write
 // matches [ErrLeaseEnded] if the lease has ended.
 func WithLease(lease *Lease) PutOption { return leaseOption{lease} }
 

@@ -25,8 +25,8 @@ func NewQueue[T any](c *Client, name string) *Queue[T] {
 	return &Queue[T]{c, name, jsonCodec[T]{}}
 }
 
-// WithCodec returns a copy of q that converts its items with codec instead of as JSON. All producers
-// and workers of the queue must use the same format.
+// WithCodec returns a copy of q that converts its items with codec instead of as JSON. All
+// producers and workers of the queue must use the same format.
 func (q *Queue[T]) WithCodec(codec Codec[T]) *Queue[T] { return &Queue[T]{q.c, q.name, codec} }
 
 // A PushOption configures an item that is pushed.

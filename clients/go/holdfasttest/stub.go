@@ -21,11 +21,11 @@ const (
 	Returned Outcome = "returned" // The code called Item.Return.
 )
 
-// A Stub stands in for the cluster of one lock, leadership, run or item. It runs in memory, and stops
-// when the test has finished. It is safe for concurrent use.
+// A Stub stands in for the cluster of one lock, leadership, run or item. It runs in memory, and
+// stops when the test has finished. It is safe for concurrent use.
 //
-// A stub stores no keys. It ignores the steps of Item.Ack, and a real cluster rejects a write that is
-// [holdfast.HeldBy] a stub's holder.
+// A stub stores no keys. It ignores the steps of Item.Ack, and a real cluster rejects a write that
+// is [holdfast.HeldBy] a stub's holder.
 type Stub struct {
 	t      testing.TB
 	node   *stubNode
@@ -118,9 +118,9 @@ func (s *Stub) Note() string {
 	return s.node.note
 }
 
-// Break takes the lock, leadership, run or item from its holder, unless the holder has ended it. When
-// Break returns, the holder's context is cancelled with a [*holdfast.LostError] whose reason is
-// [holdfast.Broken].
+// Break takes the lock, leadership, run or item from its holder, unless the holder has ended it.
+// When Break returns, the holder's context is cancelled with a [*holdfast.LostError] whose reason
+// is [holdfast.Broken].
 func (s *Stub) Break() {
 	s.node.breakHolder()
 	<-s.holder.Done()

@@ -18,8 +18,8 @@ type fields = map[string]any
 
 const stubLease = "1"
 
-// A stubNode speaks enough of the WebSocket protocol to grant one lock, run or item. The values of a
-// [Stub] thus come from the real client, and behave as they do in production.
+// A stubNode speaks enough of the WebSocket protocol to grant one lock, run or item. The values of
+// a [Stub] thus come from the real client, and behave as they do in production.
 type stubNode struct {
 	name, key string
 	token     int64
