@@ -15,7 +15,7 @@ import {
   type StateMachine,
 } from "../../src/state/index.js";
 
-/** A longer gap between two frames counts as this long, because the client may have been cut off. */
+/** A longer gap between frames counts as this long, because the client may have been cut off. */
 const MAX_GAP_MS = 700;
 /** These limits exceed the time in which a healthy node must answer a write (health.ts). */
 const DELIVERED_MS = 2_000;
