@@ -102,7 +102,7 @@ const PROGRAMS = /** @satisfies {Record<string, Program>} */ ({
     find: () => firstOf(...onPath("postgres"), ...belowEach("/usr/lib/postgresql", "bin/postgres")),
     install: installPostgres,
   },
-  promtool: fromConda("promtool", "prometheus"),
+  promtool: fromDebian("promtool", "prometheus"),
   python: {
     find: () => firstOf(join(VENV, "bin/python")),
     install: installVenv,
