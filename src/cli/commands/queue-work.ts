@@ -95,7 +95,7 @@ async function workOn(
       // Read the getter for its side effect, which is to abort the signal if the claim has expired.
       // This process may have been suspended, so its timers may not have detected the expiry yet.
       void item.remainingMs;
-      // If the signal is aborted, CMD was told to stop, so its exit code says nothing about the item.
+      // After an abort, CMD was told to stop, so its exit code says nothing about the item.
       if (item.signal.aborted) throw item.signal.reason;
       if (code === 0) return;
       const error = wasEnded ? UNCERTAIN : `CMD exited with ${code}`;
