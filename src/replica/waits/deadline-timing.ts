@@ -24,6 +24,7 @@ export type DeadlineField = Pick<ResultOf<"queue.extend">, "deadline">;
 const CLOCK_RATE = 0.99;
 /** A reading is good enough if it costs the holder at most this share of its time. */
 const ACCEPTED_LOSS = 1 / 20;
+const UPGRADE_LOSS = 1 / 2;
 const NONE: DeadlineField = {};
 
 interface TimedCall {
@@ -61,7 +62,7 @@ export class DeadlineTiming {
   }
 
   /** Whether the holder would lose a noticeable part of its time without a `refresh`. */
-  isStale(deadline: HoldDeadline | null): boolean {
+  isStale(deadline: HoldDeadline | null, acceptedLoss = ACCEPTED_LOSS): boolean {
     if (deadline === null) return false;
     const { core, connection } = this.#call;
     const { clusterTimeMs } = core.machine;
@@ -70,7 +71,7 @@ export class DeadlineTiming {
     if (this.#stamp === null && connection.stamp !== null) return true;
     const elapsedMs = core.time.nowMs() - this.#readAtMs;
     const lossMs = elapsedMs - CLOCK_RATE * (clusterTimeMs - this.#clusterMs);
-    return lossMs > ACCEPTED_LOSS * (deadline.endsMs - clusterTimeMs);
+    return lossMs > acceptedLoss * (deadline.endsMs - clusterTimeMs);
   }
 
   /** Calls `done` immediately, or after a `refresh` if the reading is stale. */
@@ -110,8 +111,8 @@ export class DeadlineTiming {
   field(deadline: HoldDeadline | null): DeadlineField {
     if (deadline === null) return NONE;
     const { machine } = this.#call.core;
-    // During an upgrade, nothing would correct a poor estimate, and the grant might be unusable.
-    if (!knowsDeadlines(machine) && this.isStale(deadline)) return NONE;
+    // During an upgrade, nothing would correct an estimate that makes the grant nearly unusable.
+    if (!knowsDeadlines(machine) && this.isStale(deadline, UPGRADE_LOSS)) return NONE;
     const { reason, endsMs } = deadline;
     const after = (atMs: number): number =>
       Math.max(0, this.#readAtMs - atMs + endsMs - this.#clusterMs);
