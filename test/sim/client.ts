@@ -12,6 +12,7 @@ import {
 } from "../../clients/typescript/core/index.js";
 import { randomStream, type SeededRandom } from "../../src/base/random.js";
 import type { Outcome } from "../../src/replica/coordinator/index.js";
+import { grantDeadline } from "../../src/state/index.js";
 import { ADMIN_TOKEN, CALL_PORT, type PlainCall, WEBSOCKET_PORT } from "./client-endpoints.js";
 import type { SimCluster } from "./cluster.js";
 import type { Recipient } from "./deliveries.js";
@@ -36,6 +37,9 @@ function isForgotten(held: Held): boolean {
     return error instanceof LockLostError && error.details.cause === "the cluster says: forgotten";
   }
 }
+
+/** Whether the client derived the loss from a deadline, rather than from a report of the end. */
+const isForeseen = ({ details }: LockLostError): boolean => /about to/.test(String(details.cause));
 
 export class SimClient {
   readonly cluster: SimCluster;
@@ -147,7 +151,7 @@ export class SimClient {
     const { process } = this;
     let deadlineMs = Number.NEGATIVE_INFINITY;
     let lostAtMs = Number.POSITIVE_INFINITY;
-    const { signal } = held;
+    const { signal, marginMs } = held;
     const lost = (): void => {
       lostAtMs = process.monotonicMs();
       this.#mustHaveEnded(held);
@@ -162,7 +166,7 @@ export class SimClient {
         return true;
       }
       if (!this.#mayStillStop(held)) return false;
-      return nowMs < Math.min(lostAtMs, deadlineMs) + this.marginMs;
+      return nowMs < Math.min(lostAtMs, deadlineMs) + marginMs;
     });
     return () => {
       signal.removeEventListener("abort", lost);
@@ -171,13 +175,13 @@ export class SimClient {
   }
 
   /**
-   * A grant that can no longer be proven belongs to its holder for another margin, in which the
-   * holder has to stop. A machine that was suspended has used up its margin.
+   * A grant that the client has given up by its own clock belongs to its holder for another margin,
+   * in which the holder has to stop. A machine that was suspended has used up its margin.
    */
   #mayStillStop(held: Held): boolean {
     const { aborted, reason } = held.signal;
     if (!aborted || this.process.hasSlept || this.#givenBack.has(held)) return false;
-    return reason instanceof LockLostError && reason.reason === "unproven";
+    return reason instanceof LockLostError && (reason.reason === "unproven" || isForeseen(reason));
   }
 
   /**
@@ -205,7 +209,9 @@ export class SimClient {
   #mustHaveEnded(held: Held): void {
     const { reason } = held.signal;
     if (!(reason instanceof LockLostError) || reason.reason === "unproven") return;
-    if (!this.cluster.truth.holds(held.key)) return;
+    const { truth } = this.cluster;
+    if (!truth.holds(held.key)) return;
+    if (isForeseen(reason) && grantDeadline(truth.machine.state, held.key) !== null) return;
     const what = `${this.name} was told that ${held.key} is ${reason.reason}, and it holds`;
     // A listener must not throw.
     this.cluster.failure ??= new Violation(what);
@@ -225,6 +231,13 @@ export class SimClient {
       cluster.truth.believers.delete(believer);
       this.#believers.delete(believer);
     };
+  }
+
+  /** Like `believeIn`, for the claim of an item that has a time limit. */
+  believeInClaim(token: number, holds: () => boolean): void {
+    const { process, name: who } = this;
+    const believes = () => (process.isRunning && !process.clocksLie ? holds() : null);
+    this.cluster.truth.claimBelievers.set(token, { who, name: "", key: "", believes });
   }
 
   /** One call as over HTTP; null: the connection broke, or there was no response in time. */

@@ -33,6 +33,9 @@ export const RARE = {
   "grant came before its cancel": "a request is cancelled after it was granted",
   "wait cancelled": "a waiting request is cancelled, and the log agrees",
   "wait ended with its lease": "a waiter's lease expires while it is queued",
+  "a holder stopped before its deadline":
+    "a client foresees the end of its grant, by its own clock",
+  "an item returned after its maxRunMs": "a claim ends although its lease is alive",
   "long queue": "five or more requests are in one queue",
   "history gone for a watcher": "a watch requests a start revision that is compacted",
   "a watch resumed elsewhere": "a watch resumes over another connection without a gap",

@@ -88,6 +88,14 @@ export class Items {
     }
   }
 
+  /** The claim has reached its queue's `maxRunMs`. */
+  overdue(token: number): void {
+    const item = this.#claims.get(token);
+    if (item === undefined || !this.isClaimed(token)) this.#fail(`${token} is overdue, but ended`);
+    sometimes("an item returned after its maxRunMs");
+    this.#failed(item, false);
+  }
+
   /** Whether this claim is valid now. */
   isClaimed(token: number): boolean {
     const item = this.#claims.get(token);

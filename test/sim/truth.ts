@@ -6,6 +6,7 @@
 import { nodeBytes } from "../../src/server/ports/index.js";
 import {
   type Change,
+  type ClaimEnd,
   type CommandResult,
   type EndReason,
   type Grant,
@@ -57,6 +58,8 @@ export interface Believer {
 export class Truth implements MachineOutput, Conditions {
   readonly machine: StateMachine;
   readonly believers = new Set<Believer>();
+  /** The workers that hold items with a time limit, by claim token. */
+  readonly claimBelievers = new Map<number, Believer>();
   readonly deliveries: Deliveries = new Deliveries(this);
   readonly #entries: Committed[] = [];
   readonly #hashes = new Map<number, string>();
@@ -309,7 +312,16 @@ export class Truth implements MachineOutput, Conditions {
 
   itemsClaimable(): void {}
   claimExecuted(): void {}
-  claimEnded(): void {}
+
+  claimEnded({ token, reason }: ClaimEnd): void {
+    const one = this.claimBelievers.get(token);
+    this.claimBelievers.delete(token);
+    if (reason !== "overdue") return;
+    if (one !== undefined && this.#believes(one))
+      this.fail(`${one.who} believes it holds claim ${token}, whose maxRunMs has passed`);
+    this.items.overdue(token);
+  }
+
   backlogChanged(): void {}
   waitersChanged(): void {}
 

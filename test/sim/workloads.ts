@@ -5,6 +5,7 @@
  */
 import { randomStream, type SeededRandom } from "../../src/base/random.js";
 import { chosenLeases } from "./chosen-leases.js";
+import { deadlineHolders, deadlineWorkers } from "./deadline-holders.js";
 import { declarations, timedHolders } from "./declarations.js";
 import type { SlowPart } from "./defaults.js";
 import { directories } from "./directories.js";
@@ -76,6 +77,10 @@ const RARE = {
   directories: { oneIn: 8, parts: times(2, "tree", directories) },
   poisonings: { oneIn: 16, parts: times(1, "poison", poisonings) },
   suspended: { oneIn: 8, parts: times(2, "suspended", suspendedHolders) },
+  deadlines: {
+    oneIn: 6,
+    parts: [...times(2, "deadline", deadlineHolders), ...times(1, "overrun", deadlineWorkers)],
+  },
   jobWorkers: {
     oneIn: 6,
     parts: [...times(3, "job", jobWorkers), ...times(1, "jobAdmin", jobAdministrators)],

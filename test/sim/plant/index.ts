@@ -6,6 +6,7 @@ import { ACCESS } from "./access.js";
 import type { Bug } from "./bug.js";
 import { CLIENT } from "./client.js";
 import { COPIES } from "./copies.js";
+import { DEADLINE_BUGS } from "./deadlines.js";
 import { DIAGNOSIS_BUGS } from "./diagnosis.js";
 import { JOB_BUGS } from "./jobs.js";
 import { LOCKS } from "./locks.js";
@@ -30,5 +31,6 @@ export const BUGS: readonly Bug[] = [
   ...DIAGNOSIS_BUGS,
   ...ACCESS,
   ...CLIENT,
+  ...DEADLINE_BUGS,
   ...SLOW,
 ];

@@ -1,0 +1,56 @@
+/** Bugs in the deadlines that the cluster announces to holders. */
+import type { Overrides } from "../script.js";
+import type { Bug } from "./bug.js";
+
+const only = (workload: string): Overrides => ({
+  workloads: Array(3).fill(workload),
+  operator: false,
+  plan: "none",
+  calm: false,
+  blind: false,
+});
+const by = /believes it holds/;
+
+export const DEADLINE_BUGS: readonly Bug[] = [
+  {
+    name: "a grant does not state its deadline",
+    file: "dist/replica/waits/deadline-timing.js",
+    find: "const { reason, endsMs } = deadline;",
+    replace: `const { reason, endsMs } = deadline;
+        if (typeof deadline.hold === "string") return NONE;`,
+    withinSeeds: 6,
+    why: "a holder outlives a maxHoldMs that is shorter than its keep-alive interval",
+    by,
+    overrides: only("deadline"),
+  },
+  {
+    name: "the deadline of a claim counts from the arrival of the response",
+    file: "clients/typescript/dist/core/queue/queue-claims.js",
+    find: "lease.deadlines.granted(item, ok.deadline, sent);",
+    replace: "lease.deadlines.granted(item, ok.deadline, lease.sendingNow());",
+    withinSeeds: 12,
+    why: "a worker whose response was delayed still works when another worker gets the item",
+    by,
+    overrides: only("overrun"),
+  },
+  {
+    name: "keep-alives do not report the deadline of a break",
+    file: "dist/replica/leases/deadline-notices.js",
+    find: 'if (reason !== "overdue")',
+    replace: 'if (reason === "broken") continue; if (reason !== "overdue")',
+    withinSeeds: 6,
+    why: "a holder that keeps renewing its lease learns of the break only afterwards",
+    by,
+    overrides: only("deadline"),
+  },
+  {
+    name: "the deadline of a break is less than a TTL away",
+    file: "dist/replica/waits/break.js",
+    find: "Math.min(LIMITS.graceMaxMs, ttlMs)",
+    replace: "Math.ceil(ttlMs * 0.6)",
+    withinSeeds: 10,
+    why: "a holder that is cut off before it hears of the break relies on its last keep-alive",
+    by,
+    overrides: only("deadline"),
+  },
+];
