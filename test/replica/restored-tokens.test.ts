@@ -142,10 +142,10 @@ describe("the first entry of a restored cluster", () => {
     expect(s.machines[2]?.revision).toBeGreaterThanOrEqual(START_MS * 1_000);
   });
 
-  test("waits for a late member's clock if the other two clocks disagree", () => {
+  test("waits for the other members' clocks, until a majority agrees", () => {
     const s = new RestoredCluster(restoredFrom(file), START_MS, [-YEAR_MS, 0, 0]);
     s.logs.askFate = (_from, to) =>
-      to.id === 3 && s.loop.monotonicMs() < 3_000 ? "lose" : "deliver";
+      s.loop.monotonicMs() < (to.id === 3 ? 3_000 : 500) ? "lose" : "deliver";
     expect(token(s.elect())).toBeGreaterThan(START_MS * 1_000);
   });
 

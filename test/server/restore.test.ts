@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pino } from "pino";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { BackupDecoder, BackupEncoder } from "../../src/base/backup-format.js";
 import { configurationFrom } from "../../src/server/configuration.js";
 import type { Flags } from "../../src/server/flag-values.js";
@@ -128,4 +128,19 @@ test("a first start is rejected if the member was restored one directory above o
   expect(start("n2", join(above, "n2"))).not.toThrow();
   writeFileSync(join(directory, "identity"), "a private key");
   expect(start("n1", join(directory, "new"))).not.toThrow();
+});
+
+test("a restore warns of a clock that is behind, and of this member's data nearby", async () => {
+  const warnings: string[] = [];
+  const warn = (message: string): void => void warnings.push(message);
+  const dataDir = join(directory, "twice");
+  await restored({ dataDir, initialCluster: THREE }, { warn });
+  expect(warnings).toEqual([]);
+  const clock = vi.spyOn(Date, "now").mockReturnValue(Date.now() - 3_600_000);
+  onTestFinished(() => clock.mockRestore());
+  await restored({ dataDir: join(dataDir, "data"), initialCluster: THREE }, { warn });
+  expect(warnings).toEqual([
+    expect.stringContaining(`${dataDir} also contains data of n1`),
+    expect.stringContaining("clock is earlier than the time at which the backup was taken"),
+  ]);
 });
