@@ -4,7 +4,7 @@
  * into one of these directories and the node starts on the other, the node would create an empty
  * cluster and report itself ready.
  *
- * Only a member with this node's name counts, so the directories of different members may be nested.
+ * Only a member with this node's name counts, so different members' directories may be nested.
  */
 import { readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
