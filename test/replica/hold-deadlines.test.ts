@@ -120,7 +120,7 @@ describe("A keep-alive", () => {
     }
     expect(deadlinesOf(s, holder, lease)).toBeUndefined();
     s.client(3).call("lock.break", { key });
-    s.loop.advance(0);
+    s.loop.advance(10);
     s.logs.autoCommit = true;
     s.logs.commit();
     expect(deadlinesOf(s, holder, lease)).toMatchObject([{ key, inMs: about(TTL) }]);
