@@ -336,7 +336,6 @@ test("an item whose claim was answered too late is not worked on", async () => {
 test("a worker hears that its claim is over, also when it had no connection at that moment", async () => {
   const t = await begin();
   const jobs = t.connect().queue<Job>("jobs");
-  await jobs.configure({ maxRunMs: 2_000, retryMs: 60_000 });
   await jobs.pushAll([{ value: { n: 1 } }, { value: { n: 2 } }]);
   const worker = t.connect();
   const [first, second] = await worker.queue<Job>("jobs").claim({ limit: 2 });
@@ -346,7 +345,7 @@ test("a worker hears that its claim is over, also when it had no connection at t
   expect(first?.signal.reason).toBeInstanceOf(LockLostError);
   expect([first?.remainingMs, second?.signal.aborted]).toEqual([0, false]);
   t.pause(worker);
-  await t.advance(2_500);
+  await jobs.purge([second?.id ?? 0]);
   await t.dropLeader();
   t.resume(worker);
   await t.advance(1_000);
