@@ -75,7 +75,8 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
   HISTORY_GONE: d =>
     `the requested revision is no longer in the history, which begins at revision ` +
     `${shown(d, "oldestRevision")}; read the current state (revision ${shown(d, "revision")}) and continue from there`,
-  REVISION_IN_FUTURE: d => `revision ${shown(d, "revision")} has not been reached yet`,
+  REVISION_IN_FUTURE: d =>
+    `the requested revision has not been reached yet; the current revision is ${shown(d, "revision")}`,
   STATE_FULL: d =>
     d.mutes !== undefined
       ? `there are already ${d.mutes} mutes, which is the limit; remove some with holdfast unmute`
