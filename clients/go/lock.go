@@ -205,7 +205,8 @@ func (h *Held) Annotate(ctx context.Context, progress string) error {
 // also the first step of breaking a lock.
 type YieldRequest struct {
 	By, Why string
-	// Grace is how long the requester intends to wait.
+	// Grace is how long the requester intends to wait. For a break, the lock's context is cancelled
+	// one margin before Grace has elapsed, so plan the remaining work by the lock's Remaining.
 	Grace time.Duration
 }
 

@@ -106,6 +106,8 @@ export interface YieldEvent {
   readonly name: string;
   /** How much longer the holder may keep the lock before the grant may be broken. */
   readonly graceMs: number;
+  /** Set if a break is pending and the grant ends when `graceMs` has elapsed. */
+  readonly breaks?: true;
   readonly by?: string;
   readonly why?: string;
 }

@@ -48,6 +48,8 @@ export interface YieldAsk {
   readonly by: string;
   readonly why: string;
   readonly graceMs: number;
+  /** Set if a break is pending and the grant ends when `graceMs` has elapsed. */
+  readonly breaks?: true;
 }
 
 /**

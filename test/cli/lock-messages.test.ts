@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { askedHolders, askToYield, describeAsked } from "../../src/cli/commands/hand-over.js";
 import { signalName } from "../../src/cli/commands/held.js";
 import { locksTable } from "../../src/cli/commands/locks.js";
-import { describeLock, headline } from "../../src/cli/commands/who.js";
+import { describeEnd, describeLock, headline } from "../../src/cli/commands/who.js";
 import type { Context } from "../../src/cli/context.js";
 import { describeAsk, describeWait, ordinal } from "../../src/cli/output/holders.js";
 
@@ -108,6 +108,18 @@ test("a request to release is shown with its sender, reason and time, if given",
   );
   expect(describeAsk({ by: "\u001b[2J", why: "a\nb", graceMs: 0 })).toBe(
     "?[2J asks you to release the lock (a?b)",
+  );
+});
+
+test("a break is announced with the time until CMD is stopped", () => {
+  expect(describeAsk({ by: "ops", graceMs: 30_000, stopInMs: 23_000 })).toBe(
+    "ops asks you to release the lock within 23 s",
+  );
+});
+
+test("a release during a pending break is shown with the break's sender and reason", () => {
+  expect(describeEnd({ reason: "released", pendingBreak: { by: "ops", why: "stuck" } })).toBe(
+    "released before a break by ops (stuck)",
   );
 });
 

@@ -50,6 +50,19 @@ describe("a holder that is asked to release", () => {
     held.assertHeld();
   });
 
+  test("learns when it will be told to stop, but only for a break", async () => {
+    const { held } = await holding();
+    const { key, name, marginMs } = held;
+    const stops: (number | undefined)[] = [];
+    held.onYieldAsked(({ stopInMs }) => stops.push(stopInMs));
+    const event = { event: "yield", lease: "a1", key, name, graceMs: 30_000 };
+    cluster.node.connection.send(event);
+    cluster.node.connection.send({ ...event, breaks: true });
+    cluster.node.connection.send({ ...event, breaks: true, graceMs: 1 });
+    await cluster.settle();
+    expect(stops).toEqual([undefined, 29_700 - marginMs, 0]);
+  });
+
   test("receives the newest of the earlier requests after it adds a listener, and not within that call", async () => {
     const { held } = await holding();
     await ask(held, "ops", "deploy", 30_000);

@@ -226,6 +226,20 @@ describe("a right", () => {
     expect(broken).toMatchObject([{ caller: { name: "(cluster)" }, subject: { why } }]);
   });
 
+  it("that is revoked is named in the lock's history if the holder releases in time", () => {
+    const { s, root } = enforced();
+    const ana = s.known(ANA, 2);
+    const { lease } = s.result(ana.call("lease.grant", { ttlMs: 3_600_000 }));
+    const grant = s.result(ana.call("lock.acquire", { name: "open/l", lease }));
+    s.result(root.call("user.revoke", { user: "ana", role: "r" }));
+    s.loop.advance(1_000);
+    expect(ana.of("yield")).toMatchObject([{ breaks: true }]);
+    s.result(ana.call("lock.release", { key: "key" in grant ? grant.key : "" }));
+    expect(s.result(root.call("lock.inspect", { name: "open/l" })).recent).toMatchObject([
+      { reason: "released", pendingBreak: { by: "the cluster" } },
+    ]);
+  });
+
   it("is missing where a lease is another user's, and where all leases are listed", () => {
     const { s, root } = enforced();
     const { lease } = s.result(root.call("lease.grant", { ttlMs: TTL }));

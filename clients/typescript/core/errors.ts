@@ -120,14 +120,20 @@ export class YieldAsked extends Error {
    * this client.
    */
   readonly graceMs: number;
+  /**
+   * Present for a break. The holder is told to stop about this long after the request arrived,
+   * which is one margin before `graceMs` has elapsed.
+   */
+  declare readonly stopInMs?: number | undefined;
 
-  constructor(lock: string, request: Readonly<Record<string, unknown>>) {
+  constructor(lock: string, request: Readonly<Record<string, unknown>>, stopInMs?: number) {
     const { by, why, graceMs } = request;
     const who = typeof by === "string" ? by : "another client";
     super(`${lock}: ${who} asks for the lock${typeof why === "string" ? ` (${why})` : ""}`);
     if (typeof by === "string") this.by = by;
     if (typeof why === "string") this.why = why;
     this.graceMs = typeof graceMs === "number" ? graceMs : 0;
+    if (stopInMs !== undefined) this.stopInMs = stopInMs;
   }
 }
 

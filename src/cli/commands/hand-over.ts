@@ -258,8 +258,9 @@ export function breakCommand(): Command {
     .option("--force", "break the lock immediately, without asking the holder")
     .addHelpText(
       "after",
-      "\nThe holder may keep the lock for one TTL of its lease. Renewing the\n" +
-        "lease does not extend that time.\nHere --key selects a grant, so set HOLDFAST_KEY for " +
+      "\nThe lock is broken after one TTL of the holder's lease, even if the lease is\n" +
+        "renewed. The holder is told to stop one margin earlier, so holdfast lock sends\n" +
+        "SIGTERM to its CMD after about four fifths of the TTL.\nHere --key selects a grant, so set HOLDFAST_KEY for " +
         "the private key of --cert.\nExit codes: 0 the grant has ended; 1 it had already " +
         "ended; 4 there are several\nholders and you must choose one.",
     );

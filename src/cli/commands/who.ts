@@ -175,8 +175,10 @@ function describeQueue(info: LockInfo, proclaims: string): string {
   return `\n\n${requestTable(rows)}${hidden}`;
 }
 
-/** Returns text such as "broken by ops (stuck)". */
-export function describeEnd({ reason, by, why }: Pick<Transition, "reason" | "by" | "why">) {
+/** Returns text such as "broken by ops (stuck)" or "released before a break by ops (stuck)". */
+export function describeEnd(end: Pick<Transition, "reason" | "by" | "why" | "pendingBreak">) {
+  const { by, why } = end.pendingBreak ?? end;
+  const reason = end.pendingBreak === undefined ? end.reason : `${end.reason} before a break`;
   const who = by === undefined ? "" : ` by ${printable(by)}`;
   return `${reason}${who}${why === undefined ? "" : ` (${printable(why)})`}`;
 }

@@ -83,10 +83,14 @@ export function describeWait(
   return [by, quiet, you].filter(part => part !== "").join("; ");
 }
 
-/** Returns text such as "ops asks you to release it within 5 s (deploy)". */
-export function describeAsk({ by, why, graceMs }: Pick<YieldAsked, "by" | "why" | "graceMs">) {
+/**
+ * Returns text such as "ops asks you to release the lock within 5 s (deploy)". For a break, the
+ * text states the time until CMD gets SIGTERM.
+ */
+export function describeAsk(asked: Pick<YieldAsked, "by" | "why" | "graceMs" | "stopInMs">) {
+  const { by, why, graceMs, stopInMs: leftMs = graceMs } = asked;
   const who = by === undefined ? "another client" : printable(by);
   const reason = why === undefined ? "" : ` (${printable(why)})`;
-  const time = graceMs > 0 ? ` within ${formatDuration(graceMs)}` : "";
+  const time = leftMs > 0 ? ` within ${formatDuration(leftMs)}` : "";
   return `${who} asks you to release the lock${time}${reason}`;
 }

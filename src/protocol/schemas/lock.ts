@@ -165,6 +165,15 @@ const Transition = record({
   reason: EndReason,
   by: Type.Optional(text("Who ended the grant, if it was another client.")),
   why: Type.Optional(remark("The reason that the other client gave.")),
+  pendingBreak: Type.Optional(
+    record(
+      {
+        by: Type.Optional(text("Who requested the break.")),
+        why: Type.Optional(remark("The reason for the break.")),
+      },
+      "Present if the grant was released or revoked while a break was pending.",
+    ),
+  ),
   heldMs: count("How long the lock was held."),
   sinceMs: count("How long ago the grant ended, in cluster time."),
 });

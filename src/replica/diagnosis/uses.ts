@@ -7,6 +7,7 @@ import {
   type LockFacts,
   listQueueItems,
   lockFacts,
+  type PastEntry,
   type ReadonlyState,
   type StateMachine,
   stateOf,
@@ -72,8 +73,16 @@ export function lockUse(
   const before =
     last === undefined
       ? ""
-      : `; ${ownerText(moment.bytes, last.owner, last.lease)} held it until ${formatDuration(moment.nowMs - last.endedMs)} ago (${last.reason})`;
+      : `; ${ownerText(moment.bytes, last.owner, last.lease)} held it until ${formatDuration(moment.nowMs - last.endedMs)} ago (${endText(moment, last)})`;
   return use(`It is free${before}.${waits}${otherNamesText(state, moment, facts, sees)}`);
+}
+
+/** Returns text such as "broken by ops: stuck" or "released before a break by ops: stuck". */
+function endText({ bytes }: Moment, { reason, blame }: PastEntry): string {
+  if (blame === undefined) return reason;
+  const by = blame.by === "" ? "" : ` by ${shownText(bytes, blame.by)}`;
+  const why = blame.why === "" ? "" : `: ${shownText(bytes, blame.why)}`;
+  return `${reason === "broken" ? reason : `${reason} before a break`}${by}${why}`;
 }
 
 /** Explains why a request for several locks waits for a lock that is free. */

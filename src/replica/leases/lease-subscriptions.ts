@@ -89,11 +89,11 @@ export class LeaseSubscriptions {
     else this.#notify(attachment, end, null);
   }
 
-  yieldAsked({ lease, key, name, graceMs, by, why }: YieldAsk): void {
-    const attachment = this.#byLease.get(lease);
+  yieldAsked({ by, why, ...ask }: YieldAsk): void {
+    const attachment = this.#byLease.get(ask.lease);
     if (attachment === undefined) return;
     for (const listener of attachment.listeners)
-      listener.push({ event: "yield", lease, key, name, graceMs, ...saidOf({ by, why }) });
+      listener.push({ event: "yield", ...ask, ...saidOf({ by, why }) });
   }
 
   claimEnded({ lease, queue, token, reason }: ClaimEnd): void {

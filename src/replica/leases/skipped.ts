@@ -58,11 +58,12 @@ export function* newYields(
     const standing = checkGrant(now.state, { key });
     if (!standing.held || standing.request.asked === undefined) continue;
     const { name, request } = standing;
-    const { by, why, untilMs } = standing.request.asked;
+    const { by, why, untilMs, breaks } = standing.request.asked;
     const known = checkGrant(before.state, { key });
     if (known.held && isAsked(known.request, request)) continue;
     const endsMs = Math.min(untilMs, request.endsMs ?? untilMs);
-    yield { name, key, lease, by, why, graceMs: Math.max(0, endsMs - now.clusterTimeMs) };
+    const ask = { name, key, lease, by, why, graceMs: Math.max(0, endsMs - now.clusterTimeMs) };
+    yield breaks === true ? { ...ask, breaks } : ask;
   }
 }
 

@@ -255,13 +255,14 @@ function holdersOf(
 
 function transitionOf(past: PastEntry, nowMs: number) {
   const { key, token, lease, owner, reason, held, sinceMs, endedMs, blame } = past;
+  const said = saidBy(blame);
   return {
     key,
     token,
     lease,
     owner,
     reason: endReason(reason),
-    ...saidBy(blame),
+    ...(reason === "broken" || blame === undefined ? said : { pendingBreak: said }),
     heldMs: held ? Math.max(0, endedMs - sinceMs) : 0,
     sinceMs: Math.max(0, nowMs - endedMs),
   };

@@ -17,7 +17,7 @@ import { WORK } from "../work.js";
 import { announce, fail, tellEnded } from "../work-queue/changes.js";
 import { endClaimLease } from "../work-queue/due.js";
 import { missingPermission } from "./held-permissions.js";
-import { HELD_FOR_MS, type Revocation } from "./revocations.js";
+import { HELD_FOR_MS, REVOKED_BY, type Revocation } from "./revocations.js";
 import { NEED } from "./verbs.js";
 
 // These limits affect the results of commands, so they are part of the log entry format.
@@ -29,12 +29,6 @@ const LEASES_AT_ONCE = 100;
  * is always left for the check itself.
  */
 const MAX_WORK = 20_000;
-
-/**
- * The name that is reported as the requester when a revocation asks a holder to release a lock, or
- * breaks the lock.
- */
-export const REVOKED_BY = "the cluster";
 
 const FROM_START = { from: "", afterKey: "" } as const;
 

@@ -10,6 +10,12 @@ import { DeadlineHeap } from "../../base/deadline-heap.js";
  */
 export const HELD_FOR_MS = 60_000;
 
+/**
+ * The name that is reported as the requester when a revocation asks a holder to release a lock, or
+ * breaks the lock.
+ */
+export const REVOKED_BY = "the cluster";
+
 /** The progress of one user's revocation. It is immutable. */
 export interface Revocation {
   /** The user's id. */

@@ -4,10 +4,11 @@
  * because these functions reject nothing.
  */
 import { assert } from "../../base/assert.js";
+import { REVOKED_BY } from "../access/revocations.js";
 import type { Labels } from "../command/command.js";
 import { recordHold } from "../diagnosis/durations.js";
 import { EndedLease } from "../lease/lease.js";
-import { EndedRequest } from "../lock/ended.js";
+import { type Blame, EndedRequest } from "../lock/ended.js";
 import type { LockQueue } from "../lock/lock-queue.js";
 import type { RequestEnd } from "../output.js";
 import type { ReplicatedState } from "../replicated-state.js";
@@ -184,7 +185,7 @@ function reportEnd(
   assert(queue !== undefined, "a lock request is in a queue");
   const { granted } = request;
   const reason = removal.cause;
-  const blame = removal.cause === "broken" ? removal.blame : null;
+  const blame = removal.cause === "broken" ? removal.blame : pendingBreak(state, request, removal);
   if (request.extra.claim !== null) {
     const outcome = removal.cause === "released" ? (removal.outcome ?? null) : null;
     closeSlot(state, record, request.extra.claim, outcome);
@@ -222,6 +223,20 @@ function reportEnd(
     removal.cause === "broken" ? { ...end, ...withoutCause(removal) } : end;
   if (granted) state.applying.out.grantEnded(reported);
   else state.applying.out.waitEnded(reported);
+}
+
+/**
+ * Returns the break that was pending when a holder gave up its grant. Holders stop a margin before
+ * the deadline, so most breaks end in a release, and the lock's history must still explain why.
+ */
+function pendingBreak(
+  state: ReplicatedState,
+  { extra: { asked } }: LockRequest,
+  { cause }: Removal,
+): Blame | null {
+  if (asked === null || state.applying.format < 6) return null;
+  if (cause !== "released" && cause !== "revoked") return null;
+  return asked.breaks || asked.by === REVOKED_BY ? { by: asked.by, why: asked.why } : null;
 }
 
 const withoutCause = ({ cause: _cause, ...rest }: Extract<Removal, { cause: "broken" }>) => rest;

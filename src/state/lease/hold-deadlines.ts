@@ -2,8 +2,8 @@
  * Finds the deadlines at which the cluster will end a grant or a claim although its lease is still
  * valid. Holders are told these deadlines in advance, so that they can stop in time.
  */
-import { REVOKED_BY } from "../access/end-revocations.js";
 import { missingPermission } from "../access/held-permissions.js";
+import { REVOKED_BY } from "../access/revocations.js";
 import { NEED } from "../access/verbs.js";
 import { isActiveRequest } from "../kv/record.js";
 import type { ReadonlyState } from "../replicated-state.js";

@@ -87,7 +87,7 @@ export class EndedRequest implements EndedRequestFields {
   get fence(): number {
     return this.#extra.fence;
   }
-  /** Who broke the lock, if it was broken. */
+  /** Who broke the lock or, if the reason is not `broken`, whose break was pending. */
   get blame(): Blame | null {
     return this.#extra.blame;
   }

@@ -60,7 +60,7 @@ export interface PastEntry {
   readonly sinceMs: number;
   readonly endedMs: number;
   readonly endedWallMs: number;
-  /** Who broke the lock and why, if it was broken. */
+  /** Who broke the lock and why or, if the reason is not `broken`, whose break was pending. */
   readonly blame?: Blame;
 }
 
@@ -114,7 +114,7 @@ export function checkGrant(state: ReadonlyState, grant: GrantRef): GrantStatus {
       held: false,
       reason,
       ...(currentToken === undefined ? {} : { currentToken }),
-      ...(ended === null || ended.blame === null ? {} : { blame: ended.blame }),
+      ...(ended?.reason === "broken" && ended.blame !== null ? { blame: ended.blame } : {}),
     };
   }
   const { held, request } = found;

@@ -42,7 +42,11 @@ export function applyYield(
       : { ...extra, asked: { by, why, untilMs, to: isNamed ? to : "", breaks: false } },
   );
   if (full !== null) return full;
-  for (const record of asked) reportYield(state, record, by, why, untilMs);
+  for (const record of asked) {
+    const pending = record.request.extra.asked;
+    const breaks = pending?.breaks === true && pending.untilMs <= untilMs;
+    reportYield(state, record, { by, why, untilMs, breaks });
+  }
   return { kind: "yieldAsked", keys: asked.map(({ key }) => key) };
 }
 
@@ -53,14 +57,13 @@ export function applyYield(
 function reportYield(
   state: ReplicatedState,
   { key, lease, request }: ActiveRequest,
-  by: string,
-  why: string,
-  untilMs: number,
+  { by, why, untilMs, breaks }: Blame & { readonly untilMs: number; readonly breaks: boolean },
 ): void {
   const { deadlineMs } = request.extra;
   const endsMs = deadlineMs === 0 ? untilMs : Math.min(deadlineMs, untilMs);
   const graceMs = Math.max(0, endsMs - state.clusterTimeMs);
-  state.applying.out.yieldAsked({ name: request.name, key, lease, by, why, graceMs });
+  const ask = { name: request.name, key, lease, by, why, graceMs };
+  state.applying.out.yieldAsked(breaks ? { ...ask, breaks } : ask);
 }
 
 /**
@@ -77,7 +80,7 @@ export function giveNotice(
   // A pending break stays in force.
   if (record.request.extra.asked?.breaks !== true)
     updateAll(state, [record], extra => ({ ...extra, asked }));
-  reportYield(state, record, by, why, untilMs);
+  reportYield(state, record, { by, why, untilMs, breaks: true });
 }
 
 /** Withdraws the notice that `giveNotice` stored, because the grant is no longer going to end. */
@@ -191,7 +194,7 @@ function scheduleBreak(
   });
   if (full !== null) return full;
   for (const part of requestsOf(state, record)) indexDeadline(state, part, endsMs);
-  reportYield(state, record, by, why, endsMs);
+  reportYield(state, record, { by, why, untilMs: endsMs, breaks: true });
   return { kind: "broken", broken: false, pending: { key, endsMs } };
 }
 

@@ -44,8 +44,10 @@ function turnsOf({ holders, recent }: Lock, elapsedMs: number): Turn[] {
   }));
   const past = recent
     .slice(0, MAX_SHOWN)
-    .map(({ key, owner, reason, by, why, heldMs, sinceMs }) => {
-      const [text, color] = ENDS[reason];
+    .map(({ key, owner, reason, pendingBreak, heldMs, sinceMs, ...said }) => {
+      const [ended, usual] = ENDS[reason];
+      const [text, color] = pendingBreak ? [`${ended} before a break`, "warn"] : [ended, usual];
+      const { by, why } = pendingBreak ?? said;
       const who = by === undefined ? "" : ` by ${shown(by)}`;
       const because = why === undefined || why.length === 0 ? "" : ` (${shown(why)})`;
       return {

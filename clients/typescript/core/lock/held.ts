@@ -18,6 +18,7 @@ import { blameOf, isFields } from "../protocol/parse.js";
 import { textOf, textsOf, textWithin, type Value } from "../protocol/text.js";
 import { Call, type Fields, RELEASE } from "../request/call.js";
 import { lateOutcome } from "../request/late-outcome.js";
+import { CLOCK_RATE } from "../session/clock.js";
 import type { Lease, LeasedGrant } from "../session/lease.js";
 import type { CallOptions } from "../types.js";
 import type { Held, Leadership } from "./lock-types.js";
@@ -114,7 +115,11 @@ export class HeldGrant implements Held, LeasedGrant {
 
   onYieldRequested(request: Fields): void {
     if (this.isOver) return;
-    const yieldRequest = new YieldAsked(this.name, request);
+    const stopInMs =
+      request.breaks === true
+        ? Math.max(0, Math.floor(Number(request.graceMs) * CLOCK_RATE - this.#lease.marginMs))
+        : undefined;
+    const yieldRequest = new YieldAsked(this.name, request, stopInMs);
     this.#yieldRequest = yieldRequest;
     this.#graceEndMs = this.context.platform.monotonicMs() + yieldRequest.graceMs;
     this.#yield?.abort(yieldRequest);

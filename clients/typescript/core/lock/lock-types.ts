@@ -200,6 +200,9 @@ export interface Held extends AsyncDisposable {
    * once. Requests to release the lock come from `askToYield`, from `break` without `force`, and
    * from the cluster when the holder's permission for the lock is revoked.
    *
+   * For a break, `signal` fires one margin before `graceMs` has elapsed. Plan the remaining work by
+   * `remainingMs`, not by `graceMs`.
+   *
    * If a request arrived before the listener was added, the listener is soon called with the most
    * recent request. The listener is not called after the lock is lost or released. Returns a
    * function that removes the listener.
@@ -288,6 +291,8 @@ export interface Transition {
    */
   readonly by?: string;
   readonly why?: string;
+  /** Present if the grant was released or revoked while a break was pending. */
+  readonly pendingBreak?: { readonly by?: string; readonly why?: string };
   /** How long the lock was held. */
   readonly heldMs: number;
   /** How long ago the grant ended. */

@@ -85,7 +85,11 @@ class Held(Tenancy):
         return LockLost(f"{self.name} was released; acquire it again", reason="revoked")
 
     def on_yield_asked(self, callback: Callable[[YieldAsked], None]) -> None:
-        """Calls `callback` whenever another client asks the holder to release the lock."""
+        """Calls `callback` whenever another client asks the holder to release the lock.
+
+        For a break, the work is told to stop one margin before `grace` has elapsed. Plan the
+        remaining work by `remaining`, not by `grace`.
+        """
         self._on_asked.append(callback)
         if self.asked is not None:
             self._context.notify(callback, self.asked)

@@ -141,7 +141,11 @@ class Held(Holding[AioHeld]):
             raise self._inner.released_error()
 
     def on_yield_asked(self, callback: Callable[[YieldAsked], None]) -> None:
-        """Calls `callback` in another thread whenever another client asks for the lock."""
+        """Calls `callback` in another thread whenever another client asks for the lock.
+
+        For a break, the work is told to stop one margin before `grace` has elapsed. Plan the
+        remaining work by `remaining`, not by `grace`.
+        """
         require_blocking("callback", callback)
 
         def told(asked: YieldAsked) -> None:
