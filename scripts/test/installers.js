@@ -71,6 +71,16 @@ export async function installWithConda(folder, name) {
 }
 
 /**
+ * Installs an npm package into its own folder of the cache, without running its scripts.
+ * @param {string} folder
+ * @param {string} name
+ */
+export async function installWithNpm(folder, name) {
+  const flags = ["--no-audit", "--ignore-scripts", "--prefix", join(CACHE, folder)];
+  await runOrThrow(["npm", "install", ...flags, name], PATIENT);
+}
+
+/**
  * Runs the `go` command to build a program into a folder of the cache.
  * @param {string} folder
  * @param {readonly string[]} args

@@ -11,6 +11,7 @@ import {
   installWithApt,
   installWithConda,
   installWithGo,
+  installWithNpm,
   isVenvStale,
   VENV,
 } from "./installers.js";
@@ -57,10 +58,15 @@ const fromGo = (name, version, args) => ({
 /** @type {(advice: string) => Program["install"]} */
 const byHand = advice => () => Promise.reject(new Error(advice));
 
+const BUN = `@oven/bun-${process.platform}-${process.arch.replace("arm64", "aarch64")}`;
 const CHROMIUM = ["chromium", "chromium-browser", "google-chrome-stable", "google-chrome"];
 
 const PROGRAMS = /** @satisfies {Record<string, Program>} */ ({
-  bun: fromConda("bun", "bun"),
+  // The client needs Bun 1.4, which conda-forge does not have yet.
+  bun: {
+    find: () => firstOf(join(CACHE, "bun-1.5/node_modules", BUN, "bin/bun")),
+    install: () => installWithNpm("bun-1.5", `${BUN}@1.5`),
+  },
   chromium: {
     find: () => firstOf(...CHROMIUM.flatMap(onPath)),
     install: () => installWithApt("chromium"),

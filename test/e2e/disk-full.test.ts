@@ -59,6 +59,8 @@ test("a full disk stops the leader with a reason, the others continue, and with 
   const others = cluster.others(leader);
   const writer = new Writer(cluster.endpoints, "full/");
   await writer.more(20);
+  // A node prepares the next segment only after it has used some of the current segment.
+  await leader.post("/v1/kv/put", { key: "full/ballast", value: VALUE });
   await cluster.until("its next segment to be prepared", () => isPrepared(leader));
   fill(leader);
   const atMs = performance.now();

@@ -11,7 +11,8 @@ import { Cluster, type Node } from "./harness/cluster.js";
 import { until } from "./harness/until.js";
 
 const execute = promisify(execFile);
-const TTL = "8s";
+/** A broken holder must release the lock within its margin, which is a fifth of this. */
+const TTL = "15s";
 
 interface Shown {
   readonly command: string;
