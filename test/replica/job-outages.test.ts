@@ -18,10 +18,10 @@ describe("after an outage during a run", () => {
     const s = new JobWorld(settings);
     s.at(10);
     const claim = { job: "report", owner: "a", ttlMs: 4_000, waitMs: -1 };
-    const { lease } = s.result(s.client().call("job.claim", claim));
+    const { key, lease } = s.result(s.client().call("job.claim", claim));
     const b = s.worker("b", 3);
     outageUntil(s, 42);
-    return { s, lease, wait: b.wait() };
+    return { s, key, lease, wait: b.wait() };
   }
 
   test.each(["reclaim", "close"])(
@@ -44,6 +44,34 @@ describe("after an outage during a run", () => {
     s.result(s.client().call("lease.keepalive", { lease }));
     s.at(45);
     expect(s.records()).toEqual(["10 running a:running", "20-40 skipped"]);
+  });
+
+  test.each([
+    ["skip", {}, "done", ["10 done a:done", "20-40 skipped"]],
+    ["skip", { retries: 1 }, "failed", ["10 running a:failed b:running", "20-40 skipped"]],
+    ["wait", {}, "done", ["10 done a:done", "20-30 skipped", "40 running b:running"]],
+    ["wait", { lateMs: 1_000 }, "done", ["10 done a:done", "20-40 skipped"]],
+  ] as const)(
+    "a worker that finishes before it renews its lease has blocked the times (%s, %j, %s)",
+    (overlap, settings, outcome, records) => {
+      const { s, key } = interrupted({ overlap, ...settings });
+      s.at(44);
+      s.result(s.client().call("slot.finish", { key, outcome }));
+      s.at(46);
+      expect(s.records()).toEqual(records);
+    },
+  );
+
+  test("a time that an external scheduler could not claim is skipped, not missed", () => {
+    const s = new JobWorld({ external: true });
+    s.at(10);
+    const { key } = s.result(s.claimAt(10, { asJob: true }));
+    outageUntil(s, 19);
+    s.at(20.2);
+    expect(s.code(s.claimAt(20, { asJob: true }))).toBe("SLOT_CLOSED");
+    s.result(s.client().call("slot.finish", { key, outcome: "done" }));
+    s.at(31);
+    expect(s.records().slice(1)).toEqual(["20 skipped", "30 due"]);
   });
 
   test("a new schedule loses no time while the decision waits", () => {

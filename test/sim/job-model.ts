@@ -2,7 +2,8 @@
  * An independent model of jobs with a definition, fed with the log's commands and the creation and
  * deletion of claims. A run has one claim at a time and none after it has finished. Runs overlap
  * only if the definition allows it, and no run starts early, too late, or during a pause. No run
- * starts after a later time has passed, and no time is skipped for a holder that may be dead.
+ * starts after a later time has passed, and no time is skipped for a holder that may be dead. A
+ * time that passes during a run is skipped even if the leader reports it after that run.
  */
 import type {
   Change,
@@ -54,6 +55,8 @@ interface ModelJob {
   controlledMs: number;
   /** Whether the job's times were last reported in format 6, which holds back overtaken runs. */
   knowsNextTime: boolean;
+  /** The wall time at which a holder last reported an outcome while `overlap` was `skip`. */
+  finishedMs: number;
   /** The wall time of the last event that started a run or may have prevented a start. */
   changedMs: number;
 }
@@ -152,7 +155,15 @@ export class JobModel {
     if (job === undefined || stored?.version !== appliedIndex) return;
     // A change of schedule in the same entry also sets the version, but leaves a period.
     if (stored.periods.length === 0 || !hasNextTime) job.knowsNextTime = hasNextTime;
-    if (state.jobs.gapAt(name, lastMs)?.reason !== "skipped") return;
+    if (!hasNextTime) return;
+    if (state.jobs.gapAt(name, lastMs)?.reason !== "skipped") {
+      const isDue = stored.open.some(run => run.slot === lastMs && run.claimedBy === "nobody");
+      const isSkipping = job.definition.overlap === "skip" && this.#isTimeOrdered;
+      const wasRunning = lastMs < job.finishedMs && job.finishedMs <= state.wallTimeMs;
+      if (isDue && isSkipping && wasRunning && !job.runs.has(lastMs))
+        this.#fail(`${name} ${lastMs} is due, although a run was in progress at that time`);
+      return;
+    }
     for (const [key, lease] of job.inherited)
       if (!renewedLeases.has(lease))
         this.#fail(
@@ -168,6 +179,12 @@ export class JobModel {
       const outcome = isReported ? result.outcome : "abandoned";
       const job = this.#jobs.get(name);
       if (job === undefined || outcome === "unused") continue;
+      if (
+        outcome !== "abandoned" &&
+        job.definition.overlap === "skip" &&
+        this.#machine.entryFormat >= 6
+      )
+        job.finishedMs = this.#machine.wallTimeMs;
       const run = job.runs.get(slot) ?? { failed: 0, abandoned: 0, outcome: null };
       job.runs.set(slot, run);
       const { retries, onAbandon } = job.definition;
@@ -208,6 +225,7 @@ export class JobModel {
         ...{ definition, isPaused: false, schedules: [], changedMs: 0, controlledMs: 0 },
         ...{ manualSlots: new Set(), runs: new Map(), claims: new Map(), inherited: new Map() },
         knowsNextTime: false,
+        finishedMs: 0,
       };
       this.#jobs.set(name, job);
       // An entry's time can be slightly older than that of a `job.due` before it in the entry.

@@ -182,6 +182,8 @@ export class JobScheduler {
     // Periods accumulate during the wait, and the job can store only a limited number.
     if (job.periods.length >= MAX_PERIODS / 2) return false;
     const { lastKeepAlives, machine } = this.#ports.core();
+    // Earlier formats forget that a claim blocked the job if its holder finishes meanwhile.
+    if (machine.entryFormat < 6) return false;
     return blockingLeases(machine.state, job).some(lease => lastKeepAlives.isUnproven(lease));
   }
 

@@ -3,8 +3,8 @@ import type { SlotClaim } from "../kv/record.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import type { ClosedSlot } from "../slot/slots.js";
 import { isHeldByPause, RESTORED } from "./due.js";
-import { type Attempt, isManual, isWaiting, type Job, type OpenRun } from "./job.js";
-import { closeRun, counted, giveUp, save, withoutRun, withRun } from "./runs.js";
+import { type Attempt, advanced, isManual, isWaiting, type Job, type OpenRun } from "./job.js";
+import { closeRun, counted, giveUp, room, save, withoutRun, withRun } from "./runs.js";
 
 /** A run is not taken over again after this many lost attempts, because it may crash its hosts. */
 const MAX_ABANDONED = 3;
@@ -16,9 +16,10 @@ export interface EndedClaim extends Omit<Attempt, "outcome"> {
 }
 
 export function claimEnded(state: ReplicatedState, claim: SlotClaim, ended: EndedClaim): void {
-  const job = state.jobs.get(claim.job);
-  const run = job?.open.find(({ slot }) => slot === claim.slot);
+  const found = state.jobs.get(claim.job);
+  const run = found?.open.find(({ slot }) => slot === claim.slot);
   const { outcome } = ended;
+  const job = found && run ? withEndOfBlock(state, found, outcome) : found;
   if (outcome === "unused") {
     if (job !== undefined && run !== undefined) save(state, givenBack(state, job, run));
     return;
@@ -39,6 +40,14 @@ export function claimEnded(state: ReplicatedState, claim: SlotClaim, ended: Ende
   } else {
     save(state, closeRun(state, job, closed));
   }
+}
+
+/** Only an outcome proves that the holder was alive until the end of its claim. */
+function withEndOfBlock(state: ReplicatedState, job: Job, outcome: EndedClaim["outcome"]): Job {
+  const isFinished = outcome === "done" || outcome === "failed";
+  return state.applying.format >= 6 && isFinished && room(job) === 0
+    ? advanced(job, { unblockedWallMs: state.wallTimeMs })
+    : job;
 }
 
 /** Returns when a worker may attempt the run again (0 for at once), or null if none may. */

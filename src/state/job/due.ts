@@ -5,11 +5,13 @@ import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
 import { advanced, isManual, isWaiting, type Job, type OpenRun, type Period } from "./job.js";
 import {
+  giveUp,
   giveUpWaiting,
   makeDue,
   recordGap,
   save,
   startsByMs,
+  wasBlocked,
   whyNotStarted,
   withRun,
 } from "./runs.js";
@@ -71,17 +73,24 @@ function recordTimes(
   // A pause does not affect a manual run, which may therefore go on waiting.
   if (times === "paused" || job.isPaused)
     return recordGap(state, job, { ...all, reason: "paused" });
-  const why = whyNotStarted(job);
-  let next = giveUpWaiting(state, job, why, run => run.slot < lastMs);
+  const isBlocked = wasBlocked(state, job, lastMs);
+  // A time that is skipped for a failed attempt does not replace the retry of that attempt.
+  const isReplaced = ({ slot }: OpenRun): boolean =>
+    slot < lastMs && (!isBlocked || job.definition.overlap === "wait");
+  let next = giveUpWaiting(state, job, whyNotStarted(state, job, firstMs), isReplaced);
+  const why = whyNotStarted(state, job, previousMs);
   if (firstMs < lastMs)
     next = recordGap(state, next, { slot: firstMs, lastSlot: previousMs, ...why });
-  return makeDue(state, next, lastMs);
+  return makeDue(state, next, lastMs, isBlocked);
 }
 
 /** Gives up the runs that are too late to start, and ends the delays of retries. */
 export function advanceWaiting(state: ReplicatedState, job: Job, nowMs: number): Job {
-  const isLate = (run: Job["open"][number]): boolean => nowMs > startsByMs(state, job, run);
-  let next = giveUpWaiting(state, job, whyNotStarted(job), isLate);
+  let next = job;
+  for (const run of job.open) {
+    const lateMs = isWaiting(run) ? startsByMs(state, job, run) : Number.POSITIVE_INFINITY;
+    if (nowMs > lateMs) next = giveUp(state, next, run.slot, whyNotStarted(state, job, lateMs));
+  }
   for (const run of next.open)
     if (isWaiting(run) && run.retryAtMs > 0 && run.retryAtMs <= nowMs)
       next = withRun(next, { ...run, retryAtMs: 0 });

@@ -109,11 +109,18 @@ export const job = struct({
   scheduleWallMs: count,
   /** The leader reports no times before this time, because a `job.due` for the job was skipped. */
   postponedWallMs: count,
+  /** When a holder last finished a claim that kept other runs from starting, or 0. */
+  unblockedWallMs: count,
 });
 export type Job = Of<typeof job>;
 
 /** The values that the fields of format 6 have in earlier formats. */
-export const BEFORE_FORMAT_6 = { nextMs: 0, scheduleWallMs: 0, postponedWallMs: 0 };
+export const BEFORE_FORMAT_6 = {
+  nextMs: 0,
+  scheduleWallMs: 0,
+  postponedWallMs: 0,
+  unblockedWallMs: 0,
+};
 
 type Progress = Pick<
   Job,
@@ -124,6 +131,7 @@ type Progress = Pick<
   | "open"
   | "workers"
   | "lastSuccessWallMs"
+  | "unblockedWallMs"
   | "totals"
 >;
 
@@ -154,6 +162,7 @@ export function advanced(job: Job, progress: Partial<Progress>): Job {
     nextMs: progress.nextMs ?? job.nextMs,
     scheduleWallMs: job.scheduleWallMs,
     postponedWallMs: job.postponedWallMs,
+    unblockedWallMs: progress.unblockedWallMs ?? job.unblockedWallMs,
   };
 }
 

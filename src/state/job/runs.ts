@@ -129,9 +129,21 @@ export function giveUpWaiting(
   return next;
 }
 
+/**
+ * Whether a claim that its holder has since finished was still in progress at this time. The leader
+ * can report a time much later, because it waits to learn whether the holder is alive.
+ * An end in the future was recorded by a wrong clock.
+ */
+export const wasBlocked = (state: ReadonlyState, job: Job, atMs: number): boolean =>
+  atMs < job.unblockedWallMs && job.unblockedWallMs <= state.wallTimeMs;
+
 /** The reason to record for a run that could not start: another run blocked it, or nobody came. */
-export const whyNotStarted = (job: Job): Pick<Times, "reason"> => ({
-  reason: room(job) === 0 ? "skipped" : "missed",
+export const whyNotStarted = (
+  state: ReadonlyState,
+  job: Job,
+  atMs: number,
+): Pick<Times, "reason"> => ({
+  reason: room(job) === 0 || wasBlocked(state, job, atMs) ? "skipped" : "missed",
 });
 
 /** Whether the run was started before it became due, which hosts with their own timer may do. */
@@ -144,11 +156,11 @@ export function hasRecord(state: ReplicatedState, job: Job, slot: number): boole
 }
 
 /** Makes a run due. The caller has given up the older waiting runs. */
-export function makeDue(state: ReplicatedState, job: Job, slot: number): Job {
+export function makeDue(state: ReplicatedState, job: Job, slot: number, isBlocked = false): Job {
   if (hasRecord(state, job, slot)) return job;
   if (isClaimInProgress(state, job.name, slot))
     return withRun(job, { slot, claimedBy: "other", retryAtMs: 0 });
-  if (room(job) === 0 && job.definition.overlap !== "wait")
+  if ((isBlocked || room(job) === 0) && job.definition.overlap !== "wait")
     return giveUp(state, job, slot, { reason: "skipped" });
   return withRun(job, { slot, claimedBy: "nobody", retryAtMs: 0 });
 }

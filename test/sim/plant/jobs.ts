@@ -101,4 +101,14 @@ export const JOB_BUGS: readonly Bug[] = [
     by: /has not renewed/,
     overrides: { ...FAULTY, plan: "leaderHunt", blind: false },
   },
+  {
+    name: "a time that passed during a finished run becomes due",
+    file: `${STATE}/due.js`,
+    find: "wasBlocked(state, job, lastMs)",
+    replace: "false",
+    withinSeeds: 15,
+    why: "after a leader change, a run that should be skipped starts late",
+    by: /was in progress at that time/,
+    overrides: { ...FAULTY, plan: "leaderHunt", blind: false },
+  },
 ];
