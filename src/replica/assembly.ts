@@ -58,7 +58,8 @@ export function assemble(options: ReplicaOptions, life: Life): Assembly {
   const rpc = new PeerRpc({ log, bytes, self });
   const warn = options.onWarning ?? (() => {});
   const compared = (): void => leader.jobs.wake();
-  const wall = new TrustedClock({ log, rpc, time, self, warn, compared });
+  const appliedWallMs = (): number => core.machine.wallTimeMs;
+  const wall = new TrustedClock({ log, rpc, time, self, appliedWallMs, warn, compared });
   const entryFormat = new EntryFormat({
     log,
     rpc,

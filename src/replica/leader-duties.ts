@@ -146,10 +146,12 @@ export class LeaderDuties {
   tick(): void {
     this.#parts.wall.tick();
     const { batcher, core } = this.#parts;
-    const { awaitsJump, revision } = core().machine;
+    const { awaitsJump, state } = core().machine;
     if (awaitsJump) {
       const term = this.#servingTerm;
-      if (term !== null && this.#firstEntry.mayAppend(revision)) batcher.appendTime(term);
+      if (term === null) return;
+      const wallMs = this.#firstEntry.wallMs(state);
+      if (wallMs !== null) batcher.appendTime(term, wallMs);
       return;
     }
     this.#bringTime();

@@ -112,8 +112,8 @@ test("numbers increase across random sequences of restores and migrations", () =
 
 describe("the first entry of a restored cluster", () => {
   const [file] = backupsOfRelease(5, 0) as [BackupFile];
-  const token = (s: RestoredCluster): number =>
-    tokenOf(s.result(s.call("lock.acquire", { name: "a", ttlMs: 10_000 })));
+  const token = (s: RestoredCluster, name = "a"): number =>
+    tokenOf(s.result(s.call("lock.acquire", { name, ttlMs: 10_000 })));
 
   test.each([
     ["1970", -START_MS],
@@ -152,8 +152,55 @@ describe("the first entry of a restored cluster", () => {
   test("is written after a delay, with a warning, if no two clocks agree", () => {
     const s = new RestoredCluster(restoredFrom(file), START_MS, [0, 20_000, 40_000]).elect();
     s.loop.advance(11_000);
-    expect(token(s)).toBeGreaterThan(START_MS * 1_000);
+    expect(token(s)).toBeGreaterThan((START_MS + 30_000) * 1_000);
+    expect(token(s, "b")).toBeLessThan((START_MS + 32_000) * 1_000);
     expect(s.warnings).toContainEqual(expect.stringContaining("the restored members disagree"));
+  });
+
+  test.each([-HOUR_MS / 2, -20_000, YEAR_MS])(
+    "waits for a member that starts late, if another clock is off by %i ms",
+    errorMs => {
+      const s = new RestoredCluster(restoredFrom(file), START_MS, [0, errorMs, 0]);
+      s.logs.isolate(s.logs.logs[2]!);
+      s.elect().loop.advance(15_000);
+      expect(s.warnings).toContainEqual(expect.stringMatching(/cannot start.*No reply from n3\./));
+      s.logs.rejoin(s.logs.logs[2]!);
+      expect(token(s)).toBeGreaterThan((START_MS + 15_000) * 1_000);
+      expect(token(s, "b")).toBeLessThan((START_MS + 20_000) * 1_000);
+    },
+  );
+
+  test("waits until one of two clocks that are far apart is corrected", () => {
+    const errors = [0, -HOUR_MS / 2];
+    const s = new RestoredCluster(restoredFrom(file), START_MS, errors).elect();
+    s.loop.advance(15_000);
+    errors[1] = 0;
+    expect(token(s)).toBeGreaterThan((START_MS + 15_000) * 1_000);
+  });
+
+  test("is not written, and the leader logs why, while the members reply too slowly", () => {
+    const s = new RestoredCluster(restoredFrom(file), START_MS, [0, 0, 0]);
+    for (const log of s.logs.logs) {
+      const request = log.request.bind(log);
+      log.request = (to, bytes, done) =>
+        request(to, bytes, reply => s.loop.after(1_100, () => done(reply)));
+    }
+    s.elect().loop.advance(30_000);
+    expect(s.warnings).toEqual([expect.stringMatching(/cannot start.*No reply from n2, n3\./)]);
+  });
+
+  test("is not written before the time of the backup, until the state is saved again", () => {
+    const s = new RestoredCluster(restoredFrom(file), START_MS - YEAR_MS, [0, 0, 0]).elect();
+    s.loop.advance(15_000);
+    expect(s.machines[0]?.awaitsJump).toBe(true);
+    expect(s.warnings).toEqual([expect.stringContaining("behind the time of the backup")]);
+    const copies: BackupFile[] = [];
+    s.replicas[0]?.coordinator.copyState(true, copy => {
+      if ("wallMs" in copy) copies.push(saved({ ...copy, appliedIndex: copy.index }, copy.wallMs));
+    });
+    s.loop.advance(100);
+    const again = new RestoredCluster(restoredFrom(copies[0]!), s.loop.wallMs(), [0]).elect();
+    expect(token(again)).toBeGreaterThan(s.loop.wallMs() * 1_000);
   });
 
   test("moves a revision that is ahead of the clock further each time, with a warning", () => {

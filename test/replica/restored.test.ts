@@ -7,7 +7,7 @@ const QUIET_MS = 5_000;
 
 test("a lock is granted when the time is over, and a run cannot be claimed before", () => {
   const s = new Cluster();
-  s.log(1).append(restoreEntry({ quietMs: QUIET_MS }), null);
+  s.log(1).append(restoreEntry({ quietMs: QUIET_MS, wallMs: s.loop.wallMs() }), null);
   s.loop.settle();
   const client = s.client();
   const waits = client.call("lock.acquire", { name: "a", ttlMs: 10_000, waitMs: -1 });
@@ -29,7 +29,7 @@ test("a lock is granted when the time is over, and a run cannot be claimed befor
 
 test("starting a worker is not advised while nothing is granted", () => {
   const s = new Cluster();
-  s.log(1).append(restoreEntry({ quietMs: 60_000 }), null);
+  s.log(1).append(restoreEntry({ quietMs: 60_000, wallMs: s.loop.wallMs() }), null);
   s.loop.settle();
   const client = s.client();
   s.result(client.call("queue.push", { name: "mails", value: "1" }));

@@ -1,8 +1,10 @@
 /** Everything that depends on the time of day follows one clock, even if a member's is wrong. */
 import { describe, expect, test } from "vitest";
 import { RPC } from "../../src/replica/rpc/wire.js";
+import { Driver } from "../state/driver.js";
 import { Cluster } from "./cluster.js";
 import { JobWorld } from "./job-world.js";
+import { RestoredCluster, saved } from "./restored-cluster.js";
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
@@ -84,6 +86,42 @@ describe.each([
     expect(areMuted()).toEqual([true, true]);
     s.loop.advance(2_000);
     expect(areMuted()).toEqual([false, false]);
+  });
+});
+
+describe("after a cold start with a member down", () => {
+  const STOPPED_MS = Date.UTC(2027, 0, 1);
+
+  function restarted(errorsMs: number[]): RestoredCluster {
+    const driver = new Driver();
+    driver.wallAheadMs = STOPPED_MS;
+    driver.do({ kind: "kv.put", key: "k", value: "" });
+    const state = saved(driver.machine.snapshot(), STOPPED_MS);
+    const s = new RestoredCluster(state, STOPPED_MS + DAY_MS, [...errorsMs, 0]);
+    s.logs.isolate(s.logs.logs[2]!);
+    return s;
+  }
+
+  function errorOfNextEntry(s: RestoredCluster): number {
+    s.loop.advance(3_000);
+    s.result(s.call("kv.put", { key: "k", value: "" }));
+    return Math.abs(s.machines[0]!.wallTimeMs - s.loop.wallMs());
+  }
+
+  test.each([
+    [0, -400 * DAY_MS],
+    [-400 * DAY_MS, 0],
+    [0, 400 * DAY_MS],
+  ])("the right clock counts if the errors are %i and %i ms", (...errorsMs) => {
+    expect(errorOfNextEntry(restarted(errorsMs).elect())).toBeLessThan(100);
+  });
+
+  test("an entry that a fast leader wrote before comparing does not outvote the right clock", () => {
+    const s = restarted([400 * DAY_MS, 0]);
+    s.logs.askFate = (_from, _to, [, code]) => (code === RPC.wallClock ? "lose" : "deliver");
+    expect(errorOfNextEntry(s.elect())).toBeGreaterThan(DAY_MS);
+    s.logs.askFate = () => "deliver";
+    expect(errorOfNextEntry(s)).toBeLessThan(100);
   });
 });
 

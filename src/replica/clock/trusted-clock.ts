@@ -49,6 +49,8 @@ export interface TrustedClockPorts {
   readonly rpc: PeerRpc;
   readonly time: NodeTime;
   readonly self: () => NodeId;
+  /** Returns the wall time of the last applied log entry. */
+  readonly appliedWallMs: () => number;
   readonly warn: (message: string) => void;
   /** Called when a comparison has a result, so that the time may have changed. */
   readonly compared: () => void;
@@ -86,6 +88,11 @@ export class TrustedClock {
   /** The last result, which holds until another comparison has a result. */
   #verdict: Verdict | null = null;
   #agreedMs: number | null = null;
+  /**
+   * Taken once, from the state with which this node started. A later entry may carry the time of a
+   * fast leader that had not compared clocks yet, and must not discredit the right clocks.
+   */
+  #floorMs: number | null = null;
   /** When the clock of a single voter made a jump that is not believed yet. */
   #jumpedAtMs: number | null = null;
   /** The members whose clock has been logged as wrong. */
@@ -129,6 +136,29 @@ export class TrustedClock {
       if (Math.abs(byMs) > TOLERANCE_MS) wrong.set(id, byMs);
     }
     return { wrong, hasMajority };
+  }
+
+  /**
+   * Returns the latest time that a majority has reached, which a minority of wrong clocks cannot
+   * move in either direction. Returns null unless the leader has read the clock of every voter, and
+   * a majority agrees within `limitMs`. A single voter has no median.
+   */
+  medianMs(limitMs: number): number | null {
+    if (this.confirmedMs() === null || this.#verdict === null) return null;
+    const ballot = this.#ballot(this.#verdict.comparison);
+    if (ballot.majority === 1 || this.unreadVoters().length > 0) return null;
+    const { offsetMs, hasMajority } = chooseOffset(ballot, limitMs);
+    return hasMajority ? this.#ports.time.nowMs() + offsetMs : null;
+  }
+
+  /** Returns the names of the other voters whose clocks are missing from the last result. */
+  unreadVoters(): string[] {
+    const { log, self } = this.#ports;
+    const readings = this.#verdict?.comparison.readings;
+    return log
+      .members()
+      .filter(({ id, role }) => role === "voter" && id !== self() && readings?.has(id) !== true)
+      .map(({ id, name }) => name || formatNodeId(id));
   }
 
   /** If a majority contradicts this node's clock, returns a voter of that majority. */
@@ -192,6 +222,7 @@ export class TrustedClock {
     const others = log.members().filter(({ id }) => id !== self());
     const startedMs = time.nowMs();
     const ownMs = this.#ownMs();
+    this.#floorMs ??= this.#ports.appliedWallMs() - startedMs;
     const comparison: Comparison = {
       ...{ startedMs, ownMs, term: this.#ledTerm },
       readings: new Map([[self(), exactly(ownMs)]]),
@@ -214,7 +245,8 @@ export class TrustedClock {
   #ballot({ readings, ownMs }: Comparison): Ballot {
     const voters = this.#ports.log.members().filter(({ role }) => role === "voter");
     const votes = voters.flatMap(({ id }) => readings.get(id) ?? []);
-    return { votes, majority: Math.floor(voters.length / 2) + 1, ownMs, agreedMs: this.#agreedMs };
+    const majority = Math.floor(voters.length / 2) + 1;
+    return { votes, majority, ownMs, agreedMs: this.#agreedMs, floorMs: this.#floorMs };
   }
 
   /** Gives the comparison its result, once further replies cannot change the result. */

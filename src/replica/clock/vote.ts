@@ -5,6 +5,7 @@
  * - If a majority of the clocks agree, the time is the latest one that a majority has reached.
  * - Otherwise, for example because a member is down, the earliest clock counts. Clocks that have
  *   left the last agreed time are ignored as long as another clock still shows that time.
+ *   Failing that, clocks far behind the stored state are ignored as long as another clock is not.
  *
  * A clock is described by its offset, which is its wall time minus this node's monotonic time.
  */
@@ -13,6 +14,8 @@
 export const TOLERANCE_MS = 5_000;
 /** A smaller difference between two clocks, or a smaller step of one clock, is ignored. */
 export const PRECISION_MS = 250;
+/** A clock that is more than this far behind a time in the log is wrong. */
+const FAR_BEHIND_MS = 60_000;
 
 /** The bounds of a clock's offset. They differ by the duration of the request that read it. */
 export interface Reading {
@@ -36,6 +39,8 @@ export interface Ballot {
   readonly ownMs: number;
   /** The offset on which a majority last agreed, or null if none has. */
   readonly agreedMs: number | null;
+  /** The offset of a clock that has continued from the stored state without any downtime. */
+  readonly floorMs: number | null;
 }
 
 export interface Choice {
@@ -43,11 +48,16 @@ export interface Choice {
   readonly hasMajority: boolean;
 }
 
-export function chooseOffset({ votes, majority, ownMs, agreedMs }: Ballot): Choice {
+export function chooseOffset(ballot: Ballot, toleranceMs = TOLERANCE_MS): Choice {
+  const { votes, majority, ownMs, agreedMs, floorMs } = ballot;
   const latestFirst = [...votes].sort((a, b) => b.minMs - a.minMs);
-  const hasMajority = votes.some(one => near(votes, one, TOLERANCE_MS).length >= majority);
+  const hasMajority = votes.some(one => near(votes, one, toleranceMs).length >= majority);
   const steady = agreedMs === null ? [] : near(latestFirst, exactly(agreedMs), TOLERANCE_MS);
-  const chosen = hasMajority ? latestFirst[majority - 1] : (steady.at(-1) ?? latestFirst.at(-1));
+  const possible = latestFirst.filter(
+    one => floorMs === null || one.maxMs >= floorMs - FAR_BEHIND_MS,
+  );
+  const earliest = steady.at(-1) ?? possible.at(-1) ?? latestFirst.at(-1);
+  const chosen = hasMajority ? latestFirst[majority - 1] : earliest;
   // This node's clock is preferred if it fits, because it can be read without an error.
   const fits = chosen === undefined || Math.abs(aheadMs(exactly(ownMs), chosen)) <= PRECISION_MS;
   return { offsetMs: fits ? ownMs : chosen.minMs, hasMajority };

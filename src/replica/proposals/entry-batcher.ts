@@ -169,9 +169,9 @@ export class EntryBatcher {
    * Appends an entry that contains only the time, so that deadlines in cluster time can pass. Does
    * nothing if other entries are in flight, because those entries also contain the time.
    */
-  appendTime(term: Term): void {
+  appendTime(term: Term, wallMs?: number): void {
     if (this.#term !== null || this.#underWay.length > 0) return;
-    this.#open(term);
+    this.#open(term, wallMs);
     if (this.#term !== null) this.#append();
     this.#refusal = null;
   }
@@ -185,12 +185,12 @@ export class EntryBatcher {
     if (this.#term !== null && this.#commands > 0) this.#append();
   }
 
-  #open(term: Term): void {
+  #open(term: Term, wallMs?: number): void {
     if (this.#term !== null) this.#append();
     if (this.#refusal !== null) return;
     this.#term = term;
     this.#stampMs = this.#clock.clusterTimeMs();
-    this.#builder.begin(this.#stampMs, this.#clock.wallMs(), this.#clock.format(term));
+    this.#builder.begin(this.#stampMs, wallMs ?? this.#clock.wallMs(), this.#clock.format(term));
   }
 
   #reopen(term: Term): void {
