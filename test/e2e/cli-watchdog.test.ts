@@ -236,7 +236,7 @@ test("the proof that comes too late: the watchdog has ended CMD, so the code is 
     import { runHeld } from ${JSON.stringify(pathToFileURL(join(ROOT, "dist/cli/held/run.js")))};
     const endMs = performance.now() + 500;
     const held = {
-      name: "late", key: "late/1", token: 1,
+      name: "late", key: "late/1", token: 1, marginMs: 300,
       signal: new AbortController().signal,
       get remainingMs() { return Math.max(0, endMs - performance.now()); },
       onYieldAsked: () => () => {},
@@ -251,6 +251,53 @@ test("the proof that comes too late: the watchdog has ended CMD, so the code is 
   const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 30_000 });
   expect(stdout).toMatch(/^lost CMD was stopped because .*\n121\n$/);
 });
+
+test.each([
+  ["runHeld({ held, command, ttlMs, announce() {}, interruption, patience })", "121"],
+  [
+    "runClaimed({ command, claim: held, input: '', options: { env: process.env } }, guards)",
+    "code: 0, killed: false, wasEnded: true",
+  ],
+])(
+  "a CMD that exits with 0 after the watchdog's SIGTERM has not succeeded, even if its deadline was extended (%#)",
+  async (call, expected) => {
+    const from = (file: string): string =>
+      JSON.stringify(pathToFileURL(join(ROOT, "dist/cli/held", file)));
+    // CMD's files shorten the deadline and extend it again. CMD exits after the extension.
+    const script =
+      "trap ': > asked' TERM; : > started; until [ -e extended ]; do sleep 0.02; done; exit 0";
+    const program = `
+      import { existsSync, writeFileSync } from "node:fs";
+      import { Guards } from ${from("guard.js")};
+      import { runHeld } from ${from("run.js")};
+      import { runClaimed } from ${from("run-claimed.js")};
+      const held = {
+        name: "late", key: "late/1", token: 1, marginMs: 60_000,
+        signal: new AbortController().signal,
+        get remainingMs() {
+          if (existsSync("asked")) writeFileSync("extended", "");
+          else if (existsSync("started")) return 0.001;
+          return 60_000;
+        },
+        onYieldAsked: () => () => {},
+        release: async () => ({ heldToTheEnd: true }),
+      };
+      const ttlMs = 30_000;
+      const guards = new Guards(ttlMs, () => {}, "item", 0);
+      const interruption = { end() {}, exitCode: null };
+      const command = ["sh", "-c", ${JSON.stringify(script)}];
+      const patience = { timeoutMs: 1000, report: () => () => {} };
+      console.log(await ${call});`;
+    const directory = mkdtempSync(join(tmpdir(), "holdfast-watchdog-"));
+    try {
+      const args = ["--input-type=module", "--eval", program];
+      const run = promisify(execFile)(process.execPath, args, { cwd: directory, timeout: 30_000 });
+      expect((await run).stdout).toContain(expected);
+    } finally {
+      rmSync(directory, { recursive: true });
+    }
+  },
+);
 
 test("a watchdog that has asked one CMD to end asks the next one, too", async () => {
   const watchdog = spawn(process.execPath, [join(ROOT, "dist/cli/held/watchdog.js")], {

@@ -34,7 +34,7 @@ interface WorkOptions extends CommonOptions {
 /** EX_DATAERR from sysexits.h. CMD exits with this code to indicate that a retry would fail too. */
 const BAD_DATA = 65;
 
-const UNCERTAIN = "CMD was stopped because its claim could not be renewed in time";
+const UNCERTAIN = "CMD was stopped because its claim was about to expire";
 
 const HELP = `
 CMD receives the item's value on standard input, and the environment variables
@@ -97,7 +97,7 @@ async function workOn(
       void item.remainingMs;
       // After an abort, CMD was told to stop, so its exit code says nothing about the item.
       if (item.signal.aborted) throw item.signal.reason;
-      if (code === 0) return;
+      if (code === 0 && !wasEnded) return;
       const error = wasEnded ? UNCERTAIN : `CMD exited with ${code}`;
       const { id, attempt } = item;
       announce("item-failed", `${error} for item ${id} (attempt ${attempt})`, {
@@ -105,7 +105,7 @@ async function workOn(
         attempt,
         code,
       });
-      await item.nack({ outcome: code === BAD_DATA ? "dead" : "retry", error });
+      await item.nack({ outcome: code === BAD_DATA && !wasEnded ? "dead" : "retry", error });
     } catch (error) {
       if (!(error instanceof CannotStart)) throw error;
       if (exitCode === EXIT.done) announce("failed", error.message);

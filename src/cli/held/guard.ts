@@ -7,6 +7,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
+import { setImmediate as nextIteration } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import type { Held } from "holdfast-client";
 import { HELD_EXIT } from "../output/exit-codes.js";
@@ -70,6 +71,8 @@ export class Guard {
   #watchdog: ChildProcess;
   #known: WatchdogOrder = {};
   #finished = false;
+  /** The mark of the last CMD that the watchdog has signalled. */
+  #stopped: string | null = null;
 
   private constructor(marginMs: number, events: GuardEvents) {
     this.#marginMs = marginMs;
@@ -150,13 +153,18 @@ export class Guard {
   }
 
   /**
-   * Whether the last deadline sent to the watchdog has passed, in which case the watchdog has
-   * stopped CMD. The lock may nevertheless still be held, if a lease renewal was confirmed just
-   * after the deadline.
+   * Returns whether the watchdog may have signalled CMD, which has just exited. The exit code then
+   * says nothing about the work, because CMD can handle SIGTERM and exit with 0. The lock may
+   * nevertheless still be held, if a later deadline did not reach the watchdog in time.
    */
-  get isOverdue(): boolean {
-    const { softNs } = this.#known;
-    return softNs !== undefined && process.hrtime.bigint() >= BigInt(softNs);
+  async mayHaveStopped(): Promise<boolean> {
+    const { softNs, mark } = this.#known;
+    if (softNs !== undefined && process.hrtime.bigint() >= BigInt(softNs)) return true;
+    // The watchdog's report precedes its signal, but may still be in the pipe. The event loop polls
+    // the pipe between two immediates.
+    await nextIteration();
+    await nextIteration();
+    return this.#stopped === mark;
   }
 
   /** Stops CMD within `withinMs`, because the lock was lost or the worker is shutting down. */
@@ -213,7 +221,8 @@ export class Guard {
   }
 
   #hear(line: string): void {
-    const { denied, left } = JSON.parse(line) as WatchdogReport;
+    const { stopping, denied, left } = JSON.parse(line) as WatchdogReport;
+    if (stopping !== undefined) this.#stopped = stopping;
     if (denied !== undefined) this.#events.onDenied(denied);
     if (left !== undefined) this.#events.onLeft(left);
   }

@@ -24,7 +24,10 @@ export interface ClaimedRun {
 }
 
 export interface ClaimedEnd extends End {
-  /** Whether the watchdog stopped CMD because the claim was lost or not confirmed in time. */
+  /**
+   * Whether the watchdog may have stopped CMD because the claim was lost or not confirmed in time.
+   * If so, no exit code counts as a success.
+   */
   readonly wasEnded: boolean;
 }
 
@@ -66,9 +69,7 @@ export async function runClaimed(run: ClaimedRun, guards: Guards): Promise<Claim
     if (claim.signal.aborted) onLost();
     else claim.signal.addEventListener("abort", onLost, { once: true });
     const end = await endOf(child, program);
-    // Once the deadline has passed, another worker may take over, even if this process has not
-    // noticed yet.
-    wasEnded = end.code >= KILLED && (isLost || guard.isOverdue);
+    wasEnded = isLost || (await guard.mayHaveStopped());
     return { ...end, wasEnded };
   } finally {
     stopProving();

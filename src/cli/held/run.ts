@@ -120,14 +120,12 @@ async function runGuarded(run: HeldRun, guard: Guard): Promise<Outcome> {
     stopForwarding();
     signal.removeEventListener("abort", onLost);
   });
-  if (!lost && guard.isOverdue) {
+  if (!lost) {
+    if (!(await guard.mayHaveStopped())) return { code: end.code, end };
     // The watchdog can act just before the client, which knows the reason for the deadline.
     await pause(Math.min(Math.ceil(held.remainingMs), WATCHDOG_LEAD_MS));
     if (held.signal.aborted) onLost();
-  }
-  if (!lost) {
-    if (!end.killed || !guard.isOverdue) return { code: end.code, end };
-    announce("lost", "CMD was stopped because the lease renewal was not confirmed in time");
+    else announce("lost", "CMD was stopped because the lease renewal was not confirmed in time");
   }
   await guard.finishOff();
   return without(HELD_EXIT.lost);

@@ -41,6 +41,8 @@ export interface WatchdogOrder {
 export interface WatchdogReport {
   /** The first message, sent when the watchdog is ready. */
   readonly ready?: true;
+  /** The `mark` of a CMD. The watchdog sends this message before its first signal to that CMD. */
+  readonly stopping?: string;
   /** Processes that run as another user and cannot be killed. Each is reported once. */
   readonly denied?: readonly Member[];
   /** The last message. It lists the processes that survived all attempts to kill them. */

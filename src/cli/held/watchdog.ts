@@ -125,6 +125,7 @@ function seek(now: bigint): ProcessTree | null {
 }
 
 function end(target: ProcessTree, now: bigint, hardNs: bigint): void {
+  if (askedNs === null && order.mark !== undefined) report({ stopping: order.mark });
   if (now >= hardNs) {
     target.signal("SIGKILL");
     // Measure the time until giving up from the first SIGKILL, not from `hardNs`. If the machine
